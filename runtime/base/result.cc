@@ -13,6 +13,24 @@ void assertion_failed(const char* condition, const char* file, int line) noexcep
   std::abort();
 }
 
+Error* new_error(const Error& error) {
+  return new Error(error);
+}
+
+Error* new_error(Error&& error) {
+  return new Error(std::move(error));
+}
+
+void delete_error(Error* error) noexcept {
+  delete error;
+}
+
+void value_missing(const Error& error) noexcept {
+  std::fprintf(stderr, "value() of a Result that is an error: %s\n", error.to_string().c_str());
+  std::fflush(stderr);
+  std::abort();
+}
+
 }  // namespace internal
 
 std::string_view errc_name(Errc code) noexcept {
@@ -80,6 +98,14 @@ bool is_retriable(Errc code) noexcept {
   return is_shortage(code) || code == Errc::kTimedOut || code == Errc::kConcurrentTransactions ||
          code == Errc::kUnstableOffset;
 }
+
+Error::Error(Errc code, std::string message) noexcept : code_(code), message_(std::move(message)) {}
+Error::Error(Errc code, const char* message) : code_(code), message_(message) {}
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error& Error::operator=(const Error& other) = default;
+Error& Error::operator=(Error&& other) noexcept = default;
+Error::~Error() = default;
 
 Error Error::with_context(std::string_view context) && {
   std::string message;

@@ -4,9 +4,11 @@
 
 #include <memory>
 #include <set>
+#include <stdexcept>
 #include <string>
+#include <type_traits>
 
-namespace weir {
+namespace weir::result_test {
 namespace {
 
 Status fails() {
@@ -63,8 +65,59 @@ TEST(Result, MovesOutWhatCannotBeCopied) {
   EXPECT_EQ(*taken, 5);
 }
 
+static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
+static_assert(!std::is_copy_assignable_v<Result<std::unique_ptr<int>>>);
+static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
+
+// A shared pointer counts the values that live.
+TEST(Result, EndsEachValueOnceWhateverIsAssignedToWhat) {
+  const auto token = std::make_shared<int>(0);
+  const Result<std::shared_ptr<int>> halves[] = {token, Error(Errc::kIo, "gone")};
+  for (const auto& before : halves) {
+    for (const auto& after : halves) {
+      auto copied = before;
+      auto moved = before;
+      auto source = after;
+
+      copied = source;
+      moved = std::move(source);
+
+      EXPECT_EQ(token.use_count(), after.ok() ? 4 : 2);
+      EXPECT_EQ(source.ok(), after.ok());
+      for (const auto* result : {&copied, &moved}) {
+        ASSERT_EQ(result->ok(), after.ok());
+        EXPECT_TRUE(after.ok() ? **result == token : result->error().message() == "gone");
+      }
+    }
+  }
+  EXPECT_EQ(token.use_count(), 2);
+}
+
+// Throws at its so-manieth copy.
+struct Brittle {
+  explicit Brittle(int copies) : left(copies) {}
+  Brittle(const Brittle& other) : left(other.left - 1) {
+    if (left == 0) {
+      throw std::runtime_error("broken");
+    }
+  }
+  Brittle& operator=(const Brittle&) = default;
+  int left;
+};
+
+TEST(Result, KeepsItsErrorWhenTheValueThatIsAssignedThrows) {
+  for (const int copies : {1, 2}) {
+    Result<Brittle> result = Error(Errc::kIo, "gone");
+
+    EXPECT_THROW(result = Brittle(copies), std::runtime_error);
+
+    EXPECT_EQ(result.error().message(), "gone");
+  }
+}
+
 TEST(ResultDeathTest, AbortsWhenTheWrongHalfIsTaken) {
-  EXPECT_DEATH(std::ignore = gives_error().value(), "assertion failed: ok\\(\\)");
+  EXPECT_DEATH(std::ignore = gives_error().value(), "NOT_FOUND: no such thing");
+  EXPECT_DEATH(std::ignore = gives(1).error(), "assertion failed");
   EXPECT_DEATH(std::ignore = Status().error(), "assertion failed");
 }
 
@@ -143,4 +196,4 @@ TEST(Errc, OnlyNoSpaceTimeOutAndUnfinishedTransactionsAreRetriable) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::result_test

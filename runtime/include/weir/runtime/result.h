@@ -3,12 +3,12 @@
 #include <weir/runtime/assert.h>
 
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
-#include <variant>
 
 // Errors are values (docs/adr/0001). One way in every folder: Result<T> or Status, both
 // [[nodiscard]]; a code that some caller reacts to, and a message that names the object, the cause
@@ -62,9 +62,17 @@ constexpr bool is_shortage(Errc code) noexcept {
 // time-out, a transaction that is being ended).
 bool is_retriable(Errc code) noexcept;
 
+// What went wrong. Nothing that makes, moves or ends one is inline: there is a way out for an error
+// behind nearly every call, and each would carry that code (docs/adr/0008).
 class [[nodiscard]] Error {
  public:
-  Error(Errc code, std::string message) : code_(code), message_(std::move(message)) {}
+  Error(Errc code, std::string message) noexcept;
+  Error(Errc code, const char* message);
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
 
   Errc code() const noexcept { return code_; }
   const std::string& message() const noexcept { return message_; }
@@ -80,23 +88,33 @@ class [[nodiscard]] Error {
   std::string message_;
 };
 
+namespace internal {
+[[gnu::cold, gnu::returns_nonnull]] Error* new_error(const Error& error);
+[[gnu::cold, gnu::returns_nonnull]] Error* new_error(Error&& error);
+[[gnu::cold]] void delete_error(Error* error) noexcept;
+// Prints the error that stands where a value was asked for, and aborts.
+[[noreturn]] void value_missing(const Error& error) noexcept;
+}  // namespace internal
+
 // Success or an Error. Success is a null pointer: free to make and to test.
 class [[nodiscard]] Status {
  public:
   Status() noexcept = default;
-  Status(Error error)  // NOLINT(google-explicit-constructor)
-      : error_(std::make_unique<Error>(std::move(error))) {}
-  Status(Status&&) noexcept = default;
-  Status& operator=(Status&&) noexcept = default;
-  Status(const Status& other)
-      : error_(other.error_ ? std::make_unique<Error>(*other.error_) : nullptr) {}
-  Status& operator=(const Status& other) {
-    if (this != &other) {
-      error_ = other.error_ ? std::make_unique<Error>(*other.error_) : nullptr;
-    }
+  // NOLINTBEGIN(google-explicit-constructor)
+  Status(const Error& error) : error_(internal::new_error(error)) {}
+  Status(Error&& error) : error_(internal::new_error(std::move(error))) {}
+  // NOLINTEND(google-explicit-constructor)
+  Status(const Status& other) : error_(other.ok() ? nullptr : internal::new_error(*other.error_)) {}
+  Status(Status&& other) noexcept : error_(other.error_) { other.error_ = nullptr; }
+  Status& operator=(Status other) noexcept {
+    std::swap(error_, other.error_);
     return *this;
   }
-  ~Status() = default;
+  ~Status() {
+    if (error_ != nullptr) {
+      internal::delete_error(error_);
+    }
+  }
 
   bool ok() const noexcept { return error_ == nullptr; }
   // Requires: !ok().
@@ -112,34 +130,63 @@ class [[nodiscard]] Status {
   void ignore(std::string_view /*reason*/) const noexcept {}
 
  private:
-  std::unique_ptr<Error> error_;
+  Error* error_ = nullptr;  // owned
 };
 
-// A value or an Error; never empty.
+// A value or an Error; never empty. One that was moved from is still the same of the two.
 template <class T>
 class [[nodiscard]] Result {
  public:
   using value_type = T;
 
-  Result(T value)  // NOLINT(google-explicit-constructor)
-      : state_(std::in_place_index<0>, std::move(value)) {}
-  Result(Error error)  // NOLINT(google-explicit-constructor)
-      : state_(std::in_place_index<1>, std::move(error)) {}
+  // NOLINTBEGIN(google-explicit-constructor)
+  Result(T value) : value_(std::move(value)) {}
+  Result(const Error& error) : status_(error) {}
+  Result(Error&& error) : status_(std::move(error)) {}
+  // NOLINTEND(google-explicit-constructor)
+  Result(const Result& other)
+    requires std::is_copy_constructible_v<T>
+      : status_(other.status_) {
+    if (ok()) {
+      ::new (place()) T(other.value_);
+    }
+  }
+  // NOLINTNEXTLINE(performance-noexcept-move-constructor): as T
+  Result(Result&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
+      : status_(other.status()) {
+    if (ok()) {
+      ::new (place()) T(std::move(other.value_));
+    }
+  }
+  Result& operator=(Result other) {
+    if (ok() && other.ok()) {
+      value_ = std::move(other.value_);
+    } else if (other.ok()) {
+      ::new (place()) T(std::move(other.value_));
+      status_ = Status();
+    } else {
+      Status failure = std::move(other).error();
+      end_value();
+      status_ = std::move(failure);
+    }
+    return *this;
+  }
+  ~Result() { end_value(); }
 
-  bool ok() const noexcept { return state_.index() == 0; }
+  bool ok() const noexcept { return status_.ok(); }
 
-  // Requires: ok().
+  // Requires: ok(). Else the process aborts with the error's message.
   T& value() & {
-    WEIR_ASSERT(ok());
-    return *std::get_if<0>(&state_);
+    require_value();
+    return value_;
   }
   const T& value() const& {
-    WEIR_ASSERT(ok());
-    return *std::get_if<0>(&state_);
+    require_value();
+    return value_;
   }
   T&& value() && {
-    WEIR_ASSERT(ok());
-    return std::move(*std::get_if<0>(&state_));
+    require_value();
+    return std::move(value_);
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
@@ -148,26 +195,29 @@ class [[nodiscard]] Result {
   const T* operator->() const { return &value(); }
 
   // Requires: !ok().
-  const Error& error() const& {
-    WEIR_ASSERT(!ok());
-    return *std::get_if<1>(&state_);
-  }
-  Error&& error() && {
-    WEIR_ASSERT(!ok());
-    return std::move(*std::get_if<1>(&state_));
-  }
-  Status status() const { return ok() ? Status() : Status(error()); }
+  const Error& error() const& { return status_.error(); }
+  Error&& error() && { return std::move(status_).error(); }
+  Status status() const { return status_; }
 
  private:
-  std::variant<T, Error> state_;
-};
+  void* place() noexcept { return std::addressof(value_); }
+  void end_value() noexcept {
+    if (ok()) {
+      value_.~T();
+    }
+  }
+  void require_value() const noexcept {
+    if (!ok()) [[unlikely]] {
+      internal::value_missing(status_.error());
+    }
+  }
 
-namespace internal {
-template <class R>
-Error&& take_error(R&& result) {
-  return std::forward<R>(result).error();
-}
-}  // namespace internal
+  // No std::variant: it costs the compiler dozens of functions for each T (docs/adr/0008).
+  Status status_;
+  union {
+    T value_;  // NOLINT(readability-identifier-naming): private; lives while status_ is ok
+  };
+};
 
 }  // namespace weir
 
@@ -178,7 +228,7 @@ Error&& take_error(R&& result) {
 #define WEIR_TRY(expression)                                               \
   do {                                                                     \
     if (auto weir_status = (expression); !weir_status.ok()) [[unlikely]] { \
-      return ::weir::internal::take_error(std::move(weir_status));         \
+      return std::move(weir_status).error();                               \
     }                                                                      \
   } while (false)
 
@@ -188,6 +238,6 @@ Error&& take_error(R&& result) {
 #define WEIR_TRY_ASSIGN_INNER(result, declaration, expression) \
   auto result = (expression);                                  \
   if (!result.ok()) [[unlikely]] {                             \
-    return ::weir::internal::take_error(std::move(result));    \
+    return std::move(result).error();                          \
   }                                                            \
   declaration = std::move(result).value()
