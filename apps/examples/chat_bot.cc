@@ -8,7 +8,7 @@ constexpr weir::Topic<std::string, std::string> kChat{"chat"};
 constexpr weir::Topic<std::string, std::string> kReplies{"replies"};
 constexpr weir::Lanes<std::string, std::string, std::int64_t> kBot{"bot"};
 
-int main() {
+weir::Status answer_chats() {
   weir::StreamBuilder builder;
   builder.from(kChat)
       .in_lanes(kBot,
@@ -24,10 +24,14 @@ int main() {
                 })
       .to(kReplies);
 
-  const auto log = weir::log::EmbeddedLog::open("weir-data").value();
+  WEIR_TRY_ASSIGN(const auto log, weir::log::EmbeddedLog::open("weir-data"));
   const weir::AppOptions options{.application_id = "chat", .state_dir = log->state_directory()};
-  weir::Status done = weir::run_until_signal(std::move(builder).build(), options, *log);
-  done = done.ok() ? log->close() : done;
+  WEIR_TRY(weir::run_until_signal(std::move(builder).build(), options, *log));
+  return log->close();
+}
+
+int main() {
+  const weir::Status done = answer_chats();
   std::cerr << (done.ok() ? "" : done.error().message() + "\n");
   return done.ok() ? 0 : 1;
 }

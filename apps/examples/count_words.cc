@@ -10,7 +10,7 @@ constexpr weir::Topic<std::string, std::string> kLines{"lines"};
 constexpr weir::Topic<std::string, std::int64_t> kWordCounts{"word-counts"};
 constexpr weir::KvStore<std::string, std::int64_t> kCounts{"counts"};
 
-int main() {
+weir::Status count_words() {
   weir::StreamBuilder builder;
   builder.from(kLines)
       .flat_map_values([](const std::string& line) {
@@ -22,10 +22,14 @@ int main() {
       .to_stream()
       .to(kWordCounts);
 
-  const auto log = weir::log::EmbeddedLog::open("weir-data").value();
+  WEIR_TRY_ASSIGN(const auto log, weir::log::EmbeddedLog::open("weir-data"));
   const weir::AppOptions options{.application_id = "my-count", .state_dir = log->state_directory()};
-  weir::Status done = weir::run_until_signal(std::move(builder).build(), options, *log);
-  done = done.ok() ? log->close() : done;
+  WEIR_TRY(weir::run_until_signal(std::move(builder).build(), options, *log));
+  return log->close();
+}
+
+int main() {
+  const weir::Status done = count_words();
   std::cerr << (done.ok() ? "" : done.error().message() + "\n");
   return done.ok() ? 0 : 1;
 }

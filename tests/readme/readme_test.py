@@ -79,6 +79,9 @@ class Readme(unittest.TestCase):
                         break
                 self.assertIsNone(program.poll(), "the program ended by itself")
                 self.assertEqual(counts, {"be": "2", "not": "1", "or": "1", "to": "2"}, scan.stderr)
+                second = self.command("./build/bin/count_words")
+                self.assertEqual(second.returncode, 1, second.stderr)
+                self.assertIn(str(program.pid), second.stderr, "a second one is told who holds the directory")
             finally:
                 program.send_signal(signal.SIGINT)
                 _, diagnostics = program.communicate(timeout=60)
