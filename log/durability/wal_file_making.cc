@@ -1,7 +1,8 @@
 #include "log/durability/wal_file_making.h"
 
+#include "log/durability/handover.h"
+
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
 namespace weir::log {
@@ -54,16 +55,14 @@ void WalFileMaking::run() {
       finish(status.ok() ? files_.sync_directory(folder_) : std::move(status));
       return;
     }
-    // Who starts a request and who completes it: the second one goes on, so that requests which
-    // complete inside submit() never nest.
-    const auto turns = std::make_shared<std::atomic<int>>(2);
-    files_.submit(next_request(), [self = shared_from_this(), turns](Status status) {
+    const Handover handover;
+    files_.submit(next_request(), [self = shared_from_this(), handover](Status status) {
       self->failure_ = std::move(status);
-      if (turns->fetch_sub(1) == 1) {
+      if (handover.arrive()) {
         self->run();
       }
     });
-    if (turns->fetch_sub(1) != 1) {
+    if (!handover.arrive()) {
       return;
     }
   }

@@ -1,9 +1,10 @@
 #include "log/durability/write_ahead_log.h"
 
+#include "log/durability/handover.h"
 #include "log/durability/wal_files.h"
+#include "log/durability/wal_framer.h"
 
 #include <weir/runtime/assert.h>
-#include <weir/runtime/crc32c.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/thread_annotations.h>
@@ -12,7 +13,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstring>
 #include <deque>
 #include <iterator>
 #include <optional>
@@ -35,9 +35,10 @@ constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
 class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
  public:
   Core(FileSystem& files, const std::string& folder, const WalOptions& options)
-      : disk_(files), options_(options), files_(files, folder, options) {
-    payload_max_ = std::min(kLargeFrameBytes, options.file_bytes_min / 2) - kWalFrameHeaderBytes;
-  }
+      : disk_(files),
+        options_(options),
+        files_(files, folder, options),
+        framer_(std::min(kLargeFrameBytes, options.file_bytes_min / 2) - kWalFrameHeaderBytes) {}
 
   Status open(const WalContents& contents, bool fresh, std::uint64_t seed) {
     if (fresh || contents.files.empty()) {
@@ -69,11 +70,6 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   }
 
  private:
-  struct Queued {
-    Entry entry;
-    bool group_goes_on = false;
-    bool group_follows = false;
-  };
   // What is durable and not told yet: the rest of its group is not.
   struct Held {
     std::shared_ptr<DurableLog> log;
@@ -83,14 +79,10 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
 
   // --- The driver
   void run();
-  Step write_next(const std::shared_ptr<std::atomic<int>>& turns);
+  Step write_next(const Handover& handover);
   bool take_frame();
-  bool take_part();
-  void encode(WalFrameHeader& header);
-  char* encode_entry(char* out, const Queued& queued, WalFrameHeader& header) const;
   void finish_write(const Status& status);
-  std::size_t tell_durable();
-  bool fits(std::size_t payload, std::size_t limit) const WEIR_REQUIRES(mutex_);
+  std::size_t tell_durable(const std::vector<WalQueued>& whole);
   void stop_driving(bool stalled);
 
   void tell_late_losers();
@@ -105,17 +97,11 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   FileSystem& disk_;
   const WalOptions options_;
   WalHost host_;
-  std::size_t payload_max_ = 0;
 
   // The driver's.
   WalFiles files_;
   WalBuffer buffer_;
-  std::vector<Queued> frame_;    // what the present or next write holds
-  std::optional<Queued> split_;  // a batch larger than a frame, written in parts
-  std::size_t split_done_ = 0;   // bytes of it in frames before this one
-  std::size_t split_part_ = 0;   // bytes of it in this frame; 0: frame_ is whole batches
-  bool frame_ready_ = false;     // taken, not written yet
-  std::size_t frame_bytes_ = 0;  // as written
+  WalFramer framer_;
   std::uint32_t previous_crc_ = 0;
   bool begins_ = true;  // nothing was written since the start
   std::vector<Held> held_;
@@ -124,7 +110,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
 
   mutable Mutex mutex_;
   CondVar changed_;
-  std::deque<Queued> queue_ WEIR_GUARDED_BY(mutex_);
+  std::deque<WalQueued> queue_ WEIR_GUARDED_BY(mutex_);
   std::size_t waiting_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t added_ WEIR_GUARDED_BY(mutex_) = 0;    // entries
   std::uint64_t settled_ WEIR_GUARDED_BY(mutex_) = 0;  // durable or lost, and told
@@ -235,7 +221,7 @@ bool WriteAheadLog::Core::begin_driving() {
   bool stalled = false;
   {
     const MutexLock lock(mutex_);
-    if (running_ || failure_ || (queue_.empty() && !frame_ready_ && !split_)) {
+    if (running_ || failure_ || (queue_.empty() && !framer_.has_frame())) {
       return false;
     }
     stalled = stalled_;
@@ -266,12 +252,10 @@ bool WriteAheadLog::Core::relieve() {
 
 void WriteAheadLog::Core::run() {
   while (true) {
-    // The starter of a write, or of the wait for a file, and its completion; the second one to
-    // arrive goes on, so that writes that complete inside submit() never nest.
-    const auto turns = std::make_shared<std::atomic<int>>(2);
-    switch (write_next(turns)) {
+    const Handover handover;  // of a write, or of the wait for a file
+    switch (write_next(handover)) {
       case Step::kStarted:
-        if (turns->fetch_sub(1) != 1) {
+        if (!handover.arrive()) {
           return;
         }
         break;
@@ -287,8 +271,7 @@ void WriteAheadLog::Core::run() {
   }
 }
 
-WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(
-    const std::shared_ptr<std::atomic<int>>& turns) {
+WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handover) {
   std::uint64_t trim = 0;
   {
     const MutexLock lock(mutex_);
@@ -320,14 +303,15 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(
     header.sequence = sequence_;
   }
   next.first_sequence = header.sequence;
-  Result<WalFiles::Place> place = files_.place(frame_bytes_, next);
+  const std::size_t frame_bytes = framer_.frame_bytes();
+  Result<WalFiles::Place> place = files_.place(frame_bytes, next);
   if (!place.ok() && !is_shortage(place.error().code())) {
     lose(place.error());
     return Step::kLost;
   }
   if (place.ok() && place->made != nullptr) {
-    place->made->then([self = shared_from_this(), turns] {
-      if (turns->fetch_sub(1) == 1) {
+    place->made->then([self = shared_from_this(), handover] {
+      if (handover.arrive()) {
         self->run();
       }
     });
@@ -337,128 +321,42 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(
     stop_driving(true);
     return Step::kStalled;
   }
-  encode(header);
+  previous_crc_ = framer_.encode(header, buffer_.reserve(frame_bytes));
   IoRequest request;
   request.kind = IoRequest::Kind::kWrite;
   request.file = place->file;
   request.position = place->position;
-  request.bytes.bytes = {buffer_.data(), frame_bytes_};
-  disk_.submit(std::move(request), [self = shared_from_this(), turns](const Status& status) {
+  request.bytes.bytes = {buffer_.data(), frame_bytes};
+  disk_.submit(std::move(request), [self = shared_from_this(), handover](const Status& status) {
     self->finish_write(status);
-    if (turns->fetch_sub(1) == 1 && status.ok()) {
+    if (handover.arrive() && status.ok()) {
       self->run();
     }
   });
   return Step::kStarted;
 }
 
-// Fills frame_ with what goes out next. False when nothing waits; the driver has stopped then.
+// Gives framer_ what goes out next. False when nothing waits; the driver has stopped then.
 bool WriteAheadLog::Core::take_frame() {
-  if (frame_ready_) {
+  if (framer_.has_frame()) {
     return true;
   }
-  if (split_) {
-    return take_part();
+  const MutexLock lock(mutex_);
+  if (queue_.empty()) {
+    running_ = false;
+    changed_.notify_all();
+    return false;
   }
-  std::size_t payload = 0;
-  {
-    const MutexLock lock(mutex_);
-    const std::size_t wish = waiting_bytes_ > kLargeFrameFrom ? kLargeFrameBytes : kFrameBytes;
-    const std::size_t limit = std::min(payload_max_, wish);
-    while (!queue_.empty()) {
-      Queued& front = queue_.front();
-      const std::size_t bytes = kWalEntryHeadBytes + front.entry.batch.size();
-      if (!frame_.empty() && !fits(payload, limit)) {
-        break;
-      }
-      if (frame_.empty() || frame_.back().entry.log != front.entry.log) {
-        unflushed_.insert(front.entry.log);
-        writing_.push_back(front.entry.log);
-      }
-      payload += bytes;
-      frame_.push_back(std::move(front));
-      queue_.pop_front();
-      if (payload > limit) {
-        break;
-      }
-    }
-    if (frame_.empty()) {
-      running_ = false;
-      changed_.notify_all();
-      return false;
+  framer_.take(queue_, waiting_bytes_ > kLargeFrameFrom ? kLargeFrameBytes : kFrameBytes);
+  const DurableLog* before = nullptr;
+  for (const WalQueued& queued : framer_.entries()) {
+    const std::shared_ptr<DurableLog>& log = queued.entry.log;
+    if (std::exchange(before, log.get()) != log.get()) {
+      unflushed_.insert(log);
+      writing_.push_back(log);
     }
   }
-  if (payload > payload_max_) {  // a single batch
-    split_ = std::move(frame_.front());
-    frame_.clear();
-    split_done_ = 0;
-    return take_part();
-  }
-  frame_bytes_ = wal_blocks_up(kWalFrameHeaderBytes + payload);
-  frame_ready_ = true;
   return true;
-}
-
-// Whether the next entry does; the first one of a group takes all of it along if a frame can hold
-// it.
-bool WriteAheadLog::Core::fits(std::size_t payload, std::size_t limit) const {
-  std::size_t bytes = kWalEntryHeadBytes + queue_.front().entry.batch.size();
-  if (payload + bytes > limit || queue_.front().group_follows) {
-    return payload + bytes <= limit;
-  }
-  for (std::size_t i = 0; queue_[i].group_goes_on && bytes <= limit; ++i) {
-    bytes += kWalEntryHeadBytes + queue_[i + 1].entry.batch.size();
-  }
-  return bytes > limit || payload + bytes <= limit;
-}
-
-bool WriteAheadLog::Core::take_part() {
-  const std::size_t room = payload_max_ - kWalEntryHeadBytes;
-  split_part_ = std::min(room, split_->entry.batch.size() - split_done_);
-  frame_bytes_ = wal_blocks_up(kWalFrameHeaderBytes + kWalEntryHeadBytes + split_part_);
-  frame_ready_ = true;
-  return true;
-}
-
-char* WriteAheadLog::Core::encode_entry(char* out, const Queued& queued,
-                                        WalFrameHeader& header) const {
-  const DurableLog::Identity identity = queued.entry.log->identity();
-  const ByteView whole = queued.entry.batch.view();
-  const bool part = split_part_ != 0;
-  const ByteView body = part ? whole.substr(split_done_, split_part_) : whole;
-  WalEntryHead head;
-  head.topic_id = identity.topic_id;
-  head.partition = identity.partition;
-  const auto set_flag = [&head](std::uint8_t flag, bool on) {
-    head.flags = static_cast<std::uint8_t>(head.flags | (on ? flag : 0));
-  };
-  set_flag(WalEntryHead::kGroupGoesOn, queued.group_goes_on);
-  set_flag(WalEntryHead::kGroupFollows, queued.group_follows);
-  set_flag(WalEntryHead::kBodyPart, part);
-  set_flag(WalEntryHead::kBodyGoesOn, part && split_done_ + split_part_ < whole.size());
-  head.body_bytes = static_cast<std::uint32_t>(body.size());
-  head.body_check = wal_body_check(body, part);
-  write_wal_entry_head(out, head);
-  header.heads_crc = crc32c_extend(header.heads_crc, {out, kWalEntryHeadBytes});
-  ++header.entries;
-  std::memcpy(out + kWalEntryHeadBytes, body.data(), body.size());
-  return out + kWalEntryHeadBytes + body.size();
-}
-
-void WriteAheadLog::Core::encode(WalFrameHeader& header) {
-  char* const start = buffer_.reserve(frame_bytes_);
-  char* out = start + kWalFrameHeaderBytes;
-  if (split_part_ != 0) {
-    out = encode_entry(out, *split_, header);
-  } else {
-    for (const Queued& queued : frame_) {
-      out = encode_entry(out, queued, header);
-    }
-  }
-  header.payload_bytes =
-      static_cast<std::uint32_t>(out - start) - static_cast<std::uint32_t>(kWalFrameHeaderBytes);
-  std::memset(out, 0, static_cast<std::size_t>(start + frame_bytes_ - out));
-  previous_crc_ = write_wal_frame_header(start, header);
 }
 
 void WriteAheadLog::Core::finish_write(const Status& status) {
@@ -466,39 +364,34 @@ void WriteAheadLog::Core::finish_write(const Status& status) {
     lose(status.error());
     return;
   }
-  files_.written(frame_bytes_);
+  const std::size_t frame_bytes = framer_.frame_bytes();
+  files_.written(frame_bytes);
   begins_ = false;
-  frame_ready_ = false;
-  if (split_part_ != 0) {
-    split_done_ += std::exchange(split_part_, 0);
-    if (split_done_ == split_->entry.batch.size()) {
-      frame_.push_back(std::move(*split_));
-      split_.reset();
-    }
-  }
-  const std::size_t bytes = tell_durable();
+  const std::vector<WalQueued> whole = framer_.written();
+  const WalQueued* const split = framer_.has_frame() ? &framer_.entries().front() : nullptr;
+  const std::size_t bytes = tell_durable(whole);
   bool ask = false;
   {
     const MutexLock lock(mutex_);
     const bool is_torn =
-        !held_.empty() || (split_ && (split_->group_goes_on || split_->group_follows));
+        !held_.empty() || (split != nullptr && (split->group_goes_on || split->group_follows));
     if (!is_torn) {
       group_sequence_.reset();
     } else if (!group_sequence_) {
       group_sequence_ = sequence_;
     }
     ++sequence_;
-    if (!split_ && held_.empty()) {
+    if (split == nullptr && held_.empty()) {
       writing_.clear();
     }
     if (!failure_) {
-      settled_ += frame_.size();
+      settled_ += whole.size();
       waiting_bytes_ -= bytes;
     }
-    bytes_since_checkpoint_ += frame_bytes_;
+    bytes_since_checkpoint_ += frame_bytes;
     ++metrics_.writes;
-    metrics_.bytes += frame_bytes_;
-    metrics_.entries += frame_.size();
+    metrics_.bytes += frame_bytes;
+    metrics_.entries += whole.size();
     metrics_.files = files_.count();
     metrics_.file_bytes = files_.total_bytes();
     ask = host_.checkpoint_due && !checkpoint_asked_ &&
@@ -506,17 +399,16 @@ void WriteAheadLog::Core::finish_write(const Status& status) {
     checkpoint_asked_ |= ask;
     changed_.notify_all();
   }
-  frame_.clear();
   if (ask) {
     host_.checkpoint_due();
   }
 }
 
 // A group is told of as a whole. Returns the bytes that were written.
-std::size_t WriteAheadLog::Core::tell_durable() {
+std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whole) {
   std::size_t bytes = 0;
   std::vector<Held> ready;
-  for (const Queued& queued : frame_) {
+  for (const WalQueued& queued : whole) {
     bytes += queued.entry.batch.size();
     held_.push_back({queued.entry.log, queued.entry.end});
     if (!queued.group_goes_on) {
@@ -563,7 +455,7 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
     }
     failure_ = lost;
     trouble_.store(true, std::memory_order_release);
-    for (const Queued& queued : queue_) {
+    for (const WalQueued& queued : queue_) {
       logs.push_back(queued.entry.log);
     }
     logs.insert(logs.end(), unflushed_.begin(), unflushed_.end());
