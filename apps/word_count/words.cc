@@ -33,24 +33,23 @@ bool is_word_byte(char byte) {
 }
 
 std::vector<std::string> words(std::string_view line) {
+  // No branch depends on where a word ends: a processor guesses that wrong every time.
+  std::string lowered(line);
+  std::size_t count = 0;
+  unsigned was_between = 1;
+  for (char& byte : lowered) {
+    byte = lower(byte);
+    const unsigned is_between = byte == 0 ? 1 : 0;
+    count += was_between & ~is_between;
+    was_between = is_between;
+  }
   std::vector<std::string> result;
-  result.reserve(line.size() / 6 + 1);
-  const char* at = line.data();
-  const char* const end = at + line.size();
-  while (at != end) {
-    while (at != end && lower(*at) == 0) {
+  result.reserve(count);
+  for (const char* at = lowered.c_str(); count > 0; --count) {
+    while (*at == 0) {
       ++at;
     }
-    const char* const begin = at;
-    while (at != end && lower(*at) != 0) {
-      ++at;
-    }
-    if (at != begin) {
-      std::string& word = result.emplace_back(begin, at);
-      for (char& byte : word) {
-        byte = lower(byte);
-      }
-    }
+    at += result.emplace_back(at).size() + 1;  // up to the next 0
   }
   return result;
 }

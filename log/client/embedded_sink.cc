@@ -10,6 +10,19 @@
 #include <utility>
 
 namespace weir::log {
+
+inline bool EmbeddedSink::Target::is_small(const RecordRef& record) const {
+  const std::size_t payload =
+      record.key.size() + record.value.size() + record.headers.encoded().size();
+  return payload + 2 * kBatchHeaderBytes <=
+         static_cast<std::size_t>(settings.batch_bytes_max()) / 2;
+}
+
+inline bool EmbeddedSink::Target::is_timely(Timestamp time) const {
+  return (time <= not_in_future && settings.timestamp_before_max_ms == INT64_MAX) ||
+         settings.timestamp_type != TimestampType::kCreateTime;
+}
+
 Result<SinkTopicInfo> EmbeddedSink::open_topic(const std::string& name) {
   WEIR_TRY_ASSIGN(TopicDescription description, directory_.describe_topic(name));
   SinkTopicInfo info;
@@ -108,6 +121,11 @@ Status EmbeddedSink::send_now(SinkTopic topic, PartitionId partition,
     open_targets_.emplace_back(topic, partition);
   }
   for (const RecordRef& record : records) {
+    const bool is_plain = record.timestamp != kNoTimestamp && to->is_small(record) &&
+                          (!options_.checks_timestamps || to->is_timely(record.timestamp));
+    if (is_plain && to->builder.append(record)) [[likely]] {
+      continue;
+    }
     if (record.timestamp == kNoTimestamp) {
       RecordRef stamped = record;
       stamped.timestamp = directory_.clock().now();
@@ -137,12 +155,10 @@ Status EmbeddedSink::check_keys(const Target& target, std::span<const RecordRef>
 // The topic's limit is for what is stored. A record that may be over it has a batch of its own:
 // that is sealed to see, for one that the log refuses takes all open batches with it.
 Status EmbeddedSink::check_size(const Target& target, const RecordRef& record) const {
-  const auto limit = static_cast<std::size_t>(target.settings.batch_bytes_max());
-  const std::size_t payload =
-      record.key.size() + record.value.size() + record.headers.encoded().size();
-  if (payload + 2 * kBatchHeaderBytes <= limit / 2) [[likely]] {
-    return {};  // a record that is far from the limit needs no exact size: no codec doubles it
+  if (target.is_small(record)) {
+    return {};
   }
+  const auto limit = static_cast<std::size_t>(target.settings.batch_bytes_max());
   const Compression compression = compression_of(target.settings);
   std::size_t size = BatchBuilder::batch_size_of(record);
   const char* form = "";
@@ -168,13 +184,11 @@ Status EmbeddedSink::check_size(const Target& target, const RecordRef& record) c
 
 // The log judges a batch as a whole: an odd record would take the others with it.
 Status EmbeddedSink::check_time(Target& target, Timestamp time) const {
-  const PartitionSettings& settings = target.settings;
-  const TimestampBounds bounds{settings.timestamp_before_max_ms, settings.timestamp_after_max_ms};
-  const bool is_past = time <= target.not_in_future;  // most are: no look at the clock then
-  if ((is_past && bounds.before_max_ms == INT64_MAX) ||
-      settings.timestamp_type != TimestampType::kCreateTime) {
+  if (target.is_timely(time)) {
     return {};
   }
+  const TimestampBounds bounds{target.settings.timestamp_before_max_ms,
+                               target.settings.timestamp_after_max_ms};
   const Timestamp now = directory_.clock().now();
   target.not_in_future = now;
   return bounds.check(target.log->options().name.topic, time, now, now);

@@ -50,6 +50,11 @@ class EmbeddedSink : public RecordSink {
     LeaderEpoch epoch;
     bool open = false;                    // listed in open_targets_
     Timestamp not_in_future = INT64_MIN;  // the clock has passed it
+
+    // So far from the topic's limit that no exact size is needed: no codec doubles a record.
+    bool is_small(const RecordRef& record) const;
+    // Known to be within the topic's bounds without a look at the clock, as most are.
+    bool is_timely(Timestamp time) const;
   };
   struct Topic {
     TopicDescription description;

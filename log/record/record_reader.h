@@ -123,7 +123,8 @@ inline constexpr std::ptrdiff_t kNumberBytesMax = 10;
   record.header_count = 0;
   record.headers = p + 1;
   record.odd_length = false;
-  return p + 1;
+  // That is p + 1, but known sooner: the next record is begun while this one's fields are read.
+  return body + (length.raw >> 1U);
 }
 
 }  // namespace internal

@@ -3,8 +3,8 @@
 
 namespace weir::internal {
 
-std::optional<Timestamp> CountCore::apply(Entry* entry, NullableBytes stored,
-                                          const Input& /*input*/, const Flow& flow) {
+StoreOperator::Applied CountCore::apply(Entry* entry, NullableBytes stored, const Input& /*input*/,
+                                        const Flow& flow) {
   std::int64_t count = 0;
   if (stored.size() == sizeof(count)) [[likely]] {
     count = load_be<std::int64_t>(stored.view().data());
@@ -12,29 +12,29 @@ std::optional<Timestamp> CountCore::apply(Entry* entry, NullableBytes stored,
     site_.task.fail(Error(Errc::kCorrupt, "a count in store " + store_.options().name + " has " +
                                               std::to_string(stored.size()) +
                                               " bytes instead of 8"));
-    return std::nullopt;
+    return {};
   }
   const Timestamp timestamp = later(*entry, stored, flow);
   char bytes[sizeof(count)];
   store_be(bytes, count + 1);
   if (!put(entry, ByteView(bytes, sizeof(bytes)), timestamp)) [[unlikely]] {
-    return std::nullopt;
+    return {};
   }
-  return timestamp;
+  return {.has_result = true, .timestamp = timestamp};
 }
 
-std::optional<Timestamp> CombineCore::apply(Entry* entry, NullableBytes stored, const Input& input,
-                                            const Flow& flow) {
+StoreOperator::Applied CombineCore::apply(Entry* entry, NullableBytes stored, const Input& input,
+                                          const Flow& flow) {
   scratch_.clear();
   const Timestamp timestamp = later(*entry, stored, flow);
   const Step step = combine(stored, input, flow, scratch_);
   if (step == Step::kFailed) {
-    return std::nullopt;
+    return {};
   }
   // A tombstone has the time of the record that caused it.
   const bool done = step == Step::kDelete ? put(entry, NullableBytes(), flow.record.timestamp)
                                           : put(entry, ByteView(scratch_), timestamp);
-  return done ? std::optional(timestamp) : std::nullopt;
+  return {.has_result = done, .timestamp = timestamp};
 }
 
 }  // namespace weir::internal

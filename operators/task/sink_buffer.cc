@@ -47,12 +47,14 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
     return;
   }
   // Headers are copied: those of a cached result do not outlive its flush.
-  bytes_.append(headers.encoded());
+  if (!headers.empty()) {
+    bytes_.append(headers.encoded());
+  }
   const std::uint32_t partition = choose_partition(mark);
   entries_.push_back({.begin = mark.begin,
-                      .key_end = mark.key_end,
-                      .value_end = value_end,
-                      .headers_end = bytes_.size(),
+                      .key_size = mark.key_end - mark.begin,
+                      .value_size = value_end - mark.key_end,
+                      .headers_size = bytes_.size() - value_end,
                       .timestamp = timestamp,
                       .header_count = headers.count(),
                       .partition = partition,
@@ -79,17 +81,13 @@ void SinkBuffer::flush(const Flow* flow) {
   refs_.resize(entries_.size());
   for (const Entry& entry : entries_) {
     RecordRef& ref = refs_[starts_[entry.partition]++];
-    const char* base = bytes_.data();
-    ref.key = entry.key_is_null
-                  ? NullableBytes()
-                  : NullableBytes(ByteView(base + entry.begin, entry.key_end - entry.begin));
-    ref.value =
-        entry.value_is_null
-            ? NullableBytes()
-            : NullableBytes(ByteView(base + entry.key_end, entry.value_end - entry.key_end));
+    const ByteView key(bytes_.data() + entry.begin, entry.key_size);
+    const ByteView value(key.data() + key.size(), entry.value_size);
+    ref.key = entry.key_is_null ? NullableBytes() : key;
+    ref.value = entry.value_is_null ? NullableBytes() : value;
     ref.timestamp = entry.timestamp;
-    ref.headers = HeadersView(ByteView(base + entry.value_end, entry.headers_end - entry.value_end),
-                              entry.header_count);
+    ref.headers =
+        HeadersView({value.data() + value.size(), entry.headers_size}, entry.header_count);
   }
   std::size_t begin = 0;
   for (std::uint32_t p = 0; p < counts_.size(); ++p) {

@@ -78,9 +78,8 @@ void StoreOperator::receive_one(const RecordView& record, std::uint64_t hash, Fl
     old_value_.assign(stored.view());
     old_value = ByteView(old_value_);
   }
-  if (const std::optional<Timestamp> timestamp = apply(entry, stored, input, flow);
-      timestamp.has_value()) {
-    cache_.updated(entry, old_value, *timestamp, flow);
+  if (const Applied applied = apply(entry, stored, input, flow); applied.has_result) {
+    cache_.updated(entry, old_value, applied.timestamp, flow);
   }
 }
 

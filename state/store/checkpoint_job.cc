@@ -123,7 +123,8 @@ Status CheckpointJob::build() {
   copy_frozen();
   std::vector<Frozen>& frozen = built_.frozen;
   frozen.insert(frozen.end(), preserved_.frozen.begin(), preserved_.frozen.end());
-  tbb::parallel_sort(frozen.begin(), frozen.end(), &CheckpointJob::before);
+  tbb::parallel_sort(frozen.begin(), frozen.end(),
+                     [](const Frozen& a, const Frozen& b) { return before(a, b); });
 
   std::size_t at = 0;
   const auto next = [&](StoreChange& change) {

@@ -1,6 +1,7 @@
 #include "state/store/checkpoint_job.h"
 #include "state/store/entries.h"
 #include "state/store/ordered_index.h"
+#include "state/store/radix_sort.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
@@ -68,7 +69,7 @@ std::vector<KeyValueStore::Entry*> KeyValueStore::take_pending() {
     entry->flags &= static_cast<std::uint8_t>(~kPending);
     order.emplace_back(entry->last_change, entry);
   }
-  std::sort(order.begin(), order.end());
+  radix_sort(order, [](const auto& item) { return item.first; });
   std::vector<Entry*> entries(order.size());
   std::transform(order.begin(), order.end(), entries.begin(),
                  [](const auto& item) { return item.second; });

@@ -16,8 +16,7 @@ namespace weir::internal {
 class CountCore : public StoreOperator {
  protected:
   using StoreOperator::StoreOperator;
-  std::optional<Timestamp> apply(Entry* entry, NullableBytes stored, const Input& input,
-                                 const Flow& flow) final;
+  Applied apply(Entry* entry, NullableBytes stored, const Input& input, const Flow& flow) final;
 };
 
 // The new value is computed from the stored one and the input.
@@ -25,8 +24,7 @@ class CombineCore : public StoreOperator {
  protected:
   using StoreOperator::StoreOperator;
   enum class Step { kStore, kDelete, kFailed };
-  std::optional<Timestamp> apply(Entry* entry, NullableBytes stored, const Input& input,
-                                 const Flow& flow) final;
+  Applied apply(Entry* entry, NullableBytes stored, const Input& input, const Flow& flow) final;
   // Appends the new value to `out` (empty on entry).
   virtual Step combine(NullableBytes stored, const Input& input, const Flow& flow,
                        std::string& out) = 0;
@@ -178,13 +176,13 @@ class TableAggregateNode final : public TableNode<K, A>, public Receiver<K, Chan
   }
 
  protected:
-  std::optional<Timestamp> apply(StoreOperator::Entry* entry, NullableBytes stored,
-                                 const StoreOperator::Input& input, const Flow& flow) override {
+  StoreOperator::Applied apply(StoreOperator::Entry* entry, NullableBytes stored,
+                               const StoreOperator::Input& input, const Flow& flow) override {
     const auto& change = *static_cast<const Change<V>*>(input.typed);
     std::optional<A> aggregate;
     if (!stored.is_null() &&
         !decode_own<A>(stored, aggregate, this->site_.task, "value in store")) {
-      return std::nullopt;
+      return {};
     }
     Timestamp timestamp = flow.record.timestamp;
     if (!stored.is_null() && (change.old_value.has_value() || change.new_value.has_value())) {
@@ -200,9 +198,9 @@ class TableAggregateNode final : public TableNode<K, A>, public Receiver<K, Chan
     const bool is_value = append_bytes(aggregate, scratch_);
     if (!this->put(entry, is_value ? NullableBytes(ByteView(scratch_)) : NullableBytes(),
                    is_value ? timestamp : flow.record.timestamp)) {
-      return std::nullopt;
+      return {};
     }
-    return timestamp;
+    return {.has_result = true, .timestamp = timestamp};
   }
 
  private:

@@ -59,9 +59,9 @@ class SinkBuffer {
  private:
   struct Entry {
     std::size_t begin;
-    std::size_t key_end;
-    std::size_t value_end;
-    std::size_t headers_end;
+    std::size_t key_size;
+    std::size_t value_size;
+    std::size_t headers_size;
     Timestamp timestamp;
     std::uint32_t header_count;
     std::uint32_t partition;

@@ -55,9 +55,14 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
   };
   // Applies one input and hands the result on.
   void update(const Input& input, Flow& flow);
-  // Writes the new value and returns the result's timestamp; nullopt: there is no result.
-  virtual std::optional<Timestamp> apply(Entry* entry, NullableBytes stored, const Input& input,
-                                         const Flow& flow) = 0;
+  // No std::optional: g++ 12 returns that through the stack, in a way that stalls for each record.
+  struct Applied {
+    bool has_result = false;
+    Timestamp timestamp = kNoTimestamp;  // the result's
+  };
+  // Writes the new value.
+  virtual Applied apply(Entry* entry, NullableBytes stored, const Input& input,
+                        const Flow& flow) = 0;
   [[gnu::always_inline]] bool put(Entry* entry, NullableBytes value, Timestamp timestamp) {
     Status done = store_.put(entry, value, timestamp);
     if (!done.ok()) [[unlikely]] {

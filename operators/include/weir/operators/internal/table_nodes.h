@@ -75,8 +75,8 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
 
  protected:
   // By order of offsets, whatever the timestamps (TAB-2).
-  std::optional<Timestamp> apply(StoreOperator::Entry* entry, NullableBytes stored,
-                                 const StoreOperator::Input& input, const Flow& flow) override {
+  StoreOperator::Applied apply(StoreOperator::Entry* entry, NullableBytes stored,
+                               const StoreOperator::Input& input, const Flow& flow) override {
     NullableBytes value = input.value;
     if (input.typed != nullptr) {
       scratch_.clear();
@@ -86,12 +86,12 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
     }
     if (skips_needless_tombstones_ && !this->site_.task.is_catching_up() && value.is_null() &&
         stored.is_null()) {
-      return std::nullopt;
+      return {};
     }
     if (!this->put(entry, value, flow.record.timestamp)) {
-      return std::nullopt;
+      return {};
     }
-    return flow.record.timestamp;
+    return {.has_result = true, .timestamp = flow.record.timestamp};
   }
 
  private:
