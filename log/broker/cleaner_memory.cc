@@ -1,38 +1,27 @@
 #include "log/broker/cleaner_memory.h"
 
+#include "log/record/text_fields.h"
+
 #include <fmt/format.h>
 
-#include <charconv>
 #include <string_view>
 
 namespace weir::log {
 namespace {
 
-std::string_view take(std::string_view& rest, char end) {
-  const std::size_t at = rest.find(end);
-  const std::string_view part = rest.substr(0, at);
-  rest.remove_prefix(at == std::string_view::npos ? rest.size() : at + 1);
-  return part;
-}
-
-bool parse(std::string_view text, std::int64_t* value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *value);
-  return error == std::errc() && end == text.data() + text.size() && *value >= 0;
-}
-
 Result<TombstoneHorizons> parse_horizons(std::string_view text, const std::string& path) {
   TombstoneHorizons horizons;
   std::int64_t count = 0;
-  if (take(text, '\n') != "0" || !parse(take(text, '\n'), &count)) {
+  if (take_field(text, '\n') != "0" || !parse_natural(take_field(text, '\n'), &count)) {
     return Error(Errc::kCorrupt, fmt::format("{} does not start with version 0 and a count", path));
   }
   for (std::int64_t i = 0; i < count; ++i) {
-    std::string_view line = take(text, '\n');
-    const Result<Uuid> id = Uuid::parse(take(line, ' '));
+    std::string_view line = take_field(text, '\n');
+    const Result<Uuid> id = Uuid::parse(take_field(line, ' '));
     std::int64_t partition = 0;
     std::int64_t offset = 0;
-    if (!id.ok() || !parse(take(line, ' '), &partition) || partition > INT32_MAX ||
-        !parse(line, &offset)) {
+    if (!id.ok() || !parse_natural(take_field(line, ' '), &partition) || partition > INT32_MAX ||
+        !parse_natural(line, &offset)) {
       return Error(Errc::kCorrupt, fmt::format("{}: line {} is no horizon", path, i + 3));
     }
     horizons[{*id, PartitionId(static_cast<std::int32_t>(partition))}] = Offset(offset);

@@ -1,11 +1,12 @@
 #include "log/broker/scrubber.h"
 
+#include "log/record/text_fields.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <utility>
 
@@ -19,21 +20,10 @@ constexpr std::int64_t kRememberEveryMs = 60'000;
 constexpr auto kIdleWait = std::chrono::hours(1);
 constexpr std::size_t kDamageMax = 100'000;  // ranges that are remembered over a restart
 
-bool parse(std::string_view text, std::int64_t* value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-std::string_view take(std::string_view& rest, char end) {
-  const std::size_t at = rest.find(end);
-  const std::string_view part = rest.substr(0, at);
-  rest.remove_prefix(at == std::string_view::npos ? rest.size() : at + 1);
-  return part;
-}
-
 bool parse_partition(std::string_view topic, std::string_view index, TopicPartition* name) {
   std::int64_t partition = 0;
-  if (topic.empty() || !parse(index, &partition) || partition < 0 || partition > INT32_MAX) {
+  if (topic.empty() || !parse_decimal(index, &partition) || partition < 0 ||
+      partition > INT32_MAX) {
     return false;
   }
   *name = {std::string(topic), PartitionId(static_cast<std::int32_t>(partition))};
@@ -42,14 +32,15 @@ bool parse_partition(std::string_view topic, std::string_view index, TopicPartit
 
 // "<topic id> <partition> <segment> <position> <end> <from> <to> <what>"
 bool parse_damage(std::string_view line, ScrubMemory& memory) {
-  const Result<Uuid> id = Uuid::parse(take(line, ' '));
+  const Result<Uuid> id = Uuid::parse(take_field(line, ' '));
   std::int64_t partition = 0;
-  if (!id.ok() || !parse(take(line, ' '), &partition) || partition < 0 || partition > INT32_MAX) {
+  if (!id.ok() || !parse_decimal(take_field(line, ' '), &partition) || partition < 0 ||
+      partition > INT32_MAX) {
     return false;
   }
   std::int64_t numbers[5] = {};
   for (std::int64_t& number : numbers) {
-    if (!parse(take(line, ' '), &number) || number < 0) {
+    if (!parse_decimal(take_field(line, ' '), &number) || number < 0) {
       return false;
     }
   }
@@ -66,27 +57,28 @@ Result<ScrubMemory> parse_scrub_memory(std::string_view text, const std::string&
     return Error(Errc::kCorrupt, fmt::format("{}: {}; the next scrub makes it anew", path, what));
   };
   ScrubMemory memory;
-  if (take(text, '\n') != "0") {
+  if (take_field(text, '\n') != "0") {
     return corrupt("does not start with version 0");
   }
-  std::string_view pass = take(text, '\n');
-  if (!parse(take(pass, ' '), &memory.pass_began)) {
+  std::string_view pass = take_field(text, '\n');
+  if (!parse_decimal(take_field(pass, ' '), &memory.pass_began)) {
     return corrupt("its second line is no time");
   }
   if (!pass.empty()) {
     TopicPartition cursor;
-    const std::string_view topic = take(pass, ' ');
+    const std::string_view topic = take_field(pass, ' ');
     if (!parse_partition(topic, pass, &cursor)) {
       return corrupt("its second line names no partition");
     }
     memory.cursor = std::move(cursor);
   }
   std::int64_t count = 0;
-  if (!parse(take(text, '\n'), &count)) {
+  if (!parse_decimal(take_field(text, '\n'), &count)) {
     return corrupt("its third line is no number");
   }
   for (std::int64_t i = 0; i < count; ++i) {
-    if (text.find('\n') == std::string_view::npos || !parse_damage(take(text, '\n'), memory)) {
+    if (text.find('\n') == std::string_view::npos ||
+        !parse_damage(take_field(text, '\n'), memory)) {
       return corrupt(fmt::format("line {} is no damaged range", i + 4));
     }
   }

@@ -8,7 +8,7 @@ namespace weir::log {
 namespace {
 
 // now - lag without overflow: a lag may say "any".
-Timestamp before(Timestamp now, std::int64_t lag) {
+Timestamp time_ago(Timestamp now, std::int64_t lag) {
   Timestamp result = 0;
   return __builtin_sub_overflow(now, lag, &result) ? INT64_MIN : result;
 }
@@ -35,8 +35,8 @@ CleanableRange cleanable_range(std::span<const SegmentFacts> sealed,
   range.first_dirty =
       checkpoint && *checkpoint >= start && *checkpoint <= last ? *checkpoint : start;
   range.end = start;
-  const Timestamp young = before(now, settings.min_compaction_lag_ms);
-  const Timestamp overdue = before(now, settings.max_compaction_lag_ms);
+  const Timestamp young = time_ago(now, settings.min_compaction_lag_ms);
+  const Timestamp overdue = time_ago(now, settings.max_compaction_lag_ms);
   bool is_overdue = false;
   for (const SegmentFacts& segment : sealed) {
     const bool is_dirty = segment.end > range.first_dirty;

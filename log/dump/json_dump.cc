@@ -22,7 +22,7 @@ using Json = JsonStream::Json;
 // Open files that are kept between walks, oldest first: those are what a running process deletes.
 constexpr std::size_t kOpenFilesMax = 512;
 
-struct Segment {
+struct ListedSegment {
   const DumpFile* file = nullptr;
   std::shared_ptr<File> log;  // null: opened for each walk
   Offset base;
@@ -108,7 +108,7 @@ class JsonDump {
   // Walks all segments and calls visit(segment, batch or range). Errors: kIo, visit's.
   template <class Visit>
   Status walk(const Visit& visit) {
-    for (Segment& segment : segments_) {
+    for (ListedSegment& segment : segments_) {
       std::shared_ptr<File> log = segment.log;
       if (!log) {
         Result<std::shared_ptr<File>> opened =
@@ -134,7 +134,7 @@ class JsonDump {
   // Walks the batches alone.
   template <class Visit>
   Status walk_batches(const Visit& visit) {
-    return walk([&](const Segment& segment, const WalkItem& item) {
+    return walk([&](const ListedSegment& segment, const WalkItem& item) {
       if (const auto* batch = std::get_if<WalkedBatch>(&item)) {
         visit(segment, *batch);
       }
@@ -142,7 +142,7 @@ class JsonDump {
   }
 
   Status look_through() {
-    return walk([&](const Segment&, const WalkItem& item) {
+    return walk([&](const ListedSegment&, const WalkItem& item) {
       if (const auto* batch = std::get_if<WalkedBatch>(&item)) {
         contents_.next_offset = batch->header.next_offset().value();
         contents_.has_batches = true;
@@ -157,7 +157,7 @@ class JsonDump {
   void write_segments() {
     json_.key("segments");
     json_.open("[");
-    for (const Segment& segment : segments_) {
+    for (const ListedSegment& segment : segments_) {
       parts_.write_segment(*segment.file, segment.valid_bytes);
     }
     json_.close("]");
@@ -167,7 +167,7 @@ class JsonDump {
     json_.key("batches");
     json_.open("[");
     if (contents_.has_batches) {
-      WEIR_TRY(walk_batches([&](const Segment& segment, const WalkedBatch& batch) {
+      WEIR_TRY(walk_batches([&](const ListedSegment& segment, const WalkedBatch& batch) {
         Json json;
         json["segment"] = segment.file->name;
         json["position"] = batch.position;
@@ -183,7 +183,7 @@ class JsonDump {
     json_.key("control");
     json_.open("[");
     if (contents_.has_control) {
-      WEIR_TRY(walk_batches([&](const Segment&, const WalkedBatch& batch) {
+      WEIR_TRY(walk_batches([&](const ListedSegment&, const WalkedBatch& batch) {
         if (batch.header.is_control()) {
           write_records_of(batch);
         }
@@ -200,7 +200,7 @@ class JsonDump {
     json_.key("records");
     json_.open("[");
     if (contents_.has_batches) {
-      WEIR_TRY(walk_batches([&](const Segment&, const WalkedBatch& batch) {
+      WEIR_TRY(walk_batches([&](const ListedSegment&, const WalkedBatch& batch) {
         if (!batch.header.is_control()) {
           write_records_of(batch);
         }
@@ -217,7 +217,7 @@ class JsonDump {
     json_.key("decoded");
     json_.open("[");
     if (contents_.has_batches) {
-      WEIR_TRY(walk_batches([&](const Segment&, const WalkedBatch& batch) {
+      WEIR_TRY(walk_batches([&](const ListedSegment&, const WalkedBatch& batch) {
         if (batch.header.is_control() || !decode(batch).ok()) {
           return;
         }
@@ -260,7 +260,7 @@ class JsonDump {
     json_.open("[");
     if (contents_.has_transactions) {
       std::unordered_map<ProducerId, Offset> open;  // to the first offset
-      WEIR_TRY(walk_batches([&](const Segment&, const WalkedBatch& batch) {
+      WEIR_TRY(walk_batches([&](const ListedSegment&, const WalkedBatch& batch) {
         const BatchHeader& header = batch.header;
         if (!header.is_transactional()) {
           return;
@@ -305,7 +305,7 @@ class JsonDump {
     json_.key("damaged");
     json_.open("[");
     if (contents_.has_damage) {
-      WEIR_TRY(walk([&](const Segment& segment, const WalkItem& item) {
+      WEIR_TRY(walk([&](const ListedSegment& segment, const WalkItem& item) {
         if (const auto* range = std::get_if<DamagedRange>(&item)) {
           write_range(segment, *range);
           return;
@@ -323,7 +323,7 @@ class JsonDump {
     return Status();
   }
 
-  void write_range(const Segment& segment, const DamagedRange& range) {
+  void write_range(const ListedSegment& segment, const DamagedRange& range) {
     Json json;
     json["segment"] = segment.file->name;
     json["position"] = range.position;
@@ -340,7 +340,7 @@ class JsonDump {
   const RecordDecoder decoder_;
   JsonStream json_;
   JsonFiles parts_;
-  std::vector<Segment> segments_;
+  std::vector<ListedSegment> segments_;
   Contents contents_;
   RecordViews records_;
   SharedBytes decompressed_;

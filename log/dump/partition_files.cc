@@ -1,12 +1,13 @@
 #include "log/dump/partition_files.h"
 
+#include "log/record/text_fields.h"
+
 #include <weir/runtime/assert.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <optional>
 
 namespace weir::log {
@@ -17,9 +18,7 @@ constexpr std::size_t kReadBytes = 64U << 10U;
 template <class Number>
 std::optional<Number> parse_number(std::string_view text) {
   Number number{};
-  const char* const end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+  return parse_decimal(text, &number) ? std::optional(number) : std::nullopt;
 }
 
 // The next line, taken off `text`.

@@ -1,11 +1,12 @@
 #include "log/durability/unserved_batches.h"
 
+#include "log/record/text_fields.h"
+
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <iterator>
 #include <optional>
 
@@ -23,10 +24,7 @@ std::optional<UnservedBatches::Name> parse_name(std::string_view text) {
   }
   const Result<Uuid> id = Uuid::parse(text.substr(0, kIdLength));
   std::int32_t partition = 0;
-  const std::string_view number = text.substr(kIdLength + 1);
-  const auto [end, error] =
-      std::from_chars(number.data(), number.data() + number.size(), partition);
-  if (!id.ok() || error != std::errc() || end != number.data() + number.size() || partition < 0) {
+  if (!id.ok() || !parse_natural(text.substr(kIdLength + 1), &partition)) {
     return std::nullopt;
   }
   return UnservedBatches::Name(*id, PartitionId(partition));

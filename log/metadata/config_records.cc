@@ -1,6 +1,6 @@
 #include "log/metadata/config_records.h"
 
-#include <charconv>
+#include "log/record/text_fields.h"
 
 namespace weir::log {
 namespace {
@@ -11,9 +11,7 @@ const std::string kInternalSegmentBytes = "internal.segment.bytes";
 bool is_below_kafkas_minimum(const std::string& segment_bytes) {
   constexpr std::int64_t kMinimum = 1 << 20;  // of segment.bytes in LogConfig of Kafka 4
   std::int64_t bytes = 0;
-  const char* const end = segment_bytes.data() + segment_bytes.size();
-  const auto [stop, error] = std::from_chars(segment_bytes.data(), end, bytes);
-  return error == std::errc() && stop == end && bytes < kMinimum;
+  return parse_decimal(segment_bytes, &bytes) && bytes < kMinimum;
 }
 
 }  // namespace

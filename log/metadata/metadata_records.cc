@@ -19,7 +19,7 @@ enum Type : std::uint32_t {
   kProducerIds = 15,
 };
 
-void begin(WireWriter& out, std::uint32_t type, std::uint32_t version) {
+void write_type(WireWriter& out, std::uint32_t type, std::uint32_t version) {
   out.uvarint(kFrameVersion);
   out.uvarint(type);
   out.uvarint(version);
@@ -31,7 +31,7 @@ struct Encoder {
   WireWriter out;
 
   void operator()(const RegisterBrokerMetadataRecord& record) {
-    begin(out, kRegisterBroker, 4);
+    write_type(out, kRegisterBroker, 4);
     out.integer(record.broker_id);
     out.integer(std::int8_t{0});  // isMigratingZkBroker
     out.uuid(record.incarnation_id);
@@ -53,13 +53,13 @@ struct Encoder {
     out.uuid(record.directory);
   }
   void operator()(const TopicMetadataRecord& record) {
-    begin(out, kTopic, 0);
+    write_type(out, kTopic, 0);
     out.compact_string(record.name);
     out.uuid(record.topic_id);
     out.uvarint(kNoTaggedFields);
   }
   void operator()(const PartitionMetadataRecord& record) {
-    begin(out, kPartition, 1);
+    write_type(out, kPartition, 1);
     out.integer(record.partition_id.value());
     out.uuid(record.topic_id);
     for (int list = 0; list < 2; ++list) {  // replicas, isr: the leader alone
@@ -76,7 +76,7 @@ struct Encoder {
     out.uvarint(kNoTaggedFields);
   }
   void operator()(const ConfigMetadataRecord& record) {
-    begin(out, kConfig, 0);
+    write_type(out, kConfig, 0);
     out.integer(record.resource_type);
     out.compact_string(record.resource_name);
     out.compact_string(record.name);
@@ -84,7 +84,7 @@ struct Encoder {
     out.uvarint(kNoTaggedFields);
   }
   void operator()(const PartitionChangeMetadataRecord& record) {
-    begin(out, kPartitionChange, 0);
+    write_type(out, kPartitionChange, 0);
     out.integer(record.partition_id.value());
     out.uuid(record.topic_id);
     if (record.leader) {
@@ -97,18 +97,18 @@ struct Encoder {
     }
   }
   void operator()(const RemoveTopicMetadataRecord& record) {
-    begin(out, kRemoveTopic, 0);
+    write_type(out, kRemoveTopic, 0);
     out.uuid(record.topic_id);
     out.uvarint(kNoTaggedFields);
   }
   void operator()(const FeatureLevelMetadataRecord& record) {
-    begin(out, kFeatureLevel, 0);
+    write_type(out, kFeatureLevel, 0);
     out.compact_string(record.name);
     out.integer(record.level);
     out.uvarint(kNoTaggedFields);
   }
   void operator()(const ProducerIdsMetadataRecord& record) {
-    begin(out, kProducerIds, 0);
+    write_type(out, kProducerIds, 0);
     out.integer(record.broker_id);
     out.integer(record.broker_epoch);
     out.integer(record.next_producer_id.value());

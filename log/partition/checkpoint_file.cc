@@ -1,25 +1,13 @@
 #include "log/partition/checkpoint_file.h"
 
+#include "log/record/text_fields.h"
+
 #include <fmt/core.h>
 
-#include <charconv>
 #include <string_view>
 
 namespace weir::log {
 namespace {
-
-template <class T>
-bool parse(std::string_view text, T* value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), *value);
-  return error == std::errc() && end == text.data() + text.size();
-}
-
-std::string_view next_line(std::string_view& rest) {
-  const std::size_t end = rest.find('\n');
-  const std::string_view line = rest.substr(0, end);
-  rest.remove_prefix(end == std::string_view::npos ? rest.size() : end + 1);
-  return line;
-}
 
 // "<topic> <partition> <offset>"; the topic has no spaces.
 bool parse_entry(std::string_view line, OffsetCheckpoint& offsets) {
@@ -28,8 +16,8 @@ bool parse_entry(std::string_view line, OffsetCheckpoint& offsets) {
   std::int32_t partition = 0;
   std::int64_t offset = 0;
   if (first == std::string_view::npos || first == 0 ||
-      !parse(line.substr(first + 1, last - first - 1), &partition) ||
-      !parse(line.substr(last + 1), &offset)) {
+      !parse_decimal(line.substr(first + 1, last - first - 1), &partition) ||
+      !parse_decimal(line.substr(last + 1), &offset)) {
     return false;
   }
   offsets[TopicPartition{std::string(line.substr(0, first)), PartitionId(partition)}] =
@@ -59,14 +47,14 @@ Result<OffsetCheckpoint> parse_offset_checkpoint(std::string_view text, std::str
                  fmt::format("{}: {}; remove the file to have it rebuilt", name, what));
   };
   std::uint64_t count = 0;
-  if (next_line(rest) != "0") {
+  if (take_field(rest, '\n') != "0") {
     return corrupt("does not start with version 0");
   }
-  if (!parse(next_line(rest), &count)) {
+  if (!parse_decimal(take_field(rest, '\n'), &count)) {
     return corrupt("its second line is no number");
   }
   for (std::uint64_t i = 0; i < count; ++i) {
-    if (!parse_entry(next_line(rest), offsets)) {
+    if (!parse_entry(take_field(rest, '\n'), offsets)) {
       return corrupt(fmt::format("line {} is not 'topic partition offset'", i + 3));
     }
   }

@@ -1,6 +1,7 @@
 #include "log/partition/partition_folder.h"
 
-#include <charconv>
+#include "log/record/text_fields.h"
+
 #include <string>
 #include <system_error>
 
@@ -12,9 +13,7 @@ std::optional<TopicPartition> parse_partition_folder(std::string_view folder) {
     return std::nullopt;
   }
   std::int32_t partition = 0;
-  const char* end = folder.data() + folder.size();
-  const auto [stop, error] = std::from_chars(folder.data() + dash + 1, end, partition);
-  if (error != std::errc() || stop != end || partition < 0) {
+  if (!parse_natural(folder.substr(dash + 1), &partition)) {
     return std::nullopt;
   }
   return TopicPartition{std::string(folder.substr(0, dash)), PartitionId(partition)};

@@ -1,10 +1,10 @@
 #include "log/segment/segment_names.h"
 
+#include "log/record/text_fields.h"
+
 #include <weir/runtime/assert.h>
 
 #include <fmt/format.h>
-
-#include <charconv>
 
 namespace weir::log {
 namespace {
@@ -27,9 +27,7 @@ std::optional<Offset> parse_segment_file_name(std::string_view name, std::string
     return std::nullopt;
   }
   std::int64_t base = 0;
-  const char* const end = name.data() + kDigits;
-  const auto [stop, error] = std::from_chars(name.data(), end, base);
-  if (error != std::errc() || stop != end || base < 0) {
+  if (!parse_natural(name.substr(0, kDigits), &base)) {
     return std::nullopt;
   }
   return Offset(base);
