@@ -1,50 +1,3 @@
-# Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
-# others.
-find_program(WEIR_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
-if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS OR WEIR_GROUP_SOURCES)
-  find_program(WEIR_PYTHON NAMES python3 REQUIRED)
-endif()
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
-
-# weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, and in
-# groups of source files. Call it last.
-function(weir_compile_fast target)
-  weir_compile_in_groups(${target})
-  if(NOT WEIR_PRECOMPILE)
-    return()
-  endif()
-  if(target STREQUAL weir_runtime)
-    target_precompile_headers(${target} PRIVATE <cmake/precompiled.h>)
-  else()
-    target_precompile_headers(${target} REUSE_FROM weir_runtime)
-  endif()
-endfunction()
-
-# weir_compile_in_groups(TARGET): its .cc files together, as scripts/compile_groups.py puts them (WEIR_GROUP_SOURCES).
-# When a name that a file got since the last configuration clashes with one of its group, configure again.
-function(weir_compile_in_groups target)
-  if(NOT WEIR_GROUP_SOURCES)
-    return()
-  endif()
-  get_target_property(sources ${target} SOURCES)
-  set(others ${sources})
-  list(FILTER sources INCLUDE REGEX "^[^$]*\\.cc$")
-  list(FILTER others EXCLUDE REGEX "^[^$]*\\.cc$")
-  set(paths "")
-  foreach(source IN LISTS sources)
-    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
-    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-    list(APPEND paths ${source})
-  endforeach()
-  execute_process(COMMAND ${WEIR_PYTHON} scripts/compile_groups.py ${PROJECT_BINARY_DIR}/groups/${target} ${paths}
-    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE grouped OUTPUT_STRIP_TRAILING_WHITESPACE
-    COMMAND_ERROR_IS_FATAL ANY)
-  string(REPLACE "\n" ";" grouped "${grouped}")
-  list(TRANSFORM grouped PREPEND "${PROJECT_SOURCE_DIR}/" REGEX "^[^/]")
-  set_target_properties(${target} PROPERTIES SOURCES "${grouped};${others}")
-  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
-endfunction()
-
 # weir_library(NAME [DEPENDS folder...] [LINK_PUBLIC target...] [LINK_PRIVATE target...] [EXCLUDE regex])
 #
 # One call per top-level folder: static library weir::NAME from every .cc below NAME/, public headers
@@ -102,6 +55,13 @@ function(weir_proto library proto)
   target_include_directories(weir_${library} SYSTEM PRIVATE ${generated})
 endfunction()
 
+# weir_test_code(TARGET): compiled as tests are, with their options and precompiled headers. Call it last.
+function(weir_test_code target)
+  target_link_libraries(${target} PRIVATE weir_warnings weir_test_options)
+  target_precompile_headers(${target} REUSE_FROM weir_test_main)
+  weir_compile_in_groups(${target})
+endfunction()
+
 # weir_tests(FOLDER DEPENDS target...): one test program from every *_test.cc below tests/FOLDER.
 function(weir_tests folder)
   cmake_parse_arguments(arg "" "" "DEPENDS;LABELS" ${ARGN})
@@ -119,13 +79,8 @@ function(weir_tests folder)
   endif()
   string(REPLACE "/" "_" program ${folder}_tests)
   add_executable(${program} ${sources})
-  target_include_directories(${program} PRIVATE ${PROJECT_SOURCE_DIR})
-  # Relative to the project's root, where tests/support/test_main.cc goes before any test.
-  file(RELATIVE_PATH bin_dir ${PROJECT_SOURCE_DIR} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  target_compile_definitions(${program} PRIVATE WEIR_TEST_DATA="tests/data" WEIR_BIN_DIR="${bin_dir}")
-  target_link_libraries(${program} PRIVATE ${arg_DEPENDS} weir_warnings weir_test_main)
-  target_precompile_headers(${program} REUSE_FROM weir_test_main)
-  weir_compile_in_groups(${program})
+  target_link_libraries(${program} PRIVATE ${arg_DEPENDS} weir_test_main)
+  weir_test_code(${program})
   weir_register_tests(${program} TIMEOUT 600 LABELS ${folder} ${arg_LABELS})
 endfunction()
 

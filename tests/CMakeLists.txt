@@ -1,15 +1,20 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
+add_library(weir_test_options INTERFACE)
+target_include_directories(weir_test_options INTERFACE ${PROJECT_SOURCE_DIR})
+target_link_libraries(weir_test_options INTERFACE GTest::gmock GTest::gtest fmt::fmt)
+# What is locked in a test is plain to see; the analysis is for the libraries.
+target_compile_options(weir_test_options INTERFACE ${WEIR_TEST_OPTIONS} $<$<CXX_COMPILER_ID:Clang>:-Wno-thread-safety>)
+# Relative to the project's root, where support/test_main.cc goes before any test.
+file(RELATIVE_PATH bin_dir ${PROJECT_SOURCE_DIR} ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
+target_compile_definitions(weir_test_options INTERFACE WEIR_TEST_DATA="tests/data" WEIR_BIN_DIR="${bin_dir}")
+
 # main() and GoogleTest's precompiled headers, shared by every test program.
 add_library(weir_test_main STATIC support/test_main.cc)
 set_source_files_properties(support/test_main.cc PROPERTIES
   COMPILE_DEFINITIONS WEIR_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_include_directories(weir_test_main PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(weir_test_main PUBLIC GTest::gmock GTest::gtest PRIVATE fmt::fmt weir_warnings)
-target_compile_options(weir_test_main PUBLIC ${WEIR_TEST_OPTIONS})
-# What is locked in a test is plain to see; the analysis is for the libraries.
-target_compile_options(weir_test_main PUBLIC $<$<CXX_COMPILER_ID:Clang>:-Wno-thread-safety>)
+target_link_libraries(weir_test_main PRIVATE weir_warnings weir_test_options)
 target_precompile_headers(weir_test_main PRIVATE
   <cmake/precompiled.h> <gtest/gtest.h> <gmock/gmock.h> <nlohmann/json.hpp>)
 

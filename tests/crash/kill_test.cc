@@ -21,7 +21,7 @@
 
 // kill -9 of a pipeline on the real disk, at named points and at any time, over and over on the
 // same directory. After each the log and the store are compared with what was promised.
-namespace weir::crash {
+namespace weir::crash::kill_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -320,4 +320,4 @@ TEST(CrashKill, LosesNothingAcknowledgedAndRepeatsOnlyWhatIsBehindTheLastCommit)
 }
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::kill_test

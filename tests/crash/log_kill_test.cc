@@ -11,7 +11,7 @@
 
 // kill -9 of a process that uses the log alone, on the real disk, at named points and at any time,
 // over and over on the same directory. After each the directory is compared with what was promised.
-namespace weir::crash {
+namespace weir::crash::log_kill_test {
 namespace {
 
 constexpr std::array kLogPoints = {Point::kAppend, Point::kRoll,           Point::kSync,
@@ -130,4 +130,4 @@ TEST(LogKill, LosesNothingThatWasAppended) {
 }
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::log_kill_test

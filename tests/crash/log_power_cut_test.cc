@@ -25,7 +25,7 @@
 // The log alone on a disk in memory: the power goes, or the process is killed, at every change of
 // the disk of a workload, then again while it recovers and while it goes on. After each start the
 // directory is compared with what was promised (support/log_ledger.h).
-namespace weir::crash {
+namespace weir::crash::log_power_cut_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -656,4 +656,4 @@ TEST_P(LogPowerCut, LosesNothingPromisedWhereverItComes) {
 INSTANTIATE_TEST_SUITE_P(Shard, LogPowerCut, ::testing::Range(0, kShards));
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::log_power_cut_test

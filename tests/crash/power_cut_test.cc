@@ -20,7 +20,7 @@
 
 // The power goes at any write, sync, rename or removal of a whole machine: log, word count, store
 // and RocksDB on one disk in memory that loses what was not synced.
-namespace weir::crash {
+namespace weir::crash::power_cut_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -287,4 +287,4 @@ TEST_P(CrashPowerCut, LosesNothingAcknowledgedWhereverItComes) {
 INSTANTIATE_TEST_SUITE_P(Shard, CrashPowerCut, ::testing::Range(0, kShards));
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::power_cut_test

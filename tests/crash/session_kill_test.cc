@@ -11,7 +11,7 @@
 
 // kill -9 in the middle of 1,000 sessions with 10 % failures, between the steps of a commit and at
 // any time, over and over on the same directory: no inversion, no skip (session-workers 2.11).
-namespace weir::crash {
+namespace weir::crash::session_kill_test {
 namespace {
 
 std::vector<Point> points_of(Guarantee guarantee) {
@@ -111,4 +111,4 @@ TEST(SessionKill, S2_12_ExactlyOnceNothingIsRepeatedWhereverTheProcessIsKilled) 
 }
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::session_kill_test

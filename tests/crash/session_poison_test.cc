@@ -16,7 +16,7 @@
 #include <vector>
 
 // A handler that aborts the process whenever it gets one message (session-workers T6).
-namespace weir::crash {
+namespace weir::crash::session_poison_test {
 namespace {
 
 using Handled = std::map<std::string, std::vector<std::int64_t>>;  // numbers, by session
@@ -137,4 +137,4 @@ TEST(SessionKill, T6_AMessageThatEndsTheProcessThreeTimesIsADeadLetter) {
 }
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::session_poison_test

@@ -19,7 +19,7 @@
 // each: all of a transaction or nothing (T1, T2, T4), no committed offset is lost (G1), the table
 // has the last value of each key and nothing that was deleted (P12, P14), the window is a run of
 // its newest records (P9).
-namespace weir::crash {
+namespace weir::crash::transaction_kill_test {
 namespace {
 
 const std::vector<Point> kTransactionPoints = {
@@ -264,4 +264,4 @@ TEST(TransactionKill, ShowsAllOrNothingAndLosesNothing) {
 }
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::transaction_kill_test

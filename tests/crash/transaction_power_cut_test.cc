@@ -20,7 +20,7 @@
 // the disk of a workload, then again while the log recovers. After each start every read_committed
 // reader and every group sees all of a transaction or nothing (T1, T2, T4), what was committed is
 // there, and what a reader saw stays.
-namespace weir::crash {
+namespace weir::crash::transaction_power_cut_test {
 namespace {
 
 using testing::ManualClock;
@@ -311,4 +311,4 @@ TEST_P(TransactionPowerCut, ShowsAllOfATransactionOrNothing) {
 INSTANTIATE_TEST_SUITE_P(Shard, TransactionPowerCut, ::testing::Range(0, kShards));
 
 }  // namespace
-}  // namespace weir::crash
+}  // namespace weir::crash::transaction_power_cut_test

@@ -1,4 +1,5 @@
 #include "tests/fuzz/fuzz.h"
+#include "tests/support/size_of_run.h"
 
 #include <algorithm>
 #include <atomic>
@@ -18,7 +19,7 @@
 // An allocation beyond the fuzzer's bound ends the run.
 //
 // Usage: x_fuzz_replay ROUNDS FOLDER...      WEIR_TEST_SEED repeats a run. ROUNDS: damaged copies
-// of each file.
+// of each file, a fifth of them under a sanitizer.
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
@@ -48,14 +49,6 @@ void* allocate(std::size_t size, std::size_t alignment) {
     throw std::bad_alloc();
   }
   return memory;
-}
-
-std::uint64_t seed() {
-  if (const char* given = std::getenv("WEIR_TEST_SEED"); given != nullptr) {
-    return std::strtoull(given, nullptr, 10);
-  }
-  std::random_device device;
-  return (std::uint64_t{device()} << 32U) | device();
 }
 
 // One to eight changes: a byte, a cut, a piece doubled.
@@ -112,11 +105,12 @@ void operator delete(void* memory, std::size_t /*size*/, std::align_val_t /*alig
 }
 
 int main(int argc, char** argv) {
-  const std::uint64_t first_seed = seed();
+  const std::uint64_t first_seed = weir::testing::seed_of_run();
   std::printf("seed %llu\n", static_cast<unsigned long long>(first_seed));
   std::fflush(stdout);
   std::mt19937_64 random(first_seed);
-  const int rounds = argc > 1 ? std::atoi(argv[1]) : 0;
+  const int asked = argc > 1 ? std::atoi(argv[1]) : 0;
+  const int rounds = std::max(weir::testing::rounds(asked, asked), 2);  // one of each half
   int files = 0;
   run("");
   for (int i = 2; i < argc; ++i) {
@@ -136,5 +130,5 @@ int main(int argc, char** argv) {
     }
   }
   std::printf("%d files, each whole and damaged %d times\n", files, rounds);
-  return files > 0 && rounds > 0 ? 0 : 1;
+  return files > 0 && asked > 0 ? 0 : 1;
 }

@@ -11,7 +11,7 @@
 // At least once: whatever fails and wherever the process dies, no count is ever too low, and what
 // is too high was repeated behind the last commit.
 
-namespace weir::test {
+namespace weir::test::app_faults_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -187,4 +187,4 @@ TEST(AppRandomLife, NeverCountsTooLittle) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::app_faults_test

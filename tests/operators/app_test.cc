@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::test {
+namespace weir::test::app_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -571,4 +571,4 @@ TEST(App, PublishesMetrics) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::app_test

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-namespace weir {
+namespace weir::application_state_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -112,4 +112,4 @@ TEST(ApplicationState, IsRemovedForGoodAndAlone) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::application_state_test

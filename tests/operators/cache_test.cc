@@ -14,7 +14,7 @@
 
 // streams-features 2.16 (CACHE-1 to CACHE-6) and the reference models of count and reduce.
 
-namespace weir::test {
+namespace weir::test::cache_test {
 namespace {
 
 using Text = std::string;
@@ -354,4 +354,4 @@ TEST_P(AggregateModel, CountAndReduceAgreeWithAMapOn100000RandomInputs) {
 INSTANTIATE_TEST_SUITE_P(CacheBytes, AggregateModel, ::testing::Values(0, 20'000, 10'485'760));
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::cache_test

@@ -7,7 +7,7 @@
 
 #include <string>
 
-namespace weir::test {
+namespace weir::test::describe_test {
 namespace {
 
 using Text = std::string;
@@ -236,4 +236,4 @@ TEST(Topic, KeepsNamesOfRunTimeOnce) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::describe_test

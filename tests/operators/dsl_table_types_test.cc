@@ -13,7 +13,7 @@
 // Programs with tables, branches and processors that must not compile (streams-features 5.4), each
 // beside one that must. What is wrong stands in the message.
 
-namespace weir {
+namespace weir::dsl_table_types_test {
 namespace {
 
 struct NoSerde {};
@@ -290,4 +290,4 @@ TEST(DslMistakes, BranchBehindDefaultBranchAndStreamsOfTwoBuildersAreReported) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::dsl_table_types_test

@@ -36,6 +36,9 @@ struct Serde<Commas<T>> {
   }
 };
 
+}  // namespace weir
+
+namespace weir::dsl_types_test {
 namespace {
 
 struct NoSerde {};
@@ -320,4 +323,4 @@ TEST(TopologyTestDriver, ReportsBytesThatAreNoValue) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::dsl_types_test

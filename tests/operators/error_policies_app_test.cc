@@ -63,7 +63,7 @@ struct Serde<test::Fragile> {
 };
 }  // namespace weir
 
-namespace weir::test {
+namespace weir::test::error_policies_app_test {
 namespace {
 
 Topology numbers() {
@@ -550,4 +550,4 @@ TEST(ExtractorAlone, UsePartitionTimeKnowsItBehindARestartAndFailsWithoutOne) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::error_policies_app_test

@@ -19,7 +19,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir::test {
+namespace weir::test::lanes_app_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -391,4 +391,4 @@ TEST(LanesApp, RunOnThreadsBesideTheTasks) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::lanes_app_test

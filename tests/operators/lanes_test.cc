@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir {
+namespace weir::lanes_test {
 namespace {
 
 using Text = std::string;
@@ -314,4 +314,4 @@ TEST(Lanes, RefuseWhatTheTopologySaysAndWhatCannotBe) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::lanes_test

@@ -7,7 +7,7 @@
 
 // Streams of topics with different numbers of partitions in an application, on several threads.
 
-namespace weir::test {
+namespace weir::test::merge_app_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -207,4 +207,4 @@ TEST(Merge, ProcessedWithAStoreWithoutRepartitionIsRefused) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::merge_app_test

@@ -8,7 +8,7 @@
 // count, reduce and aggregate of a stream, and a processor with a store, against plain loops
 // (streams-features 2.3, 2.7, 2.15, 2.18), through crashes, faults and restarts.
 
-namespace weir::test {
+namespace weir::test::model_aggregate_test {
 namespace {
 
 using MaybeText = std::optional<Text>;
@@ -237,4 +237,4 @@ TEST(ProcessorLife, ItsStoreAgreesThroughCrashes) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::model_aggregate_test

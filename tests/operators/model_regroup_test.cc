@@ -15,7 +15,7 @@
 // between the write of a change and that of the changelog makes the change a second time: the
 // chains of two lives then overlap, and the aggregate moves by what stands in the topic twice.
 
-namespace weir::test {
+namespace weir::test::model_regroup_test {
 namespace {
 
 using MaybeText = std::optional<Text>;
@@ -299,4 +299,4 @@ TEST(RegroupLife, AggregatesAreTheirChangesThroughCrashesOnSeveralPartitions) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::model_regroup_test

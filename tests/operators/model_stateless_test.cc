@@ -10,7 +10,7 @@
 // the loops make of the inputs behind the offset committed before it, and at least as much as it
 // committed.
 
-namespace weir::test {
+namespace weir::test::model_stateless_test {
 namespace {
 
 using MaybeText = std::optional<Text>;
@@ -226,4 +226,4 @@ TEST(StatelessLife, PlainTypesSeeNoNulls) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::model_stateless_test

@@ -9,7 +9,7 @@
 // 2.9). These operators are idempotent: whatever was repeated, once everything is processed a table
 // is exactly what its topic says.
 
-namespace weir::test {
+namespace weir::test::model_table_test {
 namespace {
 
 using MaybeText = std::optional<Text>;
@@ -216,4 +216,4 @@ TEST(TableLife, ToTableIsTheStreamsContent) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::model_table_test

@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace weir::internal {
+namespace weir::internal::partition_group_test {
 namespace {
 
 RecordBlock block(Offset first, std::vector<Timestamp> times, LeaderEpoch epoch = LeaderEpoch(0)) {
@@ -184,4 +184,4 @@ TEST(PartitionGroup, RefusesANegativeTimestampWhenItsTurnComes) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::partition_group_test

@@ -35,7 +35,7 @@ struct Serde<Touchy> {
   }
 };
 
-namespace test {
+namespace test::pipeline_edges_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -274,5 +274,5 @@ TEST(PipelineEdges, MistakesAreCollectedNotThrown) {
 }
 
 }  // namespace
-}  // namespace test
+}  // namespace test::pipeline_edges_test
 }  // namespace weir

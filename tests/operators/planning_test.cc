@@ -12,7 +12,7 @@
 #include <algorithm>
 #include <string>
 
-namespace weir::internal {
+namespace weir::internal::planning_test {
 namespace {
 
 using Text = std::string;
@@ -307,4 +307,4 @@ TEST(RecordedPlan, RefusesDamageAndNewerFormats) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::planning_test

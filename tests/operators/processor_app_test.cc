@@ -11,7 +11,7 @@
 // Processors in an application: their stores through restarts, their timers, their commits
 // (streams-features 2.15).
 
-namespace weir::test {
+namespace weir::test::processor_app_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -396,4 +396,4 @@ TEST(RequestCommit, CommitsAtTheNextChance) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::processor_app_test

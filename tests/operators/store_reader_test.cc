@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::test {
+namespace weir::test::store_reader_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -114,4 +114,4 @@ TEST(StoreReader, NamesWhatThereIs) {
 }
 
 }  // namespace
-}  // namespace weir::test
+}  // namespace weir::test::store_reader_test

@@ -5,10 +5,14 @@ find_package(CLI11 REQUIRED)
 add_executable(streams_cases main.cc case_file.cc values.cc functions.cc runner.cc stores.cc topologies.cc
                              aggregate_topologies.cc error_topologies.cc processor_topologies.cc
                              stateless_topologies.cc table_topologies.cc)
-weir_compile_fast(streams_cases)
 target_include_directories(streams_cases PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(streams_cases PRIVATE weir::operators weir::testing CLI11::CLI11
                                             nlohmann_json::nlohmann_json weir_warnings)
+if(WEIR_BUILD_TESTS)
+  weir_test_code(streams_cases)
+else()
+  weir_compile_fast(streams_cases)
+endif()
 
 if(WEIR_BUILD_TESTS AND "streams_cases" IN_LIST WEIR_TEST_PARTS)
   add_test(NAME streams_cases.recorded COMMAND streams_cases tests/data/streams

@@ -8,8 +8,7 @@
 
 // agg, words
 
-namespace weir::streams_cases {
-
+namespace weir::streams_cases::aggregate_topologies {
 namespace {
 
 template <class V>
@@ -148,9 +147,12 @@ constexpr std::array kOps{
 };
 
 }  // namespace
+}  // namespace weir::streams_cases::aggregate_topologies
 
-std::span<const OpBuilder> aggregate_topologies() {
-  return kOps;
+namespace weir::streams_cases {
+
+std::span<const OpBuilder> aggregate_ops() {
+  return aggregate_topologies::kOps;
 }
 
 }  // namespace weir::streams_cases

@@ -31,8 +31,7 @@ struct weir::Serde<weir::streams_cases::Picky> {
   }
 };
 
-namespace weir::streams_cases {
-
+namespace weir::streams_cases::error_topologies {
 namespace {
 
 constexpr Topic<MaybeText, MaybeText> kTexts{"in"};
@@ -167,9 +166,12 @@ constexpr std::array kOps{
 };
 
 }  // namespace
+}  // namespace weir::streams_cases::error_topologies
 
-std::span<const OpBuilder> error_topologies() {
-  return kOps;
+namespace weir::streams_cases {
+
+std::span<const OpBuilder> error_ops() {
+  return error_topologies::kOps;
 }
 
 }  // namespace weir::streams_cases

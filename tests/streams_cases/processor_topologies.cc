@@ -12,8 +12,7 @@
 
 // papi.*
 
-namespace weir::streams_cases {
-
+namespace weir::streams_cases::processor_topologies {
 namespace {
 
 constexpr Topic<MaybeText, MaybeText> kIn{"in"};
@@ -321,9 +320,12 @@ constexpr std::array kOps{
 };
 
 }  // namespace
+}  // namespace weir::streams_cases::processor_topologies
 
-std::span<const OpBuilder> processor_topologies() {
-  return kOps;
+namespace weir::streams_cases {
+
+std::span<const OpBuilder> processor_ops() {
+  return processor_topologies::kOps;
 }
 
 }  // namespace weir::streams_cases

@@ -8,8 +8,7 @@
 
 // stateless.*
 
-namespace weir::streams_cases {
-
+namespace weir::streams_cases::stateless_topologies {
 namespace {
 
 inline constexpr Topic<MaybeText, MaybeText> kIn{"in"};
@@ -225,9 +224,12 @@ constexpr std::array kOps{
 };
 
 }  // namespace
+}  // namespace weir::streams_cases::stateless_topologies
 
-std::span<const OpBuilder> stateless_topologies() {
-  return kOps;
+namespace weir::streams_cases {
+
+std::span<const OpBuilder> stateless_ops() {
+  return stateless_topologies::kOps;
 }
 
 }  // namespace weir::streams_cases

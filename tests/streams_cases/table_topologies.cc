@@ -7,8 +7,7 @@
 
 // table.*, tagg
 
-namespace weir::streams_cases {
-
+namespace weir::streams_cases::table_topologies {
 namespace {
 
 using LongTable = Table<Text, MaybeLong>;
@@ -163,9 +162,12 @@ constexpr std::array kOps{
 };
 
 }  // namespace
+}  // namespace weir::streams_cases::table_topologies
 
-std::span<const OpBuilder> table_topologies() {
-  return kOps;
+namespace weir::streams_cases {
+
+std::span<const OpBuilder> table_ops() {
+  return table_topologies::kOps;
 }
 
 }  // namespace weir::streams_cases

@@ -35,8 +35,7 @@ bool waits_for(const Waiting& waiting, std::string_view op) {
 
 Result<const OpBuilder*> find_builder(std::string_view op) {
   for (const std::span<const OpBuilder> family :
-       {stateless_topologies(), aggregate_topologies(), table_topologies(), processor_topologies(),
-        error_topologies()}) {
+       {stateless_ops(), aggregate_ops(), table_ops(), processor_ops(), error_ops()}) {
     for (const OpBuilder& builder : family) {
       if (builder.op == op) {
         return &builder;

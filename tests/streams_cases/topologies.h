@@ -71,11 +71,11 @@ struct OpBuilder {
   std::string_view op;
   Result<Topology> (*build)(const Description& description);
 };
-std::span<const OpBuilder> stateless_topologies();
-std::span<const OpBuilder> aggregate_topologies();
-std::span<const OpBuilder> table_topologies();
-std::span<const OpBuilder> processor_topologies();
-std::span<const OpBuilder> error_topologies();
+std::span<const OpBuilder> stateless_ops();
+std::span<const OpBuilder> aggregate_ops();
+std::span<const OpBuilder> table_ops();
+std::span<const OpBuilder> processor_ops();
+std::span<const OpBuilder> error_ops();
 
 // With which store a table is kept: "store" and its siblings.
 enum class StoreName { kGiven, kGenerated };

@@ -2,13 +2,15 @@
 
 #include <nlohmann/json.hpp>
 
+#include <concepts>
 #include <string>
 
 namespace nlohmann {
 
 // EXPECT_EQ(text, json["name"]): clang takes none of the library's operators for it.
-inline bool operator==(const std::string& text, const json& value) {
-  return value.is_string() && value.get_ref<const std::string&>() == text;
+template <std::same_as<json> Json>
+bool operator==(const std::string& text, const Json& value) {
+  return value.is_string() && value.template get_ref<const std::string&>() == text;
 }
 
 }  // namespace nlohmann

@@ -10,7 +10,7 @@
 // both, which end with a power cut, a kill or a close at any change of the disk: what was
 // acknowledged is there, save what the policy takes, and nothing that was gone is back.
 
-namespace weir::log {
+namespace weir::log::cleaner_lives_test {
 namespace {
 
 using test::apply;
@@ -325,4 +325,4 @@ TEST_P(CleanerLives, LoseNothingButWhatThePolicySays) {
 INSTANTIATE_TEST_SUITE_P(Shard, CleanerLives, ::testing::Range(0, 2));
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::cleaner_lives_test

@@ -14,7 +14,7 @@
 // Retention and compaction of a data directory: what goes, what a reader gets then, what is known
 // after a restart.
 
-namespace weir::log {
+namespace weir::log::cleaner_test {
 namespace {
 
 using std::chrono::hours;
@@ -725,4 +725,4 @@ TEST(Compaction, CommittedOffsetsSurviveAPassOverTheirTopic) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::cleaner_test

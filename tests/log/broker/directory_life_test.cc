@@ -10,7 +10,7 @@
 // What meets in the life of a directory: deletions beside creations, appends beside the close,
 // changes of topics without an answer, a process without descriptors.
 
-namespace weir::log {
+namespace weir::log::directory_life_test {
 namespace {
 
 using test::Directory;
@@ -403,4 +403,4 @@ TEST(DirectoryLife, ATopicMayHaveAsManyPartitionsAsItsBoundSays) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::directory_life_test

@@ -2,6 +2,7 @@
 
 #include "log/broker/log_directory.h"
 #include "log/partition/await.h"
+#include "tests/log/lines.h"
 #include "tests/log/partition/log_on_disk.h"
 
 #include <algorithm>
@@ -16,7 +17,6 @@ namespace weir::log::test {
 
 using Ranges = std::vector<std::pair<std::int64_t, std::int64_t>>;
 
-inline const TopicPartition kLines{"lines", PartitionId(0)};
 inline constexpr const char* kFolderOfLines = "data/log/lines-0";
 
 // A data directory on a disk in memory.

@@ -10,7 +10,7 @@
 #include <fstream>
 #include <iterator>
 
-namespace weir::log {
+namespace weir::log::kafka_files_test {
 namespace {
 
 using testing::MemoryFileSystem;
@@ -88,4 +88,4 @@ TEST(KafkaFiles, NameTheLastEpochOfTheMetadataLog) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::kafka_files_test

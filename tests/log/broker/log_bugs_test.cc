@@ -11,7 +11,7 @@
 // What went wrong in other logs (reference R 4.1 and 4.4) and once in this one, a test each. The
 // table of all rows is tests/log/README.md.
 
-namespace weir::log {
+namespace weir::log::log_bugs_test {
 namespace {
 
 using test::Directory;
@@ -651,4 +651,4 @@ TEST(LogBugs, AFailedSyncOfOnePartitionIsNotForgottenByTheNextCheckpoint) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::log_bugs_test

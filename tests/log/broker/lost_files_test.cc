@@ -12,7 +12,7 @@
 
 // Files of a log that somebody removed between two starts.
 
-namespace weir::log::test {
+namespace weir::log::test::lost_files_test {
 namespace {
 
 using weir::testing::CapturedLog;
@@ -503,4 +503,4 @@ TEST(FolderOwner, AFolderWithoutNameIsRefused) {
 }
 
 }  // namespace
-}  // namespace weir::log::test
+}  // namespace weir::log::test::lost_files_test

@@ -8,7 +8,7 @@
 
 // A directory whose metadata log is summed up by snapshots, and what is given up behind them.
 
-namespace weir::log {
+namespace weir::log::metadata_snapshots_test {
 namespace {
 
 using test::Directory;
@@ -240,4 +240,4 @@ TEST_F(MetadataSnapshots, APowerCutAtAnyChangeOfTheDiskLosesNoTopic) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::metadata_snapshots_test

@@ -12,7 +12,7 @@
 // A partition's producers and transactions over restarts, kills and power cuts, against a reference
 // that knows nothing but the batches of the log.
 
-namespace weir::log {
+namespace weir::log::producers_model_test {
 namespace {
 
 using test::From;
@@ -497,4 +497,4 @@ INSTANTIATE_TEST_SUITE_P(All, ProducersModel,
                          });
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::producers_model_test

@@ -19,7 +19,7 @@
 // The scrub of a whole data directory: no false alarm whatever a power cut leaves, its rate, its
 // memory over restarts.
 
-namespace weir::log {
+namespace weir::log::scrub_test {
 namespace {
 
 using std::chrono::hours;
@@ -474,4 +474,4 @@ TEST(EmbeddedLogScrub, RunsOnTheExecutorAndShowsWhatItFound) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::scrub_test

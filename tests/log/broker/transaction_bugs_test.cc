@@ -16,7 +16,7 @@
 // Producers and transactions of a directory; what went wrong with them in other logs (reference
 // R 4.1, 4.3, 4.4), a test each. The table of all rows is tests/log/README.md.
 
-namespace weir::log {
+namespace weir::log::transaction_bugs_test {
 namespace {
 
 using test::From;
@@ -564,4 +564,4 @@ TEST(TransactionBugs, TheLastStableOffsetIsThereBeforeAnybodyReads) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_bugs_test

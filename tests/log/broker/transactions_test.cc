@@ -17,7 +17,7 @@
 #include <atomic>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::transactions_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -400,4 +400,4 @@ TEST_F(TransactionsTest, WarnsOfAMemoryTopicOnce) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transactions_test

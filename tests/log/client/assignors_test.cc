@@ -11,7 +11,7 @@
 #include <algorithm>
 #include <functional>
 
-namespace weir::log {
+namespace weir::log::assignors_test {
 namespace {
 
 std::vector<TopicPartition> parts(const std::vector<std::string>& names) {
@@ -429,4 +429,4 @@ TEST(AssignorProperties, ACooperativeGroupSettlesAndNeverGivesWhatAnotherStillHa
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::assignors_test

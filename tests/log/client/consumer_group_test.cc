@@ -13,7 +13,7 @@
 #include <set>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::consumer_group_test {
 namespace {
 
 using test::ConsumerWorld;
@@ -731,4 +731,4 @@ TEST(ConsumerGroup, OffsetsOfASimpleConsumerExpireOnlyWhenItIsGone) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::consumer_group_test

@@ -10,7 +10,7 @@
 // Several groups over one log: random polls, seeks, pauses, commits, appends, deletions and
 // restarts against a reference that keeps a list of values and three numbers a partition.
 
-namespace weir::log {
+namespace weir::log::consumer_model_test {
 namespace {
 
 using test::ConsumerWorld;
@@ -337,4 +337,4 @@ TEST_P(ConsumerModel, HoldsUnderRandomInterleavings) {
 INSTANTIATE_TEST_SUITE_P(Log, ConsumerModel, test::both_logs(), kind_name);
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::consumer_model_test

@@ -7,7 +7,7 @@
 // expected offsets are worked by hand from Kafka's documentation: the KafkaConsumer javadoc
 // ("Offsets and Consumer Position"), auto.offset.reset, KIP-1106 (by_duration), KIP-320 (epochs).
 
-namespace weir::log {
+namespace weir::log::consumer_reset_test {
 namespace {
 
 using test::both_logs;
@@ -353,4 +353,4 @@ TEST_P(ConsumerLives, ThroughATopicMadeAnewWhenSubscribed) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::consumer_reset_test

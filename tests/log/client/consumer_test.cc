@@ -8,7 +8,7 @@
 #include <map>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::consumer_test {
 namespace {
 
 using test::both_logs;
@@ -658,4 +658,4 @@ TEST(ConsumerEmbedded, AnswersTimesOverACopiedFolderAsKafka) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::consumer_test

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "tests/log/lines.h"
 #include "tests/support/log_fixture.h"
 
 #include <weir/log/consumer.h>
@@ -15,8 +16,6 @@
 namespace weir::log::test {
 
 using Values = std::vector<std::string>;
-
-inline const TopicPartition kLines{"lines", PartitionId(0)};
 
 // The log that a consumer reads: the embedded one on a disk in memory, or MemoryBackend.
 class ConsumerWorld {

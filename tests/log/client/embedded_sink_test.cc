@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::embedded_sink_test {
 namespace {
 
 using Values = std::vector<std::string>;
@@ -118,4 +118,4 @@ TEST_F(EmbeddedSinkTest, TakesAnyTimestampFromWhoHasJudgedIt) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::embedded_sink_test

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::embedded_source_test {
 namespace {
 
 using Values = std::vector<std::string>;
@@ -94,4 +94,4 @@ TEST(EmbeddedSource, SkipsNoSoundRecordBehindABatchWhoseLastOffsetIsDamaged) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::embedded_source_test

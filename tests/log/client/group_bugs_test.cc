@@ -7,7 +7,7 @@
 #include <atomic>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::group_bugs_test {
 namespace {
 
 using test::ConsumerWorld;
@@ -159,4 +159,4 @@ TEST(GroupBugs, ACommitThatBeginsTheNextGenerationIsNotFenced) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::group_bugs_test

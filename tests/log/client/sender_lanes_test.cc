@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::sender_lanes_test {
 namespace {
 
 constexpr RetryPolicy kPolicy{.backoff_base = std::chrono::milliseconds(100),
@@ -241,4 +241,4 @@ TEST(SenderLanes, KeepEachSessionsOrderWhateverIsRefused) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::sender_lanes_test

@@ -9,7 +9,7 @@
 // is left after batch.size bytes if its open batch is not half-filled, at the latest after twice
 // that.
 
-namespace weir::log {
+namespace weir::log::topic_partitioner_test {
 namespace {
 
 constexpr std::int32_t kMany = 1'000'000;  // that the same is drawn again is a rare accident
@@ -128,4 +128,4 @@ TEST(TopicPartitioner, RoundRobinTakesPartitionsInTurn) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::topic_partitioner_test

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::transactional_sink_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -310,4 +310,4 @@ TEST_F(TransactionalSinkTest, ManyTransactionsKeepTheirOrder) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transactional_sink_test

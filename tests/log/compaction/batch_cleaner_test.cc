@@ -4,7 +4,7 @@
 
 // What is left of single batches.
 
-namespace weir::log {
+namespace weir::log::batch_cleaner_test {
 namespace {
 
 using test::batch_of;
@@ -320,4 +320,4 @@ TEST_F(BatchCleanerTest, FillsTheMapUpToTheFirstRecordThatHasNoRoom) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_cleaner_test

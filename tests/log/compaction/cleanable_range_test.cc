@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::cleanable_range_test {
 namespace {
 
 // Segments of ten offsets and a hundred bytes, written at 1000, 2000, ...
@@ -135,4 +135,4 @@ TEST(SegmentGroups, StayWithinTheReachOfAnIndexEntry) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::cleanable_range_test

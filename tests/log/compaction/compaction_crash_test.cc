@@ -7,7 +7,7 @@
 // error. What was committed is read as before, nothing comes back that was gone, and the next pass
 // does what this one would have done.
 
-namespace weir::log {
+namespace weir::log::compaction_crash_test {
 namespace {
 
 using test::batch_of;
@@ -292,4 +292,4 @@ TEST_F(CompactionCrash, AStartThatFinishesASwapScansNoMoreThanAnyOther) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::compaction_crash_test

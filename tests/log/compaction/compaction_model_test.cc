@@ -7,7 +7,7 @@
 
 // Random lives of a compacted log, compared with all that was ever written to it.
 
-namespace weir::log {
+namespace weir::log::compaction_model_test {
 namespace {
 
 using test::apply;
@@ -288,4 +288,4 @@ TEST_P(CompactionModel, KeepsWhatTheTableOfItsKeysIsMadeOf) {
 INSTANTIATE_TEST_SUITE_P(Shard, CompactionModel, ::testing::Range(0, 2));
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::compaction_model_test

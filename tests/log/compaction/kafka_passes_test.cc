@@ -4,7 +4,7 @@
 
 // tests/data/log/compaction: partitions of a Kafka broker before and after its passes.
 
-namespace weir::log {
+namespace weir::log::kafka_passes_test {
 namespace {
 
 using test::kFolder;
@@ -237,4 +237,4 @@ INSTANTIATE_TEST_SUITE_P(Kafka, KafkaPasses, ::testing::ValuesIn(kTopics), [](co
 });
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::kafka_passes_test

@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-namespace weir::log {
+namespace weir::log::offset_map_test {
 namespace {
 
 TEST(OffsetMap, KnowsTheLatestOffsetOfEveryKey) {
@@ -67,4 +67,4 @@ TEST(OffsetMap, TakesOneKeyWhateverItsSize) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::offset_map_test

@@ -16,7 +16,7 @@
 
 #include <fstream>
 
-namespace weir::log {
+namespace weir::log::group_codec_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -266,4 +266,4 @@ TEST(ConsumerProtocol, NoBytesAreNoPartitionsAndTornOnesAreRefused) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::group_codec_test

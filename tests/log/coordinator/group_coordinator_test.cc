@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-namespace weir::log::test {
+namespace weir::log::test::group_coordinator_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -659,4 +659,4 @@ TEST(GroupNotes, TellWhyAMemberWasRemoved) {
 }
 
 }  // namespace
-}  // namespace weir::log::test
+}  // namespace weir::log::test::group_coordinator_test

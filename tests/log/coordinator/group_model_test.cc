@@ -14,7 +14,7 @@
 #include <set>
 #include <sstream>
 
-namespace weir::log {
+namespace weir::log::group_model_test {
 namespace {
 
 constexpr int kPartitions = 8;
@@ -635,4 +635,4 @@ TEST(GroupModel, KeepsItsPromisesUnderRandomClientsTimeAndCrashes) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::group_model_test

@@ -13,7 +13,7 @@
 #include <optional>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::group_service_test {
 namespace {
 
 class ServiceWorld {
@@ -230,4 +230,4 @@ TEST(GroupService, TellsWhenItIsDueEarlier) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::group_service_test

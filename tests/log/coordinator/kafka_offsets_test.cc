@@ -11,7 +11,7 @@
 
 #include <fstream>
 
-namespace weir::log {
+namespace weir::log::kafka_offsets_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -124,4 +124,4 @@ TEST(GroupOffsets, FindsEveryGroupInThePartitionWhereKafkaPutIt) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::kafka_offsets_test

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::offset_expiry_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -79,4 +79,4 @@ TEST(OffsetExpiry, OfAGroupWithoutMembersEverCountsFromItsLastUse) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::offset_expiry_test

@@ -8,7 +8,7 @@
 
 #include <fstream>
 
-namespace weir::log {
+namespace weir::log::offsets_codec_test {
 namespace {
 
 using testing::from_hex;
@@ -118,4 +118,4 @@ TEST(OffsetsCodec, RefusesShortAndUnknownRecords) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::offsets_codec_test

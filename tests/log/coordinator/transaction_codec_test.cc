@@ -14,7 +14,7 @@
 #include <functional>
 #include <iterator>
 
-namespace weir::log {
+namespace weir::log::transaction_codec_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -184,4 +184,4 @@ TEST(TransactionCodec, SurvivesHostileCounts) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_codec_test

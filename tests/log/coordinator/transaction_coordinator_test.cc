@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::transaction_coordinator_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -382,4 +382,4 @@ TEST(TransactionCoordinatorBugs, Kafka9666AFailedFenceDoesNotRaiseTheEpoch) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_coordinator_test

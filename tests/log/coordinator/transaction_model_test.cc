@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::transaction_model_test {
 namespace {
 
 constexpr int kStepsPerSeed = 5'000;
@@ -48,4 +48,4 @@ TEST_P(TransactionModel, KeepsItsPromises) {
 INSTANTIATE_TEST_SUITE_P(Versions, TransactionModel, ::testing::Values(0, 1, 2));
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_model_test

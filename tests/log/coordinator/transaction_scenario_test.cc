@@ -9,7 +9,7 @@
 #include <fstream>
 #include <map>
 
-namespace weir::log {
+namespace weir::log::transaction_scenario_test {
 namespace {
 
 using Json = nlohmann::json;
@@ -114,7 +114,7 @@ class Client {
   ProducerIdAndEpoch producer_;
 };
 
-class RecordedScenario : public testing::TestWithParam<int> {};
+class RecordedScenario : public ::testing::TestWithParam<int> {};
 
 TEST_P(RecordedScenario, LeadsToKafkasRecords) {
   const int version = GetParam();
@@ -199,4 +199,4 @@ TEST_P(RecordedScenario, LeadsToKafkasRecords) {
 INSTANTIATE_TEST_SUITE_P(Versions, RecordedScenario, ::testing::Values(0, 1, 2));
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_scenario_test

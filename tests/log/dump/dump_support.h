@@ -15,7 +15,7 @@
 
 namespace weir::log::test {
 
-using Json = nlohmann::ordered_json;
+using OrderedJson = nlohmann::ordered_json;
 
 inline std::string dump_data_folder(const std::string& name) {
   return WEIR_TEST_DATA "/log/dump/" + name;
@@ -36,7 +36,7 @@ inline std::string dump_text(FileSystem& files, const std::string& path, bool re
   return text;
 }
 
-inline Json dump_json(FileSystem& files, const std::string& path, bool records = true) {
+inline OrderedJson dump_json(FileSystem& files, const std::string& path, bool records = true) {
   std::string text;
   const Status status =
       dump_log(files, path, {.json = true, .records = records, .decoder = RecordDecoder::kByTopic},
@@ -44,7 +44,7 @@ inline Json dump_json(FileSystem& files, const std::string& path, bool records =
   EXPECT_TRUE(status.ok()) << status.error().to_string();
   EXPECT_TRUE(text.ends_with("}\n")) << text.substr(0, 100);
   EXPECT_EQ(text.find('\n'), text.size() - 1) << "one object, one line";
-  return Json::parse(text);
+  return OrderedJson::parse(text);
 }
 
 inline void put_file(FileSystem& files, const std::string& path, std::string_view bytes) {
@@ -77,7 +77,7 @@ class CopiedFolder {
   void write(const std::string& file, std::string_view bytes) {
     put_file(files, path_of(file), bytes);
   }
-  Json json() { return dump_json(files, path_); }
+  OrderedJson json() { return dump_json(files, path_); }
   std::string text() { return dump_text(files, path_); }
   const std::string& path() const { return path_; }
 

@@ -11,14 +11,14 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::log_dump_test {
 namespace {
 
 using test::CopiedFolder;
 using test::dump_data_folder;
 using test::dump_json;
 using test::dump_text;
-using test::Json;
+using Json = test::OrderedJson;
 
 const std::string kFirstLog = "00000000000000000000.log";
 
@@ -462,4 +462,4 @@ TEST(DumpLog, TakesAnyBytesInAnyFile) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::log_dump_test

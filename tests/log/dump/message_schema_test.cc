@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::message_schema_test {
 namespace {
 
 using Json = nlohmann::ordered_json;
@@ -166,4 +166,4 @@ TEST(Base64, IsThatOfTheStandard) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::message_schema_test

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::partition_files_test {
 namespace {
 
 // Kafka's own bytes for one entry (ProducerStateManager.writeSnapshot).
@@ -175,4 +175,4 @@ TEST(DumpOutput, HandsOnPiecesOfAbout64KiB) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_files_test

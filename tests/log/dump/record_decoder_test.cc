@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::record_decoder_test {
 namespace {
 
 using test::dump_json;
 using test::dump_text;
-using test::Json;
+using Json = test::OrderedJson;
 
 std::string log_data(const std::string& name) {
   return WEIR_TEST_DATA "/log/" + name;
@@ -260,4 +260,4 @@ TEST(RecordDecoder, IsChosenByTheFoldersTopic) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::record_decoder_test

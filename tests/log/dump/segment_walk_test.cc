@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::segment_walk_test {
 namespace {
 
 // The second segment of a folder that Kafka wrote: 12 + 2 + 12 + 2 batches, offsets 68 to 139. The
@@ -203,4 +203,4 @@ TEST(SegmentWalk, HasNothingToSayAboutAnEmptyFile) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::segment_walk_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::flusher_test {
 namespace {
 
 using test::FakeLog;
@@ -91,4 +91,4 @@ TEST(Flusher, RunsLogsBesideEachOther) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::flusher_test

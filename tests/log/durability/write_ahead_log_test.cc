@@ -10,7 +10,7 @@
 #include <map>
 #include <optional>
 
-namespace weir::log {
+namespace weir::log::write_ahead_log_test {
 namespace {
 
 using test::batch_at;
@@ -786,4 +786,4 @@ TEST(WriteAheadLog, HoldsEveryThingToldDurableThroughRandomLives) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::write_ahead_log_test

@@ -10,7 +10,7 @@
 
 // Topics whose batches must be smaller than the sender's batch.size.
 
-namespace weir::log {
+namespace weir::log::batch_limits_test {
 namespace {
 
 using testing::LogFixture;
@@ -97,4 +97,4 @@ INSTANTIATE_TEST_SUITE_P(By, BatchLimits, ::testing::Values("max.message.bytes",
                          });
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_limits_test

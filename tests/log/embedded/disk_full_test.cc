@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::disk_full_test {
 namespace {
 
 using testing::LogFixture;
@@ -122,4 +122,4 @@ TEST(DiskFull, LosesNothingAcknowledgedWhenItComesInTheMiddleOfARun) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::disk_full_test

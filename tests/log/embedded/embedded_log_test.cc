@@ -11,7 +11,7 @@
 
 #include <chrono>
 
-namespace weir::log {
+namespace weir::log::embedded_log_test {
 namespace {
 
 using testing::CapturedLog;
@@ -499,7 +499,7 @@ TEST(EmbeddedLog, TellsWhetherAPartitionHasMore) {
   f.send("two", {"a"});
   f.send("two", {"b"});
   f.send("one", {"c"});
-  test::expect_ends_are_told(*f.log);
+  weir::test::expect_ends_are_told(*f.log);
 }
 
 TEST(EmbeddedLog, PausesAndResumesAPartition) {
@@ -621,4 +621,4 @@ TEST(EmbeddedLog, LosesNothingAcknowledgedWhateverHappens) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::embedded_log_test

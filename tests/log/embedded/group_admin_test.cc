@@ -7,7 +7,7 @@
 
 // Groups and their offsets as a tool sees and changes them.
 
-namespace weir::log {
+namespace weir::log::group_admin_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -104,4 +104,4 @@ TEST(GroupAdmin, OfAReaderSeesWhatTheHolderCommitsAndChangesNothing) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::group_admin_test

@@ -12,7 +12,7 @@
 #include <set>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::producer_test {
 namespace {
 
 using testing::LogFixture;
@@ -784,4 +784,4 @@ TEST(Producer, TurnsIdempotenceOffWhereItCannotBeKept) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::producer_test

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <string>
 
-namespace weir::log {
+namespace weir::log::recovery_result_test {
 namespace {
 
 using weir::testing::LogFixture;
@@ -80,4 +80,4 @@ TEST(RecoveryResult, NamesAPartitionThatIsNotServed) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::recovery_result_test

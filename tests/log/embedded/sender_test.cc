@@ -13,7 +13,7 @@
 #include <numeric>
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::sender_test {
 namespace {
 
 using testing::LogFixture;
@@ -336,4 +336,4 @@ TEST(Sender, CallbacksMaySendButNotWait) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::sender_test

@@ -15,7 +15,7 @@
 
 // Topics that change while they are open: partitions, settings, deleted records.
 
-namespace weir::log {
+namespace weir::log::topic_changes_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -674,4 +674,4 @@ TEST(TopicChanges, LoseNothingAcknowledgedWhateverHappens) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::topic_changes_test

@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::transactional_producer_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -231,4 +231,4 @@ TEST_F(TransactionalProducerTest, AReaderWaitsForTheOffsetsOfAnOpenTransaction) 
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transactional_producer_test

@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace weir::log {
+namespace weir::log::config_records_test {
 namespace {
 
 using Change = std::pair<std::string, std::optional<std::string>>;
@@ -66,4 +66,4 @@ TEST(ConfigRecords, AreReadBackAsTheSettingThatWasGiven) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::config_records_test

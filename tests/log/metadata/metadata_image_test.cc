@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::metadata_image_test {
 namespace {
 
 Uuid id(std::uint8_t n) {
@@ -98,4 +98,4 @@ TEST(MetadataImage, RefusesWhatContradictsItself) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::metadata_image_test

@@ -11,7 +11,7 @@
 #include <fstream>
 #include <map>
 
-namespace weir::log {
+namespace weir::log::metadata_records_test {
 namespace {
 
 using testing::from_hex;
@@ -185,4 +185,4 @@ TEST(MetadataRecords, RefusesEveryCutOfEveryRecord) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::metadata_records_test

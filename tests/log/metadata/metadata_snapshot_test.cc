@@ -8,7 +8,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::metadata_snapshot_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -191,4 +191,4 @@ TEST(MetadataSnapshot, SaysTheSameAsAnyLog) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::metadata_snapshot_test

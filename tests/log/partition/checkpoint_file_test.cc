@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::checkpoint_file_test {
 namespace {
 
 using testing::MemoryFileSystem;
@@ -46,4 +46,4 @@ TEST(OffsetCheckpoint, NamesTheLineThatIsWrong) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::checkpoint_file_test

@@ -2,7 +2,7 @@
 
 // tests/data/log/crash-small: what must be readable after damage, in Kafka's own files.
 
-namespace weir::log {
+namespace weir::log::crash_test {
 namespace {
 
 using test::LogOnDisk;
@@ -235,4 +235,4 @@ TEST(CrashRepair, NamesFilePositionAndTheWayOnWhenAReadMeetsDamage) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::crash_test

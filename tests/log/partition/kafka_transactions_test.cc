@@ -7,7 +7,7 @@
 // Transactions as Kafka 4.3.1 wrote and served them, for transaction.version 0, 1 and 2: appended
 // here batch by batch, and opened as the broker left them.
 
-namespace weir::log {
+namespace weir::log::kafka_transactions_test {
 namespace {
 
 using test::batches_of;
@@ -407,4 +407,4 @@ TEST(KafkaIdempotence, LeavesTheSnapshotsOfTheBroker) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::kafka_transactions_test

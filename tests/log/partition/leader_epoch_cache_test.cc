@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::leader_epoch_cache_test {
 namespace {
 
 LeaderEpochCache cache_of(std::string_view text) {
@@ -73,4 +73,4 @@ TEST(LeaderEpochCache, RefusesGarbledFiles) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::leader_epoch_cache_test

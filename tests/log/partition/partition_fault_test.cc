@@ -4,7 +4,7 @@
 
 // The same short life of a log, with one operation after the other failing.
 
-namespace weir::log {
+namespace weir::log::partition_fault_test {
 namespace {
 
 using test::LogOnDisk;
@@ -135,4 +135,4 @@ TEST_F(PartitionFault, APowerCutAtAnyOperationNeverLosesWhatWasShown) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_fault_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::partition_metadata_test {
 namespace {
 
 TEST(PartitionMetadata, IsKafkasText) {
@@ -23,4 +23,4 @@ TEST(PartitionMetadata, RefusesOtherText) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_metadata_test

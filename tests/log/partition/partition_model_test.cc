@@ -8,7 +8,7 @@
 
 // Random appends, rolls, reads, restarts, crashes and power cuts against a list of batches.
 
-namespace weir::log {
+namespace weir::log::partition_model_test {
 namespace {
 
 using test::kFolder;
@@ -291,4 +291,4 @@ TEST(PartitionModel, KeepsAPrefixOfAMemoryLog) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_model_test

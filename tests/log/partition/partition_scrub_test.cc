@@ -10,7 +10,7 @@
 
 // Damage to what is durable is found, kept apart, and costs nothing else.
 
-namespace weir::log {
+namespace weir::log::partition_scrub_test {
 namespace {
 
 using test::LogOnDisk;
@@ -440,4 +440,4 @@ TEST_F(PartitionScrubTest, AReadErrorIsToldAndLeavesTheRestToBeRead) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_scrub_test

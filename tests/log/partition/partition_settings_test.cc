@@ -9,7 +9,7 @@
 // What a partition does with the settings of its topic: the codec of stored batches, and settings
 // that change while it is open.
 
-namespace weir::log {
+namespace weir::log::partition_settings_test {
 namespace {
 
 using test::kStart;
@@ -236,4 +236,4 @@ TEST_F(PartitionSettingsTest, KeepsItsDurabilityWhenTheSyncFails) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_settings_test

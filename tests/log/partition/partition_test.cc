@@ -6,7 +6,7 @@
 
 #include <thread>
 
-namespace weir::log {
+namespace weir::log::partition_test {
 namespace {
 
 using test::kFolder;
@@ -517,4 +517,4 @@ TEST_F(PartitionTest, ServesReadersBesideAnAppender) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::partition_test

@@ -3,7 +3,7 @@
 #include "log/partition/producers_file.h"
 #include "tests/log/partition/producer_support.h"
 
-namespace weir::log {
+namespace weir::log::producer_state_test {
 namespace {
 
 using test::From;
@@ -351,4 +351,4 @@ TEST(ProducerStateBugs, ALateMarkerDoesNotEndTheNextTransaction) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::producer_state_test

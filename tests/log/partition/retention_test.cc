@@ -4,7 +4,7 @@
 
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::retention_test {
 namespace {
 
 constexpr Timestamp kNow = 1'000'000;
@@ -124,4 +124,4 @@ TEST(Retention, DoesNotRollAnActiveSegmentThatIsEmpty) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::retention_test

@@ -6,7 +6,7 @@
 // tests/data/log/rolls: the same batches that a Kafka broker got must give the same files, entries
 // and answers.
 
-namespace weir::log {
+namespace weir::log::rolls_test {
 namespace {
 
 using test::LogOnDisk;
@@ -211,4 +211,4 @@ INSTANTIATE_TEST_SUITE_P(Kafka, Rolls, ::testing::ValuesIn(rolls_cases()), [](co
 });
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::rolls_test

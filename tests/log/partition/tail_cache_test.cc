@@ -2,7 +2,7 @@
 
 #include "tests/log/partition/log_on_disk.h"
 
-namespace weir::log {
+namespace weir::log::tail_cache_test {
 namespace {
 
 class TailCacheTest : public ::testing::Test {
@@ -66,4 +66,4 @@ TEST_F(TailCacheTest, DoesNotKeepALargeBufferForASmallBatch) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::tail_cache_test

@@ -7,7 +7,7 @@
 
 #include <set>
 
-namespace weir::log {
+namespace weir::log::topic_settings_test {
 namespace {
 
 TEST(TopicSettings, HaveKafkasDefaults) {
@@ -115,4 +115,4 @@ TEST(TopicNames, AreLegalWhereKafkaSaysSo) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::topic_settings_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::watermarks_test {
 namespace {
 
 using testing::MemoryFileSystem;
@@ -83,4 +83,4 @@ TEST(Watermarks, SayWhenAllSlotsAreUsed) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::watermarks_test

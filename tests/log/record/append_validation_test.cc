@@ -8,7 +8,7 @@
 #include <map>
 #include <optional>
 
-namespace weir::log {
+namespace weir::log::append_validation_test {
 namespace {
 
 using nlohmann::json;
@@ -219,4 +219,4 @@ TEST(ValidateForAppend, BoundsTheDecompressedSize) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::append_validation_test

@@ -4,7 +4,7 @@
 
 #include <random>
 
-namespace weir::log {
+namespace weir::log::batch_builder_test {
 namespace {
 
 using test::from_hex;
@@ -272,4 +272,4 @@ TEST(BatchBuilder, NumbersMoreThan8192RecordsOfABatch) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_builder_test

@@ -6,7 +6,7 @@
 #include <filesystem>
 #include <random>
 
-namespace weir::log {
+namespace weir::log::batch_decoder_fuzz_test {
 namespace {
 
 // Every edge batch and every batch of the codecs' folders that is at most `bytes_max` long.
@@ -80,4 +80,4 @@ TEST(BatchDecoderFuzz, HoldsOnRandomMutations) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_decoder_fuzz_test

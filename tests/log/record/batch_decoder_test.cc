@@ -10,7 +10,7 @@
 #include <filesystem>
 #include <map>
 
-namespace weir::log {
+namespace weir::log::batch_decoder_test {
 namespace {
 
 using nlohmann::json;
@@ -287,4 +287,4 @@ TEST(DecodeRecords, StopsAtTheLimitOfDecompressedBytes) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_decoder_test

@@ -6,7 +6,7 @@
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
 
-namespace weir::log {
+namespace weir::log::batch_header_test {
 namespace {
 
 using test::from_hex;
@@ -143,4 +143,4 @@ TEST(CodecName, IsKafkas) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_header_test

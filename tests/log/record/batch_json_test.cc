@@ -2,7 +2,7 @@
 
 #include "tests/log/record/fixtures.h"
 
-namespace weir::log {
+namespace weir::log::batch_json_test {
 namespace {
 
 TEST(BytesJson, TellsNullEmptyHexAndLongApart) {
@@ -52,4 +52,4 @@ TEST(BatchJson, NamesUnknownCodecsAndTheDeleteHorizon) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::batch_json_test

@@ -10,7 +10,7 @@
 
 // What we write: compress(), the builder with a codec, and batches that get another codec.
 
-namespace weir::log {
+namespace weir::log::compress_test {
 namespace {
 
 using test::data_path;
@@ -380,4 +380,4 @@ TEST(ConvertBatch, KeepsEveryFieldOfRandomBatchesBetweenAllCodecs) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::compress_test

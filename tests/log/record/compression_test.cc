@@ -7,7 +7,7 @@
 #include <zlib.h>
 #include <zstd.h>
 
-namespace weir::log {
+namespace weir::log::compression_test {
 namespace {
 
 using test::from_hex;
@@ -170,4 +170,4 @@ TEST(Xxh32, GivesKnownHashes) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::compression_test

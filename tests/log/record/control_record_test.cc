@@ -2,7 +2,7 @@
 
 #include "tests/log/record/fixtures.h"
 
-namespace weir::log {
+namespace weir::log::control_record_test {
 namespace {
 
 using test::from_hex;
@@ -64,4 +64,4 @@ TEST(ControlTypeName, IsKafkas) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::control_record_test

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/record/batch_decoder.h"
+#include "tests/support/hex.h"
 
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
@@ -28,24 +29,8 @@ inline nlohmann::json read_json(const std::string& name) {
   return nlohmann::json::parse(read_file(data_path(name)));
 }
 
-inline std::string from_hex(std::string_view hex) {
-  const auto digit = [](char c) { return c <= '9' ? c - '0' : c - 'a' + 10; };
-  std::string bytes;
-  for (std::size_t i = 0; i + 1 < hex.size(); i += 2) {
-    bytes.push_back(static_cast<char>(digit(hex[i]) * 16 + digit(hex[i + 1])));
-  }
-  return bytes;
-}
-
-inline std::string to_hex(std::string_view bytes) {
-  std::string hex;
-  for (const char byte : bytes) {
-    const auto value = static_cast<unsigned char>(byte);
-    hex.push_back("0123456789abcdef"[value >> 4U]);
-    hex.push_back("0123456789abcdef"[value & 15U]);
-  }
-  return hex;
-}
+using weir::testing::from_hex;
+using weir::testing::to_hex;
 
 struct Decoded {
   BatchHeader header;

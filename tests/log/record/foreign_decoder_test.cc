@@ -12,7 +12,7 @@
 
 // Our batches, read by kafka-python: a decoder that shares no line and no author with ours.
 
-namespace weir::log {
+namespace weir::log::foreign_decoder_test {
 namespace {
 
 constexpr Timestamp kTime = 1700000000000;
@@ -162,4 +162,4 @@ TEST(ForeignDecoder, KafkaPythonReadsWhatOurBuilderCompresses) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::foreign_decoder_test

@@ -5,7 +5,7 @@
 #include <cstring>
 #include <random>
 
-namespace weir::log {
+namespace weir::log::record_reader_test {
 namespace {
 
 using test::from_hex;
@@ -128,4 +128,4 @@ TEST(ReadPlainRecord, GivesWhatTheCarefulReaderGivesOrNothing) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::record_reader_test

@@ -2,7 +2,7 @@
 
 #include "tests/log/record/fixtures.h"
 
-namespace weir::log {
+namespace weir::log::sha256_test {
 namespace {
 
 std::string hex_of(ByteView bytes) {
@@ -26,4 +26,4 @@ TEST(Sha256, GivesTheHashesOfNist) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::sha256_test

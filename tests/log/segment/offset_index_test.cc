@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::offset_index_test {
 namespace {
 
 using weir::testing::from_hex;
@@ -59,4 +59,4 @@ TEST(OffsetIndex, LeavesOutWhatDoesNotRiseOrFit) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::offset_index_test

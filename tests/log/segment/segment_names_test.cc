@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::segment_names_test {
 namespace {
 
 TEST(SegmentNames, HaveTwentyDigits) {
@@ -21,4 +21,4 @@ TEST(SegmentNames, OnlyLogFilesAreSegments) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::segment_names_test

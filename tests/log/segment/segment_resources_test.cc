@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-namespace weir::log {
+namespace weir::log::segment_resources_test {
 namespace {
 
 using test::kStart;
@@ -63,4 +63,4 @@ TEST(SegmentResources, TellsTheTailCacheThatIsToBeEmptied) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::segment_resources_test

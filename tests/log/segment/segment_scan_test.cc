@@ -2,7 +2,7 @@
 
 #include "tests/log/partition/log_on_disk.h"
 
-namespace weir::log {
+namespace weir::log::segment_scan_test {
 namespace {
 
 // A file of batches at offsets 0, 2, 4, ... of two records each.
@@ -124,4 +124,4 @@ TEST_F(SegmentScan, AnEpochThatFallsBackLaterWasNone) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::segment_scan_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::time_index_test {
 namespace {
 
 using weir::testing::from_hex;
@@ -50,4 +50,4 @@ TEST(TimeIndex, ReadsWhatItWroteAndRefusesWhatDoesNotRise) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::time_index_test

@@ -5,7 +5,7 @@
 
 // Folders that Apache Kafka 4.3.1 wrote, and what its consumer gave of them (tests/data/log).
 
-namespace weir::log {
+namespace weir::log::stored_cases_test {
 namespace {
 
 using test::Json;
@@ -220,4 +220,4 @@ INSTANTIATE_TEST_SUITE_P(Kafka, StoredRolls,
                          });
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::stored_cases_test

@@ -3,7 +3,7 @@
 
 // tests/data/log/crash-small: what a folder gives after damage, beside what Kafka 4.3.1 gave.
 
-namespace weir::log {
+namespace weir::log::stored_crash_test {
 namespace {
 
 using test::Json;
@@ -214,4 +214,4 @@ TEST(StoredCrashTable, GivesWhatKafkaLosesOrMisreads) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::stored_crash_test

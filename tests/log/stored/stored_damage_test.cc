@@ -10,7 +10,7 @@
 
 // Random damage to a folder of Kafka's: what is given is right, what is missing is reported.
 
-namespace weir::log {
+namespace weir::log::stored_damage_test {
 namespace {
 
 using test::Json;
@@ -299,4 +299,4 @@ TEST(StoredConsumer, ReadsAFolderWithoutAGroup) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::stored_damage_test

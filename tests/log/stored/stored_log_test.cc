@@ -7,7 +7,7 @@
 
 #include <weir/runtime/endian.h>
 
-namespace weir::log {
+namespace weir::log::stored_log_test {
 namespace {
 
 using test::Json;
@@ -449,4 +449,4 @@ TEST(StoredWeirLog, ReadsTheLogFolderOfADataDirectory) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::stored_log_test

@@ -1,7 +1,7 @@
 #include "tests/log/stored/stored_support.h"
 #include "tests/support/log_fixture.h"
 
-namespace weir::log {
+namespace weir::log::topic_overlay_test {
 namespace {
 
 using weir::testing::LogFixture;
@@ -156,4 +156,4 @@ TEST_F(TopicOverlay, SaysWhichTopicsTheFolderHas) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::topic_overlay_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::log {
+namespace weir::log::transaction_ends_test {
 namespace {
 
 constexpr ProducerId kA{1};
@@ -134,4 +134,4 @@ TEST(TransactionEnds, TakesALaterEpochForALaterTransaction) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::transaction_ends_test

@@ -18,13 +18,13 @@
 #include <string>
 #include <vector>
 
-namespace weir::log {
+namespace weir::log::verify_log_test {
 namespace {
 
 using test::CopiedFolder;
 using test::dump_data_folder;
 using test::get_file;
-using test::Json;
+using Json = test::OrderedJson;
 using test::put_file;
 
 constexpr std::string_view kSecondLog = "00000000000000000068.log";
@@ -722,4 +722,4 @@ TEST(VerifyLog, TakesAnEmptySegment) {
 }
 
 }  // namespace
-}  // namespace weir::log
+}  // namespace weir::log::verify_log_test

@@ -23,7 +23,7 @@
 // Handlers that wait without a thread: coroutines and completion tokens, on simulated time and on
 // Asio's timers and sockets.
 
-namespace weir {
+namespace weir::async_session_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -405,4 +405,4 @@ TEST_F(AsioSessions, AnswersComeFromAnyThread) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::async_session_test

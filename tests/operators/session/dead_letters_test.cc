@@ -3,7 +3,7 @@
 
 #include <weir/runtime/endian.h>
 
-namespace weir {
+namespace weir::dead_letters_test {
 namespace {
 
 using testing::append;
@@ -261,4 +261,4 @@ TEST(SessionDeadLetters, HeadersHaveABound) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::dead_letters_test

@@ -11,7 +11,7 @@
 // lost answers, both kinds of transactions in turn, few or many effects that may wait. Whatever
 // happened, readers with read_committed see what the messages give one after the other.
 
-namespace weir {
+namespace weir::exactly_once_model_test {
 namespace {
 
 using testing::ExactlyOnceWorld;
@@ -100,4 +100,4 @@ TEST(ExactlyOnceModel, S2_12_AnyLivesGiveTheSerialResult) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::exactly_once_model_test

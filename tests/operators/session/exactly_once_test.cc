@@ -12,7 +12,7 @@
 #include <tuple>
 #include <utility>
 
-namespace weir {
+namespace weir::exactly_once_test {
 namespace {
 
 using testing::ExactlyOnceWorld;
@@ -417,4 +417,4 @@ TEST_F(ExactlyOnce, GoesOnWhereAtLeastOnceEndedAndBack) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::exactly_once_test

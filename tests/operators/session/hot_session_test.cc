@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-namespace weir {
+namespace weir::hot_session_test {
 namespace {
 
 using testing::append;
@@ -49,4 +49,4 @@ TEST(SessionProcessor, AHotSessionHoldsUpNoOther) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::hot_session_test

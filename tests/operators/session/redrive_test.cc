@@ -2,7 +2,7 @@
 
 #include <weir/operators/dead_letters.h>
 
-namespace weir {
+namespace weir::redrive_test {
 namespace {
 
 using testing::append;
@@ -145,4 +145,4 @@ TEST_F(Redrives, WithoutTheTopicSaySo) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::redrive_test

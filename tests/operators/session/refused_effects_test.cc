@@ -15,7 +15,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir {
+namespace weir::refused_effects_test {
 namespace {
 
 using Values = std::vector<std::string>;
@@ -194,4 +194,4 @@ TEST_P(RefusedEffects, ADeadLetterHasNoOutputs) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::refused_effects_test

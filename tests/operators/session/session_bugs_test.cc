@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir {
+namespace weir::session_bugs_test {
 namespace {
 
 using internal::SessionPartition;
@@ -303,4 +303,4 @@ TEST_F(ExactlyOnceBugs, E4_RecordsInPlaceOfLostOnesAreHandled) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_bugs_test

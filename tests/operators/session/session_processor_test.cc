@@ -2,7 +2,7 @@
 
 #include <stdexcept>
 
-namespace weir {
+namespace weir::session_processor_test {
 namespace {
 
 using testing::append;
@@ -398,4 +398,4 @@ TEST(SessionProcessor, C7_AnErrorOfARecordStaysUntilTheNextStart) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_processor_test

@@ -9,7 +9,7 @@
 #include <cmath>
 #include <cstdlib>
 
-namespace weir {
+namespace weir::session_status_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -231,4 +231,4 @@ TEST(SessionStatus, TheFileIsOfItsOwnCommitAndNamesWhatIsStuck) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_status_test

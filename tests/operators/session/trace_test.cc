@@ -4,7 +4,7 @@
 
 #include <set>
 
-namespace weir {
+namespace weir::trace_test {
 namespace {
 
 using testing::broken;
@@ -222,4 +222,4 @@ TEST(SessionTrace, AddsNothingWhereNothingIsToBeCarried) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::trace_test

@@ -58,7 +58,7 @@ void plan_fault(ModelWorld& world) {
   world.memory.fail_next(points[world.rng.below(4)], Error(codes[world.rng.below(3)], "random"));
 }
 
-ModelStart begin(ModelWorld& world) {
+ModelStart start_model(ModelWorld& world) {
   ModelStart start;
   const auto note = [&](const Text& topic) {
     for (std::int32_t p = 0; p < world.shape.partitions; ++p) {
@@ -90,7 +90,7 @@ ModelStart begin(ModelWorld& world) {
 // One life. Returns false when the test has failed.
 bool one_life(ModelWorld& world, const Topology& topology, std::size_t inputs, bool is_last,
               const std::function<void(const ModelLife&)>& check) {
-  const ModelStart start = begin(world);
+  const ModelStart start = start_model(world);
   const AppOptions options = random_options(world);
   SCOPED_TRACE("cache " + std::to_string(options.statestore_cache_max_bytes) + " mode " +
                options.store_mode + " sent " + std::to_string(world.sent));

@@ -13,7 +13,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir {
+namespace weir::bytes_test {
 namespace {
 
 constexpr std::size_t kPageBytes = 4096;
@@ -209,4 +209,4 @@ TEST(BufferPoolDeathTest, ReportsAReaderThatKeptAViewTooLong) {
 #endif
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::bytes_test

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir {
+namespace weir::compression_test {
 namespace {
 
 TEST(ParseCompression, HasKafkasDefaults) {
@@ -57,4 +57,4 @@ TEST(Compression, HoldsLevelsInTheirRange) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::compression_test

@@ -7,7 +7,7 @@
 
 #include <string>
 
-namespace weir {
+namespace weir::crc32c_test {
 namespace {
 
 // The definition, bit by bit.
@@ -90,4 +90,4 @@ TEST(Crc32c, ContinuesOverAnySplit) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::crc32c_test

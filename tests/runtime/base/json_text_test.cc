@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace weir {
+namespace weir::json_text_test {
 namespace {
 
 // What another parser reads is what was written.
@@ -30,4 +30,4 @@ TEST(JsonText, WhatIsNoUtf8IsReplacedOrShownInHex) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::json_text_test

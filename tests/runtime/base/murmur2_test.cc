@@ -6,7 +6,7 @@
 
 #include <string>
 
-namespace weir {
+namespace weir::murmur2_test {
 namespace {
 
 TEST(Murmur2, GivesKafkasHashesAndPartitions) {
@@ -47,4 +47,4 @@ TEST(PartitionForKeyDeathTest, NeedsAPartition) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::murmur2_test

@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir {
+namespace weir::record_test {
 namespace {
 
 using Pair = std::pair<std::string, std::optional<std::string>>;
@@ -90,4 +90,4 @@ TEST(RecordView, IsOneCacheLine) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::record_test

@@ -7,7 +7,7 @@
 #include <cmath>
 #include <set>
 
-namespace weir {
+namespace weir::rng_test {
 namespace {
 
 // First outputs of the authors' xoshiro256starstar.c with the state filled by their splitmix64.c
@@ -124,4 +124,4 @@ TEST(EntropySeed, DiffersFromCallToCall) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::rng_test

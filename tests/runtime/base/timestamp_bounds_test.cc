@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir {
+namespace weir::timestamp_bounds_test {
 namespace {
 
 bool takes(const TimestampBounds& bounds, Timestamp time, Timestamp written_by = 1'000) {
@@ -32,4 +32,4 @@ TEST(TimestampBounds, TakeAnyTimeWhenTheyAreOpen) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::timestamp_bounds_test

@@ -8,7 +8,7 @@
 #include <type_traits>
 #include <unordered_set>
 
-namespace weir {
+namespace weir::types_test {
 namespace {
 
 TEST(StrongInt, DoesNotMixWithOtherKinds) {
@@ -78,4 +78,4 @@ TEST(Hashes, TellEqualFromDifferent) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::types_test

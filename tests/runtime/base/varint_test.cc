@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-namespace weir {
+namespace weir::varint_test {
 namespace {
 
 template <class Number>
@@ -130,4 +130,4 @@ TEST(VarintReads, NeverReadBehindTheEnd) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::varint_test

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "tests/support/hex.h"
+
 #include <gtest/gtest.h>
 
 #include <fstream>
@@ -23,15 +25,6 @@ inline std::vector<std::vector<std::string>> read_vectors(const std::string& nam
   }
   EXPECT_FALSE(rows.empty()) << "no vectors in " << name;
   return rows;
-}
-
-// "-" is no bytes.
-inline std::string from_hex(std::string_view hex) {
-  std::string bytes;
-  for (std::size_t i = 0; hex != "-" && i + 1 < hex.size(); i += 2) {
-    bytes.push_back(static_cast<char>(std::stoi(std::string(hex.substr(i, 2)), nullptr, 16)));
-  }
-  return bytes;
 }
 
 }  // namespace weir::testing

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir {
+namespace weir::commit_metadata_test {
 namespace {
 
 struct Golden {
@@ -124,4 +124,4 @@ TEST(CommitMetadata, T9_TakesForeignMagicForAnotherWriters) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::commit_metadata_test

@@ -6,7 +6,7 @@
 
 #include <map>
 
-namespace weir::internal {
+namespace weir::internal::commit_tracker_test {
 namespace {
 
 constexpr std::size_t kWindow = 1U << 22U;
@@ -183,4 +183,4 @@ TEST(CommitTracker, T14_AgreesWithAMapOfOffsets) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::commit_tracker_test

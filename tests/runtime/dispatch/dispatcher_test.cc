@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::internal {
+namespace weir::internal::dispatcher_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -563,4 +563,4 @@ TEST(Dispatcher, SpreadUsesAllWorkersForOnePartition) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::dispatcher_test

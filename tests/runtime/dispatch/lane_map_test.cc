@@ -6,7 +6,7 @@
 #include <map>
 #include <set>
 
-namespace weir {
+namespace weir::lane_map_test {
 namespace {
 
 constexpr std::size_t kRoom = 3'000;
@@ -168,4 +168,4 @@ TEST(LaneMap, T6_RoundTripsRandomWindows) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::lane_map_test

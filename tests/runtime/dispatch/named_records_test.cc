@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::internal {
+namespace weir::internal::named_records_test {
 namespace {
 
 constexpr std::size_t kRoom = 3'000;
@@ -79,4 +79,4 @@ TEST(NamedRecords, OtherSessionsCostNothing) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::named_records_test

@@ -15,7 +15,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir {
+namespace weir::asio_executor_test {
 namespace {
 
 using std::chrono::hours;
@@ -217,4 +217,4 @@ TEST(AsioExecutor, TakesPostsAndTimersFromManyThreads) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::asio_executor_test

@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir {
+namespace weir::signal_watch_test {
 namespace {
 
 void (*disposition_of(int signal))(int) {
@@ -94,4 +94,4 @@ TEST(SignalWatch, LogsWhatTheHandlerThrowsAndGoesOn) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::signal_watch_test

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-namespace weir {
+namespace weir::http_endpoint_test {
 namespace {
 
 namespace asio = boost::asio;
@@ -278,4 +278,4 @@ TEST(HttpEndpoint, EndsWithRequestsUnderWay) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::http_endpoint_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir {
+namespace weir::http_settings_test {
 namespace {
 
 TEST(HttpSettings, AreOffWithoutAnAddress) {
@@ -52,4 +52,4 @@ TEST(HttpSettings, AreDescribedWithTheDefaultsOfTheOptions) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::http_settings_test

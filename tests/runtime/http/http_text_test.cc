@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::internal {
+namespace weir::internal::http_text_test {
 namespace {
 
 TEST(HttpText, ReadsPathAndQuery) {
@@ -57,4 +57,4 @@ TEST(HttpEndpointOptions, ReadsAddresses) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::http_text_test

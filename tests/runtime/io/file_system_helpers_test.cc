@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-namespace weir {
+namespace weir::file_system_helpers_test {
 namespace {
 
 using testing::MemoryFileSystem;
@@ -111,4 +111,4 @@ TEST(RemoveTree, StopsAtTheFirstErrorAndNamesIt) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::file_system_helpers_test

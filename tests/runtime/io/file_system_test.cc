@@ -18,7 +18,7 @@
 
 // What every FileSystem must do: the machine's disk and its twin in memory alike.
 
-namespace weir {
+namespace weir::file_system_test {
 namespace {
 
 using ::testing::AllOf;
@@ -599,4 +599,4 @@ TEST_P(FileSystemTest, RemovesATreeAndIsContentWhenItIsAbsent) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::file_system_test

@@ -7,7 +7,7 @@
 #include <stdexcept>
 #include <string>
 
-namespace weir {
+namespace weir::effect_scope_test {
 namespace {
 
 // Effects in memory: what a scope wrote is seen once it is promoted.
@@ -137,4 +137,4 @@ TEST(EffectScopes, AFailedPromotionIsAFailedAttempt) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::effect_scope_test

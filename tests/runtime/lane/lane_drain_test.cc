@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::internal {
+namespace weir::internal::lane_drain_test {
 namespace {
 
 using Names = std::vector<std::string>;
@@ -73,4 +73,4 @@ TEST(LaneDrain, AHandlerBehindItsEpochStopsTheProgram) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_drain_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::internal {
+namespace weir::internal::lane_letters_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -322,4 +322,4 @@ TEST(GapSkip, HandlerThatEndsBeforeItsLetterCounts) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_letters_test

@@ -13,7 +13,7 @@
 #include <string>
 #include <unordered_map>
 
-namespace weir::internal {
+namespace weir::internal::lane_parts_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -175,4 +175,4 @@ TEST(SessionHash, SpreadsCountedSessionsEvenly) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_parts_test

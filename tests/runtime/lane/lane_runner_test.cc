@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::internal {
+namespace weir::internal::lane_runner_test {
 namespace {
 
 using std::chrono::microseconds;
@@ -196,4 +196,4 @@ TEST(LaneRunner, ARequestForAFlushEndsTheRound) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_runner_test

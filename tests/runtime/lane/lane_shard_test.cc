@@ -5,7 +5,7 @@
 
 #include <set>
 
-namespace weir::internal {
+namespace weir::internal::lane_shard_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -428,4 +428,4 @@ TEST(Lanes, C3_MemoryOfAHundredThousandSessions) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_shard_test

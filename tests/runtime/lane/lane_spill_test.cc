@@ -1,4 +1,5 @@
 #include "tests/runtime/lane/lanes_world.h"
+#include "tests/support/size_of_run.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +9,7 @@
 
 // Hot sessions, option b (session-workers 2.10): their waiting records are left to the log.
 
-namespace weir::internal {
+namespace weir::internal::lane_spill_test {
 namespace {
 
 using std::chrono::seconds;
@@ -183,9 +184,10 @@ TEST(HotSession, GivesItsBytesBackWhenTheyRunOut) {
 
 // Codec 3 says it in a few bytes, however many records wait.
 TEST(HotSession, ARestartGoesOnWhereEachSessionWas) {
+  const int turns = weir::testing::rounds(5'000, 5'000);
   LanesTest test(lanes_that_spill(4), dispatch_that_spills());
   test.assign();
-  test.feed(hot_and_cold(5'000));
+  test.feed(hot_and_cold(turns));
   std::size_t hot = 0;
   for (int i = 0; i < 3; ++i) {
     for (const std::string& name : test.run_all()) {
@@ -201,7 +203,7 @@ TEST(HotSession, ARestartGoesOnWhereEachSessionWas) {
   next.committed = test.committed;
   next.assign();
   next.fetch();
-  EXPECT_EQ(run_everything(next), numbers("hot", static_cast<int>(hot) + 1, 10'000));
+  EXPECT_EQ(run_everything(next), numbers("hot", static_cast<int>(hot) + 1, 2 * turns));
 }
 
 // A lane that waits for records from the log is no idle one; afterwards it is.
@@ -257,4 +259,4 @@ TEST(HotSession, R1_ATombstoneTakesRecordsOfTheNextEpoch) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_spill_test

@@ -11,7 +11,7 @@
 
 // Attempts and crashes that outlive the process (session-workers T5, T6).
 
-namespace weir::internal {
+namespace weir::internal::lane_suspects_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -380,4 +380,4 @@ TEST(Lanes, T6_NeverGivesUpWhenCrashesMaxIsZero) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lane_suspects_test

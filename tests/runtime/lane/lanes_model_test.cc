@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-namespace weir::internal {
+namespace weir::internal::lanes_model_test {
 namespace {
 
 constexpr std::uint64_t kStepsOfAWorld = 4'000;
@@ -48,4 +48,4 @@ TEST(LanesModelTest, KeepsEveryRuleUnderRandomInterleavings) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::lanes_model_test

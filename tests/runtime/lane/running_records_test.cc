@@ -12,7 +12,7 @@
 #include <memory>
 #include <string>
 
-namespace weir::internal {
+namespace weir::internal::running_records_test {
 namespace {
 
 using ::testing::HasSubstr;
@@ -169,4 +169,4 @@ TEST(RunningRecords, RefusesASecondWriterAndAFullDisk) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::running_records_test

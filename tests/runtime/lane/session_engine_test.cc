@@ -8,7 +8,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir {
+namespace weir::session_engine_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -420,4 +420,4 @@ TEST(SessionEngine, E3_RefusesAnExtractorWithoutAnId) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_engine_test

@@ -6,7 +6,7 @@
 
 // What users of a session engine do wrong.
 
-namespace weir {
+namespace weir::session_faults_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -80,4 +80,4 @@ TEST(SessionFaults, CloseTakesTheLongestDeadline) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_faults_test

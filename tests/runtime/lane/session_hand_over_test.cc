@@ -7,7 +7,7 @@
 
 // What a session engine commits, and when, while partitions come and go.
 
-namespace weir {
+namespace weir::session_hand_over_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -171,4 +171,4 @@ TEST(SessionHandOver, C6_TheLastCommitFollowsWithoutItsMap) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_hand_over_test

@@ -6,7 +6,7 @@
 #include <atomic>
 #include <thread>
 
-namespace weir {
+namespace weir::session_report_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -264,4 +264,4 @@ TEST(SessionReport, NamesWhyAPartitionIsPaused) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_report_test

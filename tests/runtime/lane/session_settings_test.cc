@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace weir {
+namespace weir::session_settings_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -114,4 +114,4 @@ TEST(SessionSettings, DescribesEverySetting) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_settings_test

@@ -5,7 +5,7 @@
 
 #include <string>
 
-namespace weir {
+namespace weir::session_spill_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -118,4 +118,4 @@ TEST(HotSession, NeedsASecondSource) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_spill_test

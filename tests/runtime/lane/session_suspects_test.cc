@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir {
+namespace weir::session_suspects_test {
 namespace {
 
 using internal::RunningRecords;
@@ -225,4 +225,4 @@ TEST(SessionEngine, T6_GoesWithoutAFileThatCannotBeWritten) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::session_suspects_test

@@ -7,7 +7,7 @@
 #include <map>
 #include <vector>
 
-namespace weir::internal {
+namespace weir::internal::timer_wheel_test {
 namespace {
 
 using std::chrono::hours;
@@ -109,4 +109,4 @@ TEST(TimerWheel, T42_AgreesWithAMapOfDueTimes) {
 }
 
 }  // namespace
-}  // namespace weir::internal
+}  // namespace weir::internal::timer_wheel_test

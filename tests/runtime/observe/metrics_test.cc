@@ -9,7 +9,7 @@
 #include <thread>
 #include <utility>
 
-namespace weir {
+namespace weir::metrics_test {
 namespace {
 
 std::string lines_of(const std::vector<MetricSample>& samples) {
@@ -181,4 +181,4 @@ TEST(Counter, StandsAloneOnItsCacheLine) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::metrics_test

@@ -5,7 +5,7 @@
 #include <array>
 #include <string>
 
-namespace weir {
+namespace weir::settings_test {
 namespace {
 
 struct TopicSettings {
@@ -160,4 +160,4 @@ TEST(Settings, CutLongTextInMessages) {
 }
 
 }  // namespace
-}  // namespace weir
+}  // namespace weir::settings_test

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace weir::testing::internal {
+namespace weir::testing::internal::file_content_test {
 namespace {
 
 constexpr std::size_t kBlock = 4096;
@@ -306,4 +306,4 @@ TEST(FileContent, TakesOnlyChangedBlocksFromMappedMemory) {
 }
 
 }  // namespace
-}  // namespace weir::testing::internal
+}  // namespace weir::testing::internal::file_content_test

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir::testing {
+namespace weir::testing::manual_executor_test {
 namespace {
 
 using std::chrono::milliseconds;
@@ -139,4 +139,4 @@ TEST(ManualExecutor, TakesTasksOfOtherThreads) {
 }
 
 }  // namespace
-}  // namespace weir::testing
+}  // namespace weir::testing::manual_executor_test

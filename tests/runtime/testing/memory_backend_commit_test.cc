@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace weir::testing {
+namespace weir::testing::memory_backend_commit_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -383,4 +383,4 @@ TEST(MemoryTransaction, CanEndAgainOrIsDroppedByBeginWhenItsEndFailed) {
 }
 
 }  // namespace
-}  // namespace weir::testing
+}  // namespace weir::testing::memory_backend_commit_test

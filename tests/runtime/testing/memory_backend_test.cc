@@ -11,7 +11,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir::testing {
+namespace weir::testing::memory_backend_test {
 namespace {
 
 using std::chrono::hours;
@@ -589,4 +589,4 @@ TEST(MemoryBackend, KeepsOrderUnderThreads) {
 }
 
 }  // namespace
-}  // namespace weir::testing
+}  // namespace weir::testing::memory_backend_test

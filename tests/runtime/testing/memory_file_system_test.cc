@@ -12,7 +12,7 @@
 #include <thread>
 #include <vector>
 
-namespace weir::testing {
+namespace weir::testing::memory_file_system_test {
 namespace {
 
 using Operation = MemoryFileSystem::Operation;
@@ -641,4 +641,4 @@ TEST(MemoryFileSystem, IsCutAndClonedWhileOthersUseIt) {
 }
 
 }  // namespace
-}  // namespace weir::testing
+}  // namespace weir::testing::memory_file_system_test

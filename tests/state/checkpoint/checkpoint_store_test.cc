@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::state {
+namespace weir::state::checkpoint_store_test {
 namespace {
 
 using testing::position_at;
@@ -252,4 +252,4 @@ TEST(PositionRecord, RefusesDamageAndNewerFormats) {
 }
 
 }  // namespace
-}  // namespace weir::state
+}  // namespace weir::state::checkpoint_store_test

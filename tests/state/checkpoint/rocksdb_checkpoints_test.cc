@@ -7,7 +7,7 @@
 
 #include <algorithm>
 
-namespace weir::state {
+namespace weir::state::rocksdb_checkpoints_test {
 namespace {
 
 using testing::position_at;
@@ -154,4 +154,4 @@ TEST(RocksDbCheckpoints, ReportsACorruptDatabase) {
 }
 
 }  // namespace
-}  // namespace weir::state
+}  // namespace weir::state::rocksdb_checkpoints_test

@@ -9,7 +9,7 @@
 
 #include <map>
 
-namespace weir::state::testing {
+namespace weir::state::testing::checkpoint_concurrency_test {
 namespace {
 
 std::string stored(Timestamp timestamp, const std::string& value) {
@@ -116,4 +116,4 @@ INSTANTIATE_TEST_SUITE_P(BothDatabases, CheckpointConcurrency, ::testing::Values
                          });
 
 }  // namespace
-}  // namespace weir::state::testing
+}  // namespace weir::state::testing::checkpoint_concurrency_test

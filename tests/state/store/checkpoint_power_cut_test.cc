@@ -9,7 +9,7 @@
 #include <cstdlib>
 #include <map>
 
-namespace weir::state::testing {
+namespace weir::state::testing::checkpoint_power_cut_test {
 namespace {
 
 using weir::testing::MemoryFileSystem;
@@ -140,4 +140,4 @@ INSTANTIATE_TEST_SUITE_P(Modes, CheckpointPowerCut,
                          });
 
 }  // namespace
-}  // namespace weir::state::testing
+}  // namespace weir::state::testing::checkpoint_power_cut_test

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-namespace weir::state {
+namespace weir::state::checkpoint_validity_test {
 namespace {
 
 constexpr Timestamp kNow = 1'700'000'000'000;
@@ -165,4 +165,4 @@ TEST(ChangelogFacts, AreWhatAdminTells) {
 }
 
 }  // namespace
-}  // namespace weir::state
+}  // namespace weir::state::checkpoint_validity_test

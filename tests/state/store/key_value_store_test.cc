@@ -6,7 +6,7 @@
 
 #include <functional>
 
-namespace weir::state::testing {
+namespace weir::state::testing::key_value_store_test {
 namespace {
 
 using ::testing::ElementsAre;
@@ -639,4 +639,4 @@ TEST(KeyValueStore, SpreadsHashesOfSimilarKeys) {
 }
 
 }  // namespace
-}  // namespace weir::state::testing
+}  // namespace weir::state::testing::key_value_store_test

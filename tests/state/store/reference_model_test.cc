@@ -7,7 +7,7 @@
 #include <iostream>
 #include <list>
 
-namespace weir::state::testing {
+namespace weir::state::testing::reference_model_test {
 namespace {
 
 using State = ChangelogSink::State;
@@ -444,4 +444,4 @@ INSTANTIATE_TEST_SUITE_P(
     [](const auto& instance) { return instance.param.name; });
 
 }  // namespace
-}  // namespace weir::state::testing
+}  // namespace weir::state::testing::reference_model_test

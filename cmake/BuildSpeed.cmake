@@ -1,0 +1,70 @@
+# What makes the build short and changes nothing of what is built (docs/adr/0008).
+
+# Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
+# others.
+find_program(WEIR_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
+if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS OR WEIR_GROUP_FILES)
+  find_program(WEIR_PYTHON NAMES python3 REQUIRED)
+endif()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
+
+if(PROJECT_IS_TOP_LEVEL)
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=mold WEIR_HAS_MOLD)
+  if(WEIR_HAS_MOLD)
+    add_link_options(-fuse-ld=mold)
+  endif()
+
+  # g++ collects its garbage from 1 GiB on, not from 128 MiB. So a compiler gets a core and 2 GiB of its own.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
+  cmake_host_system_information(RESULT weir_cores QUERY NUMBER_OF_LOGICAL_CORES)
+  cmake_host_system_information(RESULT weir_memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR weir_compilers "${weir_memory_mib} / 2048")
+  if(weir_compilers GREATER weir_cores)
+    set(weir_compilers ${weir_cores})
+  elseif(weir_compilers EQUAL 0)
+    set(weir_compilers 1)
+  endif()
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${weir_compilers})
+  set(CMAKE_JOB_POOL_COMPILE compilers)
+endif()
+
+# weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, and in
+# groups of source files. Call it last.
+function(weir_compile_fast target)
+  weir_compile_in_groups(${target})
+  if(NOT WEIR_PRECOMPILE)
+    return()
+  endif()
+  if(target STREQUAL weir_runtime)
+    target_precompile_headers(${target} PRIVATE <cmake/precompiled.h>)
+  else()
+    target_precompile_headers(${target} REUSE_FROM weir_runtime)
+  endif()
+endfunction()
+
+# weir_compile_in_groups(TARGET): its .cc files together, as scripts/compile_groups.py puts them (WEIR_GROUP_FILES).
+# When a name that a file got since the last configuration clashes with one of its group, configure again.
+function(weir_compile_in_groups target)
+  if(NOT WEIR_GROUP_FILES)
+    return()
+  endif()
+  get_target_property(sources ${target} SOURCES)
+  set(others ${sources})
+  list(FILTER sources INCLUDE REGEX "^[^$]*\\.cc$")
+  list(FILTER others EXCLUDE REGEX "^[^$]*\\.cc$")
+  set(paths "")
+  foreach(source IN LISTS sources)
+    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
+    cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
+    list(APPEND paths ${source})
+  endforeach()
+  execute_process(COMMAND ${WEIR_PYTHON} scripts/compile_groups.py ${PROJECT_BINARY_DIR}/groups/${target}
+    ${WEIR_GROUP_FILES} ${paths}
+    WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE grouped OUTPUT_STRIP_TRAILING_WHITESPACE
+    COMMAND_ERROR_IS_FATAL ANY)
+  string(REPLACE "\n" ";" grouped "${grouped}")
+  list(TRANSFORM grouped PREPEND "${PROJECT_SOURCE_DIR}/" REGEX "^[^/]")
+  set_target_properties(${target} PROPERTIES SOURCES "${grouped};${others}")
+  target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
+endfunction()
