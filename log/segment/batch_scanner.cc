@@ -11,7 +11,7 @@ namespace weir::log {
 namespace {
 
 constexpr std::size_t kChunkBytes = 64U << 10U;
-constexpr std::size_t kHopBytes = 4U << 10U;
+constexpr std::size_t kHopBytes = 256;  // behind a large batch: a header, or a marker and a header
 constexpr std::size_t kLargeBatchBytes = 16U << 10U;
 constexpr std::size_t kMagicAt = 16;
 constexpr std::size_t kBatchBytesMax = 256U << 20U;

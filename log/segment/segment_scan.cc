@@ -152,6 +152,9 @@ Result<bool> names_batches(File& file, std::uint64_t start, const ScanRange& ran
   bool time_found = !time;
   BatchScanner scanner(file, start, range.end);
   while (!entry_found || !time_found) {
+    if (time_found && scanner.position() < entry->position) {
+      scanner.seek(entry->position);  // the largest timestamp may be a whole segment away
+    }
     if (const Damage* const known = known_damage_at(range, scanner.position())) {
       scanner.seek(known->end_position);
       continue;
@@ -174,6 +177,14 @@ Result<bool> names_batches(File& file, std::uint64_t start, const ScanRange& ran
     scanner.skip(**header);
   }
   return true;
+}
+
+// Whether a walk met damage in front of `position` that was not known before.
+bool broke_before(const ScanResult& result, const ScanRange& range, std::uint64_t position) {
+  return (!result.stop_reason.empty() && result.valid_bytes < position) ||
+         std::any_of(result.damage.begin(), result.damage.end(), [&](const Damage& damage) {
+           return damage.position < position && known_damage_at(range, damage.position) == nullptr;
+         });
 }
 
 }  // namespace
@@ -231,7 +242,12 @@ Result<ScanResult> resume_scan(File& file, ScanRange range, SegmentIndexes& inde
     range.expected = header->base_offset;
   }
   range.begin = start;
-  return scan_segment(file, range, indexes);
+  const std::optional<OffsetIndex::Entry> last = indexes.offsets().last();
+  WEIR_TRY_ASSIGN(ScanResult result, scan_segment(file, range, indexes));
+  if (last && broke_before(result, range, last->position)) {
+    return Error(Errc::kCorrupt, "the log is damaged in front of the last entry");
+  }
+  return result;
 }
 
 }  // namespace weir::log

@@ -79,7 +79,7 @@ Result<ScanResult> scan_segment(File& file, const ScanRange& range, SegmentIndex
 
 // The same for indexes that were read from files: compares their last entries with the batches that
 // they name and walks only what is behind. `range.begin` is ignored. Errors: as scan_segment();
-// kCorrupt when an entry names no batch.
+// kCorrupt when an entry names no batch or stands behind new damage; `indexes` are of no use then.
 Result<ScanResult> resume_scan(File& file, ScanRange range, SegmentIndexes& indexes);
 
 // Base offsets are not covered by the CRC. Whether the batch at `position`, which leaves a hole

@@ -8,9 +8,9 @@ namespace {
 // A file of batches at offsets 0, 2, 4, ... of two records each.
 class SegmentScan : public ::testing::Test {
  protected:
-  void put(int batches) {
+  void put(int batches, std::size_t value_bytes = 20) {
     for (int i = 0; i < batches; ++i) {
-      SharedBytes batch = test::make_batch(2, 20);
+      SharedBytes batch = test::make_batch(2, value_bytes);
       stamp_offset(batch.data(), Offset(2 * i), LeaderEpoch(7));
       starts_.push_back(bytes_.size());
       bytes_ += batch.view();
@@ -26,13 +26,22 @@ class SegmentScan : public ::testing::Test {
     range.end = bytes_.size();
     range.verify_from = verify_from;
     range.durable_to = durable_to;
-    SegmentIndexes indexes(Offset(0));
-    Result<ScanResult> result = scan_segment(**file, range, indexes);
+    indexes_ = SegmentIndexes(Offset(0));
+    Result<ScanResult> result = scan_segment(**file, range, indexes_);
     EXPECT_TRUE(result.ok());
     return *std::move(result);
   }
 
+  // With the indexes of the last scan(), as if they were read from files.
+  Result<ScanResult> resume(Offset durable_to) {
+    test::write_text(disk_, "s", bytes_);
+    WEIR_TRY_ASSIGN(const auto file, disk_.open("s", OpenMode::kRead));
+    SegmentIndexes loaded(indexes_.offsets(), indexes_.times());
+    return resume_scan(*file, {.end = bytes_.size(), .durable_to = durable_to}, loaded);
+  }
+
   weir::testing::MemoryFileSystem disk_;
+  SegmentIndexes indexes_{Offset(0)};
   std::string bytes_;
   std::vector<std::size_t> starts_;
 };
@@ -89,6 +98,37 @@ TEST_F(SegmentScan, ReadsOnlyHeadersBelowTheOffsetToVerifyFrom) {
   bytes_[starts_[1] + 70] ^= 1;
   EXPECT_EQ(scan(Offset(4)).next_offset, Offset(10));
   EXPECT_EQ(scan(Offset(3)).next_offset, Offset(2));
+}
+
+// All batches have the same timestamps: the time index ends at the first one.
+TEST_F(SegmentScan, ResumesWithOneLookAtEachHeaderBehindTheLargestTimestamp) {
+  put(40, 20'000);
+  scan();
+  int reads = 0;
+  disk_.set_fault([&reads](auto operation, const std::string&) {
+    reads += operation == weir::testing::MemoryFileSystem::Operation::kRead ? 1 : 0;
+    return Status();
+  });
+
+  EXPECT_EQ(resume(kOffsetMax)->next_offset, Offset(80));
+
+  disk_.set_fault({});
+  EXPECT_LE(reads, 40 + 2);
+}
+
+TEST_F(SegmentScan, DoesNotResumeWithIndexesThatReachBehindDamage) {
+  put(6, 3'000);
+  scan();
+  for (std::size_t batch = 0; batch < 6; ++batch) {
+    char& magic = bytes_[starts_[batch] + 16];
+    magic = 9;
+    for (const Offset durable_to : {Offset(0), kOffsetMax}) {
+      const Result<ScanResult> result = resume(durable_to);
+      ASSERT_FALSE(result.ok()) << batch;
+      EXPECT_EQ(result.error().code(), Errc::kCorrupt) << batch;
+    }
+    magic = 2;
+  }
 }
 
 TEST_F(SegmentScan, RefusesTheBatchThatLiesAboutItsOffset) {
