@@ -38,6 +38,7 @@ weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::h
 weir_library(log DEPENDS runtime
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
+target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
 weir_library(state DEPENDS runtime LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
 weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)

@@ -14,7 +14,9 @@ if(PROJECT_IS_TOP_LEVEL)
   if(WEIR_HAS_MOLD)
     add_link_options(-fuse-ld=mold)
   endif()
+endif()
 
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
   # g++ collects its garbage from 1 GiB on, not from 128 MiB. So a compiler gets a core and 2 GiB of its own.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:--param=ggc-min-heapsize=1048576>)
   cmake_host_system_information(RESULT weir_cores QUERY NUMBER_OF_LOGICAL_CORES)

@@ -91,7 +91,9 @@ std::vector<WalQueued> WalFramer::written() {
       return {};
     }
   }
-  return std::exchange(entries_, {});
+  std::vector<WalQueued> next;
+  next.reserve(entries_.size());  // here, since take() is called under a lock
+  return std::exchange(entries_, std::move(next));
 }
 
 }  // namespace weir::log

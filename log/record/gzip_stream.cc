@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <cstring>
 #include <optional>
-#define ZLIB_CONST
 #include <zlib.h>
 
 namespace weir::log {

@@ -100,7 +100,8 @@ bool is_retriable(Errc code) noexcept {
 }
 
 Error::Error(Errc code, std::string message) noexcept : code_(code), message_(std::move(message)) {}
-Error::Error(Errc code, const char* message) : code_(code), message_(message) {}
+Error::Error(Errc code, const char* message)
+    : code_(code), message_(message == nullptr ? "" : message) {}
 Error::Error(const Error& other) = default;
 Error::Error(Error&& other) noexcept = default;
 Error& Error::operator=(const Error& other) = default;

@@ -69,6 +69,12 @@ static_assert(!std::is_copy_constructible_v<Result<std::unique_ptr<int>>>);
 static_assert(!std::is_copy_assignable_v<Result<std::unique_ptr<int>>>);
 static_assert(std::is_nothrow_move_constructible_v<Result<std::string>>);
 
+TEST(Result, CopiesAConstantValue) {
+  const Result<const std::string> first(std::string("kept"));
+
+  EXPECT_EQ(*Result<const std::string>(first), "kept");
+}
+
 // A shared pointer counts the values that live.
 TEST(Result, EndsEachValueOnceWhateverIsAssignedToWhat) {
   const auto token = std::make_shared<int>(0);
@@ -158,6 +164,7 @@ TEST(Error, PrintsKafkasNameAndTheMessage) {
   EXPECT_EQ(Error(Errc::kOffsetOutOfRange, "offset 5").to_string(),
             "OFFSET_OUT_OF_RANGE: offset 5");
   EXPECT_EQ(Error(Errc::kClosed, "").to_string(), "CLOSED");
+  EXPECT_EQ(Error(Errc::kClosed, {}).to_string(), "CLOSED");
 }
 
 // Names from org.apache.kafka.common.protocol.Errors, as result.h lists them.

@@ -133,7 +133,8 @@ class [[nodiscard]] Status {
   Error* error_ = nullptr;  // owned
 };
 
-// A value or an Error; never empty. One that was moved from is still the same of the two.
+// A value or an Error; never empty. One that was moved from is still the same of the two: an
+// error is copied.
 template <class T>
 class [[nodiscard]] Result {
  public:
@@ -215,7 +216,8 @@ class [[nodiscard]] Result {
   // No std::variant: it costs the compiler dozens of functions for each T (docs/adr/0008).
   Status status_;
   union {
-    T value_;  // NOLINT(readability-identifier-naming): private; lives while status_ is ok
+    // NOLINTNEXTLINE(readability-identifier-naming): it is private
+    std::remove_const_t<T> value_;  // lives while status_ is ok
   };
 };
 
