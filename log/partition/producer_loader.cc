@@ -145,7 +145,8 @@ class ProducerLoader {
     }
     for (const std::shared_ptr<Segment>& segment : load_.segments) {
       reach(segment->base_offset());
-      if (segment == load_.segments.back() && segment->base_offset() >= from) {
+      // What is known of a later offset has more batches, and must not be replaced by this.
+      if (segment == load_.segments.back() && segment->base_offset() >= from && !known_) {
         out_.at_last_segment = {segment->base_offset(), out_.state.encode()};
       }
       if (!load_.read_only && !load_.clean && segment->base_offset() >= load_.trusted) {

@@ -490,6 +490,12 @@ TEST_P(ProducersModel, KnowsItsProducersThroughEveryEnd) {
   }
 }
 
+// A power cut tears a transaction index, so the walk begins at a snapshot; a checkpoint and another
+// cut follow.
+TEST(ProducersBugs, AWalkFromASnapshotDoesNotReplaceWhatWasKnown) {
+  Model(39, DurabilityMode::kMemory).run(300);
+}
+
 INSTANTIATE_TEST_SUITE_P(All, ProducersModel,
                          ::testing::Values(DurabilityMode::kFsync, DurabilityMode::kMemory),
                          [](const auto& one) {
