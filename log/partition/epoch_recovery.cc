@@ -78,4 +78,16 @@ Status PartitionLoading::rebuild_epochs() {
   return Status();
 }
 
+// Of batches that the write-ahead log does not have. Once it has a later one, no recovery walks
+// them again: the file alone tells their epochs then.
+Status PartitionLoading::sync_epochs() {
+  Status written = replace_file(files_, path_of(LeaderEpochCache::kFileName), log_.epochs.encode());
+  if (written.ok() || written.error().code() != Errc::kNoSpace) {
+    return written;
+  }
+  WEIR_WARN("leader epochs not written, the next flush tries again partition={} error=\"{}\"",
+            options_.name.to_string(), written.error().message());
+  return Status();
+}
+
 }  // namespace weir::log

@@ -88,6 +88,7 @@ class PartitionLoading {
   void note_walked_epochs();
   bool is_epoch(LeaderEpoch epoch) const;
   Status rebuild_epochs();
+  Status sync_epochs();
 
   const Partition::Environment& environment_;
   FileSystem& files_;

@@ -104,7 +104,8 @@ Status PartitionLoading::replay() {
   if (kept_end > recovery_point_ && !memory_log() &&
       (kept_end > known_end || !options_.wal_tail->intact)) {
     // Appended and never acknowledged, or durable in its file alone.
-    return sync_what_is_left();
+    WEIR_TRY(sync_what_is_left());
+    return sync_epochs();
   }
   // Acknowledged as durable before it became a memory log: no checkpoint will flush it before the
   // write-ahead log forgets it.

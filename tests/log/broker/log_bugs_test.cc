@@ -545,6 +545,37 @@ TEST(LogBugs, WhatAKilledProcessWroteIsDurableBeforeItIsServed) {
   }
 }
 
+// The same of its leader epoch, when a batch that no frame has is all there is of that.
+TEST(LogBugs, TheEpochOfABatchThatOnlyItsFileHadOutlivesTheNextCrash) {
+  int kept = 0;
+  for (std::uint64_t operation = 0; operation < 24; ++operation) {
+    SCOPED_TRACE(operation);
+    const LogCapture quiet;
+    Directory directory(operation);
+    directory.open();
+    directory.create({{"segment.bytes", "1200"}});  // a segment for each batch
+    directory.send(1, 1, 900);
+    directory.close();
+    directory.open();
+    directory.kill();
+    directory.open();
+    ASSERT_EQ(directory.partition().offsets().leader_epoch, LeaderEpoch(1));
+    directory.disk.cut_power_at(operation);
+    directory.append(1, 900).status().ignore("it may end on the way");
+    directory.kill();
+    directory.open();
+    const Offset served = directory.partition().offsets().high_watermark;
+    kept += served == Offset(2) ? 1 : 0;
+    directory.send(1, 1, 900);
+    directory.kill();
+    directory.open();
+
+    EXPECT_EQ(directory.partition().epoch_end_offset(LeaderEpoch(0)), Offset(1));
+    EXPECT_EQ(directory.partition().epoch_end_offset(LeaderEpoch(1)), served);
+  }
+  EXPECT_GT(kept, 0);
+}
+
 // The same of the directory itself, and of every file of a first start.
 TEST(LogBugs, AFirstStartThatWasCutShortLosesNothingOfTheNext) {
   for (std::uint64_t operation = 0; operation < 60; ++operation) {
