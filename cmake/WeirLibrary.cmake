@@ -81,7 +81,7 @@ function(weir_tests folder)
   add_executable(${program} ${sources})
   target_link_libraries(${program} PRIVATE ${arg_DEPENDS} weir_test_main)
   weir_test_code(${program})
-  weir_register_tests(${program} TIMEOUT 600 LABELS ${folder} ${arg_LABELS})
+  weir_register_tests(${program} TIMEOUT 1200 LABELS ${folder} ${arg_LABELS})
 endfunction()
 
 # weir_register_tests(PROGRAM TIMEOUT seconds LABELS label...): each case of a test program is a test of

@@ -44,3 +44,6 @@ foreach(source IN LISTS fuzzers)
     weir_compile_fast(${program})
   endforeach()
 endforeach()
+if(WEIR_BUILD_TESTS)
+  set_tests_properties(fuzz.partition_folder_fuzz PROPERTIES COST 500)  # the longest one under a sanitizer starts first
+endif()

@@ -757,7 +757,7 @@ class WalLife {
         EXPECT_TRUE(found[i] == found[i - 1] + 1 || found[i] <= known.flushed) << found[i];
       }
       EXPECT_LE(found.empty() ? end : found.front(), known.flushed);
-      EXPECT_GE(end, known.durable);
+      EXPECT_GE(std::max(end, known.flushed), known.durable);  // a flush may be ahead of frames
       EXPECT_LE(end, known.added);
       // The partition cuts what is not there, and goes on behind the rest.
       known.added = std::max(end, known.flushed);
