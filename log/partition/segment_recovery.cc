@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <oneapi/tbb/parallel_for.h>
 
+#include <algorithm>
+
 namespace weir::log {
 
 namespace {
@@ -153,7 +155,8 @@ std::size_t PartitionLoading::find_end() {
       damaged(fmt::format("{}: {}; offsets {} to {} are not readable",
                           candidate.segment->path(kLogSuffix), result.stop_reason,
                           result.next_offset.value(), candidate.next_base.value() - 1));
-    } else if (result.next_offset < candidate.next_base) {
+    } else if (std::max(result.next_offset, options_.log_start) < candidate.next_base) {
+      // Deleted records are not missed: a log that lost them has gone on at its start.
       if (loose_tail() && candidate.next_base > recovery_point_) {
         note_cut(candidate,
                  fmt::format("offsets {} to {} are missing behind it", result.next_offset.value(),

@@ -379,6 +379,9 @@ class Check {
 
   void report_holes() {
     for (const Hole& hole : holes_) {
+      if (hole.to <= options_.log_start) {
+        continue;  // of deleted records
+      }
       findings_.add({.severity = is_compacted_ ? VerifySeverity::kNote : VerifySeverity::kDamage,
                      .file = hole.file,
                      .first_offset = hole.from,

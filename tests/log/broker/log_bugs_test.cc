@@ -681,5 +681,30 @@ TEST(LogBugs, AFailedSyncOfOnePartitionIsNotForgottenByTheNextCheckpoint) {
   EXPECT_EQ(directory.ranges(), (Ranges{{0, 9}}));
 }
 
+// A power cut takes records of a memory log that were deleted, so it goes on behind a hole.
+TEST(LogBugs, AHoleBelowTheLogStartIsNoTornTailAndNoDamage) {
+  const LogCapture quiet;
+  Directory directory;
+  directory.open();
+  directory.create({{"weir.durability", "memory"}});
+  directory.send(1);
+  const std::string segment = join_path(test::kFolderOfLines, "00000000000000000000.log");
+  const std::string first_batch = test::file_text(directory.disk, segment);
+  directory.send(4);
+  ASSERT_TRUE(directory.log->delete_records(kLines, Offset(4)).ok());
+  directory.kill();
+  test::write_text(directory.disk, segment, first_batch);
+  directory.open();
+  directory.send(3);
+  directory.kill();
+  directory.open();
+
+  EXPECT_TRUE(directory.recovered_without_damage());
+  EXPECT_EQ(directory.ranges(), (Ranges{{4, 6}}));
+  directory.close();
+  const auto unexpected = [](const VerifyFinding& finding) { ADD_FAILURE() << finding.what; };
+  EXPECT_TRUE(verify_log(directory.disk, "data", unexpected).ok());
+}
+
 }  // namespace
 }  // namespace weir::log::log_bugs_test
