@@ -244,6 +244,7 @@ Status EmbeddedSink::add_to_transaction(const Target& target) {
     return {};
   }
   std::vector<TopicPartition> partitions;
+  partitions.reserve(open_targets_.size());
   for (const auto& [topic, partition] : open_targets_) {
     partitions.push_back({topics_[topic].description.name, partition});
   }

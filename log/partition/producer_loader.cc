@@ -223,12 +223,8 @@ class ProducerLoader {
       if (!*header || (*header)->base_offset >= load_.log_end) {
         return Status();
       }
-      const bool goes_on = (*header)->base_offset >= expected;  // else it lies
-      if (goes_on) {
-        reach((*header)->base_offset);
-      }
-      if (goes_on && (*header)->producer_id.value() >= 0 && (*header)->base_offset >= from) {
-        WEIR_TRY(take(scanner, **header, aborted));
+      if ((*header)->base_offset >= expected) {  // else it lies
+        WEIR_TRY(take(scanner, **header, from, aborted));
       }
       expected = std::max(expected, (*header)->next_offset());
       scanner.skip(**header);
@@ -244,7 +240,12 @@ class ProducerLoader {
     return position.ok() ? position->value_or(0) : 0;
   }
 
-  Status take(BatchScanner& scanner, const BatchHeader& header, AbortedTransactions& aborted) {
+  Status take(BatchScanner& scanner, const BatchHeader& header, Offset from,
+              AbortedTransactions& aborted) {
+    reach(header.base_offset);
+    if (header.producer_id.value() < 0 || header.base_offset < from) {
+      return Status();
+    }
     if (!header.is_control()) {
       out_.state.add(header);
       return Status();
@@ -300,14 +301,19 @@ class ProducerLoader {
 
   // --- Snapshot files
 
+  // What a power cut tore and nobody had to read.
+  void find_torn_snapshots() {
+    for (const Offset at : snapshots_) {
+      const Result<std::string> file = read_file(load_.files, snapshot_path(load_.folder, at));
+      if (file.ok() && !parse_producer_snapshot(*file).ok()) {
+        damaged_.insert(at);
+      }
+    }
+  }
+
   Status tidy() {
     if (!load_.clean) {
-      for (const Offset at : snapshots_) {  // what a power cut tore and nobody had to read
-        const Result<std::string> file = read_file(load_.files, snapshot_path(load_.folder, at));
-        if (file.ok() && !parse_producer_snapshot(*file).ok()) {
-          damaged_.insert(at);
-        }
-      }
+      find_torn_snapshots();
     }
     std::set<Offset> bases;
     for (const std::shared_ptr<Segment>& segment : load_.segments) {

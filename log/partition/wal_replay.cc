@@ -14,16 +14,15 @@ namespace weir::log {
 Status PartitionLoading::cut_at_difference(std::size_t& keep) {
   auto known = options_.wal_tail->batches.begin();
   const auto end = options_.wal_tail->batches.end();
+  const auto stands_alone = [this](const ScannedBatch& batch) {
+    return !batch.is_transactional && !options_.internal;
+  };
   for (std::size_t i = 0; i <= keep; ++i) {
     for (const ScannedBatch& batch : candidates_[i].result.batches) {
-      while (known != end && known->header.next_offset() <= batch.base) {
-        ++known;
-      }
+      known = std::find_if(
+          known, end, [&](const WalBatch& one) { return one.header.next_offset() > batch.base; });
       if (known == end) {
-        if (!cuts_unlogged()) {
-          return Status();
-        }
-        if (batch.base < recovery_point_ || (!batch.is_transactional && !options_.internal)) {
+        if (!cuts_unlogged() || batch.base < recovery_point_ || stands_alone(batch)) {
           continue;
         }
         return cut_at(keep, i, batch.base,

@@ -140,6 +140,7 @@ void forward_as(Element&& element, Forward&& forward) {
 template <class Self, class K, class V, class KOut, class VOut, class F>
 class FunctionNode : public EmittingNode<KOut, VOut>, public Receiver<K, V> {
  public:
+  // NOLINTNEXTLINE(bugprone-crtp-constructor-accessibility): the nodes inherit it
   FunctionNode(const NodeSite& site, const F& function) : site_(site), function_(function) {}
 
   void receive(const K* key, const V& value, Flow& flow) final {
