@@ -72,7 +72,7 @@ class IndexCheck {
 
  private:
   struct TimeEntry {
-    Timestamp timestamp;
+    Timestamp timestamp = kNoTimestamp;
     Offset offset;
   };
   struct IndexFile {

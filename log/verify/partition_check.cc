@@ -335,9 +335,7 @@ class Check {
     const bool was_durable = range.first_offset < options_.recovery_point;
     // A whole batch is not torn: it stands where it must not.
     const bool is_whole = range.header && range.is_crc_right;
-    if (range.is_old_format) {
-      finding.severity = VerifySeverity::kNote;
-    } else if (is_tail && range.is_zero && !was_durable) {
+    if (range.is_old_format || (is_tail && range.is_zero && !was_durable)) {
       finding.severity = VerifySeverity::kNote;
     } else if (is_tail && !is_whole && !was_durable && !options_.clean) {
       finding.severity = VerifySeverity::kNote;
