@@ -110,6 +110,11 @@ const std::array kProperties{
                          .member = &AppOptions::internal_durability,
                          .one_of = "fsync,memory",
                          .doc = "Durability of changelog and repartition topics."},
+    Property<AppOptions>{
+        .name = "weir.upgrade.accept",
+        .member = &AppOptions::accepted_changes,
+        .one_of = {},
+        .doc = "Changes to the program to accept although they affect stored state."},
 };
 
 }  // namespace

@@ -51,6 +51,8 @@ struct AppOptions {
   std::string internal_durability = "fsync";
   // start() makes no threads: the caller steps the application with run_once(). For simulations.
   bool manual_stepping = false;
+  // weir.upgrade.accept: changes to the program that may discard state (docs/upgrading.md).
+  std::string accepted_changes = {};
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -65,7 +67,7 @@ struct Environment {
   Executor& executor;  // builds checkpoints
 };
 
-// Kafka Streams' states (streams-features STO-10).
+// Kafka Streams' states.
 enum class AppState {
   kCreated,
   kRebalancing,  // restores its stores, or waits for an input topic to be made
