@@ -29,7 +29,7 @@
 
 namespace weir::log {
 
-// Names inside a data directory (DESIGN D2): `log/` is a valid Kafka log.dirs, `wal/` and `state/`
+// Names inside a data directory: `log/` is a valid Kafka log.dirs, `wal/` and `state/`
 // are ours.
 struct DirectoryLayout {
   explicit DirectoryLayout(const std::string& path);

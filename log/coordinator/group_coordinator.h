@@ -38,7 +38,7 @@ struct GroupSnapshot {
 };
 
 // The coordinator of classic consumer groups as a state machine without clock, I/O, threads, log
-// lines or randomness (Kafka's GroupMetadataManager, reference K 2.7 and 2.8).
+// lines or randomness (Kafka's GroupMetadataManager).
 //
 // Input:    requests, each with the time; appended() for every AppendGroup; tick().
 // Output:   effects behind those that are in `out` already, in the order in which they are to be

@@ -23,10 +23,9 @@ struct TransactionCoordinatorOptions {
   std::size_t partitions_per_transaction_max = 10'000;
 };
 
-// Decides about transactions (Kafka's TransactionCoordinator; KIP-98, KIP-360, KIP-447, KIP-890;
-// reference K 2.9, 2.10): which producer owns a transactional id, which partitions its transaction
-// has, how that ends. A pure core: input and time in, effects out, in the order in which they are
-// to be carried out.
+// Decides about transactions (Kafka's TransactionCoordinator; KIP-98, KIP-360, KIP-447, KIP-890):
+// which producer owns a transactional id, which partitions its transaction has, how that ends. A
+// pure core: input and time in, effects out, in the order in which they are to be carried out.
 //
 // One transition at a time: while a record of an id is being written, or markers are, further
 // requests for it are answered CONCURRENT_TRANSACTIONS, which the client repeats. A record that

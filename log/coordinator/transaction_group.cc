@@ -7,7 +7,7 @@
 #include <iterator>
 #include <utility>
 
-// DESIGN D8: Prepare, markers and Complete as one atomic group of the write-ahead log.
+// Prepare, markers and Complete as one atomic group of the write-ahead log.
 
 namespace weir::log {
 

@@ -36,7 +36,7 @@ class TransactionTopics {
 // Transactions of a data directory: drives the TransactionCoordinator over `__transaction_state`.
 //
 // The end of a transaction whose partitions are all of `fsync` topics is one atomic group of the
-// write-ahead log (DESIGN D8): Prepare, a marker in each partition, Complete; after a crash all of
+// write-ahead log: Prepare, a marker in each partition, Complete; after a crash all of
 // it is there or nothing, at the price of one sync, whatever the transaction wrote. Its records are
 // in the write-ahead log before it. With a `memory` partition each step is durable before the next:
 // that holds against a crash of the process, not against a power cut.

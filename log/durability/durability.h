@@ -52,7 +52,7 @@ class DurableLog {
   virtual void on_durability_lost(const Error& error) = 0;
 };
 
-// Port (DESIGN D4): add -> durable end offset. The write-ahead log of a data directory; or a
+// Port: add -> durable end offset. The write-ahead log of a data directory; or a
 // flusher that syncs the files of each log, for a log without a directory.
 //
 // Threading: thread-safe. Calls DurableLog from the file system's completion thread or from the

@@ -59,7 +59,7 @@ inline constexpr std::string_view kWalSuffix = ".wal";
 
 // Reads the write-ahead log in `folder` (absent: empty). A bad frame is the torn end of the log,
 // unless a sound frame with a later sequence stands behind it: then durable bytes were damaged, and
-// reading goes on there (reference R 2.11). A group of which a part is missing is left out whole.
+// reading goes on there. A group of which a part is missing is left out whole.
 // Bounds: holds the files' bytes in memory, at most the bound of the write-ahead log.
 // Errors: kIo.
 Result<WalContents> read_wal(FileSystem& files, const std::string& folder);

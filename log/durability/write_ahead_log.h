@@ -38,10 +38,10 @@ struct WalHost {
   std::string log_folder;  // what FlushMode::kByDisk syncs
 };
 
-// One write-ahead log for all `fsync` partitions of a data directory (DESIGN D4, reference R 5.4,
-// docs/formats/wal.md): appended batches are collected while a write is under way and go out with
-// the next one, so that one durable write serves every partition. No timer: an idle log writes at
-// once. Up to 1 MiB a write, 4 MiB when more than 8 MiB wait.
+// One write-ahead log for all `fsync` partitions of a data directory (docs/formats/wal.md):
+// appended batches are collected while a write is under way and go out with the next one, so that
+// one durable write serves every partition. No timer: an idle log writes at once. Up to 1 MiB a
+// write, 4 MiB when more than 8 MiB wait.
 //
 // Order:   entries of one log become durable in the order of add(); so do all of one group.
 // Failure: a failed write or flush is never tried again. Every log that has or will have entries

@@ -19,7 +19,7 @@ struct GroupAppended {
 };
 
 // Appends in this order, up to the first that fails. What was appended to `fsync` topics is one
-// atomic group of the write-ahead log (DESIGN D8): after a crash all of it is there or nothing. The
+// atomic group of the write-ahead log: after a crash all of it is there or nothing. The
 // partitions take no other appends meanwhile. Size: the whole group goes out in one write if it
 // can, so it should hold small batches (markers, offsets, states of a transaction).
 GroupAppended append_group(std::vector<GroupedAppend> group);

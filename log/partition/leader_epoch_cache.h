@@ -11,7 +11,7 @@
 
 namespace weir::log {
 
-// Where each leader epoch of a partition starts: rising in both fields (reference R 2.8, Kafka's
+// Where each leader epoch of a partition starts: rising in both fields (Kafka's
 // LeaderEpochFileCache). Kept in the file `leader-epoch-checkpoint`
 // (docs/formats/leader_epoch_checkpoint.md).
 //

@@ -27,7 +27,7 @@ struct LoadedLog {
 // segment.bytes is held below 2 GiB: an index entry has 31 bits for a position.
 SegmentSettings segment_settings(const PartitionSettings& settings);
 
-// Reads the folder; an unclean start recovers it (reference R 2.9 for one node):
+// Reads the folder; an unclean start recovers it:
 //   - segments with offsets at or above the recovery point are walked with CRC, their indexes and
 //     epochs made anew;
 //   - the first bad batch of the last segment ends the log. In a `memory` log that holds for every

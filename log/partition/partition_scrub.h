@@ -11,7 +11,7 @@
 namespace weir::log {
 
 // Reads the durable part of a partition again, segment by segment, in small steps beside appends
-// and reads (reference R 2.11). What is damaged is put in quarantine: the partition's readers then
+// and reads. What is damaged is put in quarantine: the partition's readers then
 // meet kCorrupt there and nowhere else. What an earlier pass found and is right again comes out of
 // it. A segment whose side-car is missing or short gets one when all of it was found right.
 //

@@ -13,7 +13,7 @@
 
 namespace weir::log {
 
-// What the holder of a directory publishes about one partition, in shared memory (DESIGN D4). A
+// What the holder of a directory publishes about one partition, in shared memory. A
 // read-only process reads the log by it. One cache line, 64 bytes, host byte order:
 //
 //   0 topic id 16 bytes | 16 partition i32 | 20 state u32 (0 free, 1 used) | 24 log start i64

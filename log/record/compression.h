@@ -4,7 +4,7 @@
 
 namespace weir::log {
 
-// Decompresses the records part of a batch. Framings as in reference K 3.4: gzip (concatenated
+// Decompresses the records part of a batch. Framings: gzip (concatenated
 // members too), snappy (xerial stream, or one raw block as librdkafka writes), lz4 frame (block
 // checksums checked, content checksum not, a second frame ignored), zstd frames.
 // The result stands behind `front_bytes` that are the caller's to write (a batch header).

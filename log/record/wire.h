@@ -12,7 +12,7 @@
 
 namespace weir::log {
 
-// Writes the primitive types of Kafka's messages (reference K 3.1) behind each other.
+// Writes the primitive types of Kafka's messages behind each other.
 // Threading: confined to its owner.
 class WireWriter {
  public:

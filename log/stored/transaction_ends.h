@@ -10,7 +10,7 @@
 namespace weir::log {
 
 // Which transactions of a partition were aborted and which are open, from its batches in offset
-// order (reference K 3.6). Pure: batches in, answers out.
+// order. Pure: batches in, answers out.
 //
 // Bounds: an entry an aborted transaction and one an open producer.
 // Threading: confined to its owner while it is fed; const afterwards.

@@ -13,7 +13,7 @@
 namespace weir::internal {
 
 // Brings the stores of a thread's tasks back: checkpoint, then the changelog's tail up to its high
-// watermark as of prepare() (DESIGN D5, Restore). A checkpoint that is not valid is rebuilt from
+// watermark as of prepare(). A checkpoint that is not valid is rebuilt from
 // the changelog, a changelog that was lost is made again from the checkpoint; both say why.
 //
 // Threading: confined to the thread.

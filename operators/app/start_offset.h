@@ -26,7 +26,7 @@ struct StartDecision {
   std::string warning;
 };
 
-// Where an input partition is read from (DESIGN D4; Kafka's auto.offset.reset). Pure.
+// Where an input partition is read from (Kafka's auto.offset.reset). Pure.
 //   no commit           earliest | latest; none: an error
 //   below the log       earliest | latest, and a warning that says how many records are gone; none:
 //                       an error that names both offsets

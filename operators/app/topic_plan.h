@@ -31,7 +31,7 @@ struct TopicPlan {
   std::vector<TaskId> task_ids() const;
 };
 
-// Partition counts (streams-features REP-5, TOP-3) and settings (TOP-1) of internal topics; those
+// Partition counts and settings of internal topics; those
 // that exist keep their count. Pure. `durability`: weir.durability of what is made.
 // Errors: kInvalidConfig: two counts that must be equal are not; names both topics.
 Result<TopicPlan> plan_topics(const Plan& plan, const std::string& application_id,

@@ -17,8 +17,8 @@
 
 namespace weir::internal {
 
-// One stream thread: reads for its tasks, processes, commits (streams-features 2.1 TIME-7, TIME-8,
-// 2.17). Driven by step(); whether a thread or a simulation calls it makes no difference.
+// One stream thread: reads for its tasks, processes, commits. Driven by step(); whether a thread or
+// a simulation calls it makes no difference.
 //
 // Commit, for all tasks of the thread together, in this order:
 //   1. flush caches, upstream stores first; results go to the sink

@@ -76,7 +76,7 @@ Status Worker::process(Duration timeout) {
 }
 
 // Records of several inputs are taken in the order of their timestamps, which needs a record of
-// each, or the certainty that none is there (streams-features TIME-6).
+// each, or the certainty that none is there.
 void Worker::await_inputs() {
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     PartitionGroup& fifos = inputs_[i].task->fifos();

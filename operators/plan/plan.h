@@ -38,7 +38,7 @@ struct PlanNode {
   FactoryPtr factory;
   LanesPtr lanes;  // kLanes
 
-  // Tables (streams-features TAB-1).
+  // Tables.
   bool sends_old_values = false;
   // A store that the table gets when something asks for its old values.
   std::optional<PlanStore> deferred_store;
@@ -46,10 +46,10 @@ struct PlanNode {
 
 struct RepartitionTopic {
   std::string name;             // "<x>-repartition"
-  std::int32_t partitions = 0;  // 0: REP-5
+  std::int32_t partitions = 0;  // 0: derived from the upstream topics
 };
 
-// Nodes that run in one task (TOP-2); those of lanes in a session processor: a source, the lanes
+// Nodes that run in one task; those of lanes in a session processor: a source, the lanes
 // and the sink of what they forward, alone.
 struct SubTopology {
   std::vector<NodeId> nodes;  // in order of insertion: parents first
@@ -76,10 +76,10 @@ struct Plan {
 // insertion.
 std::vector<SubTopology> cut_into_sub_topologies(const Plan& plan);
 
-// Topology.describe() of Kafka Streams (TOP-5).
+// Topology.describe() of Kafka Streams.
 std::string describe_plan(const Plan& plan);
 
-// NAME-6: 1 to 249 of [A-Za-z0-9._-], not "." or "..".
+// 1 to 249 of [A-Za-z0-9._-], not "." or "..".
 bool is_legal_name(std::string_view name);
 
 // "<application.id>-<name>": internal topics on a log.

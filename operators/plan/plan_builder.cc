@@ -183,7 +183,7 @@ void PlanBuilder::declare_repartition(const std::string& topic, bool generated,
 NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
                                           std::int32_t partitions, NodeId parent,
                                           const RepartitionFactories& factories) {
-  // Three numbers, in this order, even when the user's name replaces them (REP-4).
+  // Three numbers, in this order, even when the user's name replaces them.
   std::string sink_name = next_name("KSTREAM-SINK-");
   std::string filter_name = next_name("KSTREAM-FILTER-");
   std::string source_name = next_name("KSTREAM-SOURCE-");

@@ -10,7 +10,7 @@
 
 namespace weir::internal {
 
-// Names that are read again (session-workers 2.9, 2.13).
+// Names that are read again.
 inline constexpr std::string_view kEventId = "event.id";
 inline constexpr std::string_view kDeadLetterPrefix = "__session.dlq.";
 inline constexpr std::string_view kRedriveCount = "__session.dlq.redrive.count";

@@ -7,7 +7,7 @@
 
 namespace weir::internal {
 
-// Where transactions keep lane maps (session-workers 2.12, docs/formats/session_state.md): the last
+// Where transactions keep lane maps (docs/formats/session_state.md): the last
 // record of a partition belongs to the committed offset of the same partition of `topic`, whose
 // metadata has its checksum. Without it the offset would say too little: what is finished above it
 // would be done twice.
@@ -23,8 +23,7 @@ std::string take_lane_map(CommitMetadata& metadata);
 // transactions that are open there. Errors: kCorrupt (it is not there, or another one is).
 Status put_lane_map_back(Backend& log, const std::string& group, const TopicPartition& partition,
                          CommittedOffset& committed);
-// The log begins at `start`, above `committed`: what the lane map says from there on stays true
-// (session-workers E4).
+// The log begins at `start`, above `committed`: what the lane map says from there on stays true.
 CommittedOffset move_up(const CommittedOffset& committed, CommittedOffset start);
 // A power cut took away what `committed` was above `end`: what its lane map says from there on was
 // about other records.

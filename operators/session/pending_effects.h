@@ -53,7 +53,7 @@ struct CommitReach {
   std::optional<FinishedRecords> ahead;
 };
 
-// Effects of a partition's finished records until a transaction passes them (session-workers 2.12).
+// Effects of a partition's finished records until a transaction passes them.
 //
 // Threading: thread-safe: workers add, the polling thread takes.
 // Bounds:    none of its own; whoever dispatches records looks at bytes().
@@ -72,7 +72,7 @@ class PendingEffects {
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
   // A record that was skipped as a gap while its handler ran has its dead letter: what the handler
-  // does after all must not count beside it (session-workers 2.8).
+  // does after all must not count beside it.
   void begin(Offset offset);
   // False: the handler has ended meanwhile, and its effects count.
   bool skip(Offset offset);

@@ -18,7 +18,7 @@
 namespace weir::internal {
 
 // Membership whose commits are transactions: commit() writes the pending effects of the records
-// that the offsets pass, then the offsets, all or nothing (session-workers 2.12). Workers go on
+// that the offsets pass, then the offsets, all or nothing. Workers go on
 // meanwhile; what they finish waits for the next one.
 //
 //   effects in the partition's order | last state of each key | lane map -> offsets -> end

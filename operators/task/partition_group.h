@@ -13,12 +13,12 @@
 namespace weir::internal {
 
 // The FIFOs of a task, one per input partition, and the choice of the next record: the head with
-// the smallest timestamp over all FIFOs that have one (streams-features TIME-1 to TIME-3). Nothing
-// is next while an empty FIFO is awaited (TIME-6).
+// the smallest timestamp over all FIFOs that have one. Nothing
+// is next while an empty FIFO is awaited.
 //
 // Records are taken as runs: as many of one partition as would be chosen one after the other.
 // Pure: no clock, no I/O. Threading: confined to the task.
-// Bounds: the caller pauses a partition whose buffered() is over its limit (TIME-7).
+// Bounds: the caller pauses a partition whose buffered() is over its limit.
 class PartitionGroup {
  public:
   // Records of one partition, in order; valid until take().
@@ -44,7 +44,7 @@ class PartitionGroup {
   void set_awaited(std::size_t partition, bool awaited) { fifos_[partition].awaited = awaited; }
 
   // At most `records_max` (more than 0); nullopt unless is_ready(). Errors: kInvalidTimestamp, the
-  // head has a negative timestamp (TIME-2).
+  // head has a negative timestamp.
   Result<std::optional<Run>> next(std::size_t records_max) const;
   // The first `count` records of the last run were processed.
   void take(std::size_t partition, std::size_t count);

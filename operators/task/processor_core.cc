@@ -33,7 +33,7 @@ std::uint64_t ProcessorCore::schedule(PunctuationType type, Duration interval,
   }
   return host_.schedule(type, interval_ms, start,
                         [this, function = std::move(function)](Timestamp time) {
-                          // No input record: topic empty, partition and offset -1 (PUN-3).
+                          // No input record: topic empty, partition and offset -1.
                           Flow flow;
                           flow.record.timestamp = time;
                           flow.record.stream_time = host_.stream_time();

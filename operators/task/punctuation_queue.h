@@ -10,7 +10,7 @@
 
 namespace weir::internal {
 
-// The timers of one task and one kind of time (streams-features PUN-1, PUN-2). Pure: no clock.
+// The timers of one task and one kind of time. Pure: no clock.
 class PunctuationQueue {
  public:
   using Function = std::function<void(Timestamp)>;

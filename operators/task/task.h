@@ -46,8 +46,7 @@ struct TaskParts {
   std::size_t sink_records_max = SinkBuffer::kRecordsMax;
 };
 
-// An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks
-// (streams-features 2.1, 2.2, 2.17).
+// An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
 //
 // Guarantee: a record travels through the whole sub-topology before the next one starts. When a
 //            user's function throws, status() says so and the position stays at that record.

@@ -8,7 +8,7 @@
 
 namespace weir::internal {
 
-// "<sub-topology>_<partition>" (TOP-3).
+// "<sub-topology>_<partition>".
 struct TaskId {
   std::uint32_t sub_topology = 0;
   PartitionId partition;

@@ -14,11 +14,11 @@
 
 namespace weir::internal {
 
-// The highest offset of one partition below which every record is finished (session-workers 2.3),
+// The highest offset of one partition below which every record is finished,
 // although records finish in any order.
 //
 // Records get a dense sequence, whatever their offsets are, so that holes of compaction, markers
-// and aborted data cost nothing (T13). The window is what lies between the first unfinished record
+// and aborted data cost nothing. The window is what lies between the first unfinished record
 // and the last accepted one; a bit a record says whether it is finished.
 //
 // Cost:      accept and done are O(1), amortised over the window's advance.
@@ -41,7 +41,7 @@ class CommitTracker {
 
   // Time and leader epoch of the records accepted next.
   void begin_batch(MonotonicTime now, LeaderEpoch epoch);
-  // The record's sequence; nullopt for one that was accepted before (C8) or lies below the start.
+  // The record's sequence; nullopt for one that was accepted before or lies below the start.
   // Requires: !full().
   std::optional<std::uint64_t> accept(Offset offset, std::uint64_t session_hash) {
     if (offset < fetch_next_) {
@@ -86,7 +86,7 @@ class CommitTracker {
     return true;
   }
 
-  // C1: the first unfinished record, else behind everything that was accounted for.
+  // The first unfinished record, else behind everything that was accounted for.
   Offset commit_value() const { return empty() ? fetch_next_ : slot(base_).offset; }
   // Leader epoch of the last record below commit_value().
   LeaderEpoch commit_epoch() const;
@@ -101,7 +101,7 @@ class CommitTracker {
   std::size_t window() const { return static_cast<std::size_t>(next_ - base_); }
   std::size_t unfinished() const { return window() - done_ahead_; }
   bool is_done(std::uint64_t seq) const { return seq < base_ || (seq < next_ && bit(seq)); }
-  // Rises with every change: equal versions mean an equal commit (C4).
+  // Rises with every change: equal versions mean an equal commit.
   std::uint64_t version() const { return version_; }
   // Widens the 32 bits that travel with a record to its sequence.
   std::uint64_t widen(std::uint32_t low) const {

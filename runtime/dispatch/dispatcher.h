@@ -62,7 +62,7 @@ struct PauseChange {
 struct PartitionCommit {
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;
-  std::uint64_t version = 0;  // of the tracker, from the same moment (C3)
+  std::uint64_t version = 0;  // of the tracker, from the same moment
   CommittedOffset offset;
   std::map<Offset, std::uint8_t> crashes;  // that its metadata names
   bool may_have_map = false;               // refused as too large: without it, it may pass
@@ -70,12 +70,12 @@ struct PartitionCommit {
 
 enum class CommitResult : std::uint8_t {
   kOk,
-  kRetry,             // rebalance in progress, time-out: stays dirty (C6)
+  kRetry,             // rebalance in progress, time-out: stays dirty
   kMetadataTooLarge,  // again at once, without lane map
   kFenced,            // the partitions are lost: the caller calls lost() for them
 };
 
-// C9: an operational error that somebody must see.
+// An operational error that somebody must see.
 struct SkippedGap {
   std::uint32_t partition = 0;
   Offset offset;
@@ -84,23 +84,23 @@ struct SkippedGap {
 
 struct DispatchCounters {
   std::uint64_t accepted = 0;
-  std::uint64_t duplicates = 0;      // C8
+  std::uint64_t duplicates = 0;
   std::uint64_t replay_skipped = 0;  // finished by a former owner
   std::uint64_t terminal = 0;
   std::uint64_t discarded = 0;     // handed to the next owner
   std::uint64_t stale = 0;         // completions of an epoch that ended
   std::uint64_t gate_dropped = 0;  // fetched for a partition that is not open
-  std::uint64_t maps_ignored = 0;  // E3: another base, extractor or writer
-  std::uint64_t maps_dropped = 0;  // C6 error 12
+  std::uint64_t maps_ignored = 0;  // Another base, extractor or writer
+  std::uint64_t maps_dropped = 0;
   std::uint64_t gaps_skipped = 0;
-  std::uint64_t commit_regressions = 0;  // C2; must stay 0
+  std::uint64_t commit_regressions = 0;  // must stay 0
   std::uint64_t order_violations = 0;    // R1; must stay 0
   std::uint64_t spilled = 0;             // records that were left to the log
   std::uint64_t vanished = 0;            // and that it had no longer when their turn came
 };
 
 // Tier one, a pure state machine: accepts fetched records, gives each to the worker of its session,
-// collects what became of it and says what may be committed (session-workers 2.2 to 2.6, 2.10). It
+// collects what became of it and says what may be committed. It
 // owns every fetched block until nobody reads it.
 //
 // Inputs are the calls below; outputs are messages(), pauses(), gaps() and what begin_commit()
@@ -124,7 +124,7 @@ class Dispatcher {
   // Requires: not assigned.
   void assign(std::uint32_t number, const CommittedOffset& committed, std::int32_t generation,
               Offset log_end, std::uint64_t id = 0);
-  // Records that ran when processes ended, and how often (T6). No record of the partition runs
+  // Records that ran when processes ended, and how often. No record of the partition runs
   // before a commit has named those that the committed offset did not, as many as it can: see
   // PartitionCommit::crashes. Requires: just assigned.
   void suspect(std::uint32_t number, const std::map<Offset, std::uint8_t>& crashes);

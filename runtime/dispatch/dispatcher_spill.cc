@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-// Sessions whose waiting records are left to the log (session-workers 2.10 b).
+// Sessions whose waiting records are left to the log.
 
 namespace weir::internal {
 

@@ -10,7 +10,7 @@ namespace weir {
 
 namespace {
 
-// Body layouts. 2 (run lengths) and bit 7 (zstd) of session-workers 2.4 are never written.
+// Body layouts. 2 (run lengths) and bit 7 (zstd) are never written.
 enum class Layout : unsigned char { kDeltas = 0, kBitmap = 1, kSessions = 3 };
 
 constexpr std::size_t kHashBytes = 5;

@@ -14,7 +14,7 @@ constexpr std::uint16_t slot_of(std::uint64_t session_hash) {
   return static_cast<std::uint16_t>(session_hash >> 52U);
 }
 
-// Tier one of mode `spread`: which worker has the lanes of a slot (session-workers D3, 4.6).
+// Tier one of mode `spread`: which worker has the lanes of a slot.
 // Consistent: another number of workers moves as few slots as can be, one of N + 1 for the new one.
 // A slot moves only while none of its records is out, so that no session is ever in two places:
 // a move that is asked for earlier waits for that moment.

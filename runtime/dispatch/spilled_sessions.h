@@ -19,7 +19,7 @@ struct Refill {
   std::vector<Offset> offsets;  // ascending
 };
 
-// The hot sessions of one partition (session-workers 2.10 b): of a record that waits for its turn
+// The hot sessions of one partition: of a record that waits for its turn
 // only the sequence is kept, its offset is the tracker's, its bytes are the log's.
 //
 // The first record that a full lane gives back makes its session one of them. Others of it may be

@@ -10,7 +10,7 @@
 
 namespace weir::internal {
 
-// Records that are given up if the process ends once more while they run (session-workers T6). They
+// Records that are given up if the process ends once more while they run. They
 // run one after the other with nothing beside them, for whatever runs beside a record that ends the
 // process is taken for its cause, too. All workers start nothing, say when nothing runs any more,
 // and one suspect begins.

@@ -2,7 +2,7 @@
 
 #include <weir/runtime/assert.h>
 
-// Handing a partition over (session-workers 2.6).
+// Handing a partition over.
 
 namespace weir::internal {
 

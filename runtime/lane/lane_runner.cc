@@ -10,7 +10,7 @@ namespace weir::internal {
 
 namespace {
 
-// Exceptions of the user's code end here (D9).
+// Exceptions of the user's code end here.
 template <class Call>
 Status without_exceptions(Call call) {
   try {

@@ -50,7 +50,7 @@ struct ShardCounters {
   std::uint64_t dropped = 0;
   std::uint64_t quarantined_records = 0;
   std::uint64_t letter_failures = 0;
-  std::uint64_t duplicate_completions = 0;    // T8: a second completion of an attempt
+  std::uint64_t duplicate_completions = 0;    // A second completion of an attempt
   std::uint64_t late_success_after_skip = 0;  // 2.8
   std::uint64_t handler_timeouts = 0;
   std::uint64_t detached_returns = 0;
@@ -62,7 +62,7 @@ struct ShardCounters {
       letters{};  // of dead_lettered, by DeadLetterReason
 };
 
-// The lanes of one worker: a pure state machine (session-workers 2.2 to 2.10). Records of a session
+// The lanes of one worker: a pure state machine. Records of a session
 // run one after the other, in the order of their partition; a failed one waits on a timer with the
 // later ones behind it; nothing here knows a thread, a clock or a handler.
 //
@@ -103,7 +103,7 @@ class LaneShard {
   // The next attempt; false when nothing is ready or running_max attempts are open.
   bool start(Attempt& attempt, MonotonicTime now);
   // The attempt's outcome, from the handler or later. A second one for the same run is ignored and
-  // counted (T8).
+  // counted.
   void finish(RunId run, Outcome outcome, MonotonicTime now);
   // Whether the dead-letter topic has the record for good. Not ok: written again after a back-off.
   void letter_done(RunId letter, bool ok, MonotonicTime now);
@@ -122,7 +122,7 @@ class LaneShard {
   // Ends the epoch whatever is left: queued records are discarded, letters forgotten, running
   // handlers become tombstones behind which the session waits (2.6 step 6).
   void detach(std::uint32_t number, std::uint32_t next_epoch);
-  // 2.8: dead-letters a stuck record that runs or waits for its retry. Nothing when it does
+  // Dead-letters a stuck record that runs or waits for its retry. Nothing when it does
   // neither.
   void skip(std::uint32_t partition, std::uint32_t epoch, std::uint32_t seq, MonotonicTime now);
   // Puts a session into quarantine (restored state), or lets it out once its letters are redriven.

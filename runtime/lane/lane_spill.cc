@@ -2,7 +2,7 @@
 #include "runtime/dispatch/slot_table.h"
 #include "runtime/lane/lane_shard.h"
 
-// Hot sessions, whose waiting records are left to the log (session-workers 2.10 b).
+// Hot sessions, whose waiting records are left to the log.
 
 namespace weir::internal {
 

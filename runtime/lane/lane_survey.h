@@ -10,7 +10,7 @@
 #include <unordered_map>
 #include <vector>
 
-// What a worker says of its lanes when somebody asks (session-workers 2.15).
+// What a worker says of its lanes when somebody asks.
 
 namespace weir::internal {
 

@@ -8,7 +8,7 @@
 
 namespace weir::internal {
 
-// Finds a lane by 32 bits of its hash; the caller compares the key (session-workers D5). Open
+// Finds a lane by 32 bits of its hash; the caller compares the key. Open
 // addressing, linear probing, removal by moving back, so that no tombstone stays behind a million
 // sessions that came and went.
 //

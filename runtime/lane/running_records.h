@@ -14,7 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
-// Which records ran when a process ended that had no time to say so (session-workers T6).
+// Which records ran when a process ended that had no time to say so.
 
 namespace weir::internal {
 

@@ -36,7 +36,7 @@ struct PartitionWatch {
 // The driver around Dispatcher and LaneRunners.
 //
 // A commit is in three steps, so that no poll waits for a disk: a snapshot; every worker flushes
-// what was promoted before it; the offsets are written when all have answered (C3, C7).
+// what was promoted before it; the offsets are written when all have answered.
 //
 // Threading: as SessionEngine; notify() is called by the workers' threads.
 class SessionEngineImpl final : public SessionEngine, GroupListener {
@@ -101,7 +101,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
                    MonotonicTime deadline);
   void give_up(std::span<const std::uint32_t> numbers);  // the same, within `drain_max`
   // Exchanges until `is_done` or the deadline. False: the deadline. A close goes on polling the
-  // group meanwhile (2.14, T55); a callback must not.
+  // group meanwhile; a callback must not.
   template <class IsDone>
   bool exchange_until(MonotonicTime deadline, IsDone is_done);
   Status poll_records(Duration timeout);

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-// What the group's callbacks and the end do with partitions (session-workers 2.6, 2.14).
+// What the group's callbacks and the end do with partitions.
 
 namespace weir::internal {
 
@@ -82,7 +82,7 @@ Status SessionEngineImpl::assign_source() {
                                 : dispatcher_.tracker(number).fetch_next();
     WEIR_TRY(parts_.source->seek(index, position));
     if (paused_[number]) {
-      parts_.source->pause(index);  // a new assignment forgets it (T57)
+      parts_.source->pause(index);  // a new assignment forgets it
     }
   }
   return {};
@@ -262,7 +262,7 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     WEIR_WARN("{} partitions are given up while handlers still run: their effects may be repeated",
               numbers.size());
   }
-  // The commit that was in flight: one at a time (C4).
+  // The commit that was in flight: one at a time.
   Status status;
   if (!commit_.empty() && flushes_left_ == 0) {
     status = write_commit().status;

@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-// What can be seen of the engine (session-workers 2.8, 2.15).
+// What can be seen of the engine.
 
 namespace weir {
 
@@ -48,7 +48,7 @@ namespace internal {
 
 namespace {
 
-// S 2.15: the high watermark of a partition that is paused, or held up by an open transaction,
+// The high watermark of a partition that is paused, or held up by an open transaction,
 // comes with no block.
 constexpr Duration kLogEndAge = std::chrono::seconds(5);
 

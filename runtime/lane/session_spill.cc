@@ -2,7 +2,7 @@
 
 #include <utility>
 
-// Records of hot sessions that are read again (session-workers 2.10 b).
+// Records of hot sessions that are read again.
 
 namespace weir::internal {
 

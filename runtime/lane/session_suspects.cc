@@ -4,7 +4,7 @@
 
 #include <utility>
 
-// Records that ended a former process (session-workers T6).
+// Records that ended a former process.
 
 namespace weir::internal {
 

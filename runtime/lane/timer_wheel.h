@@ -12,9 +12,8 @@
 
 namespace weir::internal {
 
-// Timers of pool elements: four levels of 256 slots, a tick of 65.5 microseconds (session-workers
-// 4.5). A slot only narrows down; an element fires by its exact due time, never early and not a
-// tick late.
+// Timers of pool elements: four levels of 256 slots, a tick of 65.5 microseconds. A slot only
+// narrows down; an element fires by its exact due time, never early and not a tick late.
 //
 // Requires: Nodes[i] has `due` (MonotonicTime), `prev`, `next` (links, used while the timer runs)
 // and `timer_slot` (std::uint16_t). One timer an element.

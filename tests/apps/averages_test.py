@@ -60,7 +60,6 @@ class AveragesCase(Case):
 
 
 class Numbers(AveragesCase):
-    # cases.md N10
     def test_sums_lose_nothing(self):
         rows = [("A", "2024-01-02", price) for price in ("1e16", "1", "-1e16")]
         rows += [("B", "2024-01-02", "0.1")] * 10_000
@@ -292,7 +291,7 @@ class Live(AveragesCase):
         self.assertEqual(process.returncode, 0, errors)
         self.assertEqual(table(output), [("A", "1.5", 2), ("B", "5", 1)])
 
-    # cases.md N10: "the same after kill and restart"
+    # "the same after kill and restart"
     def test_a_kill_behind_a_commit_changes_nothing(self):
         process = self.start("--quotes", "-")
         process.stdin.write(csv_text([("A", "2024-01-02", price) for price in ("1e16", "1", "-1e16")]))

@@ -507,7 +507,6 @@ class Groups(ToolCase):
         self.assertGreater(fifth["timestamp"], first["timestamp"])
         self.assertEqual(reset("--to-time", str(fifth["timestamp"])), [(0, 4), (1, 0)])
 
-    # cases.md N17
     def test_a_committed_offset_below_the_start_goes_to_the_start_with_a_line(self):
         self.weir("consume", "t", "--partition", "0", "--group", "readers", "--max-messages", "1")
         self.weir("topic", "delete-records", "t", "--partition", "0", "--before", "3")

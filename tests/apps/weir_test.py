@@ -54,7 +54,6 @@ class Records(Case):
         self.weir("produce", "t", stdin=b"v\n\n")
         self.assertEqual([(r["key"], r["value"]) for r in self.consume("t")], [(None, "v"), (None, "")])
 
-    # cases.md N17
     def test_offsets_outside_the_log_are_errors_that_name_its_borders(self):
         self.weir("topic", "create", "t")
         self.weir("produce", "t", stdin=b"".join(b"%d\n" % i for i in range(2000)))

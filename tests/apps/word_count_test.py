@@ -43,13 +43,12 @@ class Counts(Case):
         text = read(GPL)
         self.assertEqual(self.count(text, "--partitions", "4", "--threads", "2"), expected_table(text))
 
-    # cases.md N01
     def test_a_byte_order_mark_and_windows_line_ends_are_no_part_of_a_word(self):
         self.assertEqual(self.count(b"\xef\xbb\xbfthe cat\r\nthe dog\r\n"), [(2, b"the"), (1, b"cat"), (1, b"dog")])
         self.setUp()
         self.assertEqual(self.count(b"the cat\nthe dog\n"), [(2, b"the"), (1, b"cat"), (1, b"dog")])
 
-    # cases.md N03; 100 MB with --full
+    # 100 MB with --full
     def test_a_line_without_an_end_is_counted_in_bounded_memory(self):
         size = 100_000_000 if FULL else 4_000_000
         self.assertEqual(self.count(b"\0" * size), [])

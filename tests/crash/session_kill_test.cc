@@ -10,7 +10,7 @@
 #include <string>
 
 // kill -9 in the middle of 1,000 sessions with 10 % failures, between the steps of a commit and at
-// any time, over and over on the same directory: no inversion, no skip (session-workers 2.11).
+// any time, over and over on the same directory: no inversion, no skip.
 namespace weir::crash::session_kill_test {
 namespace {
 
@@ -105,7 +105,7 @@ TEST(SessionKill, P4_NoSessionIsInvertedOrSkippedWhereverTheProcessIsKilled) {
   kill_over_and_over(Guarantee::kAtLeastOnce);
 }
 
-// S 2.12: and exactly once nothing is repeated, neither in the answers nor in the state.
+// And exactly once nothing is repeated, neither in the answers nor in the state.
 TEST(SessionKill, S2_12_ExactlyOnceNothingIsRepeatedWhereverTheProcessIsKilled) {
   kill_over_and_over(Guarantee::kExactlyOnce);
 }

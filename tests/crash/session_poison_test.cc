@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <vector>
 
-// A handler that aborts the process whenever it gets one message (session-workers T6).
+// A handler that aborts the process whenever it gets one message.
 namespace weir::crash::session_poison_test {
 namespace {
 

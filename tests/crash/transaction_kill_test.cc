@@ -16,7 +16,7 @@
 
 // kill -9 of a process with transactions, a group, a compacted table and a window with retention,
 // on the real disk, at named points and at any time, over and over on the same directory. After
-// each: all of a transaction or nothing (T1, T2, T4), no committed offset is lost (G1), the table
+// each: all of a transaction or nothing, no committed offset is lost (G1), the table
 // has the last value of each key and nothing that was deleted (P12, P14), the window is a run of
 // its newest records (P9).
 namespace weir::crash::transaction_kill_test {

@@ -18,7 +18,7 @@
 
 // Transactions on a disk in memory: the power goes, or the process is killed, at every change of
 // the disk of a workload, then again while the log recovers. After each start every read_committed
-// reader and every group sees all of a transaction or nothing (T1, T2, T4), what was committed is
+// reader and every group sees all of a transaction or nothing, what was committed is
 // there, and what a reader saw stays.
 namespace weir::crash::transaction_power_cut_test {
 namespace {

@@ -12,7 +12,7 @@
 #include <tuple>
 #include <vector>
 
-// streams-features 2.16 (CACHE-1 to CACHE-6) and the reference models of count and reduce.
+// The record cache and the reference models of count and reduce.
 
 namespace weir::test::cache_test {
 namespace {
@@ -83,7 +83,7 @@ struct CacheWorld : World {
   AppOptions app_options;
 };
 
-// CACHE-2, CACHE-3: one result a key, last value, last change first to last.
+// One result a key, last value, last change first to last.
 TEST(RecordCache, EmitsTheLastValueOfEachKeyInOrderOfLastChange) {
   CacheWorld world(10'485'760);
   produce(world, "in", 0,
@@ -96,7 +96,7 @@ TEST(RecordCache, EmitsTheLastValueOfEachKeyInOrderOfLastChange) {
   EXPECT_EQ(outputs(world, "out"), expected);
 }
 
-// CACHE-1: 0 turns it off.
+// 0 turns it off.
 TEST(RecordCache, EmitsEachUpdateWhenItIsOff) {
   CacheWorld world(0);
   produce(world, "in", 0, {{"a", "1", 1, {}}, {"b", "2", 2, {}}, {"a", "3", 0, {}}});
@@ -129,7 +129,7 @@ TEST(RecordCache, CarriesTheHeadersOfTheLastUpdate) {
   EXPECT_EQ(outputs(world, "out"), expected);
 }
 
-// CACHE-3: over the bound, all dirty entries of the store leave.
+// Over the bound, all dirty entries of the store leave.
 TEST(RecordCache, FlushesAllResultsOfTheStoreWhenItIsFull) {
   CacheWorld world(190);  // two entries of 64 bytes and a little, not three
   produce(world, "in", 0,
@@ -161,7 +161,7 @@ TEST(RecordCache, CountsHeadersAgainstItsBound) {
   EXPECT_EQ(outputs(world, "out"), expected);
 }
 
-// CACHE-4: a key that came and went between two flushes was never seen below.
+// A key that came and went between two flushes was never seen below.
 TEST(RecordCache, EmitsNoTombstoneForAKeyThatWasNeverEmitted) {
   CacheWorld world(10'485'760);
   const std::unique_ptr<App> app = world.started(reduce_topology(join_or_delete));
@@ -192,7 +192,7 @@ TEST(RecordCache, EmitsATombstoneForAKeyThatLeftInAnEarlyFlush) {
 
 // The process dies behind the result and before the changelog: the result is in the topic, the
 // restored store has never heard of the key, and the key, processed again, comes and goes between
-// two flushes. The tombstone is not needless then, although CACHE-4 (and Kafka Streams) takes it
+// two flushes. The tombstone is not needless then, although Kafka Streams takes it
 // for so.
 void expect_deleted_behind_a_crash(const Topology& topology, const Text& last_value) {
   for (std::uint64_t call = 0, died = 1; died != 0; ++call) {
@@ -233,7 +233,7 @@ TEST(RecordCache, DeletesItBehindAFilterToo) {
   expect_deleted_behind_a_crash(std::move(builder).build(), "2");
 }
 
-// CACHE-6: no emission on change only.
+// No emission on change only.
 TEST(RecordCache, EmitsAResultThatStayedEqual) {
   CacheWorld world(10'485'760);
   const std::unique_ptr<App> app =

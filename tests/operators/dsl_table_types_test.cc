@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-// Programs with tables, branches and processors that must not compile (streams-features 5.4), each
+// Programs with tables, branches and processors that must not compile, each
 // beside one that must. What is wrong stands in the message.
 
 namespace weir::dsl_table_types_test {

@@ -43,7 +43,7 @@ namespace {
 
 struct NoSerde {};
 
-// ---- programs that must not compile (streams-features 5.4) -------------------------------------
+// ---- programs that must not compile -------------------------------------
 
 template <class S, class T>
 concept CanGoTo = requires(S stream, T topic) { stream.to(topic); };
@@ -143,7 +143,7 @@ Topology word_count() {
 
 using Count = testing::TestRecord<Text, std::int64_t>;
 
-// The first program of streams-features 5.3.
+// A typical program.
 TEST(TopologyTestDriver, CountsWordsWithTheTimesOfAgg2) {
   testing::TopologyTestDriver driver(word_count());
 

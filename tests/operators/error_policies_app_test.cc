@@ -9,7 +9,7 @@
 #include <chrono>
 #include <stdexcept>
 
-// Error policies and dead letters of an application (streams-features 2.20; KIP-1033, KIP-1034):
+// Error policies and dead letters of an application (KIP-1033, KIP-1034):
 // position, committed offsets, metrics, messages, and that nothing is lost.
 
 namespace weir::test {

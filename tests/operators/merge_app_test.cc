@@ -82,7 +82,7 @@ struct TwoInputs : MergeWorld {
   std::unique_ptr<App> app;
 };
 
-// TIME-6: many times more than one poll brings. With -1 a task takes what is there.
+// Many times more than one poll brings. With -1 a task takes what is there.
 TEST(Merge, TakesBacklogsOfSeveralTopicsInTheOrderOfTheirTimestamps) {
   constexpr Timestamp kRecords = 600;
   for (const std::int64_t idle_ms : {0, -1}) {

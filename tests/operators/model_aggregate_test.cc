@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <span>
 
-// count, reduce and aggregate of a stream, and a processor with a store, against plain loops
-// (streams-features 2.3, 2.7, 2.15, 2.18), through crashes, faults and restarts.
+// count, reduce and aggregate of a stream, and a processor with a store, against plain loops,
+// through crashes, faults and restarts.
 
 namespace weir::test::model_aggregate_test {
 namespace {
@@ -28,10 +28,10 @@ MaybeText fold_key(const Text& key, const Text& value, Text aggregate) {
 
 using Step = std::function<MaybeText(const Text& key, const MaybeText& stored, const Text& value)>;
 
-// AGG-2: the larger of the stored and the record's; a processor writes with that of the record.
+// The larger of the stored and the record's; a processor writes with that of the record.
 enum class Times { kLatest, kOfRecord };
 
-// AGG-1 to AGG-4: null keys and values are dropped, all others applied in order of offsets.
+// Null keys and values are dropped, all others applied in order of offsets.
 ModelRows apply(ModelRows rows, std::span<const ModelRecord> inputs, const Step& step,
                 Times times = Times::kLatest) {
   for (const ModelRecord& input : inputs) {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <span>
 
-// Re-grouped tables against plain loops (streams-features 2.9, GRP-1 to GRP-4).
+// Re-grouped tables against plain loops.
 //
 // What holds exactly, through crashes and faults too: the source table is its topic's content; an
 // aggregate is what stood in its changelog when the life began plus the changes behind the offset
@@ -105,7 +105,7 @@ struct Halves {
   MaybeText new_value;
   MaybeText old_value;
 };
-// GRP-2: old | 0, new | 1, zig-zag varint of new's length | new | old | 2.
+// Old | 0, new | 1, zig-zag varint of new's length | new | old | 2.
 Halves parse_change(const Text& bytes) {
   const Text body = bytes.substr(0, bytes.size() - 1);
   if (bytes.back() == 0) {
@@ -127,7 +127,6 @@ Halves parse_change(const Text& bytes) {
   return {body.substr(at, size), body.substr(at + size)};
 }
 
-// GRP-3.
 ModelRows apply(ModelRows rows, std::span<const ModelRecord> changes, const Aggregate& aggregate) {
   for (const ModelRecord& change : changes) {
     const Halves halves = parse_change(change.value.value());

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <set>
 
-// Operators without state against plain loops (streams-features 2.2, 2.3, 2.14, 2.18). One
+// Operators without state against plain loops. One
 // partition: what a life writes is, record by record with time and headers, the beginning of what
 // the loops make of the inputs behind the offset committed before it, and at least as much as it
 // committed.

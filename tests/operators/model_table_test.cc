@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <set>
 
-// table_from, to_table, filter and map_values of tables against plain loops (streams-features 2.3,
-// 2.9). These operators are idempotent: whatever was repeated, once everything is processed a table
-// is exactly what its topic says.
+// table_from, to_table, filter and map_values of tables against plain loops. These operators are
+// idempotent: whatever was repeated, once everything is processed a table is exactly what its topic
+// says.
 
 namespace weir::test::model_table_test {
 namespace {
@@ -26,7 +26,7 @@ MaybeText triple_or_delete(const Text& value) {
   return number % 3 == 0 ? std::nullopt : MaybeText(std::to_string(number * 3));
 }
 
-// TAB-2: the last record by offset, with its own time; null deletes.
+// The last record by offset, with its own time; null deletes.
 ModelRows table_of(std::span<const ModelRecord> inputs, bool nulls_delete) {
   ModelRows rows;
   for (const ModelRecord& input : inputs) {

@@ -35,7 +35,6 @@ std::vector<std::pair<std::size_t, Timestamp>> drain(PartitionGroup& group,
   }
 }
 
-// TIME-1.
 TEST(PartitionGroup, ChoosesTheHeadWithTheSmallestTimestamp) {
   PartitionGroup group;
   group.add_partition(kNoTimestamp);
@@ -48,7 +47,6 @@ TEST(PartitionGroup, ChoosesTheHeadWithTheSmallestTimestamp) {
   EXPECT_EQ(drain(group), expected);
 }
 
-// TIME-6.
 TEST(PartitionGroup, GivesNothingWhileAnEmptyPartitionIsAwaited) {
   PartitionGroup group;
   group.add_partition(kNoTimestamp);
@@ -108,7 +106,7 @@ TEST(PartitionGroup, GivesTheSameOrderWhateverTheLengthOfRuns) {
   }
 }
 
-// TIME-3: partition time with the head, stream time with what was taken.
+// Partition time with the head, stream time with what was taken.
 TEST(PartitionGroup, RaisesPartitionTimeWithTheHeadAndStreamTimeWithWhatWasTaken) {
   PartitionGroup group;
   group.add_partition(kNoTimestamp);
@@ -166,7 +164,7 @@ TEST(PartitionGroup, MovesThePositionByABlockWithoutRecords) {
   EXPECT_EQ(group.position(0), Offset(42));
 }
 
-// TIME-2, default extractor.
+// Default extractor.
 TEST(PartitionGroup, RefusesANegativeTimestampWhenItsTurnComes) {
   PartitionGroup group;
   group.add_partition(kNoTimestamp);

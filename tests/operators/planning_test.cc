@@ -44,7 +44,6 @@ const TopicSpec* find(const TopicPlan& plan, const Text& name) {
   return found == plan.internal_topics.end() ? nullptr : &*found;
 }
 
-// REP-5, TOP-1, TOP-3.
 TEST(TopicPlan, GivesARepartitionTopicThePartitionsOfItsSource) {
   const Topology topology = word_count();
 
@@ -227,7 +226,7 @@ TEST(StartOffset, NamesPartitionOffsetsAndResetWhenThePolicyIsNone) {
   }
 }
 
-// DESIGN D4: an offset that outlived its records is set back to the end of its epoch.
+// An offset that outlived its records is set back to the end of its epoch.
 TEST(StartOffset, IsSetBackToTheEndOfItsEpoch) {
   StartFacts cut = facts(9, 0, 20);
   cut.epoch_end = Offset(6);

@@ -8,8 +8,7 @@
 #include <chrono>
 #include <stdexcept>
 
-// Processors in an application: their stores through restarts, their timers, their commits
-// (streams-features 2.15).
+// Processors in an application: their stores through restarts, their timers, their commits.
 
 namespace weir::test::processor_app_test {
 namespace {
@@ -273,7 +272,7 @@ TEST(WallClockPunctuator, FiresWithoutInputAndItsOutputAndStateAreCommitted) {
   EXPECT_EQ(world.last_counts("p-seen-changelog"), (Counts{{"tick", ticks + 1}}));
 }
 
-// PUN-2: once, however many intervals have passed; then at the next multiple.
+// Once, however many intervals have passed; then at the next multiple.
 TEST(WallClockPunctuator, FiresOnceBehindALongPause) {
   ProcessorWorld world;
   const std::unique_ptr<App> app =
@@ -285,7 +284,7 @@ TEST(WallClockPunctuator, FiresOnceBehindALongPause) {
   EXPECT_EQ(world.out().size(), 1U);
 }
 
-// PUN-1, EV-PUN: records at 0, 5, 9, 10, 11, 100 with interval 10 fire at 0, 10, 100.
+// Records at 0, 5, 9, 10, 11, 100 with interval 10 fire at 0, 10, 100.
 TEST(StreamTimePunctuator, FiresAsRecordsMoveStreamTime) {
   ProcessorWorld world;
   const std::unique_ptr<App> app =

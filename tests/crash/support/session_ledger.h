@@ -13,7 +13,7 @@ namespace weir::crash {
 
 enum class Guarantee { kAtLeastOnce, kExactlyOnce };
 
-// What is known of the sessions between crashes, and the checker of session-workers 2.11: per
+// What is known of the sessions between crashes, and the checker: per
 // session no inversion and no skip; an answer is repeated only behind a restart, in order, and
 // never below what was committed before it; the count in the state is exact; everything below a
 // committed offset has its answer or its dead letter. Exactly once, as a reader with read_committed

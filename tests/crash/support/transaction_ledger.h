@@ -16,7 +16,7 @@ namespace weir::crash {
 // What transactional producers were promised, kept outside of the log, and the comparison of a
 // recovered log with it. A difference fails the running test.
 //
-// Checked: T1, T2 and T4 of one node. Every read_committed reader and every group see all of a
+// Checked: every read_committed reader and every group see all of a
 // transaction or nothing; what was committed is there, what was aborted is not; what a reader saw
 // stays, and nothing is there twice.
 //

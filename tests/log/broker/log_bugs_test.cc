@@ -8,7 +8,7 @@
 #include <atomic>
 #include <thread>
 
-// What went wrong in other logs (reference R 4.1 and 4.4) and once in this one, a test each. The
+// What went wrong in other logs and once in this one, a test each. The
 // table of all rows is tests/log/README.md.
 
 namespace weir::log::log_bugs_test {
@@ -34,7 +34,7 @@ void with_many_disks(const Life& life) {
   }
 }
 
-// --- Reference R 4.1
+// --- Storage and recovery
 
 // Row 6, KAFKA-7415.
 TEST(LogBugs, ALeaderWithoutRecordsHasItsEpoch) {
@@ -265,7 +265,7 @@ TEST(LogBugs, ALogStartInsideABatchLosesNothingBehindIt) {
   });
 }
 
-// --- Reference R 4.4
+// --- Operating system and clients
 
 // Row 74, RP#3709f81080.
 TEST(LogBugs, DeletingRecordsUpToTheEndUnderLoadGivesNoOffsetTwice) {

@@ -13,8 +13,8 @@
 #include <set>
 #include <thread>
 
-// Producers and transactions of a directory; what went wrong with them in other logs (reference
-// R 4.1, 4.3, 4.4), a test each. The table of all rows is tests/log/README.md.
+// Producers and transactions of a directory; what went wrong with them in other logs, a test each.
+// The table of all rows is tests/log/README.md.
 
 namespace weir::log::transaction_bugs_test {
 namespace {

@@ -99,7 +99,7 @@ class TransactionsTest : public ::testing::Test {
   std::unique_ptr<LogDirectory> log_;
 };
 
-// DESIGN D8: one write of the write-ahead log, whose size does not grow with the data.
+// One write of the write-ahead log, whose size does not grow with the data.
 // All partitions are locked while it is written: the thread sanitizer follows 64 locks at most.
 TEST_F(TransactionsTest, AnEndIsOneWrite) {
   for (const int partitions : {1, 10, 50}) {

@@ -1,4 +1,4 @@
-// Bugs of other logs' consumer groups (reference R 4.3, K 4), each as a test of ours; the table is
+// Bugs of other logs' consumer groups (K 4), each as a test of ours; the table is
 // in tests/log/README.md.
 #include "tests/log/client/consumer_world.h"
 

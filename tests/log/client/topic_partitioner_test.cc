@@ -81,7 +81,6 @@ TEST(TopicPartitioner, KeyedRecordsNeitherFollowNorMoveIt) {
   Sticky sticky(batches_of(1000));
   const PartitionId first = sticky.choose();
   const ByteView key("user-1");
-  // kafka-protocol 3.5.
   EXPECT_EQ(sticky.partitioner.choose(key, 12, sticky.rng), PartitionId(8));
   EXPECT_EQ(sticky.partitioner.choose(ByteView(""), 12, sticky.rng), PartitionId(9));
   sticky.partitioner.appended(key, first, 5000, OpenBatch::kFull);

@@ -121,7 +121,7 @@ TEST(GroupCodec, ReadsAndWritesEveryRecordOfKafkasOffsetsTopic) {
   EXPECT_EQ(tombstones, 2U);
 }
 
-// The reference's example (K 3.7).
+// The reference's example.
 TEST(GroupCodec, ReadsAndWritesTheReferencesExample) {
   const std::string bytes = from_hex(
       "00030008636f6e73756d657200000007000572616e676500026d310000018bcfe568000000000100026d31ffff00"

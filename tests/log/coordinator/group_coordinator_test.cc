@@ -1,4 +1,4 @@
-// Cases worked out by hand from Kafka's rules (reference K 2.7, 2.8; GroupMetadataManager).
+// Cases worked out by hand from Kafka's rules (GroupMetadataManager).
 #include "tests/log/coordinator/group_world.h"
 
 #include <gmock/gmock.h>

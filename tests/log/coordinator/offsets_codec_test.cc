@@ -80,7 +80,7 @@ TEST(OffsetsCodec, ReadsValuesOfEveryVersion) {
   }
 }
 
-// Reference vectors of kafka-protocol 3.7.
+// Reference vectors.
 TEST(OffsetsCodec, WritesTheKeysOfTheReference) {
   EXPECT_EQ(to_hex(encode_offset_key({"g", {"t", PartitionId(3)}})), "000100016700017400000003");
   EXPECT_EQ(to_hex(encode_group_key("g")), "0002000167");

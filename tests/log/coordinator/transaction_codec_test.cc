@@ -116,7 +116,6 @@ INSTANTIATE_TEST_SUITE_P(Versions, KafkasRecords,
                            return name;
                          });
 
-// Reference K 3.7.
 TEST(TransactionCodec, WritesTheKnownVectors) {
   TransactionValue value;
   value.producer_id = ProducerId(4242);

@@ -320,7 +320,7 @@ TEST(TransactionCoordinator, AStatusThatNoLogHasIsRefused) {
   EXPECT_EQ(loaded.error().code(), Errc::kCorrupt);
 }
 
-// --- Reference R 4.3
+// --- Bugs of other coordinators
 
 // 59: KAFKA-17754, KAFKA-14402. A delayed EndTxn must not decide a later transaction.
 TEST(TransactionCoordinatorBugs, Kafka17754DelayedEndTxnDoesNotDecideTheNextTransaction) {

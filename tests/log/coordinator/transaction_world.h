@@ -15,7 +15,7 @@ namespace weir::log {
 // Producers, partitions and one coordinator with a network between them that delays, loses and
 // repeats, and crashes of the coordinator between any two effects; one seed replays everything.
 //
-// What is checked (reference R 3.3), by rules that know nothing of the coordinator's code:
+// What is checked, by rules that know nothing of the coordinator's code:
 //   - every record of `__transaction_state` is a legal successor of the one before of its id;
 //   - T1: the records of a transaction get the same outcome in all partitions;
 //   - T2: at most one marker for a transaction in a partition, and it says what was decided in

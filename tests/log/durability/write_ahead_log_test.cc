@@ -431,7 +431,7 @@ TEST(WriteAheadLog, RefusesRetriablyWhileItsCheckpointHasNoRoomAndGoesOnAfterwar
   EXPECT_EQ(world.log(1)->lost, "");
 }
 
-// Reference R 2.11: a bad frame with nothing sound behind it was never whole.
+// A bad frame with nothing sound behind it was never whole.
 TEST(WriteAheadLog, TakesABadFrameAtTheEndForATornWrite) {
   MemoryFileSystem disk;
   World world(disk);

@@ -378,7 +378,6 @@ TEST(EmbeddedLog, RefusesAFolderOfAnotherProgram) {
   EXPECT_NE(opened.error().message().find("photo.jpg"), std::string::npos);
 }
 
-// cases.md N20.
 TEST(EmbeddedLog, LeavesForeignEntriesAloneAndNamesThemOnce) {
   LogFixture f;
   ASSERT_TRUE(f.files->create_directories("data/lost+found").ok());
@@ -399,7 +398,7 @@ TEST(EmbeddedLog, LeavesForeignEntriesAloneAndNamesThemOnce) {
   EXPECT_TRUE(path_exists(*f.files, "data/log/notes.txt"));
 }
 
-// cases.md N20: one unreadable file keeps one partition back, not the others.
+// One unreadable file keeps one partition back, not the others.
 TEST(EmbeddedLog, ServesTheOtherTopicsWhenAFileCannotBeRead) {
   LogFixture f;
   f.open();

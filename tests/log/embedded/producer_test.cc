@@ -146,7 +146,7 @@ TEST(Producer, SendsAKeyWhereJavaSendsIt) {
   f.open();
   f.create("lines", 12);
   const auto producer = open(f, {});
-  // kafka-protocol 3.5: key to partition of 12.
+  // Key to partition of 12.
   const std::map<std::string, int> expected{
       {"a", 4}, {"user-1", 8}, {"session-42", 10}, {"foobar", 6}, {"21", 0}};
   for (const auto& [key, partition] : expected) {

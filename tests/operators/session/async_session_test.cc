@@ -153,7 +153,7 @@ TEST(AsyncSession, ACompletionCountsOnceAndOneThatIsDroppedIsTriedAgain) {
   EXPECT_EQ(world.processor->counts().handled, 4U);
 }
 
-// T4: the attempt is told once; its token's callbacks end what it waits for.
+// The attempt is told once; its token's callbacks end what it waits for.
 TEST(AsyncSession, T4_AStopEndsASleepAndReachesWhatIsWaitedFor) {
   SessionWorld world;
   world.options.lanes.handler_timeout = milliseconds(50);

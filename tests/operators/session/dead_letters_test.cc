@@ -16,7 +16,7 @@ Outcome refuse_bad(const SessionRecord& record, SessionContext& context) {
                                                        : append(record, context);
 }
 
-// S 2.9: key, value, timestamp and all own headers byte for byte, KP #274.
+// Key, value, timestamp and all own headers byte for byte, KP #274.
 TEST(SessionDeadLetters, T44_ARecordIsKeptByteForByteWithAllItsHeaders) {
   SessionWorld world;
   world.open(refuse_bad);
@@ -240,7 +240,7 @@ TEST(SessionDeadLetters, ARedrivenRecordKeepsItsFirstCoordinates) {
   EXPECT_EQ(all["__dlq.errors.offset"], std::vector<std::string>{"20"});
 }
 
-// D10: whatever a handler says and however long a session is, our headers stay below 8 KiB.
+// Whatever a handler says and however long a session is, our headers stay below 8 KiB.
 TEST(SessionDeadLetters, HeadersHaveABound) {
   const std::string session(100'000, 's');
   const std::string topic(249, 't');

@@ -39,7 +39,7 @@ void send_hot(ExactlyOnceWorld& world) {
   }
 }
 
-// The crash matrix of S 2.12: begin | outputs, state, letters, lane map one by one | offsets | end
+// The crash matrix: begin | outputs, state, letters, lane map one by one | offsets | end
 // | stores and committed positions.
 class ExactlyOnceCuts
     : public ::testing::TestWithParam<std::tuple<SessionTransaction, ExactlyOnceWorld::Crash>> {
@@ -152,7 +152,7 @@ TEST_F(ExactlyOnce, EffectsAreSeenWithTheirOffsetsAndNotBefore) {
   EXPECT_EQ(world.committed(ExactlyOnceWorld::partition_of("a")), 1);
 }
 
-// S 2.12 point 2: one stuck session delays what the partition's others did behind it.
+// One stuck session delays what the partition's others did behind it.
 TEST_F(ExactlyOnce, APrefixTransactionWaitsForAStuckSession) {
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
   open();
@@ -165,7 +165,7 @@ TEST_F(ExactlyOnce, APrefixTransactionWaitsForAStuckSession) {
   EXPECT_EQ(world.read("answers"), (Lines{{"a", {"1r:1"}}, {"b", {"1:1"}}, {"c", {"1:1"}}}));
 }
 
-// S 2.12 point 3, T73: what is committed ahead of a stuck session is never done again, also when
+// What is committed ahead of a stuck session is never done again, also when
 // the process dies once more while it reads all that again, or goes on with prefix transactions.
 TEST_F(ExactlyOnce, T73_ABulkTransactionPassesAStuckSessionForGood) {
   world.options.transaction = SessionTransaction::kBulk;
@@ -190,7 +190,7 @@ TEST_F(ExactlyOnce, T73_ABulkTransactionPassesAStuckSessionForGood) {
   world.expect_serial();
 }
 
-// T73: hashes of these two have the same 40 bits, and a lane map by sessions knows no more of them.
+// Hashes of these two have the same 40 bits, and a lane map by sessions knows no more of them.
 TEST_F(ExactlyOnce, T73_ASessionIsNotTakenForAnotherThatIsStuck) {
   const std::string stuck = "u3117970";
   const std::string alike = "u2525190";
@@ -211,7 +211,7 @@ TEST_F(ExactlyOnce, T73_ASessionIsNotTakenForAnotherThatIsStuck) {
   world.expect_serial();
 }
 
-// T73: a commit's metadata has 4,096 bytes. Neither the offsets of 3,150 waiting records, nor a bit
+// A commit's metadata has 4,096 bytes. Neither the offsets of 3,150 waiting records, nor a bit
 // for each of 25,200, nor 450 stuck sessions fit there.
 TEST_F(ExactlyOnce, T73_ALaneMapThatIsLargerThanMetadataIsKept) {
   constexpr int kStuck = 450;
@@ -236,7 +236,7 @@ TEST_F(ExactlyOnce, T73_ALaneMapThatIsLargerThanMetadataIsKept) {
   EXPECT_EQ(world.read("answers")["0-a"].size(), std::size_t{kRecords});
 }
 
-// T71: a transaction that failed counts for nothing, and nothing follows it.
+// A transaction that failed counts for nothing, and nothing follows it.
 TEST_F(ExactlyOnce, T71_AfterAFailedWriteNothingIsCountedAsDone) {
   for (const Step step : {Step::kSend, Step::kEnd}) {
     open();
@@ -349,7 +349,7 @@ TEST_F(ExactlyOnce, AnAnswerThatItsTopicRefusesIsADeadLetterAndNoFailedTransacti
   EXPECT_EQ(world.read("chat.dlq"), (Lines{{"a", {"1"}}}));
 }
 
-// S 2.12 point 2: a bound in bytes on what waits.
+// A bound in bytes on what waits.
 TEST_F(ExactlyOnce, APartitionPausesWhenTooManyEffectsWait) {
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
   world.options.pending_bytes_max = 4'000;
@@ -367,7 +367,7 @@ TEST_F(ExactlyOnce, APartitionPausesWhenTooManyEffectsWait) {
   world.expect_serial();
 }
 
-// S 2.8: the dead letter of a skipped gap counts, not what its handler does after all.
+// The dead letter of a skipped gap counts, not what its handler does after all.
 TEST_F(ExactlyOnce, S2_8_AHandlerThatEndsBehindItsDeadLetterHasNoEffect) {
   world.options.lanes.gap_timeout = std::chrono::milliseconds(100);
   world.options.lanes.has_gap_guard = false;

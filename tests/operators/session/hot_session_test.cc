@@ -11,7 +11,7 @@ using testing::append;
 using testing::broken;
 using testing::SessionWorld;
 
-// S 2.10 b: the others are answered first, although they come last; order, state and outputs of the
+// The others are answered first, although they come last; order, state and outputs of the
 // hot session are as if it had never been left to the log.
 TEST(SessionProcessor, AHotSessionHoldsUpNoOther) {
   SessionWorld world;

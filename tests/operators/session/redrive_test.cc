@@ -66,7 +66,7 @@ TEST_F(Redrives, SendsEachSessionsLettersBackInOrderAndOnce) {
   EXPECT_EQ(again.already, 6U);
 }
 
-// S 2.13: the event id survives, so that an outside system can tell.
+// The event id survives, so that an outside system can tell.
 TEST_F(Redrives, KeepTheEventIdAndTheirPartition) {
   world.send("t", "x", {}, 1);
   world.run_ok();

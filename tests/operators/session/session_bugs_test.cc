@@ -144,7 +144,7 @@ TEST(SessionBugs, EffectsThatAreReplacedDoNotCountAsWaiting) {
   EXPECT_EQ(pending.bytes(), 0U);
 }
 
-// S 2.8: its letter was on its way when the handler ended after all.
+// Its letter was on its way when the handler ended after all.
 TEST(SessionBugs, S2_8_ASkippedRecordThatEndedFirstKeepsItsEffects) {
   internal::PendingEffects pending;
   pending.begin(Offset(3));
@@ -266,7 +266,7 @@ TEST_F(ExactlyOnceBugs, ATopicThatMayLoseRecordsIsRefused) {
   EXPECT_EQ(opened.error().code(), Errc::kInvalidConfig);
 }
 
-// E4: at least once on such a topic. The map names records that a power cut took away, and their
+// At least once on such a topic. The map names records that a power cut took away, and their
 // offsets have others when it is read again.
 TEST_F(ExactlyOnceBugs, E4_RecordsInPlaceOfLostOnesAreHandled) {
   world.options.processing_guarantee = ProcessingGuarantee::kAtLeastOnce;

@@ -27,7 +27,7 @@ TEST(SessionProcessor, HandlesEachSessionInOrderWithItsOwnState) {
   EXPECT_EQ(world.committed(1), 3);
 }
 
-// S 2.12: a failed attempt leaves the last good value and no output; later records wait (C5).
+// A failed attempt leaves the last good value and no output; later records wait.
 TEST(SessionProcessor, C5_AFailedAttemptLeavesTheLastGoodValueAndNoOutput) {
   SessionWorld world;
   std::vector<std::uint32_t> attempts;

@@ -64,7 +64,7 @@ TEST(CommitMetadata, CarriesTheLaneMapBesideTheTimes) {
   EXPECT_EQ(*decode_commit_metadata(text), with_map());
 }
 
-// S 2.4 E3 and rows T6, T8: damage is seen, and never read as something else.
+// Damage is seen, and never read as something else.
 TEST(CommitMetadata, RefusesEveryDamagedByteOfALaneMap) {
   const std::string text = encode_commit_metadata(with_map());
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -91,7 +91,7 @@ TEST(CommitMetadata, LaneMapRoomKeepsTheTextWithinKafkasBound) {
   }
 }
 
-// S T6: of more than fit the first are kept, and the lane map makes room for them.
+// Of more than fit the first are kept, and the lane map makes room for them.
 TEST(CommitMetadata, CarriesCrashesOfTheFirstSixteenRecords) {
   CommitMetadata metadata;
   metadata.crashes = {{Offset(0), 1}, {Offset(INT64_MAX), 255}};
@@ -117,7 +117,7 @@ TEST(CommitMetadata, HasNoRoomForALaneMapWhenTheTimesTakeItAll) {
   EXPECT_EQ(lane_map_room(metadata), 0U);
 }
 
-// T9 (PC #327): a group that Kafka Streams, or a parallel consumer ("L"), used before.
+// PC #327: a group that Kafka Streams, or a parallel consumer ("L"), used before.
 TEST(CommitMetadata, T9_TakesForeignMagicForAnotherWriters) {
   EXPECT_EQ(decode_commit_metadata("TAAA").error().code(), Errc::kUnsupported);
   EXPECT_EQ(decode_commit_metadata("xQkA").error().code(), Errc::kUnsupported);

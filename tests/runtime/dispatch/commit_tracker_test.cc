@@ -15,7 +15,7 @@ CommitTracker tracker_at(std::int64_t committed) {
   return {Offset(committed), LeaderEpoch(1), kWindow};
 }
 
-// C1 and T1 (PC #826/#827): the offset of the first unfinished record, never the highest seen.
+// PC #826/#827: the offset of the first unfinished record, never the highest seen.
 TEST(CommitTracker, C1_T1_CommitsTheFirstUnfinishedRecord) {
   CommitTracker tracker = tracker_at(10);
   for (std::int64_t offset = 10; offset < 15; ++offset) {
@@ -33,7 +33,7 @@ TEST(CommitTracker, C1_T1_CommitsTheFirstUnfinishedRecord) {
   EXPECT_EQ(tracker.commit_value(), Offset(15));
 }
 
-// T13 (SP #4258), T19 (KAFKA-6607): holes and a marker at the end leave no lag.
+// SP #4258, KAFKA-6607: holes and a marker at the end leave no lag.
 TEST(CommitTracker, T13_T19_HolesAndMarkersLeaveNoLag) {
   CommitTracker tracker = tracker_at(0);
   tracker.accept(Offset(3), 0);
@@ -55,7 +55,7 @@ TEST(CommitTracker, SkipNeverGoesBack) {
   EXPECT_EQ(tracker.commit_value(), Offset(9));
 }
 
-// C8 and T66 (PostHog #95009): an offset that comes again is not accepted again.
+// PostHog #95009: an offset that comes again is not accepted again.
 TEST(CommitTracker, C8_T66_RefusesAnOffsetThatCameBefore) {
   CommitTracker tracker = tracker_at(5);
   EXPECT_FALSE(tracker.accept(Offset(4), 0).has_value());
@@ -65,7 +65,7 @@ TEST(CommitTracker, C8_T66_RefusesAnOffsetThatCameBefore) {
   EXPECT_FALSE(tracker.accept(Offset(8), 0).has_value());
 }
 
-// T46 (DE #48): a second completion changes nothing, and says so.
+// DE #48: a second completion changes nothing, and says so.
 TEST(CommitTracker, T46_SecondCompletionChangesNothing) {
   CommitTracker tracker = tracker_at(0);
   tracker.accept(Offset(0), 0);
@@ -91,7 +91,7 @@ TEST(CommitTracker, IsFullAtItsWindow) {
   EXPECT_FALSE(tracker.full());
 }
 
-// C12: stuck offsets are found one by one, each with its age.
+// Stuck offsets are found one by one, each with its age.
 TEST(CommitTracker, C12_ListsStuckOffsetsOneByOne) {
   CommitTracker tracker = tracker_at(0);
   tracker.begin_batch(std::chrono::seconds(1), LeaderEpoch(1));
@@ -143,7 +143,7 @@ TEST(CommitTracker, WidensSequencesAcrossThirtyTwoBits) {
   EXPECT_EQ(tracker.widen(101), 101U);
 }
 
-// T14 (SP #4332): against a map of offsets, over random orders and windows of all sizes.
+// SP #4332: against a map of offsets, over random orders and windows of all sizes.
 TEST(CommitTracker, T14_AgreesWithAMapOfOffsets) {
   constexpr std::uint64_t kSeed = 23;
   Rng rng(kSeed);

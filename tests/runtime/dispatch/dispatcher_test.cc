@@ -91,7 +91,7 @@ TEST(Dispatcher, E2_EndsItsMapBehindSoManyUnfinishedRecords) {
   EXPECT_EQ(after->engine.dispatcher.counters().replay_skipped, 100U);
 }
 
-// S 2.12: too much waits for a commit.
+// Too much waits for a commit.
 TEST(Dispatcher, DispatchesNothingOfAPartitionThatIsHeld) {
   LanesTest test;
   test.assign();
@@ -108,7 +108,7 @@ TEST(Dispatcher, DispatchesNothingOfAPartitionThatIsHeld) {
   EXPECT_FALSE(test.engine.dispatcher.pauses().at(0).is_paused);
 }
 
-// T2 (PC #893), C3, E3: a map of another base, another extractor or another writer is not used, and
+// PC #893: a map of another base, another extractor or another writer is not used, and
 // the start is the committed offset all the same.
 TEST(Dispatcher, E3_T2_T8_T9_IgnoresAMapThatIsNotItsOwn) {
   LanesTest test;
@@ -179,7 +179,7 @@ TEST(Dispatcher, E3_IgnoresSessionsOfAnotherNullSession) {
   }
 }
 
-// T3 (PC #664): what ends while a commit is under way is committed by the next one.
+// PC #664: what ends while a commit is under way is committed by the next one.
 TEST(Dispatcher, C4_T3_CompletionDuringACommitIsNotForgotten) {
   LanesTest test;
   test.assign();
@@ -197,7 +197,7 @@ TEST(Dispatcher, C4_T3_CompletionDuringACommitIsNotForgotten) {
   EXPECT_TRUE(dispatcher.begin_commit(test.engine.now).empty());
 }
 
-// T4 (PC #409), E4: records that the map names and compaction removed hold nothing up.
+// PC #409: records that the map names and compaction removed hold nothing up.
 TEST(Dispatcher, E4_T4_RecordsThatAreGoneHoldNothingUp) {
   LanesTest test;
   test.assign();
@@ -211,7 +211,7 @@ TEST(Dispatcher, E4_T4_RecordsThatAreGoneHoldNothingUp) {
   EXPECT_EQ(after->commit_value(), Offset(5));
 }
 
-// E4: what lies above a truncated log's end is new, whatever the map says.
+// What lies above a truncated log's end is new, whatever the map says.
 TEST(Dispatcher, E4_RecordsAboveATruncatedEndRun) {
   LanesTest test;
   test.assign();
@@ -230,7 +230,7 @@ TEST(Dispatcher, E4_RecordsAboveATruncatedEndRun) {
   EXPECT_EQ(after.run_all(), (Names{"s/1", "new/1", "new/2"}));
 }
 
-// E4: nor does the next map speak of what was above that end.
+// Nor does the next map speak of what was above that end.
 TEST(Dispatcher, E4_AMapThatWasCutAtATruncatedEndIsWrittenWhole) {
   LanesTest test;
   test.assign();
@@ -253,7 +253,7 @@ TEST(Dispatcher, E4_AMapThatWasCutAtATruncatedEndIsWrittenWhole) {
   EXPECT_EQ(third->engine.dispatcher.counters().replay_skipped, 1U);
 }
 
-// T10 (PC #647), E2: with more unfinished sessions than a map holds it says what it can; intake
+// PC #647: with more unfinished sessions than a map holds it says what it can; intake
 // goes on and nothing is skipped that was not finished.
 void expect_shrunk_map_is_true(std::uint64_t waiting) {
   LaneOptions lanes;
@@ -298,7 +298,7 @@ TEST(Dispatcher, E2_T10_ShrinksAMapOfSessionsAndGoesOn) {
   expect_shrunk_map_is_true(8);
 }
 
-// 2.7 T6: attempts survive a restart, so that a poison record's budget does not start anew.
+// Attempts survive a restart, so that a poison record's budget does not start anew.
 TEST(Dispatcher, AttemptsSurviveARestart) {
   LaneOptions lanes;
   lanes.retry.backoff_base = milliseconds(0);
@@ -312,7 +312,7 @@ TEST(Dispatcher, AttemptsSurviveARestart) {
   EXPECT_EQ(restarted(test)->start()->number, 5U);
 }
 
-// T15 (SP #3186), T16 (SR): a failed commit is followed by a higher one, never a lower one.
+// SP #3186, SR: a failed commit is followed by a higher one, never a lower one.
 TEST(Dispatcher, C2_T15_T16_CommitsNeverGoBack) {
   LanesTest test;
   test.assign();
@@ -331,7 +331,7 @@ TEST(Dispatcher, C2_T15_T16_CommitsNeverGoBack) {
   EXPECT_EQ(dispatcher.begin_commit(test.engine.now).size(), 1U);
 }
 
-// T17 (SR #1396): the first commit is never below where the group stood.
+// SR #1396: the first commit is never below where the group stood.
 TEST(Dispatcher, T17_StartsAtTheCommittedOffset) {
   LanesTest test;
   test.committed.offset = Offset(100);
@@ -341,7 +341,7 @@ TEST(Dispatcher, T17_StartsAtTheCommittedOffset) {
   EXPECT_TRUE(test.engine.dispatcher.begin_commit(test.engine.now).empty());
 }
 
-// C6 error 12.
+// OFFSET_METADATA_TOO_LARGE.
 TEST(Dispatcher, C6_CommitsWithoutItsMapWhenTheLogRefusesIt) {
   LanesTest test;
   test.assign();
@@ -408,7 +408,7 @@ TEST(Dispatcher, C5_CommitsByRecordsTakeATenthOfTheTime) {
   EXPECT_TRUE(dispatcher.is_commit_due(test.engine.now));
 }
 
-// T45 (Karafka #1900), T4 of 2.7: at its window a partition pauses alone and loses nothing.
+// Karafka #1900: at its window a partition pauses alone and loses nothing.
 TEST(Dispatcher, T45_PausesAtItsWindowAlone) {
   DispatchOptions dispatch;
   dispatch.window_max = 4;
@@ -425,7 +425,7 @@ TEST(Dispatcher, T45_PausesAtItsWindowAlone) {
   EXPECT_EQ(test.commit_value(), Offset(6));
 }
 
-// T41 (PC #832), T53 (PC #836): bytes count until the last reader of a block is gone, in back-off
+// PC #832, PC #836: bytes count until the last reader of a block is gone, in back-off
 // too.
 TEST(Dispatcher, T41_T53_CountsBytesOfRecordsInBackOff) {
   DispatchOptions dispatch;
@@ -450,7 +450,7 @@ TEST(Dispatcher, T41_T53_CountsBytesOfRecordsInBackOff) {
   EXPECT_EQ(test.engine.dispatcher.pauses().size(), 1U);
 }
 
-// T52 (PC #606): load of an epoch that ended does not pause the next one.
+// PC #606: load of an epoch that ended does not pause the next one.
 TEST(Dispatcher, T52_LoadOfAFormerEpochDoesNotPause) {
   LaneOptions lanes;
   lanes.lane_records_max = 1;
@@ -467,7 +467,7 @@ TEST(Dispatcher, T52_LoadOfAFormerEpochDoesNotPause) {
   EXPECT_TRUE(test.engine.dispatcher.pauses().empty());
 }
 
-// T56 (RX #259): the tracker starts anew with each epoch.
+// RX #259: the tracker starts anew with each epoch.
 TEST(Dispatcher, T56_FetchesAgainAfterAReassignment) {
   LanesTest test;
   test.assign();
@@ -480,7 +480,7 @@ TEST(Dispatcher, T56_FetchesAgainAfterAReassignment) {
   EXPECT_EQ(test.engine.dispatcher.counters().duplicates, 0U);
 }
 
-// T60 (SP #2581): one partition's hand-over leaves the others alone.
+// SP #2581: one partition's hand-over leaves the others alone.
 TEST(Dispatcher, T60_HandOverOfOnePartitionLeavesOthersAlone) {
   LanesTest test;
   test.assign();
@@ -496,7 +496,7 @@ TEST(Dispatcher, T60_HandOverOfOnePartitionLeavesOthersAlone) {
   EXPECT_EQ(test.commit_value(), Offset(2));
 }
 
-// 2.5: a batch of markers or aborted data gives no record and moves the position.
+// A batch of markers or aborted data gives no record and moves the position.
 TEST(Dispatcher, T19_EmptyBlocksMoveTheCommit) {
   LanesTest test;
   test.assign();
@@ -531,7 +531,7 @@ TEST(SlotTable, C2_ANewWorkerTakesOneSlotInNPlusOne) {
   }
 }
 
-// D3, T28 (Pulsar #23307), T30 (Pulsar #23795): a slot moves when its last record is back, then at
+// Pulsar #23307, Pulsar #23795: a slot moves when its last record is back, then at
 // once.
 TEST(SlotTable, D3_T28_T30_MovesASlotOnlyOnceItIsDrained) {
   SlotTable table(2);

@@ -49,7 +49,7 @@ TEST(LaneMap, RoundTripsEachForm) {
   }
 }
 
-// T7 (PC #62): off by one at the base.
+// PC #62: off by one at the base.
 TEST(LaneMap, T7_KeepsBaseAndEndAtTheBoundaries) {
   for (const std::int64_t base :
        {std::int64_t{0}, std::int64_t{1}, std::int64_t{1} << 31, std::int64_t{1} << 53}) {
@@ -63,7 +63,7 @@ TEST(LaneMap, T7_KeepsBaseAndEndAtTheBoundaries) {
   }
 }
 
-// T5 (PC #328/#329), T11 (PC #37/#35): compaction and markers make spans of billions.
+// PC #328/#329, PC #37/#35: compaction and markers make spans of billions.
 TEST(LaneMap, T5_T11_TakesASpanOfBillionsWithFewUnfinishedRecords) {
   LaneMap map{.base = Offset(7), .last = Offset(9'000'000'000'000)};
   map.unfinished = {Offset(7), Offset(40'000), Offset(8'000'000'000'000)};
@@ -71,7 +71,7 @@ TEST(LaneMap, T5_T11_TakesASpanOfBillionsWithFewUnfinishedRecords) {
   EXPECT_EQ(*decode_lane_map(encode_lane_map({&map, 1}, 64)), map);
 }
 
-// The table of S 2.4, raw bytes of the session form (they leave out head and CRC there): a stuck
+// Raw bytes of the session form (they leave out head and CRC there): a stuck
 // session costs 6 bytes whatever waits behind it.
 TEST(LaneMap, StuckSessionsCostBytesBySessionNotByRecord) {
   const auto bytes = [](std::int64_t span, std::int64_t waiting, std::int64_t all) {
@@ -86,7 +86,7 @@ TEST(LaneMap, StuckSessionsCostBytesBySessionNotByRecord) {
   EXPECT_LE(bytes(100'000, 300, 10'000), 1'879 + kHeadMax);
 }
 
-// E2: a prefix cut at an offset is a prefix, so what is left is still true.
+// A prefix cut at an offset is a prefix, so what is left is still true.
 TEST(LaneMap, E2_ShrinksToTheLargestPrefixThatFits) {
   const Window window = stuck_sessions(Offset(1'000), 200'000, 2'000, 4'000);
   Offset before = Offset(0);
@@ -124,7 +124,7 @@ TEST(LaneMap, E2_SaysNothingWhenNothingFits) {
   EXPECT_EQ(encode_lane_map(window.forms(), 4), "");
 }
 
-// E3 and T8 (PC-fork #207): foreign or damaged bytes end in an error, and lengths that they claim
+// PC-fork #207: foreign or damaged bytes end in an error, and lengths that they claim
 // allocate nothing.
 TEST(LaneMap, E3_T8_RefusesDamagedBytes) {
   EXPECT_EQ(decode_lane_map("").error().code(), Errc::kCorrupt);
@@ -140,7 +140,7 @@ TEST(LaneMap, E3_T8_RefusesDamagedBytes) {
   EXPECT_FALSE(decode_lane_map(std::string("\0\0\0\x05\x06", 5)).ok());
 }
 
-// T6 (PC #546/#563): what is written is what is read, for random windows of every density.
+// PC #546/#563: what is written is what is read, for random windows of every density.
 TEST(LaneMap, T6_RoundTripsRandomWindows) {
   constexpr std::uint64_t kSeed = 17;
   Rng rng(kSeed);

@@ -96,7 +96,7 @@ TEST(EffectScopes, PromotesWhatSucceededAndDiscardsTheRest) {
   EXPECT_EQ(runs.outcomes[1].kind, Outcome::Kind::kRetry);
 }
 
-// T46 (DE #211): whatever a handler throws, its attempt ends.
+// DE #211: whatever a handler throws, its attempt ends.
 TEST(EffectScopes, T46_EveryExceptionEndsTheAttempt) {
   MemoryEffects effects;
   Runs runs(3);

@@ -17,7 +17,7 @@ Outcome stop() {
   return Outcome::stop(Error(Errc::kInternal, "enough"));
 }
 
-// 2.14: what waits behind a record that stopped the program is the next owner's, wherever it waits;
+// What waits behind a record that stopped the program is the next owner's, wherever it waits;
 // what is stashed behind it runs to its end.
 TEST(LaneDrain, QueuedDrainGivesUpTheStashOfAStoppedLane) {
   for (const bool is_stopped_first : {true, false}) {
@@ -42,7 +42,7 @@ TEST(LaneDrain, QueuedDrainGivesUpTheStashOfAStoppedLane) {
   }
 }
 
-// 2.6: a record that stops the program does not hold up a drain.
+// A record that stops the program does not hold up a drain.
 TEST(LaneDrain, RunningDrainEndsWhenItsLastRecordStops) {
   LanesTest test;
   test.assign();

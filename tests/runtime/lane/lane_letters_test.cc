@@ -20,7 +20,7 @@ LaneOptions options_for(OnExhausted policy) {
   return options;
 }
 
-// C6: a permanent error goes to the dead-letter topic at once, with what is known about it.
+// A permanent error goes to the dead-letter topic at once, with what is known about it.
 TEST(DeadLetters, C6_WritesAPermanentErrorAtOnce) {
   LanesTest test(options_for(OnExhausted::kDeadLetter));
   test.assign();
@@ -36,7 +36,7 @@ TEST(DeadLetters, C6_WritesAPermanentErrorAtOnce) {
   EXPECT_EQ(letter.cause, "INVALID_RECORD: no such city");
 }
 
-// T43 (KP #217), 2.9: not passed by a commit, nor by its session, before it is acknowledged; a
+// KP #217: not passed by a commit, nor by its session, before it is acknowledged; a
 // failed write is tried again.
 TEST(DeadLetters, T43_KeepsTheOffsetPendingUntilTheLetterIsWritten) {
   LanesTest test(options_for(OnExhausted::kDeadLetter));
@@ -73,7 +73,7 @@ TEST(DeadLetters, ExhaustedAttemptsGoThere) {
             milliseconds(100));
 }
 
-// T33 (ziggurat #265): the later records of the session follow, in order, and none runs.
+// ziggurat #265: the later records of the session follow, in order, and none runs.
 TEST(DeadLetters, T33_QuarantineHoldsTheSessionsLaterRecordsInOrder) {
   LanesTest test(options_for(OnExhausted::kQuarantine));
   test.assign();
@@ -202,7 +202,7 @@ TEST(GapSkip, IsOffByDefault) {
   EXPECT_TRUE(test.engine.letters[0].empty());
 }
 
-// C9: dead letter, then an operational error, then the commit goes on; the session still waits.
+// Dead letter, then an operational error, then the commit goes on; the session still waits.
 TEST(GapSkip, C9_CommitsPastAStuckHandlerAfterItsLetterIsWritten) {
   LanesTest test({}, skipping());
   const Attempt stuck = stuck_handler(test);
@@ -282,7 +282,7 @@ TEST(GapSkip, IsPaidForWithSuccesses) {
   EXPECT_TRUE(test.engine.letters[0].empty());
 }
 
-// 2.6: no letter for a lost partition; and none that names what is gone.
+// No letter for a lost partition; and none that names what is gone.
 TEST(GapSkip, LetterThatIsNotSentGoesWithItsPartition) {
   for (const bool is_waiting : {true, false}) {
     LanesTest test({}, skipping());

@@ -52,7 +52,7 @@ TEST(ShardReport, IsEmptyOnceCleared) {
   EXPECT_TRUE(report.empty());
 }
 
-// T29 (Pulsar #23315): equal hashes are told apart by the caller's compare.
+// Pulsar #23315: equal hashes are told apart by the caller's compare.
 TEST(LaneTable, T29_KeepsEntriesOfEqualHashesApart) {
   LaneTable table;
   for (std::uint32_t lane = 0; lane < 50; ++lane) {
@@ -104,7 +104,7 @@ TEST(RetryPolicy, DoublesUpToItsMaximum) {
   EXPECT_EQ(policy.backoff(5'000, rng), milliseconds(400));
 }
 
-// C5: jitter, from the seed.
+// Jitter, from the seed.
 TEST(RetryPolicy, C5_JitterKeepsToItsRangeAndFollowsTheSeed) {
   const RetryPolicy policy;
   Rng a(3);
@@ -145,7 +145,7 @@ TEST(SessionHash, StaysTheSame) {
   EXPECT_EQ(session_hash("a-session-of-more-than-sixteen-bytes"), 8339315123322236518U);
 }
 
-// T29: ids that bring a factor of the hash to zero do not all have one hash.
+// Ids that bring a factor of the hash to zero do not all have one hash.
 TEST(SessionHash, T29_HostileIdsDoNotCollapse) {
   const auto word = [](std::uint64_t value) {
     std::string bytes;

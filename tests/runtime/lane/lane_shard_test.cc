@@ -20,7 +20,7 @@ LaneOptions plain_retry() {
   return options;
 }
 
-// C1, T31 (azure-sdk #24487): one record of a session at a time, sessions beside each other.
+// azure-sdk #24487: one record of a session at a time, sessions beside each other.
 TEST(Lanes, C1_T31_RunsOneRecordOfASessionAtATime) {
   LanesTest test;
   test.assign();
@@ -35,7 +35,7 @@ TEST(Lanes, C1_T31_RunsOneRecordOfASessionAtATime) {
   EXPECT_EQ(name_of(*test.start()), "a/2");
 }
 
-// C4, C5, T21 (PC #534): what failed holds back its own session only, and runs before it.
+// PC #534: what failed holds back its own session only, and runs before it.
 TEST(Lanes, C4_C5_T21_KeepsLaterRecordsBehindARetryingHead) {
   LanesTest test(plain_retry());
   test.assign();
@@ -55,7 +55,7 @@ TEST(Lanes, C4_C5_T21_KeepsLaterRecordsBehindARetryingHead) {
   EXPECT_EQ(test.run_all(), (Names{"a/2"}));
 }
 
-// T34 (SP #4504), T48 (monoscope #443): two records that fail at once both come back, from memory.
+// SP #4504, monoscope #443: two records that fail at once both come back, from memory.
 TEST(Lanes, T34_T48_TwoFailingRecordsBothComeBack) {
   LanesTest test(plain_retry());
   test.assign();
@@ -71,7 +71,7 @@ TEST(Lanes, T34_T48_TwoFailingRecordsBothComeBack) {
   EXPECT_EQ(test.commit_value(), Offset(2));
 }
 
-// T35 (SP #4465), T36 (SP #1237): attempts are counted per record and start anew behind a success.
+// SP #4465, SP #1237: attempts are counted per record and start anew behind a success.
 TEST(Lanes, T35_T36_CountsAttemptsPerRecord) {
   LaneOptions options = plain_retry();
   options.retry.attempts_max = 3;
@@ -111,7 +111,7 @@ TEST(Lanes, MinDelayOfAnOutcomeLengthensTheBackOff) {
   EXPECT_TRUE(test.start().has_value());
 }
 
-// 2.7: at its time-out a handler is asked to stop, once; nothing else of its session starts.
+// At its time-out a handler is asked to stop, once; nothing else of its session starts.
 TEST(Lanes, AsksAHandlerToStopAtItsTimeout) {
   LaneOptions options = plain_retry();
   options.handler_timeout = seconds(1);
@@ -135,7 +135,7 @@ TEST(Lanes, AsksAHandlerToStopAtItsTimeout) {
   EXPECT_EQ(shard.size().waiting, 0U);
 }
 
-// 2.7: PC's way; it never ends, at the longest back-off.
+// PC's way; it never ends, at the longest back-off.
 TEST(Lanes, BlocksTheSessionWhenThePolicySaysSo) {
   LaneOptions options = plain_retry();
   options.retry.attempts_max = 1;
@@ -152,7 +152,7 @@ TEST(Lanes, BlocksTheSessionWhenThePolicySaysSo) {
   EXPECT_EQ(test.commit_value(), Offset(0));
 }
 
-// T8, T39 (SP #2968), T46 (DE #48): a second completion is ignored and counted.
+// SP #2968, DE #48: a second completion is ignored and counted.
 TEST(Lanes, T8_T39_T46_IgnoresASecondCompletion) {
   LanesTest test;
   test.assign();
@@ -170,7 +170,7 @@ TEST(Lanes, T8_T39_T46_IgnoresASecondCompletion) {
   EXPECT_EQ(test.commit_value(), Offset(2));
 }
 
-// D2, T23 (PC #184): the same key in two partitions is two sessions.
+// PC #184: the same key in two partitions is two sessions.
 TEST(Lanes, D2_T23_KeepsPartitionsApart) {
   LanesTest test;
   test.assign();
@@ -187,7 +187,7 @@ TEST(Lanes, D2_T23_KeepsPartitionsApart) {
   EXPECT_EQ(first.session, second.session);
 }
 
-// D5, T24 (PC #579): keys are equal when their bytes are, wherever these are, short or long.
+// PC #579: keys are equal when their bytes are, wherever these are, short or long.
 TEST(Lanes, D5_T24_ComparesKeysByTheirBytes) {
   LanesTest test;
   test.assign();
@@ -199,7 +199,7 @@ TEST(Lanes, D5_T24_ComparesKeysByTheirBytes) {
   EXPECT_FALSE(test.start().has_value());
 }
 
-// D1, T25 (PC #318): records without a key are one session, and not that of the empty key.
+// PC #318: records without a key are one session, and not that of the empty key.
 TEST(Lanes, D1_T25_RecordsWithoutAKeyAreOneSession) {
   LanesTest test;
   test.assign();
@@ -222,7 +222,7 @@ TEST(Lanes, D1_RecordsWithoutAKeyWaitForNobodyWhenUnordered) {
   EXPECT_EQ(running.size(), 4U);
 }
 
-// C11, D4: a full lane sends what follows into the partition's stash, in order; pressure goes up
+// A full lane sends what follows into the partition's stash, in order; pressure goes up
 // and down at the marks.
 TEST(Lanes, C11_D4_StashesInOrderAndAsksForAPause) {
   LaneOptions options;
@@ -250,7 +250,7 @@ TEST(Lanes, C11_D4_StashesInOrderAndAsksForAPause) {
   EXPECT_FALSE(resumed[0].is_paused);
 }
 
-// C4: a failing session waits on the back-off budget, so that its partition's others go on.
+// A failing session waits on the back-off budget, so that its partition's others go on.
 TEST(Lanes, C4_BackOffBudgetKeepsHealthySessionsGoing) {
   LaneOptions options = plain_retry();
   options.lane_records_max = 2;
@@ -268,7 +268,7 @@ TEST(Lanes, C4_BackOffBudgetKeepsHealthySessionsGoing) {
   EXPECT_EQ(test.run_all().size(), 7U);
 }
 
-// 2.10: a hot session gives way after its quantum.
+// A hot session gives way after its quantum.
 TEST(Lanes, HotSessionGivesWayAfterItsQuantum) {
   LaneOptions options;
   options.lane_quantum = 3;
@@ -280,7 +280,7 @@ TEST(Lanes, HotSessionGivesWayAfterItsQuantum) {
             (Names{"hot/1", "hot/2", "hot/3", "cold/1", "cool/1", "hot/4", "hot/5"}));
 }
 
-// 2.10: a partition with many lanes does not starve another.
+// A partition with many lanes does not starve another.
 TEST(Lanes, PartitionsTakeTurns) {
   LaneOptions options;
   options.partition_quantum = 2;
@@ -297,7 +297,7 @@ TEST(Lanes, PartitionsTakeTurns) {
   EXPECT_EQ(test.run_all(), (Names{"a/1", "b/1", "x/1", "y/1", "c/1", "d/1", "e/1"}));
 }
 
-// C3, T69 (Akka.NET #8501): idle lanes go; one that runs, waits or holds something does not.
+// Akka.NET #8501: idle lanes go; one that runs, waits or holds something does not.
 TEST(Lanes, C3_T69_EvictsOnlyLanesThatHaveNothing) {
   LaneOptions options = plain_retry();
   options.lane_idle = milliseconds(10);
@@ -320,7 +320,7 @@ TEST(Lanes, C3_T69_EvictsOnlyLanesThatHaveNothing) {
   EXPECT_EQ(test.engine.shards[0]->size().lanes, 0U);
 }
 
-// T67 (KP #228): at the bound of lanes the partitions pause, and resume without a further record.
+// KP #228: at the bound of lanes the partitions pause, and resume without a further record.
 TEST(Lanes, T67_ResumesWhenLanesAreFreeAgain) {
   LaneOptions options;
   options.lanes_max = 2;
@@ -339,7 +339,7 @@ TEST(Lanes, T67_ResumesWhenLanesAreFreeAgain) {
   EXPECT_FALSE(resumed[0].is_paused);
 }
 
-// T22 (PC #843), R1: revoked and given back while its handler runs: the session waits for it, and
+// PC #843: revoked and given back while its handler runs: the session waits for it, and
 // its late end counts for nothing.
 TEST(Lanes, R1_T22_SessionWaitsBehindTheTombstoneOfAFormerEpoch) {
   LanesTest test;
@@ -365,7 +365,7 @@ TEST(Lanes, R1_T22_SessionWaitsBehindTheTombstoneOfAFormerEpoch) {
   EXPECT_EQ(test.counters().detached_returns, 1U);
 }
 
-// T27 (SR #3403): a tombstone takes no run slot; T12 (PC #909): it does not keep fresh records out.
+// SR #3403: a tombstone takes no run slot; T12 (PC #909): it does not keep fresh records out.
 TEST(Lanes, T12_T27_TombstonesTakeNoRunSlot) {
   LaneOptions options;
   options.running_max = 1;

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-// Hot sessions, option b (session-workers 2.10): their waiting records are left to the log.
+// Hot sessions, option b: their waiting records are left to the log.
 
 namespace weir::internal::lane_spill_test {
 namespace {

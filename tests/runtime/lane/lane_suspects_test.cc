@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-// Attempts and crashes that outlive the process (session-workers T5, T6).
+// Attempts and crashes that outlive the process.
 
 namespace weir::internal::lane_suspects_test {
 namespace {

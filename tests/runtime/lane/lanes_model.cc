@@ -76,7 +76,7 @@ void LanesModel::fetch(std::uint32_t number, std::size_t records_max) {
       partition.position >= partition.log.end) {
     return;
   }
-  // A client that gives an offset twice (T66).
+  // A client that gives an offset twice.
   const bool is_again = rng_.chance(1, 50) && partition.position > partition.assigned_at;
   const Offset from =
       is_again ? Offset(rng_.between(partition.assigned_at.value(), partition.position.value()))
@@ -118,7 +118,7 @@ void LanesModel::take_dropped(const ShardReport& report, std::size_t from) {
   }
 }
 
-// T6: suspects run after a commit that names them; those that are given up at their next crash one
+// Suspects run after a commit that names them; those that are given up at their next crash one
 // at a time, and with nobody else unless that takes too long.
 void LanesModel::check_start(const Attempt& attempt) {
   const ModelPartition& partition = partitions_[attempt.partition];
@@ -211,7 +211,7 @@ void LanesModel::finish(std::size_t index, Outcome::Kind kind) {
       run.worker, run.attempt,
       {kind, {}, kind == Outcome::Kind::kOk ? Status() : Status(Error(Errc::kTimedOut, "x"))});
   if (rng_.chance(1, 20)) {
-    engine_->finish(run.worker, run.attempt, Outcome::ok());  // T8: a second completion
+    engine_->finish(run.worker, run.attempt, Outcome::ok());  // A second completion
   }
   const bool is_dropped = std::any_of(
       report.completions.begin() + static_cast<std::ptrdiff_t>(before), report.completions.end(),

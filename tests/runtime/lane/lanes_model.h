@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-// Random interleavings of everything that can happen to lanes, with the oracle of session-workers
-// 2.3, the checker of 2.11 and the invariants R1 to R3 of 2.6 after every step.
+// Random interleavings of everything that can happen to lanes, with an oracle, the checker of 2.11
+// and the invariants R1 to R3 of 2.6 after every step.
 
 namespace weir::internal {
 
@@ -43,7 +43,7 @@ struct ModelPartition {
   bool is_draining = false;
   std::set<Offset> open;                   // offered in this epoch, not terminal
   std::set<Offset> finished;               // terminal in some epoch
-  std::map<Offset, std::uint8_t> crashes;  // what the file of running records says (T6)
+  std::map<Offset, std::uint8_t> crashes;  // what the file of running records says
   std::map<std::string, SessionHistory> sessions;
 };
 

@@ -14,9 +14,6 @@ namespace {
 
 constexpr std::uint64_t kStepsOfAWorld = 4'000;
 
-// Must-show 1 of the design: rules C1 to C8, D2 to D5, R1 to R3, T6 of 2.7, rows T12, T14, T15,
-// T16, T18, T20, T21, T22, T27, T28, T31, T35, T36, T41, T45, T46, T48, T52, T53, T56, T60, T61,
-// T62, T63, T64.
 TEST(LanesModelTest, KeepsEveryRuleUnderRandomInterleavings) {
   const auto steps = weir::testing::rounds<std::uint64_t>(240'000, 4'000'000);
   const std::uint64_t first_seed = weir::testing::given_seed().value_or(1);

@@ -55,7 +55,7 @@ TEST(SessionEngine, C2_KeepsOrderWithThreadsAndFailuresSpread) {
   run_threads(SessionDispatch::kSpread);
 }
 
-// T2 and T40 (SP #2128), T68 (franz-go #1200): polling goes on while every handler is stuck.
+// SP #2128, franz-go #1200: polling goes on while every handler is stuck.
 TEST(SessionEngine, T40_T68_PollsWhileHandlersBlock) {
   World world(with_threads(SessionDispatch::kSpread));
   {
@@ -67,13 +67,13 @@ TEST(SessionEngine, T40_T68_PollsWhileHandlersBlock) {
   world.handlers.wait_inside(3);
 
   EXPECT_EQ(world.engine->signals().terminal, 0U);
-  EXPECT_EQ(world.engine->stuck(5).size(), 10U);  // C12: five a partition
+  EXPECT_EQ(world.engine->stuck(5).size(), 10U);  // Five a partition
   world.handlers.open_gate();
   world.run_all();
   world.expect_everything_in_order();
 }
 
-// T64 (backbeat #2740), T66 (PostHog #80897), C10: what runs ends and is committed; then the rest
+// backbeat #2740, PostHog #80897: what runs ends and is committed; then the rest
 // is the next owner's.
 TEST(SessionEngine, T64_T66_RevokeDrainsThenCommitsThenReleases) {
   World world(with_threads(SessionDispatch::kLocal));
@@ -99,7 +99,7 @@ TEST(SessionEngine, T64_T66_RevokeDrainsThenCommitsThenReleases) {
   EXPECT_TRUE(world.engine->positions().empty());
 }
 
-// R2 and T62 (AL #1263): lost partitions commit nothing.
+// AL #1263: lost partitions commit nothing.
 TEST(SessionEngine, R2_T62_LostPartitionsCommitNothing) {
   World world(without_threads());
   world.produce(4, 10);
@@ -112,7 +112,7 @@ TEST(SessionEngine, R2_T62_LostPartitionsCommitNothing) {
   EXPECT_EQ(world.group.commits, commits);
 }
 
-// C6, T55 (PC-fork #100), T59 (RX #314): a rebalance in progress is no failure and loses no commit.
+// PC-fork #100, RX #314: a rebalance in progress is no failure and loses no commit.
 TEST(SessionEngine, T55_T59_CommitsAgainAfterARebalanceInProgress) {
   World world(without_threads());
   world.group.commit_error = Error(Errc::kTimedOut, "rebalance in progress");
@@ -123,7 +123,7 @@ TEST(SessionEngine, T55_T59_CommitsAgainAfterARebalanceInProgress) {
   world.run_until([&] { return world.group.offset(0) == Offset(20); });
 }
 
-// C6 error 12: the commit goes without its lane map.
+// OFFSET_METADATA_TOO_LARGE: the commit goes without its lane map.
 TEST(SessionEngine, C6_CommitsWithoutMapWhenMetadataIsRefused) {
   World world(without_threads());
   world.group.commit_error = Error(Errc::kInvalidArgument, "metadata too large");
@@ -144,7 +144,7 @@ TEST(SessionEngine, C6_ReportsARefusalThatIsNotTheMaps) {
   EXPECT_EQ(world.group.commits, 2);
 }
 
-// C6: a fenced member's partitions are lost; the group gives them anew.
+// A fenced member's partitions are lost; the group gives them anew.
 TEST(SessionEngine, C6_FencedCommitLosesThePartitions) {
   World world(without_threads());
   world.group.commit_error = Error(Errc::kFenced, "unknown member");
@@ -156,7 +156,7 @@ TEST(SessionEngine, C6_FencedCommitLosesThePartitions) {
   world.run_until([&] { return world.group.offset(0) == Offset(20); });
 }
 
-// C6: the refusal was of a generation that had just ended. The group has nothing new to assign, and
+// The refusal was of a generation that had just ended. The group has nothing new to assign, and
 // the engine waited for ever.
 TEST(SessionEngine, C6_AGroupThatStillCountsLostPartitionsAsOursIsJoinedAnew) {
   World world(without_threads());
@@ -194,7 +194,7 @@ TEST(SessionEngine, C6_WhatCameBeforeItJoinsAnewIsGivenUpFirst) {
   EXPECT_EQ(world.group.commits, commits);
 }
 
-// T20 (PC-fork #108): what the group refused at the end is not taken for committed.
+// PC-fork #108: what the group refused at the end is not taken for committed.
 TEST(SessionEngine, T20_CloseReportsARejectedLastCommit) {
   SessionOptions options = without_threads();
   options.commit_interval = std::chrono::hours(1'000'000);
@@ -208,7 +208,7 @@ TEST(SessionEngine, T20_CloseReportsARejectedLastCommit) {
   EXPECT_EQ(world.group.offset(0), Offset(0));
 }
 
-// C7: every worker flushes between the snapshot and the commit.
+// Every worker flushes between the snapshot and the commit.
 TEST(SessionEngine, C7_EveryWorkerFlushesBeforeACommit) {
   SessionOptions options = with_threads(SessionDispatch::kLocal);
   options.commit_interval = milliseconds(1);
@@ -222,7 +222,7 @@ TEST(SessionEngine, C7_EveryWorkerFlushesBeforeACommit) {
   }
 }
 
-// C12 and 2.14: a close waits for dead letters, and with kDrainQueued for all that was fetched.
+// A close waits for dead letters, and with kDrainQueued for all that was fetched.
 TEST(SessionEngine, C12_CloseDrainsWhatWasFetched) {
   SessionOptions options = with_threads(SessionDispatch::kSpread);
   options.retry.attempts_max = 1;
@@ -242,7 +242,7 @@ TEST(SessionEngine, C12_CloseDrainsWhatWasFetched) {
   EXPECT_EQ(world.handlers.letters.size(), 10U);
 }
 
-// T51 (PC #787), 2.14: a close has an absolute end, also while a record keeps failing.
+// PC #787: a close has an absolute end, also while a record keeps failing.
 TEST(SessionEngine, T51_CloseEndsAtItsDeadline) {
   SessionOptions options = with_threads(SessionDispatch::kLocal);
   options.retry = {.backoff_base = milliseconds(1),
@@ -263,7 +263,7 @@ TEST(SessionEngine, T51_CloseEndsAtItsDeadline) {
   EXPECT_EQ(world.group.offset(1), Offset(10));
 }
 
-// R4: a callback of the group ends by its deadline although a handler does not.
+// A callback of the group ends by its deadline although a handler does not.
 TEST(SessionEngine, R4_RevokeEndsAtItsDeadlineWhileAHandlerHangs) {
   SessionOptions options = with_threads(SessionDispatch::kLocal);
   options.drain_max = milliseconds(200);
@@ -291,7 +291,7 @@ TEST(SessionEngine, R4_RevokeEndsAtItsDeadlineWhileAHandlerHangs) {
             (std::vector<std::string>{"session-0/0", "session-0/0", "session-0/1", "session-0/2"}));
 }
 
-// R5 and T50 (PC #637): a storm of hand-overs makes progress, keeps order and closes.
+// PC #637: a storm of hand-overs makes progress, keeps order and closes.
 TEST(SessionEngine, R5_T50_RebalanceStormMakesProgress) {
   World world(with_threads(SessionDispatch::kSpread));
   world.produce(20, 500);
@@ -310,7 +310,7 @@ TEST(SessionEngine, R5_T50_RebalanceStormMakesProgress) {
   world.expect_everything_in_order();
 }
 
-// T55 (PC-fork #80): a close that drains goes on polling the group.
+// PC-fork #80: a close that drains goes on polling the group.
 TEST(SessionEngine, T55_CloseGoesOnPollingTheGroup) {
   World world(without_threads());
   world.produce(2, 3);
@@ -320,7 +320,7 @@ TEST(SessionEngine, T55_CloseGoesOnPollingTheGroup) {
   EXPECT_GT(world.group.polls, polls);
 }
 
-// T57 (RX #237): a new assignment does not resume what is paused.
+// RX #237: a new assignment does not resume what is paused.
 TEST(SessionEngine, T57_PausesStayOverAnAssignment) {
   SessionOptions options = without_threads();
   options.window_records_max = 4;

@@ -25,7 +25,7 @@ Status run_until_error(World& world) {
   return status;
 }
 
-// D9: no exception leaves the engine, or a thread of it.
+// No exception leaves the engine, or a thread of it.
 TEST(SessionFaults, ExceptionsOfAWorkerAreErrors) {
   for (const SessionOptions& options : {without_threads(), with_threads(SessionDispatch::kLocal)}) {
     World world(options);

@@ -29,7 +29,7 @@ std::function<Status()> flush_that_fails_once() {
   };
 }
 
-// C7: what a failed flush lost is never passed by a later commit.
+// What a failed flush lost is never passed by a later commit.
 TEST(SessionHandOver, C7_CommitsNeverAgainAfterAFailedFlush) {
   World world(without_threads());
   world.handlers.flush = flush_that_fails_once();
@@ -100,7 +100,7 @@ TEST(SessionHandOver, C7_ALateFlushThatFailsEndsAllCommits) {
   EXPECT_EQ(world.group.commits, 0);
 }
 
-// T55: a rebalance while a close drains is served, and never from inside a callback.
+// A rebalance while a close drains is served, and never from inside a callback.
 TEST(SessionHandOver, T55_ARebalanceDuringACloseDoesNotPollAgain) {
   World world(without_threads());
   world.produce(4, 10);
@@ -135,7 +135,7 @@ TEST(SessionHandOver, RevokeStopsQueuedRecordsWhileACommitIsInFlight) {
   EXPECT_EQ(world.group.offset(0).value() + world.group.offset(1).value(), before);
 }
 
-// C6, 2.14: what passes is waited for, so that what was done is not done again.
+// What passes is waited for, so that what was done is not done again.
 TEST(SessionHandOver, C6_CloseRepeatsACommitThatMaySucceedLater) {
   World world(only_last_commits(without_threads()));
   world.produce(4, 10);

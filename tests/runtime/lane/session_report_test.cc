@@ -250,7 +250,7 @@ TEST(LaneShard, CountsARecordThatBeginsBehindALaterOne) {
   EXPECT_EQ(shard.report().order_violations, 1U);
 }
 
-// S 2.15: lag that retries make is no reason for more machines.
+// Lag that retries make is no reason for more machines.
 TEST(SessionReport, S2_15_AsksForMoreOnlyWhenWorkWaitsForProcessors) {
   EXPECT_TRUE(wants_scale_out(9, 2, 0.9));
   EXPECT_FALSE(wants_scale_out(8, 2, 0.9));

@@ -72,7 +72,7 @@ TEST(TimerWheel, KeepsTimersOfDaysAndOfThePast) {
   EXPECT_EQ(wheel.fired.size(), 2U);
 }
 
-// T42 (PC #423): no ordering set, so no comparator that forgets a timer.
+// PC #423: no ordering set, so no comparator that forgets a timer.
 TEST(TimerWheel, T42_AgreesWithAMapOfDueTimes) {
   constexpr std::uint64_t kSeed = 31;
   Rng rng(kSeed);

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-// Reading the dead letters of sessions, and sending them again (session-workers 2.9).
+// Reading the dead letters of sessions, and sending them again.
 
 namespace weir {
 

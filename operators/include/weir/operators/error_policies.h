@@ -11,8 +11,7 @@ enum class ErrorResponse : std::uint8_t {
   kContinue,  // it is skipped from the failing operator on, counted and, the first time, logged
 };
 
-// What a record with a negative timestamp is to an application (default.timestamp.extractor;
-// streams-features TIME-2).
+// What a record with a negative timestamp is to an application (default.timestamp.extractor).
 enum class InvalidTimestamp : std::uint8_t {
   kFail,              // FailOnInvalidTimestamp: the application stops before it
   kSkip,              // LogAndSkipOnInvalidTimestamp: it is dropped and counted

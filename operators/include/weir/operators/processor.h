@@ -14,8 +14,7 @@
 #include <string_view>
 #include <utility>
 
-// Operators of your own, with state and timers: Kafka Streams' Processor API
-// (streams-features 2.15).
+// Operators of your own, with state and timers: Kafka Streams' Processor API.
 //
 //   class Dedup : public weir::Processor<std::string, Order> {
 //    public:

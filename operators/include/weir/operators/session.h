@@ -19,7 +19,7 @@
 #include <vector>
 
 // Handlers of sessions without a topology: one record of a session at a time, in order, with state,
-// outputs, retries and dead letters (docs/architecture.md, session-workers 2).
+// outputs, retries and dead letters (docs/architecture.md).
 
 namespace weir {
 
@@ -75,7 +75,7 @@ class SessionContext {
 // once. What it throws goes through SessionProcessorOptions::classify.
 using SessionHandler = std::function<Outcome(const SessionRecord&, SessionContext&)>;
 
-// Families of dead-letter headers (session-workers 2.9).
+// Families of dead-letter headers.
 enum class DeadLetterHeaders : std::uint8_t {
   kSession = 1,  // __session.dlq.*: ours, canonical
   kDlq = 2,      // __dlq.errors.*: Kafka's share groups (KIP-1191)
@@ -178,7 +178,7 @@ struct SessionStatus {
 //
 // Guarantee: per session in order, at least once: outputs and changelog are durable before the
 //            offsets are committed, so that a crash repeats at most what was not committed, and
-//            skips nothing. Repeats are in order too (session-workers 2.11 P4). Exactly once:
+//            skips nothing. Repeats are in order too. Exactly once:
 //            SessionProcessorOptions::processing_guarantee (2.12).
 // Errors:    a log that refuses outputs, changelog or offsets, or a handler's stop, ends run_once()
 //            with the error; nothing behind the last commit is lost. Then close() and open anew.

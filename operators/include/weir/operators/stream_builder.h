@@ -36,8 +36,7 @@ class StreamBuilder {
  public:
   struct Options {
     // A store or an internal topic whose name was generated is a mistake: the generated number
-    // shifts when an operator is inserted above it, and the state is lost (streams-features
-    // NAME-7).
+    // shifts when an operator is inserted above it, and the state is lost.
     bool require_names = true;
   };
 

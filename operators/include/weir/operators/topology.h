@@ -22,7 +22,7 @@ class Topology {
 
   const Status& status() const;
   // Sub-topologies, nodes, topics and stores in the text format of Kafka Streams'
-  // Topology.describe() (streams-features TOP-5). Empty unless status().ok().
+  // Topology.describe(). Empty unless status().ok().
   std::string describe() const;
 
   const internal::Plan& plan() const { return *plan_; }

@@ -12,7 +12,7 @@
 #include <string_view>
 
 // Traces through session handlers: W3C Trace Context in the headers `traceparent` and `tracestate`
-// of records (session-workers 2.15). No tracer is needed; SessionProcessorOptions::on_span is where
+// of records. No tracer is needed; SessionProcessorOptions::on_span is where
 // one is connected.
 
 namespace weir {

@@ -44,8 +44,7 @@ class NullableBytes {
 // A counted block of bytes from the aligned pool.
 //
 // Every I/O buffer comes from here: 64-byte aligned and never 16 bytes into a page, where copies
-// from the page cache are 4 to 8 times slower on current AMD processors
-// (reference/performance 2.2).
+// from the page cache are 4 to 8 times slower on current AMD processors.
 //
 // Threading: the count is atomic; the bytes are the owner's business. Copying shares, it never
 //            copies bytes.

@@ -12,7 +12,7 @@
 namespace weir {
 
 // What travels in the metadata string of a committed offset: the time of the partition, so that
-// time goes on after a restart (streams-features TIME-5; Kafka's TopicPartitionMetadata), and which
+// time goes on after a restart (Kafka's TopicPartitionMetadata), and which
 // records above the offset are finished already.
 //
 // Text: standard Base64 with padding. Without a lane map the bytes are Kafka Streams' version 2:

@@ -26,7 +26,7 @@ class FinishedRecords {
   }
   // Its heads are sorted by hash.
   const LaneMap& map() const { return map_; }
-  // E4: the log ends at `end`; what the map says above it was about other records.
+  // The log ends at `end`; what the map says above it was about other records.
   void cut(Offset end);
 
  private:

@@ -13,7 +13,7 @@
 namespace weir {
 
 // Which records at or above a committed offset are finished already, so that a restart does not run
-// them again (session-workers 2.4). Two forms say it, each shorter in some case: every unfinished
+// them again. Two forms say it, each shorter in some case: every unfinished
 // offset, or the first unfinished offset of every session that has one. The second is enough
 // because a session's finished records are a prefix of its records (2.11 P4), and its size depends
 // on the number of unfinished sessions, not on how many records wait behind each.

@@ -10,8 +10,8 @@
 #include <string>
 #include <utility>
 
-// What a handler of sessions and the engine behind it say to each other (docs/architecture.md,
-// session-workers 2.7). The lanes themselves are internal.
+// What a handler of sessions and the engine behind it say to each other (docs/architecture.md). The
+// lanes themselves are internal.
 
 namespace weir {
 
@@ -37,8 +37,8 @@ struct Outcome {
   static Outcome stop(Error cause) { return {Kind::kStop, {}, std::move(cause)}; }
 };
 
-// Rises with every hand-over, so that an outside store can refuse a write that comes too late
-// (session-workers 2.6): compare generation, then epoch.
+// Rises with every hand-over, so that an outside store can refuse a write that comes too late:
+// compare generation, then epoch.
 struct FencingToken {
   std::int32_t generation = -1;  // the group's
   std::uint32_t epoch = 0;       // of the partition in this process

@@ -7,7 +7,7 @@
 
 namespace weir {
 
-// What happens to a record whose attempts are used up (session-workers 2.7).
+// What happens to a record whose attempts are used up.
 enum class OnExhausted {
   kDeadLetter,  // dead-letter topic, then the session goes on behind the hole
   kBlock,       // tried again at the longest back-off, for ever; the session waits

@@ -20,14 +20,13 @@
 
 namespace weir {
 
-// Where a session's lane is (session-workers D3).
+// Where a session's lane is.
 enum class SessionDispatch {
   kLocal,  // all sessions of a partition on one worker: with at least as many partitions as workers
   kSpread,  // sessions over all workers: one partition uses every core
 };
 
-// What happens to a partition whose lanes have no room for one of its sessions (session-workers
-// 2.10).
+// What happens to a partition whose lanes have no room for one of its sessions.
 enum class HotSession {
   kPause,  // it pauses; its other sessions wait, too
   // The session's waiting records are left to the log and read again when their turn comes; the
@@ -92,7 +91,7 @@ class LaneWorker {
   // Writes records to the dead-letter topic and answers each, at once or later by
   // SessionEngine::answer_letter(). Ok only once it is durable there.
   virtual void write(std::span<const DeadLetter> letters, LaneRuns& runs) = 0;
-  // Makes durable what was promoted so far (C7): a commit waits for it. After one that fails the
+  // Makes durable what was promoted so far: a commit waits for it. After one that fails the
   // engine commits nothing any more, since a later one need not know what this one lost.
   virtual Status flush() { return {}; }
   // The attempt should stop; it is finished all the same.
@@ -104,8 +103,8 @@ class LaneWorker {
   virtual std::optional<MonotonicTime> next_due() const { return std::nullopt; }
 };
 
-// Runs the sessions of the topics of one group: polls, routes, commits, hands over (session-workers
-// 2.2 to 2.6, 2.14). Handlers run on the workers' threads and never hold up a poll.
+// Runs the sessions of the topics of one group: polls, routes, commits, hands over. Handlers run on
+// the workers' threads and never hold up a poll.
 //
 // Threading: the polling thread's, but for finish(), answer_letter(), wake() and report().
 class SessionEngine {
@@ -116,7 +115,7 @@ class SessionEngine {
   // Of a partition: where it starts without a committed offset (auto.offset.reset), or where it
   // ends.
   using StartOffset = std::function<Result<Offset>(const TopicPartition&)>;
-  // C9: what was given up, for people.
+  // What was given up, for people.
   using OnGapSkipped = std::function<void(const StuckRecord&)>;
 
   struct Parts {
@@ -139,7 +138,7 @@ class SessionEngine {
     // first is never moved, and where a partition's log begins.
     RecordSource* spill_source = nullptr;
     StartOffset log_start = {};
-    // T6: the file that holds the records that run now. One during which the process ended without
+    // The file that holds the records that run now. One during which the process ended without
     // close() again and again is given up (crashes_max); before that it runs alone once. One engine
     // writes it; another, or a file that cannot be written, goes without, with a warning.
     // Empty: so does this one, without.
@@ -184,7 +183,7 @@ class SessionEngine {
   virtual void wake() = 0;
 
   virtual SessionSignals signals() const = 0;
-  // C12: unfinished records one by one, the first of each partition first; at most `count_max` a
+  // Unfinished records one by one, the first of each partition first; at most `count_max` a
   // partition. Their states are as of the last report.
   virtual std::vector<StuckRecord> stuck(std::size_t count_max) const = 0;
   // How far the group has come: the committed value in memory, for lag that stays right while

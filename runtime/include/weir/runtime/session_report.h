@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-// What can be seen of sessions at work (session-workers 2.8, 2.15).
+// What can be seen of sessions at work.
 
 namespace weir {
 
@@ -151,7 +151,7 @@ struct SessionQuery {
   Duration wait = std::chrono::milliseconds(250);
 };
 
-// S 2.15: more is to be done than workers take, and the processors are busy (`cpu_share` of all of
+// More is to be done than workers take, and the processors are busy (`cpu_share` of all of
 // them, 0 to 1). Sessions that wait for a retry are no reason: more nodes mend no dependency.
 constexpr bool wants_scale_out(std::uint64_t lanes_ready, std::uint32_t workers, double cpu_share) {
   return lanes_ready > std::uint64_t{workers} * 4 && cpu_share > 0.7;

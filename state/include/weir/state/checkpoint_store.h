@@ -13,7 +13,7 @@
 
 namespace weir::state {
 
-// Where a checkpoint stands in its changelog (DESIGN D5).
+// Where a checkpoint stands in its changelog.
 struct StorePosition {
   Uuid changelog_topic_id;  // zero: the backend has no topic ids
   Offset next_offset;       // the checkpoint holds everything below it

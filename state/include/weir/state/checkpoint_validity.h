@@ -38,7 +38,7 @@ struct CheckpointDecision {
   std::string reason;
 };
 
-// Whether a checkpoint and the tail of its changelog give the state again (DESIGN D5, Restore).
+// Whether a checkpoint and the tail of its changelog give the state again.
 // Pure.
 CheckpointDecision judge_checkpoint(const std::optional<StorePosition>& position,
                                     const ChangelogFacts& changelog);

@@ -49,8 +49,8 @@ class AttemptScope;
 class CheckpointJob;
 class OrderedIndex;
 
-// One partition of a key-value store: bytes to bytes with a timestamp (DESIGN D5; Kafka's
-// TimestampedKeyValueStore, streams-features 2.19 STO-1: stored value = int64 timestamp | value,
+// One partition of a key-value store: bytes to bytes with a timestamp (Kafka's
+// TimestampedKeyValueStore: stored value = int64 timestamp | value,
 // changelog record = value alone with the record's timestamp, a delete = a tombstone).
 //
 // Writes go through the commit scope (one per commit interval). Life of a scope:
@@ -151,7 +151,7 @@ class KeyValueStore {
   Result<std::unique_ptr<StoreIterator>> scan_prefix(ByteView prefix,
                                                      ReadView view = ReadView::kOpenScope);
 
-  // --- emission (record cache, streams-features 2.16 CACHE-2, CACHE-3) -------------------------
+  // --- emission (record cache) -------------------------
 
   // The entry's result waits for emission. True when it was not waiting before. Each call moves it
   // to the end of the order.

@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-// Aggregations of grouped streams (streams-features 2.7, AGG-1 to AGG-5) and of re-grouped tables
-// (2.9, GRP-3).
+// Aggregations of grouped streams and of re-grouped tables
+// (2.9).
 
 namespace weir::internal {
 

@@ -294,7 +294,7 @@ class MergeNode final : public EmittingNode<K, V>, public Receiver<K, V> {
   }
 };
 
-// Sends each record to the branch of the first predicate that is true (streams-features BR-1). The
+// Sends each record to the branch of the first predicate that is true. The
 // branches are the node's children in the plan; one behind the last predicate is the default.
 template <class K, class V>
 using BranchPredicate = std::function<bool(const K* key, const V& value, const Flow& flow)>;

@@ -44,7 +44,7 @@ struct RepartitionFactories {
 };
 
 // Collects the logical plan while the user's code calls the DSL: names as Kafka Streams generates
-// them (streams-features 2.5), repartition topics (2.4), stores. Mistakes are collected, not
+// them, repartition topics (2.4), stores. Mistakes are collected, not
 // thrown. Threading: confined to the building thread.
 class PlanBuilder {
  public:
@@ -97,7 +97,7 @@ class PlanBuilder {
   // An operator of a table; results are kept if `store` has a name.
   NodeId add_table_processor(std::string_view prefix, NodeId parent, const StoreDeclaration& store,
                              FactoryPtr factory);
-  // group_by of a table: always repartitioned (REP-3).
+  // group_by of a table: always repartitioned.
   GroupId add_table_group(NodeId parent, FactoryPtr factory);
   NodeId add_table_aggregation(GroupId group, bool is_reduce, const StoreDeclaration& store,
                                const RepartitionFactories& repartition, FactoryPtr factory);
@@ -129,7 +129,7 @@ class PlanBuilder {
   // False: they would need a store, which is kNever.
   bool request_old_values(NodeId node, Materialize materialize);
   void declare_repartition(const std::string& topic, bool generated, std::int32_t partitions);
-  // Takes the three numbers of REP-4.
+  // Takes three numbers, as Kafka Streams does.
   NodeId add_repartition_nodes(std::string_view name, bool generated, std::int32_t partitions,
                                NodeId parent, const RepartitionFactories& factories);
   void separate_lanes();

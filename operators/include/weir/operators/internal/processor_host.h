@@ -13,7 +13,7 @@
 
 namespace weir {
 
-// When a punctuator is due (streams-features PUN-1).
+// When a punctuator is due.
 enum class PunctuationType : std::uint8_t {
   kStreamTime,     // as records move the task's stream time; first as soon as there is a record
   kWallClockTime,  // by the clock; first one interval from now

@@ -17,7 +17,7 @@ struct CacheBudget {
   std::size_t bytes_used = 0;
 };
 
-// The record cache of one store partition (streams-features 2.16): results wait in the store's list
+// The record cache of one store partition: results wait in the store's list
 // of pending entries and leave in the order of their last change, one for each key, when the task
 // commits or the thread's share is used up.
 //

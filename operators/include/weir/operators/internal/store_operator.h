@@ -11,7 +11,7 @@
 
 namespace weir::internal {
 
-// What travels between the operators of a table (streams-features TAB-1).
+// What travels between the operators of a table.
 template <class V>
 struct Change {
   std::optional<V> new_value;  // empty: the key was deleted
@@ -71,7 +71,7 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
     }
     return true;
   }
-  // AGG-2: the later of record and stored value. A deleted entry's time does not count.
+  // The later of record and stored value. A deleted entry's time does not count.
   Timestamp later(const Entry& entry, NullableBytes stored, const Flow& flow) const {
     return stored.is_null()
                ? flow.record.timestamp

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-// Operators of tables (streams-features 2.9). K, V and R are plain here: a deleted key is a Change
+// Operators of tables. K, V and R are plain here: a deleted key is a Change
 // without new value.
 
 namespace weir::internal {
@@ -74,7 +74,7 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
   }
 
  protected:
-  // By order of offsets, whatever the timestamps (TAB-2).
+  // By order of offsets, whatever the timestamps.
   StoreOperator::Applied apply(StoreOperator::Entry* entry, NullableBytes stored,
                                const StoreOperator::Input& input, const Flow& flow) override {
     NullableBytes value = input.value;
@@ -253,7 +253,7 @@ class TableFunctionFactory final : public NodeFactory {
   F function_;
 };
 
-// group_by of a table (GRP-1): the mapper runs on both halves of a change. Equal keys: one change;
+// group_by of a table: the mapper runs on both halves of a change. Equal keys: one change;
 // else the removal goes first, to the old key.
 template <class K, class V, class F>
 class RegroupNode final
@@ -311,7 +311,7 @@ class RegroupNode final
   F function_;
 };
 
-// Changes in the bytes of Kafka's ChangedSerializer (GRP-2): old | 0, new | 1, or
+// Changes in the bytes of Kafka's ChangedSerializer: old | 0, new | 1, or
 // varint length of new | new | old | 2.
 enum class ChangeFlag : char { kOldOnly = 0, kNewOnly = 1, kBoth = 2 };
 

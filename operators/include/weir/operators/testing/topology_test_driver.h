@@ -38,7 +38,7 @@ struct RawTestRecord {
 
 // Runs a topology in memory, record by record, with real tasks and stores and no log: every topic
 // has one partition, and after each record the caches are flushed and everything is committed, so
-// that caching merges nothing (streams-features 2.21). What goes to a topic that the topology reads
+// that caching merges nothing. What goes to a topic that the topology reads
 // is fed back before pipe() returns. Internal topics are named "<application_id>-...". Lanes run on
 // a real session processor without threads; a record that is tried again moves the wall clock on to
 // its next attempt.
