@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(weir VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
+project(weir VERSION 0.2.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 set(WEIR_TEST_PARTS "runtime;log;state;operators;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;readme" CACHE STRING
@@ -23,6 +23,9 @@ if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+# The static libraries can be linked into a shared one. Programs get -fPIC too, not -fPIE, because they share the
+# libraries' precompiled header. Without the second flag, g++ would stop inlining exported functions.
+add_compile_options(-fPIC -fno-semantic-interposition)
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
@@ -39,7 +42,8 @@ weir_library(log DEPENDS runtime
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
-weir_library(state DEPENDS runtime LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
+weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
+  LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
 weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
 weir_proto(operators operators/plan/recorded_plan.proto)

@@ -1,10 +1,8 @@
 # The measurements. Reads internal headers too; RocksDB and Boost's map are what it compares with.
 find_package(CLI11 REQUIRED)
 
-add_executable(weir_bench main.cc app_fixture.cc averages_job.cc cleaning_jobs.cc compression_jobs.cc corpus.cc count_job.cc
-                          durable_jobs.cc group_jobs.cc harness.cc log_fixture.cc log_jobs.cc plain_file.cc report.cc rocksdb_table.cc runner.cc
-                          naive_lanes.cc session_fixture.cc session_rig.cc session_topic.cc sessions_job.cc sessions_log_job.cc
-                          store_disk_jobs.cc store_fixture.cc store_memory_jobs.cc topic_jobs.cc transaction_jobs.cc word_count_job.cc
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+add_executable(weir_bench ${sources}
                           ${PROJECT_SOURCE_DIR}/apps/averages/pipeline.cc
                           ${PROJECT_SOURCE_DIR}/apps/averages/price.cc
                           ${PROJECT_SOURCE_DIR}/apps/word_count/pipeline.cc
