@@ -83,7 +83,8 @@ class ConsumerRecords {
   ConsumerRecords() = default;
   explicit ConsumerRecords(std::vector<ConsumerBatch> batches) : batches_(std::move(batches)) {}
 
-  const std::vector<ConsumerBatch>& batches() const { return batches_; }
+  const std::vector<ConsumerBatch>& batches() const& { return batches_; }
+  std::vector<ConsumerBatch> batches() && { return batches_; }  // outlives the temporary
   bool empty() const { return batches_.empty(); }
   std::size_t count() const;
 

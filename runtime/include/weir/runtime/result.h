@@ -122,7 +122,7 @@ class [[nodiscard]] Status {
     WEIR_ASSERT(error_ != nullptr);
     return *error_;
   }
-  Error&& error() && {
+  Error error() && {
     WEIR_ASSERT(error_ != nullptr);
     return std::move(*error_);
   }
@@ -185,19 +185,22 @@ class [[nodiscard]] Result {
     require_value();
     return value_;
   }
-  T&& value() && {
+  // A temporary returns its value, not a reference into itself, so that `for (auto& x : *f())` and
+  // `const auto& x = f().value()` are safe.
+  T value() && {
     require_value();
     return std::move(value_);
   }
   T& operator*() & { return value(); }
   const T& operator*() const& { return value(); }
-  T&& operator*() && { return std::move(*this).value(); }
+  T operator*() && { return std::move(*this).value(); }
+  // The pointer is valid only while this Result lives: do not loop over `f()->items`.
   T* operator->() { return &value(); }
   const T* operator->() const { return &value(); }
 
   // Requires: !ok().
   const Error& error() const& { return status_.error(); }
-  Error&& error() && { return std::move(status_).error(); }
+  Error error() && { return std::move(status_).error(); }
   Status status() const { return status_; }
 
  private:
@@ -230,7 +233,7 @@ class [[nodiscard]] Result {
 #define WEIR_TRY(expression)                                               \
   do {                                                                     \
     if (auto weir_status = (expression); !weir_status.ok()) [[unlikely]] { \
-      return std::move(weir_status).error();                               \
+      return weir_status.error();                                          \
     }                                                                      \
   } while (false)
 
@@ -240,6 +243,6 @@ class [[nodiscard]] Result {
 #define WEIR_TRY_ASSIGN_INNER(result, declaration, expression) \
   auto result = (expression);                                  \
   if (!result.ok()) [[unlikely]] {                             \
-    return std::move(result).error();                          \
+    return result.error();                                     \
   }                                                            \
-  declaration = std::move(result).value()
+  declaration = std::move(result.value())
