@@ -13,7 +13,7 @@ namespace {
 // What a message repeats of a user's text; the rest is cut.
 constexpr std::size_t kQuotedMax = 128;
 
-std::string quoted(std::string_view text) {
+std::string in_quotes(std::string_view text) {
   if (text.size() <= kQuotedMax) {
     return fmt::format("\"{}\"", text);
   }
@@ -105,8 +105,8 @@ std::vector<std::string> unknown_key_problems(const std::map<std::string, std::s
     const std::string suggestion = nearest_name(key, known);
     problems.push_back(
         suggestion.empty()
-            ? fmt::format("{} is not a setting; remove it", quoted(key))
-            : fmt::format("{} is not a setting; did you mean \"{}\"?", quoted(key), suggestion));
+            ? fmt::format("{} is not a setting; remove it", in_quotes(key))
+            : fmt::format("{} is not a setting; did you mean \"{}\"?", in_quotes(key), suggestion));
   }
   return problems;
 }
@@ -115,13 +115,13 @@ Result<std::int64_t> parse_number(std::string_view name, std::string_view text, 
                                   std::int64_t max) {
   if (!is_plain_decimal(text)) {
     return Error(Errc::kInvalidConfig, fmt::format("{}={} is not a number; give plain digits, {}",
-                                                   name, quoted(text), range_text(min, max)));
+                                                   name, in_quotes(text), range_text(min, max)));
   }
   std::int64_t value = 0;
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
   if (problem != std::errc() || value < min || value > max) {
     return Error(Errc::kInvalidConfig, fmt::format("{}={} is out of range; give {}", name,
-                                                   quoted(text), range_text(min, max)));
+                                                   in_quotes(text), range_text(min, max)));
   }
   return value;
 }
@@ -134,7 +134,7 @@ Result<bool> parse_flag(std::string_view name, std::string_view text) {
     return false;
   }
   return Error(Errc::kInvalidConfig,
-               fmt::format("{}={} is not a flag; give true or false", name, quoted(text)));
+               fmt::format("{}={} is not a flag; give true or false", name, in_quotes(text)));
 }
 
 Status check_choice(std::string_view name, std::string_view text, std::string_view one_of) {
@@ -151,7 +151,7 @@ Status check_choice(std::string_view name, std::string_view text, std::string_vi
     return {};
   }
   const std::string suggestion = nearest_name(text, choices);
-  std::string message = fmt::format("{}={} is not one of {}", name, quoted(text), one_of);
+  std::string message = fmt::format("{}={} is not one of {}", name, in_quotes(text), one_of);
   if (!suggestion.empty()) {
     message += fmt::format("; did you mean \"{}\"?", suggestion);
   }

@@ -142,12 +142,14 @@ std::vector<std::string> DatabaseCore::family_names() const {
 }
 
 Status DatabaseCore::make_family(const std::string& name) {
-  rocksdb::ColumnFamilyHandle* made = nullptr;
-  WEIR_TRY(to_status(db_->CreateColumnFamily(options_, name, &made),
-                     fmt::format("make checkpoint {} in {}", name, path_)));
-  const MutexLock lock(mutex_);
-  families_.insert_or_assign(name, std::make_shared<FamilyHandle>(*db_, made));
-  return {};
+  rocksdb::ColumnFamilyHandle* handle = nullptr;
+  const rocksdb::Status created = db_->CreateColumnFamily(options_, name, &handle);
+  // RocksDB 9 returns both an error and a live handle if only its OPTIONS file was not written.
+  if (handle != nullptr) {
+    const MutexLock lock(mutex_);
+    families_.insert_or_assign(name, std::make_shared<FamilyHandle>(*db_, handle));
+  }
+  return to_status(created, fmt::format("create checkpoint {} in {}", name, path_));
 }
 
 Status DatabaseCore::replace_family(const std::string& name) {

@@ -32,6 +32,8 @@ class Setup(unittest.TestCase):
             (self.bin / tool).symlink_to(real)
         self.tool("apt-get", NOTE_CALL)
         self.be_user(0)
+        self.os_release = self.folder / "os-release"
+        self.os_release.write_text("VERSION_CODENAME=bookworm\n", encoding="utf-8")
 
     def tool(self, name, text):
         path = self.bin / name
@@ -47,7 +49,7 @@ class Setup(unittest.TestCase):
         self.tool("dpkg-query", f"#!/bin/sh\ncat {self.folder}/installed\nexit 1\n")
 
     def setup(self, *arguments):
-        env = {"PATH": str(self.bin), "CALLS": str(self.calls)}
+        env = {"PATH": str(self.bin), "CALLS": str(self.calls), "WEIR_OS_RELEASE": str(self.os_release)}
         return run([self.bin / "bash", SCRIPTS / "setup", *arguments], env)
 
     def called(self):
@@ -68,6 +70,12 @@ class Setup(unittest.TestCase):
                         "clang-format-19", "libclang-rt-19-dev", "valgrind", "python3-kafka"]:
             self.assertIn(package, packages)
         self.assertNotIn("libboost-dev", packages)
+
+    def test_newer_distributions_get_their_default_boost_and_jre(self):
+        for codename in ["trixie", "noble"]:
+            self.os_release.write_text(f"VERSION_CODENAME={codename}\n", encoding="utf-8")
+            chosen = [name for name in self.all_packages() if "boost" in name or "jre" in name]
+            self.assertEqual(chosen, ["libboost-dev", "default-jre-headless"])
 
     def test_installs_only_what_is_missing_in_one_line(self):
         packages = self.all_packages()
