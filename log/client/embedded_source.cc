@@ -15,8 +15,8 @@ constexpr auto kReadOnlyInterval = std::chrono::milliseconds(10);
 
 }  // namespace
 
-EmbeddedSource::EmbeddedSource(LogDirectory& directory, const SourceOptions& options)
-    : directory_(directory), options_(options), notifier_(std::make_shared<Notifier>()) {
+EmbeddedSource::EmbeddedSource(LogDirectory& directory, SourceOptions options)
+    : directory_(directory), options_(std::move(options)), notifier_(std::make_shared<Notifier>()) {
   directory_.add_topic_waiter(notifier_);
 }
 
@@ -28,6 +28,8 @@ Status EmbeddedSource::assign(std::vector<TopicPartition> partitions) {
   assigned_.clear();
   for (TopicPartition& name : partitions) {
     Assigned assigned;
+    assigned.read_committed = options_.read_committed ||
+                              std::ranges::count(options_.read_committed_topics, name.topic) != 0;
     assigned.name = std::move(name);
     assigned_.push_back(std::move(assigned));
   }
@@ -148,7 +150,8 @@ Error EmbeddedSource::unreadable(const Assigned& assigned, const BatchHeader& ba
                                  const Error& why) const {
   const std::string place =
       fmt::format("{} offset {}", assigned.name.to_string(), batch.base_offset.value());
-  const Result<FetchResult> behind = assigned.log->read(batch.base_offset.next(), 1, isolation());
+  const Result<FetchResult> behind =
+      assigned.log->read(batch.base_offset.next(), 1, assigned.isolation());
   if (!behind.ok()) {
     return Error(why.code(),
                  fmt::format("{}: {}; {}", place, why.message(), behind.error().message()));
@@ -166,7 +169,7 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
                             std::vector<RecordBlock>& blocks, std::size_t* bytes) {
   Assigned& assigned = assigned_[index];
   WEIR_TRY_ASSIGN(FetchResult fetched,
-                  assigned.log->read(assigned.position, bytes_max, isolation()));
+                  assigned.log->read(assigned.position, bytes_max, assigned.isolation()));
   const auto hand_out = [&](RecordBlock block) {
     block.assignment = index;
     block.topic_id = assigned.log->options().topic_id;
@@ -193,7 +196,7 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
     *bytes += batch.bytes.bytes.size();
     hand_out(*std::move(block));
   }
-  const Offset end = options_.read_committed ? fetched.last_stable_offset : fetched.high_watermark;
+  const Offset end = assigned.read_committed ? fetched.last_stable_offset : fetched.high_watermark;
   assigned.at_end = fetched.batches.empty() || assigned.position >= end;
   return {};
 }
@@ -214,7 +217,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
     }
     WEIR_TRY(directory_.refresh_partition(*assigned.log));
     const PartitionOffsets at = assigned.log->offsets();
-    if ((options_.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
+    if ((assigned.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
       if (Status health = assigned.log->health(); !health.ok() && !directory_.read_only()) {
         fail(index, std::move(health).error(), blocks);
       }

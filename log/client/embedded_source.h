@@ -16,7 +16,7 @@ namespace weir::log {
 // confined to one thread at a time, except wakeup().
 class EmbeddedSource : public RecordSource {
  public:
-  EmbeddedSource(LogDirectory& directory, const SourceOptions& options);
+  EmbeddedSource(LogDirectory& directory, SourceOptions options);
   ~EmbeddedSource() override;
 
   Status assign(std::vector<TopicPartition> partitions) override;
@@ -37,11 +37,13 @@ class EmbeddedSource : public RecordSource {
     bool paused = false;
     bool failed = false;  // reported; idle until seek()
     bool at_end = false;
+    bool read_committed = false;
+
+    FetchIsolation isolation() const {
+      return read_committed ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark;
+    }
   };
 
-  FetchIsolation isolation() const {
-    return options_.read_committed ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark;
-  }
   bool wants_records(const Assigned& assigned) const;
   void resolve(Assigned& assigned, std::vector<RecordBlock>& blocks);
   void resolve_all(std::vector<RecordBlock>& blocks);

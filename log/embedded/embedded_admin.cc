@@ -147,6 +147,18 @@ Status EmbeddedAdmin::delete_group(const std::string& group) {
   return directory_.groups().delete_group(group);
 }
 
+Result<std::vector<TransactionListing>> EmbeddedAdmin::list_transactions() {
+  std::vector<TransactionListing> listed;
+  if (directory_.read_only()) {
+    return listed;
+  }
+  WEIR_TRY(directory_.transactions().start());
+  for (const TransactionCoordinator::Description& known : directory_.transactions().list()) {
+    listed.push_back({known.transactional_id, known.value.status == TransactionStatus::kOngoing});
+  }
+  return listed;
+}
+
 Result<std::vector<PartitionOffset>> EmbeddedAdmin::group_offsets(const std::string& group) {
   WEIR_TRY(refresh_offsets());
   return directory_.offsets().all_committed(group);

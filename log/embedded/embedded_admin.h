@@ -31,6 +31,7 @@ class EmbeddedAdmin : public Admin {
                               std::span<const TopicPartition> partitions) override;
   Result<GroupDescription> describe_group(const std::string& group) override;
   Status delete_group(const std::string& group) override;
+  Result<std::vector<TransactionListing>> list_transactions() override;
 
  private:
   Status refresh_offsets();

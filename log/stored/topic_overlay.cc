@@ -139,6 +139,9 @@ class OverlayAdmin final : public Admin {
     return found;
   }
   Status delete_group(const std::string& group) override { return own_.delete_group(group); }
+  Result<std::vector<TransactionListing>> list_transactions() override {
+    return own_.list_transactions();
+  }
 
  private:
   bool is_borrowed(const std::string& topic) const { return topics_.contains(topic); }
@@ -286,6 +289,10 @@ class OverlayGroup final : public Group, private GroupListener {
   Result<std::vector<std::optional<CommittedOffset>>> committed(
       std::span<const TopicPartition> partitions) override {
     return own_->committed(to_stand_ins(topics_, partitions));
+  }
+  Result<std::vector<std::optional<CommittedOffset>>> committed_stable(
+      std::span<const TopicPartition> partitions) override {
+    return own_->committed_stable(to_stand_ins(topics_, partitions));
   }
   GroupMetadata metadata() const override { return own_->metadata(); }
   std::string assigned_user_data() const override { return own_->assigned_user_data(); }

@@ -95,6 +95,11 @@ struct GroupDescription {
   std::vector<GroupMemberDescription> members;
 };
 
+struct TransactionListing {
+  std::string transactional_id;
+  bool is_open = false;  // has a transaction that is neither committed nor aborted
+};
+
 // Topics and what can be asked about their partitions. "Unknown" is std::nullopt: a backend may
 // lack topic ids, epochs or the tombstone horizon. Threading: thread-safe. Every call may block on
 // disk or network.
@@ -165,6 +170,10 @@ class Admin {
   // kReadOnly, kUnsupported.
   virtual Status delete_group(const std::string& group) {
     return Error(Errc::kUnsupported, "this log cannot delete group " + group);
+  }
+  // The transactional ids that the log knows. Empty if the backend cannot list them.
+  virtual Result<std::vector<TransactionListing>> list_transactions() {
+    return std::vector<TransactionListing>();
   }
 };
 
@@ -347,6 +356,8 @@ struct SourceOptions {
   bool read_committed = false;
   // Verify CRCs of what comes from disk (check.crcs).
   bool check_crcs = true;
+  // Topics that are read with read_committed even if `read_committed` is false.
+  std::vector<std::string> read_committed_topics = {};
 };
 
 struct SinkOptions {
