@@ -70,6 +70,16 @@ Error errno_error(std::string_view action, std::string_view path, int error_numb
                                              error_number, next_step(error_number))};
 }
 
+Error sync_error(std::string_view action, std::string_view path, int error_number) {
+  if (error_number != EINVAL && error_number != EOPNOTSUPP && error_number != ENOSYS) {
+    return errno_error(action, path, error_number);
+  }
+  return {Errc::kIo,
+          fmt::format("{} {}: the file system does not support fsync (errno {}), so it cannot "
+                      "store data durably; use a local file system such as ext4 or XFS",
+                      action, path, error_number)};
+}
+
 Error read_only_error(std::string_view action, std::string_view path) {
   return {Errc::kReadOnly,
           fmt::format("{} {}: the file was opened for reading; open it for writing", action, path)};

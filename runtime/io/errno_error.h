@@ -10,6 +10,8 @@ namespace weir::internal {
 // "open /x/y: Permission denied (errno 13); check the owner and ..." with the code that callers
 // react to: ENOENT kNotFound, EEXIST kExists, ENOSPC and EDQUOT kNoSpace, all others kIo.
 Error errno_error(std::string_view action, std::string_view path, int error_number);
+// The same for fsync and fdatasync, where EINVAL means that the file system lacks the call.
+Error sync_error(std::string_view action, std::string_view path, int error_number);
 
 // A write through a handle that was opened with OpenMode::kRead.
 Error read_only_error(std::string_view action, std::string_view path);

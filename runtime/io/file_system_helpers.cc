@@ -60,7 +60,33 @@ Status replace_file_unsynced(FileSystem& files, const std::string& path, ByteVie
   return replace_name(files, path, text, false);
 }
 
+Status create_directories_durably(FileSystem& files, const std::string& path) {
+  std::vector<std::string> missing;
+  for (std::string at = path; at != "." && at != "/" && !path_exists(files, at);
+       at = parent_path(at)) {
+    missing.push_back(at);
+  }
+  WEIR_TRY(files.create_directories(path));
+  for (; !missing.empty(); missing.pop_back()) {
+    WEIR_TRY(files.sync_directory(parent_path(missing.back())));
+  }
+  return {};
+}
+
+bool is_folder(FileSystem& files, const std::string& parent, const DirectoryEntry& entry) {
+  if (entry.kind != FileKind::kOther) {
+    return entry.kind == FileKind::kDirectory;
+  }
+  const Result<FileInfo> target = files.info(join_path(parent, entry.name));
+  return target.ok() && target->kind == FileKind::kDirectory;
+}
+
 Status remove_tree(FileSystem& files, const std::string& path) {
+  // A trailing slash would resolve the link.
+  if (const std::string name = path.substr(0, path.find_last_not_of('/') + 1);
+      files.link_target(name)) {
+    return ok_when_absent(files.remove_file(name));
+  }
   auto entries = files.list(path);
   if (!entries.ok()) {
     return ok_when_absent(entries.status());

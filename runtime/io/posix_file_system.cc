@@ -1,5 +1,6 @@
 #include "runtime/io/errno_error.h"
 #include "runtime/io/io_workers.h"
+#include "runtime/io/syncfs_support.h"
 
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/thread_annotations.h>
@@ -8,6 +9,7 @@
 #include <array>
 #include <atomic>
 #include <cerrno>
+#include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <dirent.h>
@@ -19,6 +21,8 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 #include <utility>
 
@@ -26,6 +30,7 @@ namespace weir {
 namespace {
 
 using internal::errno_error;
+using internal::sync_error;
 
 constexpr mode_t kFileMode = 0644;
 constexpr mode_t kFolderMode = 0755;
@@ -119,9 +124,9 @@ FileKind kind_of(mode_t mode) {
   return S_ISDIR(mode) ? FileKind::kDirectory : FileKind::kOther;
 }
 
-// Allocates [0, size); a file system that cannot answers with a sparse file instead.
-Status allocate_blocks(int fd, const char* action, const std::string& path, int mode,
-                       std::uint64_t size) {
+// Allocates [0, size). Returns false if the file system does not support that.
+Result<bool> allocate_blocks(int fd, const char* action, const std::string& path, int mode,
+                             std::uint64_t size) {
   if (size > kPositionMax) {
     return errno_error(action, path, EFBIG);
   }
@@ -130,7 +135,46 @@ Status allocate_blocks(int fd, const char* action, const std::string& path, int 
   if (result != 0 && errno != EOPNOTSUPP && errno != ENOSYS) {
     return errno_error(action, path, errno);
   }
+  return result == 0;
+}
+
+// Allocates [0, size) without fallocate: existing bytes are rewritten, holes and the rest zeroed.
+Status allocate_by_writing(int fd, const std::string& path, std::uint64_t size) {
+  constexpr std::uint64_t kChunkBytes = 64U << 10U;
+  WEIR_TRY_ASSIGN(const struct stat status, stat_of(fd, "allocate", path));
+  if (std::cmp_greater_equal(status.st_size, size) &&
+      std::cmp_greater_equal(status.st_blocks * S_BLKSIZE, size)) {
+    return {};
+  }
+  std::string chunk;
+  for (std::uint64_t position = 0; position < size; position += chunk.size()) {
+    chunk.assign(std::min(kChunkBytes, size - position), '\0');
+    WEIR_TRY(read_full(fd, path, position, chunk).status());
+    WEIR_TRY(write_all(fd, path, position, chunk));
+  }
   return {};
+}
+
+// Kafka locks its directory with fcntl, and Linux keeps fcntl and flock locks apart.
+Status take_record_lock(int fd, const std::string& path) {
+  struct flock whole{};
+  whole.l_type = F_WRLCK;
+  whole.l_whence = SEEK_SET;
+  int result = retry_interrupted([&] { return ::fcntl(fd, F_OFD_SETLK, &whole); });
+  if (result != 0 && errno == EINVAL) {  // no open file description locks on this system
+    result = retry_interrupted([&] { return ::fcntl(fd, F_SETLK, &whole); });
+  }
+  if (result == 0) {
+    return {};
+  }
+  if (errno != EAGAIN && errno != EACCES) {
+    return errno_error("lock", path, errno);
+  }
+  std::string holder = "another program, such as a Kafka broker";
+  if (::fcntl(fd, F_GETLK, &whole) == 0 && whole.l_pid > 0) {
+    holder = "pid " + std::to_string(whole.l_pid) + " (" + holder + ")";
+  }
+  return internal::locked_error(path, holder);
 }
 
 Status set_size(int fd, const char* action, const std::string& path, std::uint64_t size) {
@@ -161,7 +205,7 @@ class PosixFile final : public File {
 
   Status sync() override {
     if (retry_interrupted([&] { return ::fdatasync(descriptor_.get()); }) != 0) {
-      return errno_error("sync", path_, errno);
+      return sync_error("sync", path_, errno);
     }
     return {};
   }
@@ -185,7 +229,16 @@ class PosixFile final : public File {
     if (size == 0) {
       return {};
     }
-    return allocate_blocks(descriptor_.get(), "reserve", path_, FALLOC_FL_KEEP_SIZE, size);
+    return allocate_blocks(descriptor_.get(), "reserve", path_, FALLOC_FL_KEEP_SIZE, size).status();
+  }
+
+  Status allocate(std::uint64_t size) override {
+    if (!writable_ || size == 0) {
+      return reserve(size);
+    }
+    WEIR_TRY_ASSIGN(const bool allocated, allocate_blocks(descriptor_.get(), "allocate", path_,
+                                                          FALLOC_FL_KEEP_SIZE, size));
+    return allocated ? Status() : allocate_by_writing(descriptor_.get(), path_, size);
   }
 
   const std::string& path() const override { return path_; }
@@ -236,6 +289,8 @@ class PosixFileSystem final : public FileSystem {
   Result<std::unique_ptr<SharedMapping>> map(const std::string& path, std::size_t size,
                                              bool writable) override;
   void submit(IoRequest request, std::function<void(Status)> done) override;
+  bool can_sync_disk(const std::string& path) override;
+  std::optional<std::string> link_target(const std::string& path) override;
 
   void stop_workers();
   // In the child of a fork the threads do not exist and the lock may be held by one of them.
@@ -346,7 +401,7 @@ Status PosixFileSystem::sync_directory(const std::string& path) {
   WEIR_TRY_ASSIGN(const Descriptor descriptor,
                   open_descriptor("sync folder", path, O_RDONLY | O_DIRECTORY));
   if (retry_interrupted([&] { return ::fsync(descriptor.get()); }) != 0) {
-    return errno_error("sync folder", path, errno);
+    return sync_error("sync folder", path, errno);
   }
   return {};
 }
@@ -357,6 +412,33 @@ Status PosixFileSystem::sync_disk(const std::string& path) {
     return errno_error("sync the disk of", path, errno);
   }
   return {};
+}
+
+bool PosixFileSystem::can_sync_disk(const std::string& path) {
+  utsname kernel{};
+  struct statfs disk{};
+  struct stat root{};
+  if (::uname(&kernel) != 0 || ::statfs(path.c_str(), &disk) != 0 ||
+      ::stat(path.c_str(), &root) != 0 ||
+      !internal::is_syncfs_reliable(kernel.release, static_cast<std::uint32_t>(disk.f_type))) {
+    return false;
+  }
+  const Result<std::vector<DirectoryEntry>> entries = list(path);
+  return entries.ok() && std::ranges::none_of(*entries, [&](const DirectoryEntry& entry) {
+           struct stat child{};
+           return entry.kind != FileKind::kFile &&
+                  ::stat(join_path(path, entry.name).c_str(), &child) == 0 &&
+                  child.st_dev != root.st_dev;
+         });
+}
+
+std::optional<std::string> PosixFileSystem::link_target(const std::string& path) {
+  std::array<char, PATH_MAX> target{};
+  const ssize_t length = ::readlink(path.c_str(), target.data(), target.size());
+  if (length < 0) {
+    return std::nullopt;
+  }
+  return std::string(target.data(), static_cast<std::size_t>(length));
 }
 
 Result<int> PosixFileSystem::disk_descriptor(const std::string& path) {
@@ -430,6 +512,9 @@ Result<DiskSpace> PosixFileSystem::disk_space(const std::string& path) {
   if (retry_interrupted([&] { return ::statvfs(path.c_str(), &status); }) != 0) {
     return errno_error("statvfs", path, errno);
   }
+  if (status.f_blocks == 0) {  // ramfs and many FUSE file systems
+    return DiskSpace{.capacity_bytes = UINT64_MAX, .available_bytes = UINT64_MAX};
+  }
   const auto unit = static_cast<std::uint64_t>(status.f_frsize);
   return DiskSpace{.capacity_bytes = unit * status.f_blocks,
                    .available_bytes = unit * status.f_bavail};
@@ -446,6 +531,7 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path,
     WEIR_TRY_ASSIGN(const std::size_t length, read_full(descriptor.get(), path, 0, text));
     return internal::locked_error(path, std::string_view(text.data(), length));
   }
+  WEIR_TRY(take_record_lock(descriptor.get(), path));
   WEIR_TRY(set_size(descriptor.get(), "lock", path, 0));
   WEIR_TRY(write_all(descriptor.get(), path, 0, holder));
   WEIR_TRY(disk_descriptor(parent_path(path)).status());
@@ -455,12 +541,8 @@ Result<std::unique_ptr<FileLock>> PosixFileSystem::lock(const std::string& path,
 // Blocks are allocated here: a sparse file on a full disk would kill the process with SIGBUS at the
 // first touch.
 Status extend_for_mapping(int fd, const std::string& path, std::size_t size) {
-  WEIR_TRY(allocate_blocks(fd, "map", path, 0, size));
-  WEIR_TRY_ASSIGN(const struct stat status, stat_of(fd, "map", path));
-  if (static_cast<std::uint64_t>(status.st_size) < size) {
-    return set_size(fd, "map", path, size);
-  }
-  return {};
+  WEIR_TRY_ASSIGN(const bool allocated, allocate_blocks(fd, "map", path, 0, size));
+  return allocated ? Status() : allocate_by_writing(fd, path, size);
 }
 
 Result<std::unique_ptr<SharedMapping>> PosixFileSystem::map(const std::string& path,

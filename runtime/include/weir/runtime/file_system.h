@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -55,6 +56,9 @@ class File {
   // Reserves blocks for [0, size) without changing the file's size; a hint, but kNoSpace is real.
   virtual Status reserve(std::uint64_t size) = 0;
   virtual const std::string& path() const = 0;
+  // As reserve(), but not a hint: where blocks cannot be reserved, the file is extended with zeros.
+  // Requires: no concurrent writes to the file.
+  virtual Status allocate(std::uint64_t size) { return reserve(size); }
 };
 
 // A file mapped into memory, shared with other processes that map it.
@@ -84,6 +88,7 @@ struct FileInfo {
   Timestamp modified = 0;  // milliseconds
 };
 
+// Both are UINT64_MAX on a file system that does not report its size.
 struct DiskSpace {
   std::uint64_t capacity_bytes = 0;
   std::uint64_t available_bytes = 0;
@@ -137,6 +142,15 @@ class FileSystem {
 
   // Starts `request`; `done` runs exactly once, on any thread, also when it fails.
   virtual void submit(IoRequest request, std::function<void(Status)> done) = 0;
+
+  // Whether sync_disk(path) is as safe as syncing each file in `path` and in its subfolders. False
+  // if a subfolder is on another disk, or if the system may ignore the call or hide its errors.
+  virtual bool can_sync_disk(const std::string& /*path*/) { return true; }
+  // The target of the symbolic link `path`, which need not exist; nullopt if `path` is not a link.
+  // list() reports a link as kOther; open() and info() follow it.
+  virtual std::optional<std::string> link_target(const std::string& /*path*/) {
+    return std::nullopt;
+  }
 };
 
 // The machine's disk. Lives for the whole process.
@@ -152,7 +166,11 @@ Status replace_file(FileSystem& files, const std::string& path, ByteView text);
 // The same without a sync: other processes see the old text or the new one; a power cut may leave
 // either, or an empty file.
 Status replace_file_unsynced(FileSystem& files, const std::string& path, ByteView text);
-// Removes a folder and all that is in it. ok when absent.
+// Creates a folder and its missing parents so that all of them survive power loss.
+Status create_directories_durably(FileSystem& files, const std::string& path);
+// Whether `entry` of the folder `parent` is a folder or a symbolic link to one.
+bool is_folder(FileSystem& files, const std::string& parent, const DirectoryEntry& entry);
+// Removes a folder and its contents; ok when absent. Symbolic links are removed, never followed.
 Status remove_tree(FileSystem& files, const std::string& path);
 std::string parent_path(const std::string& path);
 std::string join_path(std::string_view folder, std::string_view name);
