@@ -143,7 +143,7 @@ class Arguments(unittest.TestCase):
             self.assertIn(f"scripts/{script}", result.stdout)
 
     def test_unknown_options_are_usage_errors(self):
-        for script in ["setup", "demo", "test", "check"]:
+        for script in ["setup", "demo", "test", "check", "lint.py", "../.ci/run"]:
             result = run([SCRIPTS / script, "--nonesuch"])
             self.assertEqual((result.returncode, result.stdout), (2, ""), script)
             self.assertIn("--nonesuch", result.stderr)
