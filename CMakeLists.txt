@@ -2,23 +2,24 @@ cmake_minimum_required(VERSION 3.25)
 project(weir VERSION 0.2.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-set(WEIR_TEST_PARTS "runtime;log;state;operators;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;readme" CACHE STRING
+set(WEIR_TEST_PARTS "runtime;log;state;operators;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;released;readme" CACHE STRING
     "Which tests are built (a sanitizer leaves out what runs no code of ours)")
 set(WEIR_TEST_MENTIONS "" CACHE STRING "Only test files with a line that matches this (empty: all)")
-set(WEIR_TEST_OPTIONS "" CACHE STRING "Compiler options of the tests alone, behind all others")
+set(WEIR_TEST_OPTIONS "" CACHE STRING "Compiler options of the tests alone, after all others")
 set(WEIR_TEST_SHARDS 0 CACHE STRING
     "Processes that share the cases of a test program (0: one for each case, which ctest then knows by name)")
 option(WEIR_BUILD_BENCH "Build the benchmarks (with the tests: always, they are run once)" OFF)
-option(WEIR_BUILD_APPS "Build the weir tool and the programs" ON)
+option(WEIR_BUILD_APPS "Build the weir tool and the programs" ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
 option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ${PROJECT_IS_TOP_LEVEL})
-set(WEIR_GROUP_FILES 0 CACHE STRING "Source files of a target are compiled together, up to so many (0: each alone)")
 option(WEIR_WERROR "Treat warnings as errors" OFF)
 
 set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+if(PROJECT_IS_TOP_LEVEL)
+  set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
+endif()
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
@@ -30,8 +31,8 @@ add_compile_options(-fPIC -fno-semantic-interposition)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(GNUInstallDirs)
 include(Dependencies)
-include(Warnings)
 include(BuildSpeed)
+include(Warnings)
 include(WeirLibrary)
 if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
   include(Checks)
@@ -47,6 +48,14 @@ weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
 weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
 weir_proto(operators operators/plan/recorded_plan.proto)
+
+# weir::weir and <weir/weir.h>: everything that an application on the embedded log needs.
+add_library(weir_weir INTERFACE)
+add_library(weir::weir ALIAS weir_weir)
+set_target_properties(weir_weir PROPERTIES EXPORT_NAME weir VERIFY_INTERFACE_HEADER_SETS ON)
+target_sources(weir_weir INTERFACE FILE_SET HEADERS BASE_DIRS operators/include FILES operators/include/weir/weir.h)
+target_link_libraries(weir_weir INTERFACE weir::log weir::operators)
+install(TARGETS weir_weir EXPORT weirTargets FILE_SET HEADERS)
 
 # weir::testing: TopologyTestDriver and, in a library of its own so that tests of the lower layers need
 # no upper one, manual clock, in-memory files and log.

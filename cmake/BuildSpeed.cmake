@@ -6,6 +6,12 @@ find_program(WEIR_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
 if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS OR WEIR_GROUP_FILES)
   find_program(WEIR_PYTHON NAMES python3 REQUIRED)
 endif()
+# A project that fetches Weir does not edit it, so it gets the shortest full build.
+set(weir_group_files 0)
+if(WEIR_PYTHON AND NOT PROJECT_IS_TOP_LEVEL)
+  set(weir_group_files 32)
+endif()
+set(WEIR_GROUP_FILES ${weir_group_files} CACHE STRING "Maximum source files compiled together (0: each alone)")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
 
 if(PROJECT_IS_TOP_LEVEL)

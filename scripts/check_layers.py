@@ -43,12 +43,16 @@ THIRD_PARTY = {
     "google/protobuf": ("Protocol Buffers", {"state", "operators"}),
     "librdkafka": ("librdkafka", {"log"}),
     "CLI": ("CLI11", set()),
-    "nlohmann": ("nlohmann-json", {"log"}),
+    "nlohmann": ("nlohmann-json", {"log", "state"}),
 }
 PUBLIC_THIRD_PARTY = {"fmt/core.h"}
+# The header for applications. It may include every library, and no library may include it.
+UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
+# Opt-in public headers and the third-party header that each may include.
+OPT_IN = {pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp"}
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
-SKIPPED_FOLDERS = {"data", "package", "__pycache__"}
+SKIPPED_FOLDERS = {"data", "package", "released", "__pycache__"}
 
 
 def sources(root):
@@ -76,7 +80,9 @@ def is_for_tests(parts):
 
 def check_public_include(relative, included):
     """An include of <weir/FOLDER/...>."""
-    folder = relative.parts[0]
+    folder = "apps" if relative == UMBRELLA else relative.parts[0]
+    if included == "weir/weir.h":
+        return f"<{included}> is for applications, not for {folder}" if folder in LIBRARIES else None
     parts = included.split("/")
     target = parts[1]
     if target not in LIBRARIES:
@@ -129,7 +135,7 @@ def check_log_order(part, target):
 def check_third_party(relative, included):
     folder = relative.parts[0]
     if is_public(relative):
-        if "/" in included and included not in PUBLIC_THIRD_PARTY:
+        if "/" in included and included not in PUBLIC_THIRD_PARTY and included != OPT_IN.get(relative):
             return f"public headers stay light: the standard library and <fmt/core.h>, not <{included}>"
         return None
     for prefix, (name, allowed) in THIRD_PARTY.items():

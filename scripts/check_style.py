@@ -12,7 +12,7 @@ import sys
 LIBRARIES = ("runtime", "log", "state", "operators")
 CODE = LIBRARIES + ("apps", "bench", "tests")
 LINES_MAX = 800
-SKIPPED_FOLDERS = {"data", "__pycache__"}
+SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
 
 # What touches time, disk, randomness and threads for everybody else (the real side of the ports).
 REAL_SIDE = ("runtime/io/", "runtime/exec/")
@@ -48,8 +48,8 @@ BANS = [
     Ban(r"\bstd::(recursive_|shared_|timed_)?mutex\b|\bstd::(lock_guard|unique_lock|scoped_lock|condition_variable)\b",
         "use Mutex, MutexLock and CondVar of <weir/runtime/thread_annotations.h>", homes=MUTEX_HOME + REAL_SIDE),
     Ban(r"\bthrow\b(?!;)", "return a Result: errors are values (docs/adr/0001)", folders=LIBRARIES,
-        # An allocator's std::bad_alloc; a user's error on the way of a user's exception.
-        homes=("state/store/table_memory.cc", "operators/task/task_context.cc")),
+        # An allocator's std::bad_alloc; a user's error on the way of a user's exception; Serde::write returns void.
+        homes=("state/store/table_memory.cc", "operators/task/task_context.cc", "state/serde/serde.cc")),
     Ban(r"\bassert\s*\(", "use WEIR_ASSERT, which is on in release too", homes=()),
     Ban(r"\bstd::c(out|err|log)\b|\bv?f?printf\s*\(", "libraries speak through WEIR_INFO and its siblings",
         folders=LIBRARIES, homes=("runtime/observe/", "runtime/base/assert.cc",

@@ -13,7 +13,7 @@ import pathlib
 import re
 import sys
 
-INCLUDE = re.compile(r'^#include (?:"(.+)"|<(weir/(\w+)/.+)>)', re.MULTILINE)
+INCLUDE = re.compile(r'^#include (?:"(.+)"|<(weir/(?:(\w+)/)?.+)>)', re.MULTILINE)
 WORD = re.compile(r"[A-Za-z_]\w*")
 UNQUALIFIED = re.compile(r"(?<![\w.:>])[A-Za-z_]\w*")
 COMMENT_OR_TEXT = re.compile(r"//.*|\"(?:[^\"\\\n]|\\.)*\"")
@@ -40,7 +40,9 @@ def text_of(path):
 
 @functools.cache
 def includes_of(path):
-    paths = (internal or f"{library}/include/{public}" for internal, public, library in INCLUDE.findall(text_of(path)))
+    # <weir/weir.h> names no library; it is stored with the topmost one.
+    paths = (internal or f"{library or 'operators'}/include/{public}"
+             for internal, public, library in INCLUDE.findall(text_of(path)))
     return {path for path in paths if pathlib.Path(path).is_file()}
 
 

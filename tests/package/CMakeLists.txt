@@ -1,7 +1,17 @@
-# Not under a sanitizer: the consumer is built without its flags.
-if(NOT CMAKE_CXX_FLAGS MATCHES "-fsanitize|--coverage")
-  add_test(NAME package.find_package COMMAND ${CMAKE_COMMAND}
-    -D BUILD_DIR=${PROJECT_BINARY_DIR} -D CONSUMER=${CMAKE_CURRENT_SOURCE_DIR}/consumer
-    -D WORK=${CMAKE_CURRENT_BINARY_DIR}/work -D GENERATOR=${CMAKE_GENERATOR} -D COMPILER=${CMAKE_CXX_COMPILER}
-    -D BUILD_TYPE=${CMAKE_BUILD_TYPE} -P ${CMAKE_CURRENT_SOURCE_DIR}/package_test.cmake)
+if(NOT weir_test_prefix)
+  return()
 endif()
+
+set(tests FindPackage FetchContent)
+find_program(WEIR_DPKG_SHLIBDEPS dpkg-shlibdeps)
+if(WEIR_BUILD_APPS AND WEIR_DPKG_SHLIBDEPS AND PROJECT_IS_TOP_LEVEL)
+  list(APPEND tests DebianPackage)
+endif()
+set(environment WEIR_BUILD_DIR=${PROJECT_BINARY_DIR} WEIR_PREFIX=${weir_test_prefix} CXX=${CMAKE_CXX_COMPILER}
+                CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER})
+foreach(test IN LISTS tests)
+  add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
+           WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+  set_tests_properties(package.${test} PROPERTIES
+    FIXTURES_REQUIRED installed TIMEOUT 3600 COST 800 ENVIRONMENT "${environment}")
+endforeach()

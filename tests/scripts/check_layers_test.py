@@ -35,6 +35,15 @@ class CheckLayers(unittest.TestCase):
         self.assertTrue(found[0].startswith(f"{path}:2: "), found[0])
         self.assertIn(reason, found[0])
 
+    def test_the_umbrella_header_is_above_the_libraries(self):
+        self.assert_allowed("operators/include/weir/weir.h", "#include <weir/log/producer.h>")
+        self.assert_allowed("apps/x/x.cc", "#include <weir/weir.h>")
+        self.assert_refused("operators/task/x.cc", "#include <weir/weir.h>", "for applications")
+
+    def test_only_the_json_serde_exposes_the_json_library(self):
+        self.assert_allowed("state/include/weir/state/json_serde.h", "#include <nlohmann/json.hpp>")
+        self.assert_refused("state/include/weir/state/serde.h", "#include <nlohmann/json.hpp>", "stay light")
+
     def test_every_folder_may_include_only_what_the_table_allows(self):
         folders = ["runtime", "log", "state", "operators"]
         allowed = {"runtime": "runtime", "log": "log runtime", "state": "state runtime",
