@@ -26,7 +26,7 @@ class QuietLogger final : public rocksdb::Logger {
   __attribute__((format(printf, 2, 0))) void Logv(const char* format, va_list arguments) override {
     char text[512];
     if (std::vsnprintf(text, sizeof(text), format, arguments) > 0) {
-      WEIR_WARN("rocksdb says text=\"{}\"", text);
+      WEIR_WARN("RocksDB error text=\"{}\"", text);
     }
   }
 };
@@ -86,7 +86,9 @@ Result<std::unique_ptr<DatabaseCore>> DatabaseCore::open(
     return Error(Errc::kNotFound,
                  fmt::format("there are no checkpoints in {}; has the application run?", path));
   }
-  WEIR_TRY(core->open_database(settings.read_only));
+  if (const Status opened = core->open_database(settings.read_only); !opened.ok()) {
+    return with_recovery_advice(opened.error(), path);
+  }
   return core;
 }
 
@@ -102,13 +104,16 @@ Status DatabaseCore::open_database(bool read_only) {
     return to_error(current, doing);
   }
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
+  descriptors.reserve(names.size());
   for (const std::string& name : names) {
     descriptors.emplace_back(name, options_);
   }
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
+  // OpenForReadOnly() is undefined while another process writes. A secondary instance needs its
+  // own path only for an info log file, which QuietLogger replaces.
   const rocksdb::Status opened =
-      read_only ? rocksdb::DB::OpenForReadOnly(options_, path_, descriptors, &handles, &db)
+      read_only ? rocksdb::DB::OpenAsSecondary(options_, path_, path_, descriptors, &handles, &db)
                 : rocksdb::DB::Open(options_, path_, descriptors, &handles, &db);
   if (!opened.ok()) {
     if (std::optional<Error> locked = adapter_->lock_failure()) {
@@ -170,6 +175,7 @@ Status DatabaseCore::close() {
   Status flushed;
   if (options_.create_if_missing) {  // opened for writing
     std::vector<rocksdb::ColumnFamilyHandle*> handles;
+    handles.reserve(families.size());
     for (const auto& [name, family] : families) {
       handles.push_back(family->get());
     }

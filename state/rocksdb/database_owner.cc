@@ -29,7 +29,7 @@ Result<DatabaseOwner::Use> DatabaseOwner::start_use(const std::string& store, st
   if (written_[store].epoch != epoch) {
     return Error(Errc::kIo,
                  fmt::format("checkpoint {} in {} lost commits that were not flushed when a write "
-                             "failed; give the store up, its next owner restores it from the "
+                             "failed; reopen the store to restore it from the "
                              "changelog",
                              store, path_));
   }
@@ -85,7 +85,7 @@ Status DatabaseOwner::reopen() {
     idle_.wait(mutex_);
   }
   if (core_ != nullptr) {
-    WEIR_WARN("checkpoint database is opened again after a failed write path={}", path_);
+    WEIR_WARN("reopening the checkpoint database after a failed write path={}", path_);
     core_->close().ignore("find_lost() tells what is missing");
     core_.reset();
   }
@@ -155,7 +155,7 @@ Status DatabaseOwner::close() {
   if (core_ == nullptr) {
     return {};
   }
-  const Status closed = core_->close();
+  Status closed = core_->close();
   core_.reset();
   return closed;
 }

@@ -225,7 +225,7 @@ IOStatus FileSystemAdapter::NewDirectory(const std::string& path, const IOOption
     return to_io_status(info.error());
   }
   if (info->kind != FileKind::kDirectory) {
-    return IOStatus::IOError(path, "is no directory");
+    return IOStatus::IOError(path, "is not a directory");
   }
   *result = std::make_unique<Directory>(files_, path);
   return IOStatus::OK();

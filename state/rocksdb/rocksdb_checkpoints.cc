@@ -37,23 +37,10 @@ Status remove_leftovers(weir::FileSystem& files, const std::string& path) {
   return {};
 }
 
-// Makes the folder with its parents, durably: a checkpoint must not vanish with a folder's name.
-Status make_folder(weir::FileSystem& files, const std::string& path) {
-  std::vector<std::string> made;
-  for (std::string at = path; at != "." && at != "/" && !path_exists(files, at);
-       at = parent_path(at)) {
-    made.push_back(at);
-  }
-  WEIR_TRY(files.create_directories(path));
-  for (auto at = made.rbegin(); at != made.rend(); ++at) {
-    WEIR_TRY(files.sync_directory(parent_path(*at)));
-  }
-  return {};
-}
-
-// Beside a running owner files may vanish between the reading of the manifest and their opening.
+// A running owner may delete a file or drop a column family while the database is being opened.
 bool may_pass(Errc code) {
-  return code == Errc::kNotFound || code == Errc::kIo || code == Errc::kCorrupt;
+  return code == Errc::kNotFound || code == Errc::kIo || code == Errc::kCorrupt ||
+         code == Errc::kInvalidArgument;
 }
 
 Result<std::unique_ptr<DatabaseCore>> open_read_only(weir::FileSystem& files,
@@ -72,7 +59,7 @@ Result<std::unique_ptr<DatabaseCore>> open_read_only(weir::FileSystem& files,
 Result<std::unique_ptr<DatabaseCore>> open_for_writing(weir::FileSystem& files,
                                                        const std::string& path,
                                                        const CheckpointDatabaseOptions& options) {
-  WEIR_TRY(make_folder(files, path));
+  WEIR_TRY(create_directories_durably(files, path));
   WEIR_TRY_ASSIGN(std::unique_ptr<DatabaseCore> core, DatabaseCore::open(files, path, options));
   WEIR_TRY(remove_leftovers(files, path));  // the lock is ours
   return core;

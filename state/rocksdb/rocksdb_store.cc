@@ -19,9 +19,13 @@ namespace {
 
 // An exception of RocksDB or of the standard library under it (out of memory) stops here.
 template <class Call>
-auto guarded(const std::string& doing, Call call) -> decltype(call()) {
+auto guarded(const DatabaseOwner& owner, const std::string& doing, Call call) -> decltype(call()) {
   try {
-    return call();
+    auto result = call();
+    if (!result.ok()) {
+      return with_recovery_advice(result.error(), owner.path());
+    }
+    return result;
   } catch (const std::exception& problem) {
     return Error(Errc::kInternal, fmt::format("{}: {}", doing, problem.what()));
   }
@@ -66,7 +70,7 @@ class RocksDbIterator final : public CheckpointIterator {
   void fetch() {
     rows_.clear();
     at_ = 0;
-    status_ = guarded(name_, [&] { return read_block(); });
+    status_ = guarded(*owner_, name_, [&] { return read_block(); });
     if (!status_.ok()) {
       rows_.clear();
       at_end_ = true;
@@ -114,14 +118,14 @@ std::string RocksDbStore::doing(std::string_view what) const {
 }
 
 Result<std::optional<StorePosition>> RocksDbStore::position() {
-  return guarded(doing("read"), [&]() -> Result<std::optional<StorePosition>> {
+  return guarded(*owner_, doing("read"), [&]() -> Result<std::optional<StorePosition>> {
     WEIR_TRY_ASSIGN(const DatabaseOwner::Use core, owner_->use(name_, epoch_));
     return read_position(*core, name_);
   });
 }
 
 Result<std::optional<std::string>> RocksDbStore::get(ByteView key) {
-  return guarded(name_, [&]() -> Result<std::optional<std::string>> {
+  return guarded(*owner_, name_, [&]() -> Result<std::optional<std::string>> {
     WEIR_TRY_ASSIGN(const DatabaseOwner::Use core, owner_->use(name_, epoch_));
     std::string value;
     const rocksdb::Status read =
@@ -139,7 +143,7 @@ Result<std::optional<std::string>> RocksDbStore::get(ByteView key) {
 Result<std::vector<std::optional<std::string>>> RocksDbStore::get_many(
     const std::vector<ByteView>& keys) {
   using Values = std::vector<std::optional<std::string>>;
-  return guarded(name_, [&]() -> Result<Values> {
+  return guarded(*owner_, name_, [&]() -> Result<Values> {
     WEIR_TRY_ASSIGN(const DatabaseOwner::Use core, owner_->use(name_, epoch_));
     std::vector<std::string> owned;
     owned.reserve(keys.size());
@@ -164,7 +168,7 @@ Result<std::vector<std::optional<std::string>>> RocksDbStore::get_many(
 
 Result<std::unique_ptr<CheckpointIterator>> RocksDbStore::scan(ByteView from,
                                                                std::optional<ByteView> to) {
-  return guarded(doing("scan"), [&]() -> Result<std::unique_ptr<CheckpointIterator>> {
+  return guarded(*owner_, doing("scan"), [&]() -> Result<std::unique_ptr<CheckpointIterator>> {
     auto iterator = std::make_unique<RocksDbIterator>(owner_, name_, epoch_, from, to);
     WEIR_TRY(iterator->status());
     return std::unique_ptr<CheckpointIterator>(std::move(iterator));
@@ -173,7 +177,7 @@ Result<std::unique_ptr<CheckpointIterator>> RocksDbStore::scan(ByteView from,
 
 template <class Call>
 Status RocksDbStore::writing(std::string_view what, Call call) {
-  return guarded(doing(what), [&]() -> Status {
+  return guarded(*owner_, doing(what), [&]() -> Status {
     WEIR_TRY_ASSIGN(const DatabaseOwner::Use core, owner_->use_for_write(name_, epoch_));
     Status written = call(*core);
     if (!written.ok()) {

@@ -1,5 +1,7 @@
 #include "state/rocksdb/status_mapping.h"
 
+#include <fmt/core.h>
+
 #include <string>
 
 namespace weir::state {
@@ -47,6 +49,19 @@ Status to_status(const rocksdb::Status& status, std::string_view doing) {
     return {};
   }
   return to_error(status, doing);
+}
+
+Error with_recovery_advice(const Error& error, std::string_view path) {
+  const bool is_damage = error.code() == Errc::kCorrupt || error.code() == Errc::kNotFound;
+  // A call that had to reopen the database may have the advice already.
+  if (!is_damage || error.message().find("the checkpoint is damaged") != std::string::npos) {
+    return error;
+  }
+  return {error.code(),
+          fmt::format("{0}; the checkpoint is damaged. Stop the application, rename {1} to "
+                      "{1}.damaged and restart: the stores are rebuilt from their changelog "
+                      "topics. If those were deleted, restore a backup instead",
+                      error.message(), path)};
 }
 
 rocksdb::IOStatus to_io_status(const Error& error) {

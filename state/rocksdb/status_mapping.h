@@ -16,4 +16,8 @@ Error to_error(const rocksdb::Status& status, std::string_view doing);
 rocksdb::IOStatus to_io_status(const Error& error);
 rocksdb::IOStatus to_io_status(const Status& status);
 
+// Adds to an error how to recover from damage to the database in `path`. That is left to the user
+// because a checkpoint is the only copy of the state if its changelog was deleted.
+Error with_recovery_advice(const Error& error, std::string_view path);
+
 }  // namespace weir::state
