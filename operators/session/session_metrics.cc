@@ -58,7 +58,7 @@ class Collector {
     total("weir_attempts_total", group_, counts.attempts, "Calls of the session handler.");
     for (const auto& [error, failures] : status_.failures_by_error) {
       total("weir_attempt_failures_total", group_ + "," + metric_labels({{"error", error}}),
-            failures, "Attempts that did not end ok.");
+            failures, "Failed attempts.");
     }
     for (std::size_t code = 0; code < signals.retries_by_error.size(); ++code) {
       if (signals.retries_by_error[code] > 0) {
@@ -74,18 +74,18 @@ class Collector {
         continue;
       }
       total("weir_dlq_total", group_ + "," + metric_labels({{"reason", name}}),
-            signals.dead_letters[reason], "Dead letters that were acknowledged.");
+            signals.dead_letters[reason], "Acknowledged dead-letter records.");
     }
     total("weir_dlq_failures_total", group_, counts.letter_failures,
-          "Writes of dead letters that failed and are tried again.");
+          "Failed writes of dead-letter records; they are retried.");
     total("weir_order_violations_total", group_, signals.order_violations,
-          "Records that began behind a later one of their session; stays 0.");
+          "Records that started after a later one of their session; stays 0.");
     total("weir_gap_skipped_total", group_, signals.gaps_skipped,
           "Stuck records that were skipped (session.gap.timeout.ms).");
     total("weir_spilled_total", group_, signals.spilled,
           "Records of hot sessions that were left to the log (session.hot).");
     total("weir_spill_vanished_total", group_, signals.vanished,
-          "And that it had no longer when their turn came.");
+          "Spilled records that the log deleted before they were processed.");
     total("weir_commits_total", group_, signals.commits, "Commits of offsets.");
     total("weir_commit_failures_total", group_, signals.commit_failures,
           "Commits of offsets that failed.");
@@ -95,7 +95,7 @@ class Collector {
     const auto sample = [&](std::string_view what, const std::string& labels, std::uint64_t value) {
       samples_.push_back({fmt::format("weir_lane_queue_depth_{}", what), labels,
                           static_cast<double>(value), MetricKind::kHistogram,
-                          "Unfinished records of a session with something to do, now."});
+                          "Deprecated: a snapshot, unfit for rate(). Use weir_lanes_by_depth."});
     };
     std::uint64_t lanes = 0;
     for (std::size_t i = 0; i < depths.lanes.size(); ++i) {
@@ -103,9 +103,13 @@ class Collector {
       const std::string bound =
           i < LaneDepths::kBounds.size() ? std::to_string(LaneDepths::kBounds[i]) : "+Inf";
       sample("bucket", group_ + "," + metric_labels({{"le", bound}}), lanes);
+      gauge("weir_lanes_by_depth", group_ + "," + metric_labels({{"depth_max", bound}}), lanes,
+            "Busy sessions with at most depth_max unfinished records.");
     }
     sample("count", group_, lanes);
     sample("sum", group_, depths.records);
+    gauge("weir_lane_queued_records", group_, depths.records,
+          "Unfinished records of the sessions in weir_lanes_by_depth.");
   }
 
   void lanes() {
@@ -118,21 +122,21 @@ class Collector {
          {"dead_letter", signals.lanes_dead_letter}}};
     for (const auto& [state, lanes] : states) {
       gauge("weir_lanes", group_ + "," + metric_labels({{"state", state}}), lanes,
-            "Sessions with something to do, by what they wait for.");
+            "Busy sessions by state.");
     }
-    total("weir_lane_created_total", group_, signals.lanes_created, "Lanes that were made.");
-    total("weir_lane_evicted_total", group_, signals.lanes_evicted, "Idle lanes that went.");
+    total("weir_lane_created_total", group_, signals.lanes_created, "Lanes created.");
+    total("weir_lane_evicted_total", group_, signals.lanes_evicted, "Idle lanes evicted.");
     depths(signals.depths);
     gauge("weir_backoff_sessions", group_, signals.lanes_retrying,
           "Sessions that wait for another attempt.");
     gauge("weir_backoff_records", group_, signals.records_behind_failures,
-          "Records that wait behind a failed one of their session.");
+          "Records that are blocked by a failed record of their session.");
     gauge("weir_buffer_bytes", group_, signals.bytes, "Fetched bytes that are held.");
     gauge("weir_workers", group_, status_.report.workers, "Threads that run handlers.");
     gauge("weir_scale_out", group_, status_.report.wants_scale_out ? 1 : 0,
-          "1: more is to be done than this machine takes.");
+          "1: the load exceeds the capacity of this instance.");
     gauge("weir_poll_silence_seconds", group_, seconds(status_.report.silence),
-          "Since the polling thread last came round.");
+          "Time since the last poll.");
   }
 
   void partition(const PartitionSignals& one) {
@@ -153,7 +157,7 @@ class Collector {
     gauge("weir_commit_watermark", ours, one.position.value(),
           "Offset below which every record is finished.");
     gauge("weir_completed_above_watermark", ours, one.finished_ahead,
-          "Records that are finished above it.");
+          "Finished records above the commit watermark.");
     gauge("weir_unfinished_records", ours, one.unfinished, "Fetched and not finished.");
     gauge("weir_window_fill_ratio", ours,
           static_cast<double>(one.unfinished + one.finished_ahead) /
@@ -164,7 +168,7 @@ class Collector {
     total("weir_intake_paused_seconds_total", ours, seconds(one.paused_time),
           "How long the partition was paused in all.");
     gauge("weir_gap_age_seconds", ours, seconds(one.gap_age),
-          "Since the first unfinished record was fetched.");
+          "Time since the first unfinished record was fetched.");
     for (std::size_t state = 0; state < kRecordStates; ++state) {
       const auto name = record_state_name(static_cast<RecordState>(state));
       gauge("weir_oldest_age_seconds", ours + "," + metric_labels({{"state", name}}),

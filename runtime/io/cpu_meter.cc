@@ -1,8 +1,11 @@
+#include "runtime/io/cpu_quota.h"
+
 #include <weir/runtime/cpu_meter.h>
 
 #include <algorithm>
 #include <chrono>
 #include <ctime>
+#include <sched.h>
 #include <thread>
 #include <utility>
 
@@ -13,6 +16,14 @@ Duration process_time() {
   timespec time{};
   ::clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &time);
   return std::chrono::seconds(time.tv_sec) + std::chrono::nanoseconds(time.tv_nsec);
+}
+
+double usable_processors() {
+  cpu_set_t affinity{};
+  const int available = ::sched_getaffinity(0, sizeof(affinity), &affinity) == 0
+                            ? CPU_COUNT(&affinity)
+                            : static_cast<int>(std::thread::hardware_concurrency());
+  return internal::processors_within_quota(posix_file_system(), std::max(1, available));
 }
 
 }  // namespace
@@ -27,8 +38,7 @@ double CpuMeter::share() {
   const Duration used = process_time();
   const auto passed = static_cast<double>((now - std::exchange(looked_, now)).count());
   const auto worked = static_cast<double>((used - std::exchange(used_, used)).count());
-  const unsigned processors = std::max(1U, std::thread::hardware_concurrency());
-  share_ = std::min(1.0, worked / passed / processors);
+  share_ = std::min(1.0, worked / passed / usable_processors());
   return share_;
 }
 

@@ -60,6 +60,19 @@ void append_value(std::string& exposed, std::string_view value) {
   }
 }
 
+// As a label's value, except that quotes are not escaped.
+std::string exposed_help(std::string_view help) {
+  std::string exposed;
+  for (std::size_t quote = help.find('"'); quote != std::string_view::npos;
+       quote = help.find('"')) {
+    append_value(exposed, help.substr(0, quote));
+    exposed += '"';
+    help.remove_prefix(quote + 1);
+  }
+  append_value(exposed, help);
+  return exposed;
+}
+
 // Whether `rest` is what may follow a label's value: the end, or `,name="`.
 bool ends_value(std::string_view rest) {
   if (rest.empty()) {
@@ -146,7 +159,7 @@ std::string prometheus_text(std::vector<MetricSample> samples) {
     const std::string of = is_histogram ? name.substr(0, name.rfind('_')) : name;
     if (of != family) {
       if (!sample.help.empty()) {
-        text += fmt::format("# HELP {} {}\n", of, sample.help);
+        text += fmt::format("# HELP {} {}\n", of, exposed_help(sample.help));
       }
       text += fmt::format("# TYPE {} {}\n", of,
                           is_histogram                          ? "histogram"
