@@ -7,6 +7,10 @@
 #if defined(__x86_64__)
 #include <immintrin.h>
 #define WEIR_CRC32C_X86 1
+#elif defined(__aarch64__) && defined(__linux__)
+#include <arm_acle.h>
+#include <sys/auxv.h>
+#define WEIR_CRC32C_ARM 1
 #endif
 
 namespace weir {
@@ -53,7 +57,7 @@ constexpr std::uint32_t step_word(std::uint32_t crc, std::uint64_t word) {
 }
 
 std::uint64_t load_word(const char* in) {
-  std::uint64_t word;
+  std::uint64_t word = 0;
   std::memcpy(&word, in, sizeof(word));
 #if __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__
   word = __builtin_bswap64(word);
@@ -86,7 +90,7 @@ constexpr std::array<std::uint32_t, 2 * kStreamWordsMax + 1> kShift = make_shift
 __attribute__((target("sse4.2,pclmul"))) inline std::uint64_t shift_product(std::uint64_t crc,
                                                                             std::size_t words) {
   const __m128i product =
-      _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<long long>(crc)),
+      _mm_clmulepi64_si128(_mm_cvtsi64_si128(static_cast<std::int64_t>(crc)),
                            _mm_cvtsi32_si128(static_cast<int>(kShift[words])), 0);
   return static_cast<std::uint64_t>(_mm_cvtsi128_si64(product));
 }
@@ -122,6 +126,19 @@ __attribute__((target("sse4.2,pclmul"))) std::uint32_t extend_hardware(std::uint
   return ~tail;
 }
 
+#elif defined(WEIR_CRC32C_ARM)
+
+__attribute__((target("+crc"))) std::uint32_t extend_hardware(std::uint32_t crc, ByteView bytes) {
+  crc = ~crc;
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
+    crc = __crc32cd(crc, load_word(bytes.data()));
+  }
+  for (const char byte : bytes) {
+    crc = __crc32cb(crc, static_cast<std::uint8_t>(byte));
+  }
+  return ~crc;
+}
+
 #endif
 
 }  // namespace
@@ -148,6 +165,9 @@ bool crc32c_uses_hardware() {
     return __builtin_cpu_supports("sse4.2") != 0 && __builtin_cpu_supports("pclmul") != 0;
   }();
   return has_instructions;
+#elif defined(WEIR_CRC32C_ARM)
+  static const bool has_instructions = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  return has_instructions;
 #else
   return false;
 #endif
@@ -156,7 +176,7 @@ bool crc32c_uses_hardware() {
 }  // namespace internal
 
 std::uint32_t crc32c_extend(std::uint32_t crc, ByteView bytes) {
-#if defined(WEIR_CRC32C_X86)
+#if defined(WEIR_CRC32C_X86) || defined(WEIR_CRC32C_ARM)
   if (internal::crc32c_uses_hardware()) [[likely]] {
     return extend_hardware(crc, bytes);
   }
