@@ -12,7 +12,7 @@ Status TimestampBounds::check(std::string_view topic, Timestamp time, Timestamp 
     return {};
   }
   return Error(Errc::kInvalidTimestamp,
-               fmt::format("{} takes no record of time {} now, at {} "
+               fmt::format("{} rejects timestamp {}: it is too far from the current time {} "
                            "(message.timestamp.before.max.ms, message.timestamp.after.max.ms)",
                            topic, time, now));
 }

@@ -13,9 +13,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <exception>
 #include <optional>
+#include <sys/socket.h>
 #include <thread>
+#include <unistd.h>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -49,6 +52,26 @@ std::string address_text(const tcp::endpoint& endpoint) {
                      endpoint.port());
 }
 
+// Gives `socket` the descriptor that socket() or accept4() has just returned. Asio's own calls
+// omit SOCK_CLOEXEC, so a program that a handler starts would keep the port or the connection.
+template <class Socket>
+ErrorCode adopt_descriptor(Socket& socket, const tcp& protocol, int descriptor) {
+  if (descriptor < 0) {
+    return {errno, boost::system::system_category()};
+  }
+  ErrorCode failed;
+  if (socket.assign(protocol, descriptor, failed)) {
+    ::close(descriptor);
+  }
+  return failed;
+}
+
+template <class Socket>
+ErrorCode open_socket(Socket& socket, const tcp& protocol) {
+  return adopt_descriptor(
+      socket, protocol, ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+}
+
 HttpAnswer failure(http::status status, std::string text) {
   return {.status = static_cast<int>(status), .body = std::move(text) + "\n"};
 }
@@ -59,9 +82,9 @@ HttpAnswer answer_of(const HttpPage& page, const HttpRequest& request) {
   } catch (const std::exception& thrown) {
     WEIR_ERROR("a page threw path=\"{}\" what=\"{}\"", request.path, thrown.what());
   } catch (...) {
-    WEIR_ERROR("a page threw path=\"{}\" what=\"no std::exception\"", request.path);
+    WEIR_ERROR("a page threw path=\"{}\" what=\"not a std::exception\"", request.path);
   }
-  return failure(http::status::internal_server_error, "the page could not be made");
+  return failure(http::status::internal_server_error, "the page could not be generated");
 }
 
 class Connection;
@@ -168,11 +191,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void take_request(const ErrorCode& failed) {
     if (failed == http::error::header_limit) {
       write(failure(http::status::request_header_fields_too_large,
-                    fmt::format("request line and headers may have {} bytes",
+                    fmt::format("request line and headers are limited to {} bytes",
                                 shared_.options.request_bytes_max)),
             false, false);
     } else if (failed) {
-      write(failure(http::status::bad_request, "no HTTP request: " + failed.message()), false,
+      write(failure(http::status::bad_request, "invalid HTTP request: " + failed.message()), false,
             false);
     } else {
       answer(parser_->get());
@@ -182,10 +205,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void answer(const http::request<http::empty_body>& request) {
     const bool is_head = request.method() == http::verb::head;
     if (!is_head && request.method() != http::verb::get) {
-      write(failure(http::status::method_not_allowed, "only GET and HEAD are answered"), false,
+      write(failure(http::status::method_not_allowed, "only GET and HEAD are supported"), false,
             false);
     } else if (!parser_->is_done()) {
-      write(failure(http::status::payload_too_large, "a request may have no body"), false, is_head);
+      write(failure(http::status::payload_too_large, "a request must have no body"), false,
+            is_head);
     } else {
       write(shared_.answer(request), request.keep_alive(), is_head);
     }
@@ -195,6 +219,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     response_ = {};
     response_.result(static_cast<unsigned>(answer.status));
     response_.set(http::field::content_type, answer.content_type);
+    response_.set(http::field::date, http_date(system_clock().now()));
     response_.set(http::field::cache_control, "no-store");
     response_.set("X-Content-Type-Options", "nosniff");
     if (answer.status == static_cast<int>(http::status::method_not_allowed)) {
@@ -294,12 +319,13 @@ class BeastEndpoint final : public HttpEndpoint {
     const asio::ip::address host = asio::ip::make_address(shared_.options.host, failed);
     if (failed) {
       return Error(Errc::kInvalidArgument,
-                   fmt::format("\"{}\" is no address to listen on; write one in numbers, as "
+                   fmt::format("\"{}\" is not an IP address; use a numeric one, such as "
                                "127.0.0.1 or ::1",
                                shared_.options.host));
     }
     const tcp::endpoint endpoint(host, shared_.options.port);
-    acceptor_.open(endpoint.protocol(), failed);
+    protocol_ = endpoint.protocol();
+    failed = open_socket(acceptor_, protocol_);
     if (!failed) {
       acceptor_.set_option(tcp::acceptor::reuse_address(true), failed);
     }
@@ -330,13 +356,23 @@ class BeastEndpoint final : public HttpEndpoint {
       try {
         io_.run();
       } catch (const std::exception& thrown) {
-        WEIR_ERROR("a connection was given up what=\"{}\"", thrown.what());
+        WEIR_ERROR("a connection was dropped what=\"{}\"", thrown.what());
       }
     }
   }
 
   void accept() {
-    acceptor_.async_accept([this](const ErrorCode& failed, tcp::socket socket) {
+    acceptor_.async_wait(tcp::acceptor::wait_read, [this](ErrorCode failed) {
+      tcp::socket socket(io_);
+      if (!failed) {
+        failed =
+            adopt_descriptor(socket, protocol_,
+                             ::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC));
+      }
+      if (failed == asio::error::would_block || failed == asio::error::connection_aborted) {
+        accept();
+        return;
+      }
       if (failed) {
         accept_again_.expires_after(kAcceptAgain);
         accept_again_.async_wait([this](const ErrorCode&) { accept(); });
@@ -350,6 +386,7 @@ class BeastEndpoint final : public HttpEndpoint {
 
   Shared shared_;  // before io_: connections go with their operations
   asio::io_context io_;
+  tcp protocol_ = tcp::v4();
   tcp::acceptor acceptor_;
   asio::steady_timer accept_again_;
   std::string address_;
@@ -375,11 +412,16 @@ Result<HttpAnswer> http_get(const std::string& address, const std::string& targe
   const auto host = internal::asio::ip::make_address(to.host, failed);
   if (failed) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("\"{}\" is no address in numbers, as 127.0.0.1:8080", address));
+                 fmt::format("\"{}\" is not a numeric address such as 127.0.0.1:8080", address));
   }
   const internal::tcp::endpoint endpoint(host, to.port);
   internal::asio::io_context io(1);
   internal::beast::tcp_stream stream(io);
+  failed = internal::open_socket(stream.socket(), endpoint.protocol());
+  if (failed) {
+    return Error(Errc::kIo, fmt::format("cannot create a socket for http://{}: {}", address,
+                                        failed.message()));
+  }
   http::request<http::empty_body> request(http::verb::get, target, 11);
   request.set(http::field::host, internal::address_text(endpoint));
   request.keep_alive(false);

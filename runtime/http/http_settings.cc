@@ -28,19 +28,19 @@ const std::array kProperties{
            .min = 1,
            .max = 65'536,
            .one_of = {},
-           .doc = "Open connections; a new one takes the place of the one that waits longest."},
+           .doc = "Maximum open connections; a new one replaces the one that has waited longest."},
     Member{.name = "weir.http.request.bytes.max",
            .member = &HttpSettings::request_bytes,
            .min = 1'024,
            .max = 1 << 24,
            .one_of = {},
-           .doc = "Request line and headers of a request."},
+           .doc = "Maximum size of the request line and headers."},
     Member{.name = "weir.http.timeout.ms",
            .member = &HttpSettings::timeout_ms,
            .min = 1,
            .max = 3'600'000,
            .one_of = {},
-           .doc = "For a request to arrive, and for its answer to be taken."}};
+           .doc = "Timeout for receiving a request and for sending its response."}};
 
 }  // namespace
 

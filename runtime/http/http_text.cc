@@ -1,10 +1,14 @@
 #include "runtime/http/http_text.h"
 
+#include "runtime/base/ascii.h"
+
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include <charconv>
 #include <cstdint>
 #include <iterator>
+#include <locale>
 
 namespace weir {
 namespace internal {
@@ -46,7 +50,7 @@ std::string_view take_until(std::string_view& text, char mark) {
 
 std::optional<HttpRequest> parse_target(std::string_view target) {
   constexpr std::string_view kScheme = "http://";
-  if (target.starts_with(kScheme)) {
+  if (equals_ignoring_case(target.substr(0, kScheme.size()), kScheme)) {
     const std::size_t path = target.find('/', kScheme.size());
     target = path == std::string_view::npos ? "/" : target.substr(path);
   }
@@ -78,7 +82,12 @@ bool is_loopback_host(std::string_view host) {
   const std::string_view name = host.substr(0, host.find(':'));
   // 127.0.0.0/8, but no name such as 127.0.0.1.example.org.
   const bool is_number = name.find_first_not_of("0123456789.") == std::string_view::npos;
-  return name == "localhost" || (name.starts_with("127.") && is_number);
+  return equals_ignoring_case(name, "localhost") || (name.starts_with("127.") && is_number);
+}
+
+std::string http_date(Timestamp time) {
+  return fmt::format(std::locale::classic(), "{:%a, %d %b %Y %H:%M:%S} GMT",
+                     fmt::gmtime(time / 1000));
 }
 
 }  // namespace internal
@@ -109,14 +118,16 @@ Result<HttpEndpointOptions> HttpEndpointOptions::parse(std::string_view listen) 
     } else if (host.find(':') != std::string_view::npos) {
       host = {};  // an IPv6 address without its brackets
     }
-    options.host = host == "localhost" ? "127.0.0.1" : std::string(host);
+    options.host =
+        internal::equals_ignoring_case(host, "localhost") ? "127.0.0.1" : std::string(host);
   }
   const auto [end, failed] = std::from_chars(port.data(), port.data() + port.size(), options.port);
   if (failed != std::errc() || end != port.data() + port.size() || options.host.empty()) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("\"{}\" is no address; write [HOST:]PORT, as 8080, 0.0.0.0:8080 "
-                             "or [::1]:8080",
-                             listen));
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("\"{}\" is not an address; use [HOST:]PORT, such as 8080, 0.0.0.0:8080 "
+                    "or [::1]:8080",
+                    listen));
   }
   return options;
 }

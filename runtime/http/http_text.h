@@ -17,4 +17,7 @@ std::optional<HttpRequest> parse_target(std::string_view target);
 // Whether a Host header ("localhost:8080", "[::1]") names this machine to itself.
 bool is_loopback_host(std::string_view host);
 
+// The value of a Date header (RFC 9110 5.6.7).
+std::string http_date(Timestamp time);
+
 }  // namespace weir::internal

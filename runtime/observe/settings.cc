@@ -1,3 +1,5 @@
+#include "runtime/base/ascii.h"
+
 #include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
@@ -127,10 +129,10 @@ Result<std::int64_t> parse_number(std::string_view name, std::string_view text, 
 }
 
 Result<bool> parse_flag(std::string_view name, std::string_view text) {
-  if (text == "true") {
+  if (equals_ignoring_case(text, "true")) {
     return true;
   }
-  if (text == "false") {
+  if (equals_ignoring_case(text, "false")) {
     return false;
   }
   return Error(Errc::kInvalidConfig,

@@ -86,6 +86,7 @@ TEST(HttpEndpoint, AnswersWithAPage) {
   const std::string answer = server.exchange(get("/hello?name=a%20b"));
   EXPECT_TRUE(answer.starts_with("HTTP/1.1 200 OK\r\n")) << answer;
   EXPECT_NE(answer.find("Content-Length: 9\r\n"), std::string::npos) << answer;
+  EXPECT_NE(answer.find("\r\nDate: "), std::string::npos) << answer;
   EXPECT_TRUE(answer.ends_with("\r\n\r\nhello a b")) << answer;
 
   const std::string head =
@@ -103,7 +104,7 @@ TEST(HttpEndpoint, AnswersMistakesWithWhatTheyAre) {
   } cases[] = {
       {get("/nothing"), "404", "/broken /hello /large /odd"},
       {get("/%zz"), "400", "no path"},
-      {get("/broken"), "500", "could not be made"},
+      {get("/broken"), "500", "could not be generated"},
       {"POST /hello HTTP/1.1\r\nHost: localhost\r\nContent-Length: 3\r\n\r\nabc", "405",
        "Allow: GET, HEAD"},
       {"BREW /hello HTTP/1.1\r\nHost: localhost\r\n\r\n", "405", "only GET"},
@@ -112,8 +113,8 @@ TEST(HttpEndpoint, AnswersMistakesWithWhatTheyAre) {
       {"GET /hello HTTP/1.1\r\nConnection: close\r\n\r\n", "400", "Host"},
       {"GET /hello HTTP/1.1\r\nHost: rebound.example.org\r\nConnection: close\r\n\r\n", "403",
        "localhost"},
-      {"hello\r\n\r\n", "400", "no HTTP request"},
-      {std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03", 10), "400", "no HTTP request"},
+      {"hello\r\n\r\n", "400", "invalid HTTP request"},
+      {std::string("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03", 10), "400", "invalid HTTP request"},
   };
   for (const auto& one : cases) {
     const std::string answer = server.exchange(one.request);

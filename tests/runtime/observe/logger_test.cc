@@ -84,7 +84,7 @@ TEST(Logger, SaysSoWhenAnArgumentCannotBeFormatted) {
   WEIR_INFO("value={}", Unprintable());
 
   EXPECT_EQ(capture.lines().at(0).second,
-            "line could not be formatted format=\"value={}\" cause=\"cannot print\"");
+            "log message could not be formatted format=\"value={}\" cause=\"cannot print\"");
 }
 
 TEST(Logger, WritesStderrByDefault) {

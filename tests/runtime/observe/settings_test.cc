@@ -121,7 +121,9 @@ TEST(ParseNumber, KnowsItsRange) {
 TEST(ParseFlag, TakesTrueAndFalseOnly) {
   EXPECT_TRUE(internal::parse_flag("f", "true").value());
   EXPECT_FALSE(internal::parse_flag("f", "false").value());
-  for (const std::string_view text : {"", "1", "0", "yes", "TRUE", " true", "true\n"}) {
+  EXPECT_TRUE(internal::parse_flag("f", "TRUE").value());
+  EXPECT_FALSE(internal::parse_flag("f", "False").value());
+  for (const std::string_view text : {"", "1", "0", "yes", " true", "true\n"}) {
     EXPECT_FALSE(internal::parse_flag("f", text).ok()) << text;
   }
 }
