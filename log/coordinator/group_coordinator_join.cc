@@ -57,7 +57,7 @@ void GroupCoordinator::join(const JoinGroupRequest& request, RequestToken token,
       complete_join_if_all(*group, now, out);
     } else if (group->check_member(request.member_id, request.instance_id) == GroupError::kNone) {
       drop_member(*group, request.member_id, "the group is over group.max.size", out);
-      after_removal(*group, "a member was one too many", now, out);
+      after_removal(*group, "a new member exceeded group.max.size", now, out);
     }
     out.emplace_back(refusal(token, GroupError::kGroupMaxSizeReached, ""));
     return;
@@ -154,8 +154,8 @@ void GroupCoordinator::join_existing(ClassicGroup& group, const JoinGroupRequest
                       (group.state == GroupState::kStable && group.is_leader(member_id));
   if (forces) {
     update_member(member, request, token, out);
-    prepare_or_complete(
-        group, changed ? "a member changed what it supports" : "the leader joins again", now, out);
+    prepare_or_complete(group, changed ? "a member changed its protocols" : "the leader rejoined",
+                        now, out);
     return;
   }
   arm_session(group, member, member.session_timeout_ms, now);
@@ -269,10 +269,10 @@ void GroupCoordinator::replace_static(ClassicGroup& group, const std::string& ol
                StaticAppend{token, old_leader, request.can_skip_assignment, before, new_id}, out);
         return;
       }
-      prepare(group, "a static member came back with another demand", now, out);
+      prepare(group, "a static member rejoined with different protocol metadata", now, out);
       return;
     case GroupState::kCompletingRebalance:
-      prepare(group, "a static member came back", now, out);
+      prepare(group, "a static member rejoined", now, out);
       return;
     case GroupState::kPreparingRebalance:
       complete_join_if_all(group, now, out);

@@ -28,10 +28,9 @@ Error refused_commit(const GroupIdentity& who, GroupError error) {
                         who.group)};
   }
   if (who.generation < 0 && who.member_id.empty()) {
-    return {Errc::kFenced,
-            fmt::format("group {} has members that subscribed, and only they commit; close them "
-                        "or use another group.id",
-                        who.group)};
+    return {Errc::kFenced, fmt::format("group {} has subscribed members, and only they can commit; "
+                                       "close them or use another group.id",
+                                       who.group)};
   }
   return {Errc::kFenced,
           fmt::format("member {} of group {} cannot commit in generation {} ({}): its partitions "
@@ -424,8 +423,8 @@ void GroupService::tell(const GroupNote& note) {
                 note.generation, note.member_id, note.detail);
       return;
     case GroupNote::Kind::kNobodyRejoined:
-      WEIR_WARN("no member joined a rebalance, which is tried again group={} generation={}",
-                note.group, note.generation);
+      WEIR_WARN("no member joined the rebalance; retrying group={} generation={}", note.group,
+                note.generation);
       return;
   }
 }

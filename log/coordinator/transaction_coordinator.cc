@@ -68,9 +68,11 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
   }
   if (value->status == TransactionStatus::kDead ||
       value->status == TransactionStatus::kPrepareEpochFence) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("transactional id {} has the status {}, which no log has",
-                             transactional_id, transaction_status_name(value->status)));
+    return Error(
+        Errc::kCorrupt,
+        fmt::format(
+            "transactional id {} has the status {}, which is not valid in the transaction log",
+            transactional_id, transaction_status_name(value->status)));
   }
   Entry entry;
   for (const auto& [topic, partitions] :

@@ -38,7 +38,7 @@ void ask_for_producer_id(TransactionRequestId request, TransactionEffects& effec
 std::string fenced(const std::string& transactional_id, ProducerEpoch asked,
                    const TransactionValue& value) {
   return fmt::format(
-      "transactional id {}: epoch {} of producer {} is not the present epoch {}: another producer "
+      "transactional id {}: epoch {} of producer {} is not the current epoch {}: another producer "
       "took the id over, or its transaction timed out; open a new producer",
       transactional_id, asked.value(), value.producer_id.value(), value.producer_epoch.value());
 }
@@ -57,8 +57,8 @@ std::string unknown_id(const std::string& transactional_id) {
 }
 
 std::string busy(const std::string& transactional_id, const TransactionValue& value) {
-  return fmt::format("transactional id {} is in {} and not done with it; try again",
-                     transactional_id, transaction_status_name(value.status));
+  return fmt::format("transactional id {} is still in state {}; try again", transactional_id,
+                     transaction_status_name(value.status));
 }
 
 std::string no_id() {
@@ -96,10 +96,11 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::check_ini
   const auto found = ids_.find(request.transactional_id);
   if (found == ids_.end()) {
     if (ids_.size() >= options_.ids_max) {
-      return Refusal{TransactionCode::kPolicyViolation,
-                     fmt::format("transactional id {} would be the {}th, the bound is {}; use "
-                                 "fewer ids or lower transactional.id.expiration.ms",
-                                 request.transactional_id, ids_.size() + 1, options_.ids_max)};
+      return Refusal{
+          TransactionCode::kPolicyViolation,
+          fmt::format("transactional id {} would raise the number of ids to {}, but the limit is "
+                      "{}; use fewer ids or lower transactional.id.expiration.ms",
+                      request.transactional_id, ids_.size() + 1, options_.ids_max)};
     }
     return std::nullopt;
   }
@@ -186,8 +187,8 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::check_par
   }
   if (request.client_version < 0 || request.client_version > options_.transaction_version) {
     return Refusal{TransactionCode::kInvalidRequest,
-                   fmt::format("transactional id {}: its client speaks transaction.version {}, at "
-                               "most {} is spoken here",
+                   fmt::format("transactional id {}: the client uses transaction.version {}, but "
+                               "the highest supported version is {}",
                                request.transactional_id, request.client_version,
                                options_.transaction_version)};
   }
@@ -212,10 +213,11 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::check_par
     return Refusal{TransactionCode::kConcurrentTransactions, busy(found->first, entry.value)};
   }
   if (request.client_version >= 2 && entry.value.producer_epoch.value() > kEpochMax) {
-    return Refusal{TransactionCode::kProducerFenced,
-                   fmt::format("transactional id {}: the epochs of producer {} are used up; open a "
-                               "new producer",
-                               found->first, entry.value.producer_id.value())};
+    return Refusal{
+        TransactionCode::kProducerFenced,
+        fmt::format(
+            "transactional id {}: the epochs of producer {} are exhausted; open a new producer",
+            found->first, entry.value.producer_id.value())};
   }
   return request.verify_only ? verify(request, entry) : std::nullopt;
 }
@@ -325,11 +327,12 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge_state(const EndTra
       return Verdict{Verdict::Kind::kPrepare, {TransactionCode::kNone, {}}, is_empty};
     }
     if (value.producer_epoch.value() > kEpochMax) {
-      return Verdict{Verdict::Kind::kRefused,
-                     {TransactionCode::kProducerFenced,
-                      fmt::format("transactional id {}: the epochs of producer {} are used up; "
-                                  "open a new producer",
-                                  request.transactional_id, value.producer_id.value())}};
+      return Verdict{
+          Verdict::Kind::kRefused,
+          {TransactionCode::kProducerFenced,
+           fmt::format(
+               "transactional id {}: the epochs of producer {} are exhausted; open a new producer",
+               request.transactional_id, value.producer_id.value())}};
     }
     return Verdict{
         request.new_producer_id ? Verdict::Kind::kPrepare : Verdict::Kind::kNeedsProducerId,
@@ -339,13 +342,14 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge_state(const EndTra
   const Verdict invalid{
       Verdict::Kind::kRefused,
       {TransactionCode::kInvalidTxnState,
-       fmt::format("transactional id {} cannot {} in {} (producer {} epoch {}): {}",
-                   request.transactional_id, request.commit ? "commit" : "abort",
-                   transaction_status_name(value.status), request.producer.id.value(),
-                   request.producer.epoch.value(),
-                   value.status == TransactionStatus::kEmpty
-                       ? "nothing was written in a transaction"
-                       : "the transaction ended otherwise, as by its timeout; begin another")}};
+       fmt::format(
+           "transactional id {} cannot {} in {} (producer {} epoch {}): {}",
+           request.transactional_id, request.commit ? "commit" : "abort",
+           transaction_status_name(value.status), request.producer.id.value(),
+           request.producer.epoch.value(),
+           value.status == TransactionStatus::kEmpty
+               ? "nothing was written in a transaction"
+               : "the transaction has already ended, for example by timeout; begin a new one")}};
   switch (value.status) {
     case TransactionStatus::kOngoing:
       return prepare(false);

@@ -226,10 +226,8 @@ Transactions::Step Transactions::append_markers(const WriteTransactionMarkers& m
           name, Written{nullptr, partition.ok() ? (*partition)->offsets().log_end : Offset(0)});
     } else {
       step.has_failed = true;
-      WEIR_WARN(
-          "transaction marker not written, the next tick tries again id={} partition={} "
-          "error=\"{}\"",
-          markers.transactional_id, name.to_string(), written.error().message());
+      WEIR_WARN("transaction marker not written; retrying id={} partition={} error=\"{}\"",
+                markers.transactional_id, name.to_string(), written.error().message());
       continue;
     }
     if (name.topic == kOffsetsTopic) {
@@ -331,7 +329,7 @@ Result<TransactionAnswer> Transactions::ask(AskCore&& ask_core, Run& run) {
     carry_out(run);
   } while (run.answer && run.answer->needs_producer_id);
   if (!run.answer) {
-    return Error(Errc::kInternal, "the transaction coordinator gave no answer");
+    return Error(Errc::kInternal, "the transaction coordinator did not respond");
   }
   return *run.answer;
 }
@@ -489,8 +487,8 @@ void Transactions::warn_of_memory(const Partition& partition) {
     }
   }
   WEIR_WARN(
-      "transactions over a memory topic are all or nothing against a crash of this process, "
-      "not against a power cut topic={} setting=weir.durability",
+      "transactions over a memory topic are atomic across a process crash, but not across a power "
+      "failure topic={} setting=weir.durability",
       topic);
 }
 

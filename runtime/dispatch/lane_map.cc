@@ -240,8 +240,8 @@ Result<LaneMap> decode_lane_map(std::string_view bytes) {
   }
   if (!in.ok) {
     return Error(Errc::kCorrupt,
-                 fmt::format("a lane map of {} bytes is damaged; it is not used and the records "
-                             "behind the committed offset run again",
+                 fmt::format("a lane map of {} bytes is damaged; it is ignored and the records "
+                             "after the committed offset are reprocessed",
                              bytes.size()));
   }
   return map;

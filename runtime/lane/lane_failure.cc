@@ -135,7 +135,7 @@ bool LaneShard::admit_suspect(std::uint32_t index, MonotonicTime now) {
     lane.current = pop_front(index);
     failure(index, now).cause =
         Error(Errc::kHandlerThrew,
-              fmt::format("the process ended {} times while this record was handled", crashes));
+              fmt::format("the process crashed {} times while handling this record", crashes));
     exhaust(index, DeadLetterReason::kCrashLoop, {}, now);
     return false;
   }

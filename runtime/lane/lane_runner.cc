@@ -18,7 +18,7 @@ Status without_exceptions(Call call) {
   } catch (const std::exception& exception) {
     return Error(Errc::kHandlerThrew, exception.what());
   } catch (...) {
-    return Error(Errc::kHandlerThrew, "a worker threw no std::exception");
+    return Error(Errc::kHandlerThrew, "a worker threw an exception that is not a std::exception");
   }
 }
 

@@ -27,24 +27,25 @@ bool is_later(const RunningSlot& a, const RunningSlot& b) {
 // What a former process left occupied, the latest first.
 Result<std::vector<RunningSlot>> read_slots(std::string_view bytes) {
   if (bytes.size() < kHeadBytes || !bytes.starts_with(kMagic)) {
-    return Error(Errc::kCorrupt, "it does not begin as one");
+    return Error(Errc::kCorrupt, "its header is invalid");
   }
   if (bytes[kMagic.size()] != kVersion) {
     return Error(Errc::kUnsupported,
-                 fmt::format("its version byte is {}, this program's {}",
+                 fmt::format("its version byte is {}, expected {}",
                              static_cast<int>(bytes[kMagic.size()]), static_cast<int>(kVersion)));
   }
   std::uint64_t count = 0;
   std::memcpy(&count, bytes.data() + kCountAt, sizeof(count));
   if ((bytes.size() - kHeadBytes) / sizeof(RunningSlot) != count) {
-    return Error(Errc::kCorrupt, fmt::format("{} bytes are no {} slots", bytes.size(), count));
+    return Error(Errc::kCorrupt,
+                 fmt::format("a size of {} bytes does not match {} slots", bytes.size(), count));
   }
   std::vector<RunningSlot> occupied;
   for (std::uint64_t i = 0; i < count; ++i) {
     RunningSlot slot;
     std::memcpy(&slot, bytes.data() + kHeadBytes + i * sizeof(slot), sizeof(slot));
     if (slot.offset > static_cast<std::uint64_t>(INT64_MAX)) {
-      return Error(Errc::kCorrupt, fmt::format("slot {} names no offset", i));
+      return Error(Errc::kCorrupt, fmt::format("slot {} has an invalid offset", i));
     }
     if (slot.offset != 0) {
       occupied.push_back(slot);
@@ -64,8 +65,8 @@ std::vector<RunningSlot> read_suspects(FileSystem& files, const std::string& pat
       bytes.ok() ? read_slots(*bytes) : Result<std::vector<RunningSlot>>(bytes.error());
   if (!slots.ok()) {
     WEIR_WARN(
-        "{} is no list of running records and is replaced: which record ended the process is "
-        "not known this time ({})",
+        "{} is not a valid list of running records and is replaced; the last crash cannot be "
+        "attributed to a record ({})",
         path, slots.error().message());
     return {};
   }

@@ -267,7 +267,7 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
           std::any_of(commits.begin(), commits.end(),
                       [](const PartitionCommit& commit) { return commit.may_have_map; });
       if (is_worth_repeating) {
-        WEIR_WARN("a commit without its lane map follows: {}", status.error().message());
+        WEIR_WARN("retrying the commit without its lane map: {}", status.error().message());
       }
       break;
     case CommitResult::kFenced:
@@ -306,9 +306,11 @@ void SessionEngineImpl::report_gaps() {
   }
   for (const SkippedGap& gap : dispatcher_.gaps()) {
     const StuckRecord record{names_[gap.partition], gap.offset, gap.age};
-    WEIR_ERROR("offset {} of {} was skipped after {} ms: a dead letter has it (gap.timeout.ms)",
-               gap.offset.value(), record.partition.to_string(),
-               std::chrono::duration_cast<std::chrono::milliseconds>(gap.age).count());
+    WEIR_ERROR(
+        "offset {} of {} was skipped after {} ms and written to the dead-letter topic "
+        "(gap.timeout.ms)",
+        gap.offset.value(), record.partition.to_string(),
+        std::chrono::duration_cast<std::chrono::milliseconds>(gap.age).count());
     if (parts_.on_gap_skipped) {
       parts_.on_gap_skipped(record);
     }
@@ -338,11 +340,12 @@ Result<std::vector<NullableBytes>> SessionEngineImpl::sessions_of(
       return Error(Errc::kHandlerThrew,
                    fmt::format("the session extractor threw: {}", exception.what()));
     } catch (...) {
-      return Error(Errc::kHandlerThrew, "the session extractor threw no std::exception");
+      return Error(Errc::kHandlerThrew,
+                   "the session extractor threw an exception that is not a std::exception");
     }
     if (sessions.size() != block.records.size()) {
       return Error(Errc::kInvalidArgument,
-                   fmt::format("the session extractor gave {} sessions for {} records of {}",
+                   fmt::format("the session extractor returned {} sessions for {} records of {}",
                                sessions.size(), block.records.size(), partition.to_string()));
     }
   }
@@ -435,7 +438,7 @@ Result<std::unique_ptr<SessionEngine>> SessionEngine::open(const SessionOptions&
   if (options.extractor_id >= internal::kExtractorsMax ||
       (parts.extractor && options.extractor_id == 0)) {
     return Error(Errc::kInvalidConfig,
-                 fmt::format("an extractor of sessions needs an id from 1 to {}; it has {}",
+                 fmt::format("a session extractor needs an id from 1 to {}; it has {}",
                              internal::kExtractorsMax - 1, options.extractor_id));
   }
   if (parts.clock == nullptr || parts.group == nullptr || parts.source == nullptr ||

@@ -153,8 +153,10 @@ void SessionEngineImpl::give_up(std::span<const std::uint32_t> numbers) {
   const Status status = hand_over(numbers, Dispatcher::Drain::kRunning,
                                   now() + std::min(options_.drain_max, kWaitMax));
   if (!status.ok()) {
-    WEIR_WARN("partitions were given up without their last commit; what it held is repeated: {}",
-              status.error().message());
+    WEIR_WARN(
+        "partitions were revoked without a final commit; uncommitted records will be reprocessed: "
+        "{}",
+        status.error().message());
   }
 }
 
@@ -227,7 +229,7 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
     }
     if (!exchange_until(deadline, [&] { return flushes_left_ == 0; })) {
       give_up_commit();
-      return Error(Errc::kTimedOut, "the flush before the last commit did not end in time");
+      return Error(Errc::kTimedOut, "the flush before the final commit timed out");
     }
     if (commit_.empty()) {
       continue;  // a callback of the group dealt with it
@@ -259,8 +261,9 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
   };
   exchange_until(drain_deadline, [&] { return flushes_left_ == 0 && have_drained(); });
   if (!have_drained()) {
-    WEIR_WARN("{} partitions are given up while handlers still run: their effects may be repeated",
-              numbers.size());
+    WEIR_WARN(
+        "{} partitions are revoked while handlers are still running: their effects may be repeated",
+        numbers.size());
   }
   // The commit that was in flight: one at a time.
   Status status;

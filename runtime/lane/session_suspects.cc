@@ -17,8 +17,7 @@ void SessionEngineImpl::open_running_records() {
   if (opened.ok()) {
     running_records_ = std::move(opened).value();
   } else {
-    WEIR_WARN("a record that ends this process will not be found out: {}",
-              opened.error().to_string());
+    WEIR_WARN("cannot track which record crashes this process: {}", opened.error().to_string());
   }
 }
 

@@ -75,8 +75,8 @@ Status check_topic_name(std::string_view name) {
 Status check_partition_count(const std::string& name, std::int32_t partitions, std::int32_t min) {
   if (partitions < min || partitions > kPartitionsMax) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("topic {}: {} partitions asked for; give {} to {}", name, partitions,
-                             min, kPartitionsMax));
+                 fmt::format("topic {}: {} partitions requested; specify {} to {}", name,
+                             partitions, min, kPartitionsMax));
   }
   return {};
 }
@@ -235,7 +235,7 @@ Status Log::alter_topic(const std::string& name, const TopicConfig& set,
   std::vector<std::string> problems;
   for (const std::string& key : remove) {
     if (set.contains(key)) {
-      problems.push_back(fmt::format("{} is to be set and to be removed; choose one", key));
+      problems.push_back(fmt::format("{} is both set and removed; choose one", key));
     }
     config.erase(key);
   }

@@ -214,7 +214,7 @@ class Sink final : public RecordSink {
     const Opened& opened = topics_[place.first];
     if (log_.find_topic(opened.name, opened.id) == nullptr) {
       return Error(Errc::kUnknownTopic,
-                   fmt::format("topic {} with id {} was deleted; open it again if it was made anew",
+                   fmt::format("topic {} with id {} was deleted; open it again if it was recreated",
                                opened.name, opened.id.to_string()));
     }
     return log_.partition({opened.name, place.second});

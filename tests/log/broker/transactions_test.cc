@@ -393,7 +393,7 @@ TEST_F(TransactionsTest, WarnsOfAMemoryTopicOnce) {
   ASSERT_TRUE(transactions().end("tx", producer, true).ok());
   int lines = 0;
   for (const auto& [level, line] : diagnostics.lines()) {
-    lines += line.find("not against a power cut topic=fast") != std::string::npos ? 1 : 0;
+    lines += line.find("not across a power failure topic=fast") != std::string::npos ? 1 : 0;
   }
   EXPECT_EQ(lines, 1);
   EXPECT_EQ(offsets({"fast", PartitionId(1)}).last_stable, Offset(2));

@@ -83,7 +83,7 @@ TEST(TransactionCoordinator, AProducerThatGoesOnKeepsItsIdAndIsAnsweredTheSameTw
   EXPECT_EQ(world.init("tx").producer, pair_of(0, 2));
   const TransactionAnswer zombie = world.init("tx", 60'000, pair_of(0, 1));
   EXPECT_EQ(zombie.code, Code::kProducerFenced);
-  EXPECT_THAT(zombie.message, HasSubstr("epoch 1 of producer 0 is not the present epoch 2"));
+  EXPECT_THAT(zombie.message, HasSubstr("epoch 1 of producer 0 is not the current epoch 2"));
   EXPECT_EQ(world.init("tx", 60'000, pair_of(9, 0)).code, Code::kProducerFenced);
 }
 
@@ -288,7 +288,7 @@ TEST(TransactionCoordinator, RefusesMoreIdsThanItsBound) {
   world.init("b");
   const TransactionAnswer third = world.init("c");
   EXPECT_EQ(third.code, Code::kPolicyViolation);
-  EXPECT_THAT(third.message, HasSubstr("the bound is 2"));
+  EXPECT_THAT(third.message, HasSubstr("the limit is 2"));
   EXPECT_EQ(world.init("a").code, Code::kNone);
 }
 

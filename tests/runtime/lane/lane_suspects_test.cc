@@ -328,7 +328,7 @@ TEST(Lanes, T6_ARecordThatEndedThreeProcessesIsADeadLetter) {
   EXPECT_EQ(letter.reason, DeadLetterReason::kCrashLoop);
   EXPECT_EQ(dead_letter_reason_name(letter.reason), "crash_loop");
   EXPECT_EQ(letter.attempts, 3U);
-  EXPECT_THAT(letter.cause, ::testing::HasSubstr("ended 3 times"));
+  EXPECT_THAT(letter.cause, ::testing::HasSubstr("crashed 3 times"));
   next.engine.answer_letters(true);
   EXPECT_EQ(next.run_all(), (Names{"a/2"}));
   EXPECT_EQ(next.commit_value(), Offset(3));

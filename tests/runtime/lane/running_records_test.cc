@@ -142,10 +142,10 @@ TEST(RunningRecords, ReplacesWhatItCannotReadAndSaysSo) {
   std::string later = good;
   later[7] = '2';
   const std::map<std::string, std::string> damaged = {
-      {"", "does not begin"},
-      {std::string(100, 'x'), "does not begin"},
-      {good.substr(0, 500), "no 1024"},
-      {bad_slot, "names no offset"},
+      {"", "header is invalid"},
+      {std::string(100, 'x'), "header is invalid"},
+      {good.substr(0, 500), "does not match 1024"},
+      {bad_slot, "invalid offset"},
       {later, "version"},
   };
   for (const auto& [bytes, reason] : damaged) {
