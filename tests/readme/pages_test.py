@@ -1,0 +1,72 @@
+"""Links, anchors, repository paths and source excerpts in the Markdown pages are valid."""
+
+import re
+import unittest
+
+import manual
+from manual import ROOT
+
+LINK = re.compile(r"\]\(([^)#\s]*)(?:#([^)]*))?\)")
+INLINE_CODE = re.compile(r"`[^`\n]*`")
+PATH = re.compile(
+    r"(?<![\w/-])(?:\./)?((?:scripts|docs|cmake|tests)/[\w./-]+\w"
+    r"|(?:runtime|log|state|operators|apps|bench)/[\w/]+\.(?:h|cc|proto)\b)"
+)
+
+
+def anchors(page):
+    headings = re.findall(r"^#+ (.*)", manual.prose(page), re.MULTILINE)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links(page):
+    for path, anchor in LINK.findall(INLINE_CODE.sub("", manual.prose(page))):
+        if "://" not in path:
+            yield ((page.parent / path).resolve() if path else page), anchor
+
+
+def unindented(text):
+    return "\n".join(line.strip() for line in text.splitlines())
+
+
+class Pages(unittest.TestCase):
+    maxDiff = None
+
+    def test_links_and_anchors_exist(self):
+        broken = [
+            f"{page.relative_to(ROOT)}: {target.name}#{anchor}"
+            for page in manual.all_pages()
+            for target, anchor in links(page)
+            if not target.exists() or (anchor and anchor not in anchors(target))
+        ]
+        self.assertEqual(broken, [])
+
+    def test_readme_links_to_every_page(self):
+        linked = {target for target, _ in links(ROOT / "README.md")}
+        self.assertEqual([page.name for page in (ROOT / "docs").glob("*.md") if page not in linked], [])
+
+    def test_named_paths_exist(self):
+        missing = [
+            f"{page.relative_to(ROOT)}: {name}"
+            for page in manual.all_pages()
+            for name in PATH.findall(page.read_text(encoding="utf-8"))
+            if not any(ROOT.glob(f"{name}*"))
+        ]
+        self.assertEqual(missing, [])
+
+    def test_excerpts_match_their_files(self):
+        for page in manual.manual_pages():
+            for block in manual.blocks(page):
+                if block.mode.startswith("file="):
+                    with self.subTest(page=page.name, line=block.line):
+                        source = (ROOT / block.mode.removeprefix("file=")).read_text(encoding="utf-8")
+                        self.assertIn(unindented(block.code), unindented(source))
+
+    def test_no_other_fence_hides_code_from_the_compiler(self):
+        for page in manual.manual_pages():
+            for block in manual.blocks(page):
+                self.assertNotIn(block.language.lower(), ("c++", "cc", "cxx"), f"{page.name}:{block.line}: use cpp")
+
+
+if __name__ == "__main__":
+    unittest.main()
