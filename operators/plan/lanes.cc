@@ -45,8 +45,8 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
   }
   if (options.processing_guarantee != ProcessingGuarantee::kAtLeastOnce) {
     mistake(
-        fmt::format("lanes '{}' have processing.guarantee=exactly_once_v2, and what follows in the "
-                    "topology is at least once: choose at_least_once, or a SessionProcessor",
+        fmt::format("lanes '{}' have processing.guarantee=exactly_once_v2 in their own options: "
+                    "set processing.guarantee on the application instead",
                     name));
   }
   const PlanNode& from = plan_->nodes[parent];
@@ -57,7 +57,7 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
   plan_->nodes[node].kind = NodeKind::kLanes;
   plan_->nodes[node].lanes = std::move(stage);
   const std::string topic = fmt::format("{}-repartition", name);
-  declare_repartition(topic, false, 0);
+  declare_repartition(topic, false, 0, behind.layout);
   add_internal_sink(topic + "-sink", topic, node, behind);
   return add_internal_source(topic + "-source", topic, behind.source);
 }

@@ -19,6 +19,9 @@ struct PlanStore {
   std::string name;
   TypeInfo key;
   TypeInfo value;
+  RecordLayout layout = {};
+  // Entries have the keys of the input records. False if a processor chooses the keys.
+  bool is_keyed_by_record = true;
 };
 
 // One node of the logical plan. Topics are named as in describe(): internal ones without the
@@ -47,6 +50,7 @@ struct PlanNode {
 struct RepartitionTopic {
   std::string name;             // "<x>-repartition"
   std::int32_t partitions = 0;  // 0: derived from the upstream topics
+  RecordLayout layout = {};
 };
 
 // Nodes that run in one task; those of lanes in a session processor: a source, the lanes
@@ -66,6 +70,7 @@ struct Plan {
   std::vector<PlanStore> stores;
   std::vector<RepartitionTopic> repartition_topics;
   std::vector<SubTopology> sub_topologies;
+  std::vector<StateUpgrade> upgrades;
 
   bool is_repartition_topic(std::string_view topic) const;
   const PlanStore* find_store(std::string_view name) const;  // null when there is none

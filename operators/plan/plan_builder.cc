@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
+#include <weir/operators/lanes.h>
 #include <weir/operators/topic.h>
 #include <weir/runtime/assert.h>
 
@@ -167,7 +168,7 @@ NodeId PlanBuilder::add_internal_sink(std::string name, const std::string& topic
 }
 
 void PlanBuilder::declare_repartition(const std::string& topic, bool generated,
-                                      std::int32_t partitions) {
+                                      std::int32_t partitions, const RecordLayout& layout) {
   if (generated && require_names_) {
     mistake(
         fmt::format("repartition topic '{}' has a generated name: name the repartition, the "
@@ -177,7 +178,7 @@ void PlanBuilder::declare_repartition(const std::string& topic, bool generated,
   if (plan_->is_repartition_topic(topic)) {
     mistake(fmt::format("two repartition topics are named '{}'", topic));
   }
-  plan_->repartition_topics.push_back({topic, partitions});
+  plan_->repartition_topics.push_back({topic, partitions, layout});
 }
 
 NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
@@ -193,7 +194,7 @@ NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
     filter_name = topic + "-filter";
     source_name = topic + "-source";
   }
-  declare_repartition(topic, generated, partitions);
+  declare_repartition(topic, generated, partitions, factories.layout);
   const NodeId filter =
       add_node({parent}, std::move(filter_name), std::make_shared<const PassFactory>());
   add_internal_sink(std::move(sink_name), topic, filter, factories);
@@ -250,7 +251,7 @@ void PlanBuilder::add_store(NodeId node, const std::string& name, const StoreDec
   if (plan_->find_store(name) != nullptr) {
     mistake(fmt::format("store '{}' is used by two operators", name));
   }
-  plan_->stores.push_back({name, store.key, store.value});
+  plan_->stores.push_back({name, store.key, store.value, store.layout});
   plan_->nodes[node].stores.push_back(name);
 }
 
@@ -260,6 +261,7 @@ void PlanBuilder::connect_store(NodeId node, const StoreDeclaration& store) {
   const PlanStore* present = plan_->find_store(name);
   if (present == nullptr) {
     add_store(node, name, store, false);
+    plan_->stores.back().is_keyed_by_record = false;
     return;
   }
   if (present->key.id != store.key.id || present->value.id != store.value.id) {
@@ -313,7 +315,7 @@ NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclar
 // Kept in a store if it was given a name, else only if something asks for old values.
 void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDeclaration& store) {
   if (store.name.empty()) {
-    plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value};
+    plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value, store.layout};
   } else {
     add_store(node, name, store, false);
   }
@@ -363,7 +365,7 @@ bool PlanBuilder::request_old_values(NodeId node, Materialize materialize) {
       return false;
     }
     const PlanStore store = *table.deferred_store;
-    add_store(node, store.name, {store.name, store.key, store.value}, true);
+    add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
   } else if (table.stores.empty()) {
     for (const NodeId parent : table.parents) {
       if (!request_old_values(parent, materialize)) {
@@ -401,7 +403,7 @@ NodeId PlanBuilder::add_table_aggregation(GroupId group, bool is_reduce,
   } else {
     const bool named = !grouped.name.empty();
     const std::string topic = fmt::format("{}-repartition", named ? grouped.name : name);
-    declare_repartition(topic, !named && generated, 0);
+    declare_repartition(topic, !named && generated, 0, repartition.layout);
     add_internal_sink(std::move(sink_name), topic, grouped.parent, repartition);
     parent = add_internal_source(std::move(source_name), topic, repartition.source);
     if (named) {
@@ -411,6 +413,40 @@ NodeId PlanBuilder::add_table_aggregation(GroupId group, bool is_reduce,
   const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
   add_store(node, name, store, generated);
   return node;
+}
+
+void PlanBuilder::add_upgrade(StateUpgrade upgrade) {
+  WEIR_ASSERT(!built_);
+  const bool is_ambiguous = upgrade.from_layout == upgrade.to_layout ||
+                            std::ranges::any_of(plan_->upgrades, [&](const StateUpgrade& other) {
+                              return other.name == upgrade.name &&
+                                     other.is_lanes == upgrade.is_lanes &&
+                                     other.from_layout == upgrade.from_layout;
+                            });
+  if (is_ambiguous) {
+    mistake(
+        fmt::format("upgrade of '{}': two of its types have the layout {}; declare a higher "
+                    "`static constexpr int kSerdeVersion` in the newer type",
+                    upgrade.name, upgrade.from_layout));
+  }
+  plan_->upgrades.push_back(std::move(upgrade));
+}
+
+void PlanBuilder::check_upgrades() {
+  for (const StateUpgrade& upgrade : plan_->upgrades) {
+    const auto is_store = [&](const PlanStore& store) {
+      return store.name == upgrade.name && store.layout.value == upgrade.to_layout;
+    };
+    const auto is_lanes = [&](const PlanNode& node) {
+      return node.lanes != nullptr && node.name == upgrade.name &&
+             node.lanes->state_layout == upgrade.to_layout;
+    };
+    if (upgrade.is_lanes ? std::ranges::none_of(plan_->nodes, is_lanes)
+                         : std::ranges::none_of(plan_->stores, is_store)) {
+      mistake(fmt::format("upgrade of '{}': no operator keeps state with this name and the type {}",
+                          upgrade.name, upgrade.to_layout));
+    }
+  }
 }
 
 void PlanBuilder::rename(NodeId node, std::string_view name) {
@@ -424,6 +460,7 @@ std::shared_ptr<const Plan> PlanBuilder::build() {
   built_ = true;
   separate_lanes();
   shorten_lanes();
+  check_upgrades();
   std::map<std::string_view, NodeId> names;
   for (NodeId id = 0; id < plan_->nodes.size(); ++id) {
     if (!names.emplace(plan_->nodes[id].name, id).second) {

@@ -2,6 +2,7 @@
 #include <weir/state/serde.h>
 
 #include <fmt/core.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -19,6 +20,66 @@ Error unexpected_null(std::string_view type) {
                fmt::format("serde {} cannot read null; use std::optional for values that may be "
                            "absent",
                            type));
+}
+
+Error malformed_value(std::string_view type, ByteView bytes) {
+  return Error(
+      Errc::kCorrupt,
+      fmt::format("{} bytes are not a valid {}; was the topic or store written with another type?",
+                  bytes.size(), type));
+}
+
+void throw_serde_error(const std::string& message) {
+  throw SerdeError(message);
+}
+
+std::string named_layout(std::string_view serde_name) {
+  for (const std::string_view kafka :
+       {"string", "bytes", "short", "integer", "long", "float", "double"}) {
+    if (serde_name == kafka) {
+      return std::string(serde_name);
+    }
+  }
+  std::string escaped;
+  for (const char c : serde_name) {
+    if (c <= ' ' || c > '~' || std::string_view("<>,@%").find(c) != std::string_view::npos) {
+      escaped += fmt::format("%{:02x}", static_cast<unsigned char>(c));
+    } else {
+      escaped += c;
+    }
+  }
+  return compose_layout("custom", {escaped});
+}
+
+std::string compose_layout(std::string_view name, const std::vector<std::string>& arguments) {
+  return fmt::format("{}<{}>", name, fmt::join(arguments, ","));
+}
+
+Result<bool> DefaultSerde<bool>::read(ByteView bytes) {
+  if (bytes.size() != 1 || (bytes.front() != '\0' && bytes.front() != '\1')) {
+    return malformed_value(kName, bytes);
+  }
+  return bytes.front() == '\1';
+}
+
+void append_element(NullableBytes element, std::string& out) {
+  write_length(element.is_null() ? 0 : element.size() + 1, out);
+  if (!element.is_null()) {
+    out += element.view();
+  }
+}
+
+Result<NullableBytes> take_element(ByteView& rest) {
+  std::uint64_t length = 0;
+  const char* const end = rest.data() + rest.size();
+  const char* const data = read_uvarint64(rest.data(), end, &length);
+  if (data == nullptr || length > static_cast<std::uint64_t>(end - data) + 1) {
+    return malformed_value("element of a vector, map or pair", rest);
+  }
+  const NullableBytes element =
+      length == 0 ? NullableBytes() : NullableBytes(ByteView(data, length - 1));
+  rest = ByteView(data + element.size(), end);
+  return element;
 }
 
 void write_length(std::size_t length, std::string& out) {

@@ -87,7 +87,6 @@ concept CanForward = requires(C context, R record) { context.forward(record); };
 // ---- streams -----------------------------------------------------------------------------------
 
 using Lines = Stream<Text, Text>;
-using Opaque = Stream<Text, NoSerde>;
 
 static_assert(CanFlatMap<Lines, std::vector<Pair<Long>> (*)(const Text&)>);
 static_assert(!CanFlatMap<Lines, std::vector<Text> (*)(const Text&)>, "elements are no pairs");
@@ -110,15 +109,12 @@ static_assert(!CanBranch<BranchedStream<Text, Text>, bool (*)(const Long&)>, "an
 static_assert(CanChoose<Lines, Text (*)(const Text&)>);
 static_assert(CanChoose<Lines, const char* (*)(const Text&, const Text&)>);
 static_assert(!CanChoose<Lines, Long (*)(const Text&)>, "no topic name");
-static_assert(!CanChoose<Opaque, Text (*)(const NoSerde&)>, "a value without serde");
 static_assert(CanRepartition<Lines>);
-static_assert(!CanRepartition<Opaque>, "a value without serde");
 
 static_assert(CanToTable<Lines, KvStore<Text, Text>>);
 static_assert(CanToTable<Stream<Text, MaybeText>, KvStore<Text, Text>>, "nulls delete");
 static_assert(!CanToTable<Lines, KvStore<Text, Long>>, "value types differ");
 static_assert(!CanToTable<Lines, KvStore<Long, Text>>, "key types differ");
-static_assert(!CanToPlainTable<Opaque>, "a value without serde");
 
 using Grouped = GroupedStream<Text, Text>;
 static_assert(CanReduce<Grouped, KvStore<Text, Text>, MaybeText (*)(const Text&, const Text&)>,
@@ -161,9 +157,6 @@ static_assert(!CanMerge<Lines, Rows>);
 static_assert(CanGroupBy<Rows, Pair<Long> (*)(const Text&)>);
 static_assert(CanGroupBy<Rows, std::optional<Pair<Long>> (*)(const Text&, const Text&)>);
 static_assert(!CanGroupBy<Rows, Text (*)(const Text&)>, "a row needs a key and a value");
-static_assert(!CanGroupBy<Rows, Pair<NoSerde> (*)(const Text&)>, "it goes through a topic");
-static_assert(!CanGroupBy<Rows, std::pair<NoSerde, Text> (*)(const Text&)>,
-              "a key without serde cannot be partitioned");
 
 using Groups = GroupedTable<Text, Long>;
 using Combine = Long (*)(const Long&, const Long&);

@@ -92,9 +92,6 @@ static_assert(!CanReduceInto<GroupedStream<Text, Text>, KvStore<Text, std::int64
               "the store has another value type");
 
 static_assert(IsTopic<Text, std::optional<Text>>);
-static_assert(!IsTopic<Text, NoSerde>, "no serde");
-static_assert(!IsTopic<NoSerde, Text>, "no serde");
-static_assert(!IsStore<Text, NoSerde>, "no serde");
 static_assert(!IsStore<Text, std::optional<Text>>, "an entry that is absent is not stored");
 
 using Length = std::size_t (*)(const Text&);
@@ -106,9 +103,6 @@ static_assert(!CanMapValues<Lines, OfLong>, "the function takes another type");
 static_assert(!CanMapValues<Stream<Text, std::optional<Text>>, Length>, "null is not handled");
 static_assert(CanMapValues<Stream<Text, std::optional<Text>>, OfMaybe>);
 static_assert(CanMapValues<Lines, ToNoSerde>);
-static_assert(!CanGroupBy<Lines, ToNoSerde>, "a key without serde cannot be partitioned");
-static_assert(!CanGroupByKey<Stream<Text, NoSerde>>,
-              "a value without serde cannot be repartitioned");
 static_assert(!CanFilter<Lines, ToNoSerde>, "no truth value");
 
 // ---- literal types -----------------------------------------------------------------------------

@@ -28,7 +28,6 @@ using Bot = decltype(kBot)::Context;
 
 // ---- programs that must not compile ------------------------------------------------------------
 
-struct NoSerde {};
 
 template <class S, class L, class F>
 concept CanRunInLanes = requires(S stream, L lanes, F handler) { stream.in_lanes(lanes, handler); };
@@ -56,10 +55,7 @@ static_assert(!CanRunInLanes<Stream<Text, Text>, decltype(kEcho), Handler>,
 static_assert(!CanRunInLanes<Stream<Text, Text>, decltype(kBot), WithoutOutcome>, "no outcome");
 static_assert(!CanRunInLanes<Stream<Text, Text>, decltype(kBot), ChangesItself>,
               "several threads call it at once");
-static_assert(!CanRunInLanes<Stream<Text, NoSerde>, decltype(kBot), Handler>, "no serde");
 static_assert(IsLanes<Text, std::optional<Text>, void>);
-static_assert(!IsLanes<Text, NoSerde, void>, "no serde");
-static_assert(!IsLanes<Text, Text, NoSerde>, "state without a serde");
 static_assert(HasState<Bot>);
 static_assert(!HasState<decltype(kEcho)::Context>, "these lanes keep nothing");
 static_assert(CanForward<Bot, Message>);

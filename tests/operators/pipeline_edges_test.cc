@@ -270,7 +270,7 @@ TEST(PipelineEdges, MistakesAreCollectedNotThrown) {
   copy.default_branch().to(kOut);
   split.branch([](const Text&) { return true; }).to(kOut);
   EXPECT_THAT(status_of(std::move(copies)).error().message(),
-              HasSubstr("branch() behind default_branch()"));
+              HasSubstr("branch() after default_branch()"));
 }
 
 }  // namespace

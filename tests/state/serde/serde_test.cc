@@ -82,12 +82,12 @@ class Closed {
 static_assert(Serdeable<std::string> && Serdeable<Bytes> && Serdeable<std::int16_t> &&
               Serdeable<std::int32_t> && Serdeable<std::int64_t> && Serdeable<float> &&
               Serdeable<double> && Serdeable<std::optional<std::int64_t>> && Serdeable<Money> &&
-              Serdeable<Order> && Serdeable<Item> && Serdeable<Sixteen> &&
+              Serdeable<Order> && Serdeable<Item> && Serdeable<Sixteen> && Serdeable<HoldsMap> &&
               Serdeable<google::protobuf::Struct>);
 static_assert(!Serdeable<Closed> && !Serdeable<Seventeen> && !Serdeable<HoldsPointer> &&
-              !Serdeable<HoldsMap> && !Serdeable<int*> && !Serdeable<const char*> &&
-              !Serdeable<std::vector<std::string>> && !Serdeable<std::map<int, int>> &&
-              !Serdeable<void*> && !Serdeable<unsigned> && !Serdeable<std::optional<Closed>>);
+              !Serdeable<int*> && !Serdeable<const char*> && !Serdeable<std::vector<Closed>> &&
+              !Serdeable<std::map<int, Closed>> && !Serdeable<void*> &&
+              !Serdeable<std::optional<Closed>>);
 static_assert(Serde<std::string>::kName == "string" && Serde<std::int64_t>::kName == "long" &&
               Serde<std::optional<std::int32_t>>::kName == "integer" &&
               Serde<Order>::kName == "aggregate");

@@ -40,9 +40,10 @@ class LaneContext;
 // Lanes of a topology: what their handlers forward, and what is kept of each session (void:
 // nothing). Names their group ("<application.id>-<name>") and internal topics. Immutable value
 // type.
-template <internal::NullableSerdeable KOut, internal::NullableSerdeable VOut, class State = void>
-  requires std::is_void_v<State> || Serdeable<State>
+template <class KOut, class VOut, class State = void>
 struct Lanes {
+  static_assert(internal::kRequireSerdes<KOut, VOut,
+                                         std::conditional_t<std::is_void_v<State>, Bytes, State>>);
   using Context = LaneContext<KOut, VOut, State>;
 
   std::string_view name;
@@ -146,6 +147,8 @@ struct LanesStage {
   std::function<Outcome(const SessionRecord&, SessionContext&, std::atomic<std::uint64_t>& dropped)>
       handler;
   std::string_view state_serde;  // empty: no state
+  std::string session_layout;
+  std::string state_layout;
 };
 
 template <class K, class V, class KOut, class VOut, class State, class F>
@@ -191,7 +194,9 @@ std::shared_ptr<const LanesStage> make_lanes_stage(SessionProcessorOptions optio
     return run_lane_handler<K, V, KOut, VOut, State>(handler, record, session, dropped);
   };
   if constexpr (!std::is_void_v<State>) {
-    stage->state_serde = Serde<State>::kName;
+    stage->state_serde = type_info<State>().serde;
+    stage->session_layout = layout_of<K>();
+    stage->state_layout = layout_of<State>();
   }
   return stage;
 }

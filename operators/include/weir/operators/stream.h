@@ -23,10 +23,12 @@ namespace internal {
 
 template <class K, class V>
 RepartitionFactories repartition_factories() {
+  static_assert(kRequireSerdes<K, V>);
   return {.make_sink = [](std::string topic) -> std::shared_ptr<const NodeFactory> {
             return std::make_shared<SinkFactory<K, V>>(std::move(topic), true);
           },
-          .source = std::make_shared<SourceFactory<K, V>>()};
+          .source = std::make_shared<SourceFactory<K, V>>(),
+          .layout = {layout_of<K>(), layout_of<V>()}};
 }
 
 // A stream of (K, V) may be written to a topic of the same types; an optional side may meet a plain
@@ -53,6 +55,8 @@ struct Repartitioned {
 // by the aggregation (null keys without a count where a repartition comes first).
 template <class K, class V>
 class GroupedStream {
+  static_assert(internal::kRequireSerdes<K, V>);
+
   using Key = internal::PlainOf<K>;
   using Value = internal::PlainOf<V>;
 
@@ -101,9 +105,7 @@ class GroupedStream {
   Table<Key, R> add(bool is_reduce, std::string_view store, Functions... functions) const {
     using Factory = internal::StoreNodeFactory<Node, K, V, Functions...>;
     return Table<Key, R>(
-        {plan_, plan_->add_aggregation(group_, is_reduce,
-                                       {store, internal::type_info<Key>(),
-                                        internal::type_info<internal::PlainOf<R>>()},
+        {plan_, plan_->add_aggregation(group_, is_reduce, internal::declare_store<Key, R>(store),
                                        internal::repartition_factories<K, V>(),
                                        std::make_shared<Factory>(std::move(functions)...))});
   }
@@ -212,8 +214,7 @@ class Stream {
 
   // Groups by a new key: the function's result, or nothing (std::optional) to drop the record.
   template <class F>
-    requires internal::RecordFunction<F, K, V> && internal::NullableSerdeable<Result<F>> &&
-             internal::NullableSerdeable<V>
+    requires internal::RecordFunction<F, K, V>
   GroupedStream<Result<F>, V> group_by(F function) const {
     const internal::Handle node =
         add<internal::SelectKeyNode<K, V, F>>("KSTREAM-KEY-SELECT-", std::move(function));
@@ -221,9 +222,7 @@ class Stream {
   }
 
   // Groups by the key that the records have.
-  GroupedStream<K, V> group_by_key() const
-    requires internal::NullableSerdeable<K> && internal::NullableSerdeable<V>
-  {
+  GroupedStream<K, V> group_by_key() const {
     return {handle_.plan, handle_.plan->add_group(handle_.node, key_changed_, false)};
   }
 
@@ -235,17 +234,11 @@ class Stream {
   Table<StoreK, V> to_table(KvStore<StoreK, StoreV> store) const {
     return add_to_table(store.name);
   }
-  Table<internal::PlainOf<K>, V> to_table() const
-    requires internal::NullableSerdeable<K> && internal::NullableSerdeable<V>
-  {
-    return add_to_table({});
-  }
+  Table<internal::PlainOf<K>, V> to_table() const { return add_to_table({}); }
 
   // Through an internal topic, so that all records of a key are on one partition again. Records
   // with a null key are dropped without a count.
-  Stream repartition(const Repartitioned& how = {}) const
-    requires internal::NullableSerdeable<K> && internal::NullableSerdeable<V>
-  {
+  Stream repartition(const Repartitioned& how = {}) const {
     return {{handle_.plan, handle_.plan->add_repartition(how.name, how.partitions, handle_.node,
                                                          internal::repartition_factories<K, V>())},
             false};
@@ -280,8 +273,7 @@ class Stream {
   // extractor, has_state) stays as it is. What follows reads what was forwarded from an internal
   // topic.
   template <class KOut, class VOut, class State, class F>
-    requires internal::LaneHandler<F, K, V, KOut, VOut, State> && internal::NullableSerdeable<K> &&
-             internal::NullableSerdeable<V>
+    requires internal::LaneHandler<F, K, V, KOut, VOut, State>
   Stream<KOut, VOut> in_lanes(Lanes<KOut, VOut, State> lanes, SessionProcessorOptions options,
                               F handler) const {
     return {
@@ -293,8 +285,7 @@ class Stream {
         false};
   }
   template <class KOut, class VOut, class State, class F>
-    requires internal::LaneHandler<F, K, V, KOut, VOut, State> && internal::NullableSerdeable<K> &&
-             internal::NullableSerdeable<V>
+    requires internal::LaneHandler<F, K, V, KOut, VOut, State>
   Stream<KOut, VOut> in_lanes(Lanes<KOut, VOut, State> lanes, F handler) const {
     return in_lanes(lanes, SessionProcessorOptions{}, std::move(handler));
   }
@@ -312,9 +303,9 @@ class Stream {
   // task.
   template <class F>
     requires internal::RecordFunction<F, K, V> &&
-             std::convertible_to<internal::ResultOf<F, K, V>, std::string> &&
-             internal::NullableSerdeable<K> && internal::NullableSerdeable<V>
+             std::convertible_to<internal::ResultOf<F, K, V>, std::string>
   void to(F choose, std::string_view name = {}) const {
+    static_assert(internal::kRequireSerdes<K, V>);
     internal::TopicChooser<K, V> chooser = [choose = std::move(choose)](
                                                const K* key, const V& value,
                                                const internal::Flow& flow) mutable -> std::string {
@@ -347,19 +338,17 @@ class Stream {
     using Factory = internal::ProcessorFactory<Node, K, V, F>;
     const internal::NodeId node = handle_.plan->add_processor(
         prefix, {handle_.node}, std::make_shared<Factory>(std::move(supply)));
-    (handle_.plan->connect_store(node, {stores.name, internal::type_info<typename Stores::Key>(),
-                                        internal::type_info<typename Stores::Value>()}),
+    (handle_.plan->connect_store(
+         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(stores.name)),
      ...);
     return {handle_.plan, node};
   }
   Table<internal::PlainOf<K>, V> add_to_table(std::string_view store) const {
     return Table<internal::PlainOf<K>, V>(
-        {handle_.plan,
-         handle_.plan->add_to_table(handle_.node, key_changed_,
-                                    {store, internal::type_info<internal::PlainOf<K>>(),
-                                     internal::type_info<internal::PlainOf<V>>()},
-                                    internal::repartition_factories<K, V>(),
-                                    std::make_shared<internal::TableInputFactory<K, V>>())});
+        {handle_.plan, handle_.plan->add_to_table(
+                           handle_.node, key_changed_, internal::declare_store<K, V>(store),
+                           internal::repartition_factories<K, V>(),
+                           std::make_shared<internal::TableInputFactory<K, V>>())});
   }
   static void rename(const internal::Handle& node, std::string_view name) {
     if (!name.empty()) {
@@ -391,7 +380,7 @@ class BranchedStream {
     requires internal::Predicate<F, K, V>
   Stream<K, V> branch(F predicate, std::string_view name = {}) {
     if (branches_->has_default) {
-      handle_.plan->mistake("branch() behind default_branch()");
+      handle_.plan->mistake("branch() after default_branch()");
     }
     branches_->predicates.push_back(
         [predicate = std::move(predicate)](const K* key, const V& value,

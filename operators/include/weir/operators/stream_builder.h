@@ -74,8 +74,7 @@ class StreamBuilder {
                                   internal::type_info<K>(),
                                   internal::type_info<Value>(),
                                   std::make_shared<internal::SourceFactory<K, Value>>()},
-                                 {store.name, internal::type_info<internal::PlainOf<K>>(),
-                                  internal::type_info<internal::PlainOf<V>>()},
+                                 internal::declare_store<K, V>(store.name),
                                  std::make_shared<internal::TableInputFactory<K, Value>>())});
   }
   // Kept in a store (with a generated name: Options::require_names) only if an operator behind it
@@ -83,6 +82,23 @@ class StreamBuilder {
   template <class K, class V>
   auto table_from(Topic<K, V> topic) {
     return table_from(topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>>{});
+  }
+
+  // Converts a store that an earlier version of the program filled with values of type Old.
+  // `function` takes an Old and returns a V or a Result<V>; it may be called more than once for a
+  // value. App::start() converts the store if its recorded type is Old, and changes nothing if a
+  // value fails. Declare one upgrade for each earlier type (docs/upgrading.md).
+  template <class Old, class K, class V, std::invocable<const Old&> F>
+  void upgrade(KvStore<K, V> store, F function) {
+    plan_->add_upgrade(internal::declare_upgrade<Old, V>(store.name, std::move(function)));
+  }
+  // The same for the session state of lanes.
+  template <class Old, class KOut, class VOut, class State, std::invocable<const Old&> F>
+  void upgrade(Lanes<KOut, VOut, State> lanes, F function) {
+    internal::StateUpgrade declared =
+        internal::declare_upgrade<Old, State>(lanes.name, std::move(function));
+    declared.is_lanes = true;
+    plan_->add_upgrade(std::move(declared));
   }
 
   // The handles must not be used afterwards.

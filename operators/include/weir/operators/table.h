@@ -78,8 +78,7 @@ class Table {
   // also for either half) to leave the row out. It runs on the old and on the new value of a
   // change, so it must depend on its arguments alone. Always through a repartition topic.
   template <class F>
-    requires internal::Regrouper<F, K, Value> && Serdeable<internal::RegroupedKey<F, K, Value>> &&
-             Serdeable<internal::RegroupedValue<F, K, Value>>
+    requires internal::Regrouper<F, K, Value>
   GroupedTable<internal::RegroupedKey<F, K, Value>, internal::RegroupedValue<F, K, Value>> group_by(
       F function) const {
     using Node = internal::RegroupNode<K, Value, F>;
@@ -102,20 +101,18 @@ class Table {
     using Factory = internal::TableFunctionFactory<Node, K, Value, Value, F>;
     return Table<K, std::optional<Value>>(
         {handle_.plan,
-         handle_.plan->add_table_filter(
-             handle_.node, {store, internal::type_info<K>(), internal::type_info<Value>()},
-             std::make_shared<Factory>(std::move(function)))});
+         handle_.plan->add_table_filter(handle_.node, internal::declare_store<K, Value>(store),
+                                        std::make_shared<Factory>(std::move(function)))});
   }
   template <class F>
   Table<K, Mapped<F>> add_map_values(F function, std::string_view store) const {
     using Result = MappedPlain<F>;
     using Node = internal::TableMapValuesNode<K, Value, Result, F>;
     using Factory = internal::TableFunctionFactory<Node, K, Value, Result, F>;
-    return Table<K, Mapped<F>>(
-        {handle_.plan, handle_.plan->add_table_processor(
-                           "KTABLE-MAPVALUES-", handle_.node,
-                           {store, internal::type_info<K>(), internal::type_info<Result>()},
-                           std::make_shared<Factory>(std::move(function)))});
+    return Table<K, Mapped<F>>({handle_.plan, handle_.plan->add_table_processor(
+                                                  "KTABLE-MAPVALUES-", handle_.node,
+                                                  internal::declare_store<K, Result>(store),
+                                                  std::make_shared<Factory>(std::move(function)))});
   }
 
   internal::Handle handle_;
@@ -126,6 +123,8 @@ class Table {
 // aggregates are seen without it.
 template <class K, class V>
 class GroupedTable {
+  static_assert(internal::kRequireSerdes<K, V>);
+
  public:
   GroupedTable(std::shared_ptr<internal::PlanBuilder> plan, internal::GroupId group)
       : plan_(std::move(plan)), group_(group) {}  // for the library
@@ -176,11 +175,13 @@ class GroupedTable {
         .make_sink = [](std::string topic) -> internal::FactoryPtr {
           return std::make_shared<internal::ChangeSinkFactory<K, V>>(std::move(topic));
         },
-        .source = std::make_shared<internal::ChangeSourceFactory<K, V>>()};
+        .source = std::make_shared<internal::ChangeSourceFactory<K, V>>(),
+        .layout = {internal::layout_of<K>(),
+                   internal::compose_layout("change", {internal::layout_of<V>()})}};
     return Table<K, std::optional<A>>(
-        {plan_, plan_->add_table_aggregation(
-                    group_, is_reduce, {store, internal::type_info<K>(), internal::type_info<A>()},
-                    repartition, std::make_shared<Factory>(std::move(policy)))});
+        {plan_,
+         plan_->add_table_aggregation(group_, is_reduce, internal::declare_store<K, A>(store),
+                                      repartition, std::make_shared<Factory>(std::move(policy)))});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;

@@ -25,8 +25,10 @@ inline constexpr std::string_view kNameTableFull = "(name table full)";
 // stream; with plain V, records with a null value are dropped and counted at the source. A plain K
 // lets null keys pass through functions that do not take the key (docs/operators.md, "Nulls").
 // Immutable value type.
-template <internal::NullableSerdeable K, internal::NullableSerdeable V>
+template <class K, class V>
 struct Topic {
+  static_assert(internal::kRequireSerdes<K, V>);
+
   using Key = K;
   using Value = V;
 
@@ -40,9 +42,11 @@ struct Topic {
 // A key-value store and the types of its entries: names the operator's state, its changelog
 // ("<application.id>-<name>-changelog") and, where the key was changed, its repartition topic.
 // Immutable value type.
-template <internal::NullableSerdeable K, internal::NullableSerdeable V>
+template <class K, class V>
   requires(!internal::kIsOptional<K> && !internal::kIsOptional<V>)
 struct KvStore {
+  static_assert(internal::kRequireSerdes<K, V>);
+
   using Key = K;
   using Value = V;
 

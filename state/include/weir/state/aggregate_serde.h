@@ -18,7 +18,7 @@ namespace weir {
 //   struct Order { std::string item; std::int64_t cents; std::optional<std::string> note; };
 //
 // Format (docs/formats/serde.md): 0x01, then the members in order. Adding, removing or reordering
-// members changes the format: specialise Serde for a type that must evolve, or use protobuf.
+// members changes the format: docs/upgrading.md explains how to convert stored state.
 
 namespace internal {
 
@@ -242,6 +242,35 @@ bool read_member(MemberReader& in, T& value) {
   }
 }
 
+template <class T>
+std::string member_layout();
+
+template <class T>
+std::string members_layout(std::string_view name) {
+  return [name]<class... Members>(std::type_identity<std::tuple<Members&...>> /*members*/) {
+    return compose_layout(name, {member_layout<Members>()...});
+  }(std::type_identity<decltype(members_of(std::declval<T&>()))>());
+}
+
+// Follows the cases of write_member().
+template <class T>
+std::string member_layout() {
+  if constexpr (std::is_enum_v<T>) {
+    return member_layout<std::underlying_type_t<T>>();
+  } else if constexpr (std::is_arithmetic_v<T>) {
+    return std::string(number_name<T>());
+  } else if constexpr (std::is_same_v<T, std::string> || std::is_same_v<T, Bytes>) {
+    return layout_of<T>();
+  } else if constexpr (kIsOptional<T> || kIsVector<T>) {
+    return compose_layout(kIsOptional<T> ? "optional" : "list",
+                          {member_layout<typename T::value_type>()});
+  } else if constexpr (OwnSerde<T>) {
+    return compose_layout("serde", {layout_of<T>()});
+  } else {
+    return members_layout<T>("struct").append(version_suffix<T>());
+  }
+}
+
 }  // namespace internal
 
 template <class T>
@@ -252,6 +281,8 @@ struct Serde<T> {
   static constexpr std::string_view kName = "aggregate";
   static constexpr bool kIsAggregate = true;
   static constexpr char kFormat = 1;
+
+  static std::string type_layout() { return internal::members_layout<T>(kName); }
 
   static void write(const T& value, std::string& out) {
     out.push_back(kFormat);

@@ -16,7 +16,8 @@ concept ProtobufMessage =
     std::is_default_constructible_v<T>;
 
 namespace internal {
-// Deterministic (map fields in key order), so that equal messages are equal keys.
+// Deterministic within one binary only, so messages are unsuitable as keys of stored data.
+// Throws SerdeError, leaving `out` unchanged, if the message could not be parsed again.
 void write_protobuf(const google::protobuf::MessageLite& message, std::string& out);
 // Errors: kCorrupt, names the message type.
 Status read_protobuf(ByteView bytes, google::protobuf::MessageLite& message);
@@ -26,6 +27,9 @@ Status read_protobuf(ByteView bytes, google::protobuf::MessageLite& message);
 template <ProtobufMessage T>
 struct Serde<T> {
   static constexpr std::string_view kName = "protobuf";
+  static std::string type_layout() {
+    return internal::compose_layout(kName, {std::string(T().GetTypeName())});
+  }
   static void write(const T& value, std::string& out) { internal::write_protobuf(value, out); }
   static Result<T> read(ByteView bytes) {
     T message;

@@ -5,15 +5,24 @@
 #include <weir/runtime/result.h>
 
 #include <bit>
+#include <chrono>
 #include <concepts>
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace weir {
+
+namespace internal {
+template <class T>
+struct DefaultSerde;
+}  // namespace internal
 
 // How a type becomes bytes: by type, never by argument. Specialise it for a type of your own:
 //
@@ -23,14 +32,23 @@ namespace weir {
 //     static Result<Money> read(ByteView bytes);                     // kCorrupt when it is none
 //   };
 //
-// kName is recorded in an application's plan, so that tools can decode its stores. A type without a
-// serde does not compile where it meets a topic or a store. Built in: std::string ("string"), Bytes
-// ("bytes"), std::int16_t/int32_t/int64_t ("short", "integer", "long"), float and double, all as
-// Kafka's big-endian serializers write them; std::optional<T> for nullable values; plain aggregates
-// (a format byte, then their members; <weir/state/aggregate_serde.h>); protobuf messages
-// (<weir/state/protobuf_serde.h>). Layouts: docs/formats/serde.md.
+// Built in: std::string, Bytes, bool, integers, float, double, system_clock time points, and
+// std::optional, std::vector, std::map and std::pair of types with a serde. Plain structs, JSON and
+// protobuf each have a header: <weir/state/aggregate_serde.h>, json_serde.h and protobuf_serde.h.
+// Byte layouts: docs/formats/serde.md.
+//
+// An application records the types of its state and compares them when it starts. Declare
+// `static constexpr int kSerdeVersion = 2;` in the type or its Serde when the meaning of the bytes
+// changes but kName and the member types do not (docs/upgrading.md).
 template <class T>
-struct Serde;
+struct Serde : internal::DefaultSerde<T> {};
+
+// Thrown by Serde<T>::write, which has no return value, for a value that could not be read back.
+// Pipelines and sessions treat it like an exception from a user's function.
+class SerdeError : public std::invalid_argument {
+ public:
+  using std::invalid_argument::invalid_argument;
+};
 
 template <class T>
 concept Serdeable = requires(const T& value, std::string& out, ByteView bytes) {
@@ -64,6 +82,8 @@ namespace internal {
 // "a long is 8 bytes, these are 5"
 Error wrong_size(std::string_view type, std::size_t expected, std::size_t actual);
 Error unexpected_null(std::string_view type);
+Error malformed_value(std::string_view type, ByteView bytes);
+[[noreturn]] void throw_serde_error(const std::string& message);
 
 template <class T, class Bits>
 struct FixedSerde {
@@ -164,5 +184,198 @@ Result<T> read_nullable(NullableBytes bytes) {
   }
   return Serde<T>::read(bytes.view());
 }
+
+namespace internal {
+
+// The compiler's message names T.
+template <class T>
+constexpr bool require_serde() {
+  constexpr bool kHasSerde = Serdeable<T>;
+  static_assert(kHasSerde,
+                "weir::Serde<T> is missing: include <weir/state/aggregate_serde.h> for a plain "
+                "struct, or specialise weir::Serde<T>");
+  return true;
+}
+
+std::string named_layout(std::string_view serde_name);
+
+// "@2" if T declares version 2. Version 1 is the default and is omitted.
+template <class T>
+std::string version_suffix() {
+  if constexpr (requires { T::kSerdeVersion; }) {
+    return T::kSerdeVersion == 1 ? "" : std::string("@").append(std::to_string(T::kSerdeVersion));
+  } else {
+    return {};
+  }
+}
+
+// The fingerprint of a type's bytes, such as "aggregate<long,string>@2" (docs/formats/serde.md).
+// Empty for a type without a serde.
+template <class T>
+std::string layout_of() {
+  if constexpr (!Serdeable<T>) {
+    return {};
+  } else if constexpr (kIsOptional<T>) {
+    return layout_of<typename T::value_type>();
+  } else if constexpr (requires { Serde<T>::type_layout(); }) {
+    return Serde<T>::type_layout().append(version_suffix<T>()).append(version_suffix<Serde<T>>());
+  } else {
+    return named_layout(Serde<T>::kName)
+        .append(version_suffix<T>())
+        .append(version_suffix<Serde<T>>());
+  }
+}
+
+// "name<a,b>"
+std::string compose_layout(std::string_view name, const std::vector<std::string>& arguments);
+
+// Kafka's name for the type if Kafka has a serializer for it.
+template <class T>
+constexpr std::string_view number_name() {
+  constexpr std::string_view kSigned[] = {"int8", "short", "integer", "long"};
+  constexpr std::string_view kUnsigned[] = {"uint8", "uint16", "uint32", "uint64"};
+  if constexpr (std::is_same_v<T, bool>) {
+    return "bool";
+  } else if constexpr (std::is_floating_point_v<T>) {
+    return sizeof(T) == sizeof(float) ? "float" : "double";
+  } else {
+    return (std::is_signed_v<T> ? kSigned : kUnsigned)[std::countr_zero(sizeof(T))];
+  }
+}
+
+// The serdes below are bases of the primary template, so any specialisation of Serde in a program
+// takes precedence. This one has no kName: it only replaces follow-up errors with one assertion.
+template <class T>
+struct DefaultSerde {
+  template <class U>
+  static void write(const U& /*value*/, std::string& /*out*/) {
+    static_assert(require_serde<T>());
+  }
+  template <class U = T>
+  static Result<U> read(ByteView bytes) {
+    static_assert(require_serde<T>());
+    return malformed_value("none", bytes);
+  }
+};
+
+template <class T>
+  requires(std::is_integral_v<T> && sizeof(T) <= sizeof(std::int64_t))
+struct DefaultSerde<T> : FixedSerde<T, T> {
+  static constexpr std::string_view kName = number_name<T>();
+  static std::string type_layout() { return std::string(kName); }
+  static Result<T> read(ByteView bytes) { return FixedSerde<T, T>::read_as(kName, bytes); }
+};
+
+// BooleanSerializer
+template <>
+struct DefaultSerde<bool> {
+  static constexpr std::string_view kName = "bool";
+  static std::string type_layout() { return std::string(kName); }
+  static void write(bool value, std::string& out) { out.push_back(value ? '\1' : '\0'); }
+  static Result<bool> read(ByteView bytes);
+};
+
+// Ticks since the Unix epoch, as a long.
+template <std::signed_integral Rep, class Period>
+struct DefaultSerde<
+    std::chrono::time_point<std::chrono::system_clock, std::chrono::duration<Rep, Period>>> {
+  using Ticks = std::chrono::duration<Rep, Period>;
+  using Time = std::chrono::time_point<std::chrono::system_clock, Ticks>;
+  static constexpr std::string_view kName = "timestamp";
+  static std::string type_layout() {
+    return compose_layout(kName, {std::to_string(Period::num), std::to_string(Period::den)});
+  }
+  static void write(Time value, std::string& out) {
+    Serde<std::int64_t>::write(value.time_since_epoch().count(), out);
+  }
+  static Result<Time> read(ByteView bytes) {
+    WEIR_TRY_ASSIGN(const std::int64_t ticks, Serde<std::int64_t>::read_as(kName, bytes));
+    if (!std::in_range<Rep>(ticks)) {
+      return malformed_value(kName, bytes);
+    }
+    return Time(Ticks(static_cast<Rep>(ticks)));
+  }
+};
+
+// An element of a container: its length + 1 as an unsigned varint (0 for null), then its bytes.
+void append_element(NullableBytes element, std::string& out);
+// Removes one element from the front of `rest`. Errors: kCorrupt.
+Result<NullableBytes> take_element(ByteView& rest);
+
+template <class T>
+Result<T> read_element(ByteView& rest) {
+  WEIR_TRY_ASSIGN(const NullableBytes element, take_element(rest));
+  return read_nullable<T>(element);
+}
+
+template <Serdeable T>
+struct DefaultSerde<std::vector<T>> {
+  static constexpr std::string_view kName = "vector";
+  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()}); }
+  static void write(const std::vector<T>& values, std::string& out) {
+    std::string scratch;
+    for (auto&& value : values) {
+      append_element(write_nullable<T>(value, scratch), out);
+    }
+  }
+  static Result<std::vector<T>> read(ByteView bytes) {
+    std::vector<T> values;
+    while (!bytes.empty()) {
+      WEIR_TRY_ASSIGN(T value, read_element<T>(bytes));
+      values.push_back(std::move(value));
+    }
+    return values;
+  }
+};
+
+template <Serdeable K, Serdeable V, class Compare>
+struct DefaultSerde<std::map<K, V, Compare>> {
+  static constexpr std::string_view kName = "map";
+  static std::string type_layout() {
+    return compose_layout(kName, {layout_of<K>(), layout_of<V>()});
+  }
+  static void write(const std::map<K, V, Compare>& entries, std::string& out) {
+    std::string scratch;
+    for (const auto& [key, value] : entries) {
+      append_element(write_nullable(key, scratch), out);
+      append_element(write_nullable(value, scratch), out);
+    }
+  }
+  static Result<std::map<K, V, Compare>> read(ByteView bytes) {
+    std::map<K, V, Compare> entries;
+    for (ByteView rest = bytes; !rest.empty();) {
+      WEIR_TRY_ASSIGN(K key, read_element<K>(rest));
+      WEIR_TRY_ASSIGN(V value, read_element<V>(rest));
+      if (!entries.emplace(std::move(key), std::move(value)).second) {
+        return malformed_value(kName, bytes);
+      }
+    }
+    return entries;
+  }
+};
+
+template <Serdeable A, Serdeable B>
+struct DefaultSerde<std::pair<A, B>> {
+  static constexpr std::string_view kName = "pair";
+  static std::string type_layout() {
+    return compose_layout(kName, {layout_of<A>(), layout_of<B>()});
+  }
+  static void write(const std::pair<A, B>& value, std::string& out) {
+    std::string scratch;
+    append_element(write_nullable(value.first, scratch), out);
+    append_element(write_nullable(value.second, scratch), out);
+  }
+  static Result<std::pair<A, B>> read(ByteView bytes) {
+    ByteView rest = bytes;
+    WEIR_TRY_ASSIGN(A first, read_element<A>(rest));
+    WEIR_TRY_ASSIGN(B second, read_element<B>(rest));
+    if (!rest.empty()) {
+      return malformed_value(kName, bytes);
+    }
+    return std::pair<A, B>(std::move(first), std::move(second));
+  }
+};
+
+}  // namespace internal
 
 }  // namespace weir

@@ -4,6 +4,7 @@
 #include <weir/runtime/result.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,11 +24,50 @@ using FactoryPtr = std::shared_ptr<const NodeFactory>;
 using LanesPtr = std::shared_ptr<const LanesStage>;
 using GroupId = std::uint32_t;
 
+// The fingerprints of a key type and a value type (layout_of).
+struct RecordLayout {
+  std::string key;
+  std::string value;
+  friend bool operator==(const RecordLayout&, const RecordLayout&) = default;
+};
+
 struct StoreDeclaration {
   std::string_view name;  // empty: generated
   TypeInfo key;
   TypeInfo value;
+  RecordLayout layout = {};
 };
+
+template <class K, class V>
+StoreDeclaration declare_store(std::string_view name) {
+  return {name, type_info<PlainOf<K>>(), type_info<PlainOf<V>>(), {layout_of<K>(), layout_of<V>()}};
+}
+
+// Converts the stored values of a store or of lanes from an earlier type.
+struct StateUpgrade {
+  std::string name;
+  bool is_lanes = false;
+  std::string from_serde;
+  std::string from_layout;
+  std::string to_layout;
+  std::function<Result<std::string>(ByteView)> convert;  // may throw
+};
+
+template <class Old, class New, class F>
+StateUpgrade declare_upgrade(std::string_view name, F function) {
+  static_assert(kRequireSerdes<Old>);
+  return {.name = std::string(name),
+          .from_serde = std::string(type_info<Old>().serde),
+          .from_layout = layout_of<Old>(),
+          .to_layout = layout_of<New>(),
+          .convert = [function = std::move(function)](ByteView bytes) -> Result<std::string> {
+            WEIR_TRY_ASSIGN(const Old before, Serde<Old>::read(bytes));
+            WEIR_TRY_ASSIGN(const New after, Result<New>(function(before)));
+            std::string out;
+            Serde<New>::write(after, out);
+            return out;
+          }};
+}
 
 struct SourceDeclaration {
   std::vector<std::string> topics;
@@ -41,6 +81,7 @@ struct RepartitionFactories {
   // The sink needs the topic's name, which is known later.
   std::shared_ptr<const NodeFactory> (*make_sink)(std::string topic) = nullptr;
   FactoryPtr source;
+  RecordLayout layout = {};
 };
 
 // Collects the logical plan while the user's code calls the DSL: names as Kafka Streams generates
@@ -102,6 +143,8 @@ class PlanBuilder {
   NodeId add_table_aggregation(GroupId group, bool is_reduce, const StoreDeclaration& store,
                                const RepartitionFactories& repartition, FactoryPtr factory);
 
+  void add_upgrade(StateUpgrade upgrade);
+
   void rename(NodeId node, std::string_view name);
   void mistake(std::string text);
   std::shared_ptr<const Plan> build();
@@ -128,10 +171,12 @@ class PlanBuilder {
   enum class Materialize { kIfNeeded, kNever };
   // False: they would need a store, which is kNever.
   bool request_old_values(NodeId node, Materialize materialize);
-  void declare_repartition(const std::string& topic, bool generated, std::int32_t partitions);
+  void declare_repartition(const std::string& topic, bool generated, std::int32_t partitions,
+                           const RecordLayout& layout);
   // Takes three numbers, as Kafka Streams does.
   NodeId add_repartition_nodes(std::string_view name, bool generated, std::int32_t partitions,
                                NodeId parent, const RepartitionFactories& factories);
+  void check_upgrades();
   void separate_lanes();
   void shorten_lanes();
   void keep_nodes(const std::vector<bool>& is_kept);

@@ -32,6 +32,10 @@ using PlainOf = typename OptionalTraits<T>::Plain;
 template <class T>
 concept NullableSerdeable = Serdeable<PlainOf<T>>;
 
+// For static_assert: fails with a short message that names each type without a serde.
+template <class... T>
+inline constexpr bool kRequireSerdes = (require_serde<PlainOf<T>>() && ...);
+
 // True when every byte string is a value, so that a record can be counted without reading it.
 template <class T>
 inline constexpr bool kAnyBytesAreValid = std::is_same_v<T, std::string>;

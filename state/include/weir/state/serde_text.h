@@ -1,0 +1,23 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/result.h>
+
+#include <string>
+#include <string_view>
+
+// Serialised values as text, for tools that do not have the C++ type. `layout` is a recorded type
+// layout such as "long" or "aggregate<string,double>" (docs/formats/serde.md).
+
+namespace weir::state {
+
+// Numbers, booleans and strings as themselves, time points in ISO 8601, structs, vectors and pairs
+// as arrays, maps as objects. {"hex":"..."} if the type is unknown or the bytes do not match it.
+std::string value_json(std::string_view layout, ByteView bytes);
+// Like value_json(), but top-level text and hex have no quotes. Control characters are not escaped.
+std::string value_text(std::string_view layout, ByteView bytes);
+// Parses a string, integer, boolean or time point (in ticks). All other types are given in hex.
+// Errors: kInvalidArgument.
+Result<std::string> value_bytes(std::string_view layout, std::string_view text);
+
+}  // namespace weir::state

@@ -1,0 +1,281 @@
+#include <weir/runtime/json_text.h>
+#include <weir/state/aggregate_serde.h>
+#include <weir/state/json_serde.h>
+#include <weir/state/serde_text.h>
+
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+#include <ctime>
+#include <optional>
+#include <vector>
+
+namespace weir::state {
+namespace {
+
+using weir::internal::MemberReader;
+using Decoded = std::optional<std::string>;  // nullopt: the bytes do not match the type
+
+// Deeper types are shown in hex.
+constexpr int kLayoutDepthMax = 64;
+
+struct TypeLayout {
+  std::string_view name;
+  std::vector<TypeLayout> arguments;
+
+  bool is(std::string_view wanted, std::size_t count) const {
+    return name == wanted && arguments.size() == count;
+  }
+};
+
+TypeLayout take_layout(std::string_view& text, int depth = 0) {
+  TypeLayout type{text.substr(0, text.find_first_of("<>,@")), {}};
+  text.remove_prefix(type.name.size());
+  if (text.starts_with('<') && depth < kLayoutDepthMax) {
+    do {
+      text.remove_prefix(1);
+      type.arguments.push_back(take_layout(text, depth + 1));
+    } while (text.starts_with(','));
+    text.remove_prefix(text.starts_with('>') ? 1 : 0);
+  }
+  text.remove_prefix(std::min(text.size(), text.find_first_of(">,")));  // the version
+  return type;
+}
+
+template <class T>
+std::optional<T> parse_whole(std::string_view text, int base = 10) {
+  T value{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value, base);
+  return error == std::errc() && end == text.data() + text.size() ? std::optional(value)
+                                                                  : std::nullopt;
+}
+
+// Neither function uses Serde<T>, which a program may have specialised.
+template <class T>
+Decoded format_number(ByteView bytes) {
+  MemberReader in{bytes};
+  T value{};
+  return weir::internal::read_member(in, value) && in.rest.empty()
+             ? Decoded(fmt::format("{}", value))
+             : std::nullopt;
+}
+
+template <class T>
+Decoded encode_integer(std::string_view text) {
+  const std::optional<T> value = parse_whole<T>(text);
+  if (!value) {
+    return std::nullopt;
+  }
+  std::string bytes;
+  weir::internal::write_member(*value, bytes);
+  return bytes;
+}
+
+Decoded encode_bool(std::string_view text) {
+  if (text != "true" && text != "false") {
+    return std::nullopt;
+  }
+  return std::string(1, text == "true" ? '\1' : '\0');
+}
+
+Decoded encode_hex(std::string_view text) {
+  std::string bytes;
+  for (; text.size() >= 2; text.remove_prefix(2)) {
+    const std::optional<std::uint8_t> byte = parse_whole<std::uint8_t>(text.substr(0, 2), 16);
+    if (!byte) {
+      return std::nullopt;
+    }
+    bytes.push_back(static_cast<char>(*byte));
+  }
+  return text.empty() ? Decoded(bytes) : std::nullopt;
+}
+
+struct NumberType {
+  std::string_view name;
+  std::size_t size;
+  Decoded (*format)(ByteView);
+  Decoded (*encode)(std::string_view);
+};
+
+template <class T>
+constexpr NumberType number_type(Decoded (*encode)(std::string_view) = encode_integer<T>) {
+  return {weir::internal::number_name<T>(), sizeof(T), format_number<T>, encode};
+}
+
+constexpr NumberType kNumberTypes[] = {
+    number_type<std::int8_t>(),     number_type<std::int16_t>(),    number_type<std::int32_t>(),
+    number_type<std::int64_t>(),    number_type<std::uint8_t>(),    number_type<std::uint16_t>(),
+    number_type<std::uint32_t>(),   number_type<std::uint64_t>(),   number_type<bool>(encode_bool),
+    number_type<float>(encode_hex), number_type<double>(encode_hex)};
+
+const NumberType* find_number_type(std::string_view name) {
+  const auto* found = std::ranges::find(kNumberTypes, name, &NumberType::name);
+  return found == std::end(kNumberTypes) ? nullptr : found;
+}
+
+// The tick count if the time has no calendar form.
+Decoded format_time_point(const TypeLayout& type, ByteView bytes) {
+  constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+  const std::int64_t num = parse_whole<std::int64_t>(type.arguments[0].name).value_or(0);
+  const std::int64_t den = parse_whole<std::int64_t>(type.arguments[1].name).value_or(0);
+  std::int64_t scaled = 0;
+  if (bytes.size() != sizeof(scaled) || den <= 0 || kNanosPerSecond % den != 0 ||
+      __builtin_mul_overflow(load_be<std::int64_t>(bytes.data()), num, &scaled)) {
+    return format_number<std::int64_t>(bytes);
+  }
+  const std::time_t seconds = scaled / den - (scaled % den < 0 ? 1 : 0);
+  std::tm time{};
+  if (gmtime_r(&seconds, &time) == nullptr) {
+    return format_number<std::int64_t>(bytes);
+  }
+  std::string fraction =
+      fmt::format(".{:09}", (scaled % den + den) % den * (kNanosPerSecond / den));
+  fraction.erase(fraction.find_last_not_of(".0") + 1);
+  return fmt::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}{}Z", std::int64_t{time.tm_year} + 1900,
+                     time.tm_mon + 1, time.tm_mday, time.tm_hour, time.tm_min, time.tm_sec,
+                     fraction);
+}
+
+// The text of a type without parts. A custom serde's bytes are shown if they are printable.
+Decoded format_scalar(const TypeLayout& type, ByteView bytes) {
+  if (const NumberType* number = find_number_type(type.name)) {
+    return number->format(bytes);
+  }
+  if (type.is("timestamp", 2)) {
+    return format_time_point(type, bytes);
+  }
+  const auto is_control = [](unsigned char byte) { return byte < 0x20 || byte == 0x7f; };
+  const bool is_text = type.name == "string" || (type.name == "custom" && is_utf8(bytes) &&
+                                                 std::ranges::none_of(bytes, is_control));
+  return is_text ? Decoded(bytes) : std::nullopt;
+}
+
+std::string render_json(const TypeLayout& type, ByteView bytes);
+Decoded render_member(const TypeLayout& type, MemberReader& in);
+
+// The members of a struct, or the elements of a list.
+Decoded render_members(const TypeLayout& type, std::size_t count, MemberReader& in) {
+  if (type.arguments.empty()) {
+    return std::nullopt;
+  }
+  std::vector<std::string> members;
+  for (std::size_t i = 0; i < count; ++i) {
+    Decoded member = render_member(type.arguments[i % type.arguments.size()], in);
+    if (!member) {
+      return std::nullopt;
+    }
+    members.push_back(*std::move(member));
+  }
+  return fmt::format("[{}]", fmt::join(members, ","));
+}
+
+Decoded render_member(const TypeLayout& type, MemberReader& in) {
+  if (type.name == "struct") {
+    return render_members(type, type.arguments.size(), in);
+  }
+  if (std::size_t count = 0; type.name == "list") {
+    return in.length(count) ? render_members(type, count, in) : std::nullopt;
+  }
+  if (bool is_present = false; type.is("optional", 1)) {
+    if (!weir::internal::read_member(in, is_present)) {
+      return std::nullopt;
+    }
+    return is_present ? render_member(type.arguments[0], in) : "null";
+  }
+  if (const NumberType* number = find_number_type(type.name)) {
+    char fixed[sizeof(std::int64_t)];
+    return in.fixed(fixed, number->size) ? Decoded(render_json(type, ByteView(fixed, number->size)))
+                                         : std::nullopt;
+  }
+  ByteView bytes;
+  if (!in.bytes(bytes)) {
+    return std::nullopt;
+  }
+  return render_json(type.is("serde", 1) ? type.arguments[0] : type, bytes);
+}
+
+Decoded render_container(const TypeLayout& type, ByteView bytes) {
+  std::vector<std::string> items;
+  while (!bytes.empty()) {
+    const Result<NullableBytes> element = weir::internal::take_element(bytes);
+    if (!element.ok()) {
+      return std::nullopt;
+    }
+    items.push_back(
+        element->is_null()
+            ? "null"
+            : render_json(type.arguments[items.size() % type.arguments.size()], element->view()));
+  }
+  if (items.size() % type.arguments.size() != 0) {
+    return std::nullopt;
+  }
+  if (type.name != "map") {
+    return fmt::format("[{}]", fmt::join(items, ","));
+  }
+  std::vector<std::string> entries;
+  for (std::size_t i = 0; i < items.size(); i += 2) {
+    entries.push_back(fmt::format(
+        "{}:{}", items[i].starts_with('"') ? items[i] : json_string(items[i]), items[i + 1]));
+  }
+  return fmt::format("{{{}}}", fmt::join(entries, ","));
+}
+
+Decoded render_composite(const TypeLayout& type, ByteView bytes) {
+  if (type.name == "aggregate" && bytes.starts_with('\1')) {
+    MemberReader in{bytes.substr(1)};
+    const Decoded members = render_members(type, type.arguments.size(), in);
+    return in.rest.empty() ? members : std::nullopt;
+  }
+  if (type.is("vector", 1) || type.is("pair", 2) || type.is("map", 2)) {
+    return render_container(type, bytes);
+  }
+  if (type.name == "json") {
+    const Result<nlohmann::json> document = JsonSerde<nlohmann::json>::read(bytes);
+    return document.ok() ? Decoded(document->dump()) : std::nullopt;
+  }
+  return std::nullopt;
+}
+
+std::string render_json(const TypeLayout& type, ByteView bytes) {
+  if (const Decoded text = format_scalar(type, bytes)) {
+    const bool is_literal = find_number_type(type.name) != nullptr && !text->ends_with("inf") &&
+                            !text->ends_with("nan");
+    return is_literal ? *text : json_bytes(ByteView(*text));
+  }
+  const Decoded json = render_composite(type, bytes);
+  return json ? *json : fmt::format(R"({{"hex":"{}"}})", hex_text(bytes));
+}
+
+}  // namespace
+
+std::string value_json(std::string_view layout, ByteView bytes) {
+  return render_json(take_layout(layout), bytes);
+}
+
+std::string value_text(std::string_view layout, ByteView bytes) {
+  const TypeLayout type = take_layout(layout);
+  Decoded text = format_scalar(type, bytes);
+  if (!text) {
+    text = render_composite(type, bytes);
+  }
+  return text ? *std::move(text) : hex_text(bytes);
+}
+
+Result<std::string> value_bytes(std::string_view layout, std::string_view text) {
+  const std::string_view name = take_layout(layout).name;
+  if (name == "string") {
+    return std::string(text);
+  }
+  const NumberType* number = find_number_type(name == "timestamp" ? "long" : name);
+  const auto encode = number != nullptr ? number->encode : encode_hex;
+  if (Decoded bytes = encode(text)) {
+    return *std::move(bytes);
+  }
+  return Error(Errc::kInvalidArgument,
+               fmt::format("'{}' is not a valid key of type {}{}", text, name,
+                           encode == encode_hex ? " (give it in hex)" : ""));
+}
+
+}  // namespace weir::state

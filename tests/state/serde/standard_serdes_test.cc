@@ -1,0 +1,137 @@
+#include <weir/state/aggregate_serde.h>
+#include <weir/state/json_serde.h>
+#include <weir/state/protobuf_serde.h>
+#include <weir/state/serde_text.h>
+
+#include <gmock/gmock.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/wrappers.pb.h>
+#include <gtest/gtest.h>
+
+namespace weir::standard_serdes_test {
+struct Sale {
+  std::string item;
+  double price = 0;
+  friend bool operator==(const Sale&, const Sale&) = default;
+};
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sale, item, price)
+}  // namespace weir::standard_serdes_test
+
+template <>
+struct weir::Serde<weir::standard_serdes_test::Sale> : JsonSerde<standard_serdes_test::Sale> {};
+
+namespace weir::standard_serdes_test {
+namespace {
+
+using internal::layout_of;
+using ::testing::HasSubstr;
+using ::testing::ThrowsMessage;
+using Millis = std::chrono::sys_time<std::chrono::milliseconds>;
+
+template <class T>
+std::string written(const T& value) {
+  std::string out;
+  Serde<T>::write(value, out);
+  return out;
+}
+
+template <class T>
+void expect_bytes(const T& value, const std::vector<unsigned char>& expected) {
+  const std::string bytes(expected.begin(), expected.end());
+  EXPECT_EQ(written(value), bytes);
+  EXPECT_TRUE(Serde<T>::read(bytes).value() == value);
+  EXPECT_FALSE(Serde<T>::read(bytes + "\x7f").ok());
+}
+
+TEST(StandardSerdes, WriteTheDocumentedBytes) {
+  expect_bytes(std::int8_t{-2}, {0xfe});
+  expect_bytes(std::uint8_t{200}, {200});
+  expect_bytes(std::uint16_t{258}, {1, 2});
+  expect_bytes(0x80000001U, {0x80, 0, 0, 1});
+  expect_bytes(std::uint64_t{1} << 63U, {0x80, 0, 0, 0, 0, 0, 0, 0});
+  expect_bytes(5LL, {0, 0, 0, 0, 0, 0, 0, 5});
+  expect_bytes(true, {1});
+  expect_bytes(Millis(std::chrono::milliseconds(-1)), {255, 255, 255, 255, 255, 255, 255, 255});
+  expect_bytes(std::vector<bool>{true, false}, {2, 1, 2, 0});
+  expect_bytes(std::vector<std::string>{}, {});
+  expect_bytes(std::vector<std::optional<std::string>>{"ab", "", std::nullopt},
+               {3, 'a', 'b', 1, 0});
+  expect_bytes(std::map<std::string, bool>{{"b", false}, {"a", true}},
+               {2, 'a', 2, 1, 2, 'b', 2, 0});
+  expect_bytes(std::pair<std::string, std::int16_t>{"a", 7}, {2, 'a', 3, 0, 7});
+}
+
+TEST(StandardSerdes, RefuseMalformedBytes) {
+  using Flags = std::map<std::string, bool>;
+  EXPECT_FALSE(Serde<bool>::read("\2").ok());
+  EXPECT_FALSE(Serde<Flags>::read("\2k").ok());
+  EXPECT_FALSE(Serde<Flags>::read("\2k\2\1\2k\2\1").ok());
+  EXPECT_FALSE(Serde<Flags>::read("\xff\xff\xff\xff\xff\xff\xff\xff\xff\1").ok());
+}
+
+struct Inner {
+  [[maybe_unused]] static constexpr int kSerdeVersion = 3;
+  std::uint8_t level;
+};
+struct Outer {
+  std::int64_t id;
+  std::vector<Inner> parts;
+  std::optional<std::string> note;
+  std::map<std::string, Millis> seen;
+};
+
+TEST(StandardSerdes, LayoutsNameMemberTypesAndVersions) {
+  EXPECT_EQ(layout_of<std::optional<double>>(), "double");
+  EXPECT_EQ(layout_of<Inner>(), "aggregate<uint8>@3");
+  EXPECT_EQ(layout_of<Outer>(),
+            "aggregate<long,list<struct<uint8>@3>,optional<string>,"
+            "serde<map<string,timestamp<1,1000>>>>");
+  EXPECT_EQ(layout_of<google::protobuf::StringValue>(), "protobuf<google.protobuf.StringValue>");
+  EXPECT_EQ(internal::named_layout("a<b>"), "custom<a%3cb%3e>");
+}
+
+TEST(SerdeText, DecodesByLayoutAndFallsBackToHex) {
+  const std::string bytes =
+      written(Outer{-7, {{1}, {200}}, "a\n", {{"k", Millis(std::chrono::milliseconds(-250))}}});
+  const std::string layout = layout_of<Outer>();
+  EXPECT_EQ(state::value_json(layout, bytes),
+            R"([-7,[[1],[200]],"a\n",{"k":"1969-12-31T23:59:59.75Z"}])");
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_THAT(state::value_json(layout, bytes.substr(0, size)), HasSubstr("hex"));
+  }
+  for (std::size_t size = 0; size < layout.size(); ++size) {
+    EXPECT_TRUE(nlohmann::json::accept(state::value_json(layout.substr(0, size), bytes)));
+  }
+  EXPECT_EQ(state::value_text("custom<decimal>", "12.5"), "12.5");
+  EXPECT_EQ(state::value_text("custom<uint8>", "\1"), "01");
+  EXPECT_EQ(state::value_bytes("int8", "-1").value(), "\xff");
+  EXPECT_FALSE(state::value_bytes("uint8", "256").ok());
+}
+
+TEST(JsonSerde, ReadsAndWritesStructsAndDocuments) {
+  EXPECT_EQ(written(Sale{"tea", 2.5}), R"({"item":"tea","price":2.5})");
+  EXPECT_EQ(Serde<Sale>::read(R"({"price": 3, "extra": 1, "item": "x"})").value(), (Sale{"x", 3}));
+  EXPECT_EQ(written(Serde<nlohmann::json>::read("[1, null]").value()), "[1,null]");
+}
+
+TEST(JsonSerde, RefusesWhatCannotBeReadBack) {
+  EXPECT_THAT(Serde<Sale>::read(R"({"item":"x"})").error().message(), HasSubstr("price"));
+  EXPECT_EQ(Serde<Sale>::read("{").error().code(), Errc::kCorrupt);
+  EXPECT_FALSE(
+      Serde<nlohmann::json>::read(std::string(50'000, '[') + std::string(50'000, ']')).ok());
+  EXPECT_THROW(written(Sale{"caf\xe9", 1}), SerdeError);
+  EXPECT_THROW(written(Sale{"x", std::nan("")}), SerdeError);
+}
+
+TEST(ProtobufWrite, RefusesWhatCannotBeReadBack) {
+  google::protobuf::StringValue text;
+  text.set_value("caf\xc3\xa9");
+  EXPECT_EQ(written(text), "\n\5caf\xc3\xa9");
+  text.set_value("caf\xe9");
+  EXPECT_THAT([&] { written(text); }, ThrowsMessage<SerdeError>(HasSubstr("UTF-8")));
+  EXPECT_THAT([] { written(google::protobuf::UninterpretedOption::NamePart()); },
+              ThrowsMessage<SerdeError>(HasSubstr("name_part")));
+}
+
+}  // namespace
+}  // namespace weir::standard_serdes_test
