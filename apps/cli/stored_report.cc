@@ -21,7 +21,7 @@ void print_lost(const char* program, const TopicPartition& name, const log::Lost
 void print_extent(const char* program, const log::StoredPartitionReport& report, bool is_in_use) {
   const std::string name = report.name.to_string();
   const std::int64_t end = report.offsets.log_end.value();
-  if (report.folder.empty()) {
+  if (report.folder.empty() && report.lost.empty()) {
     say("{}: {}: has no folder there and is read as empty\n", program, name);
   } else if (report.offsets.high_watermark < report.offsets.log_end) {
     say("{}: {}: read up to offset {}, where a transaction begins that has no end; the log "
@@ -35,6 +35,10 @@ void print_extent(const char* program, const log::StoredPartitionReport& report,
 }
 
 }  // namespace
+
+std::string quantity(std::uint64_t count, std::string_view noun, std::string_view ending) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : ending);
+}
 
 Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,
                                    const std::vector<TopicPartition>& partitions, bool quiet) {

@@ -4,9 +4,13 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::cli {
+
+// "1 record", "2 records". `ending` forms the plural.
+std::string quantity(std::uint64_t count, std::string_view noun, std::string_view ending = "s");
 
 struct StoredLosses {
   std::uint64_t ranges = 0;   // damaged or missing

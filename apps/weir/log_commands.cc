@@ -1,10 +1,13 @@
+#include "apps/weir/log_commands.h"
+
 #include "apps/cli/data_directory.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
-#include "apps/weir/commands.h"
+#include "apps/cli/stored_report.h"
 
 #include <weir/log/log_dump.h>
+#include <weir/log/log_repair.h>
 #include <weir/log/log_verify.h>
 
 #include <fmt/format.h>
@@ -70,10 +73,11 @@ std::string totals_json(const log::VerifyTotals& totals) {
 }
 
 std::string totals_text(const log::VerifyTotals& totals) {
-  return fmt::format(
-      "{}: {} partitions, {} segments, {} batches, {} records, {} bytes; {} of damage, {} notes",
-      totals.sound() ? "sound" : "damaged", totals.partitions, totals.segments, totals.batches,
-      totals.records, totals.bytes, totals.damage, totals.notes);
+  return fmt::format("{}: {}, {}, {}, {}, {}; {}, {}", totals.sound() ? "sound" : "damaged",
+                     quantity(totals.partitions, "partition"), quantity(totals.segments, "segment"),
+                     quantity(totals.batches, "batch", "es"), quantity(totals.records, "record"),
+                     quantity(totals.bytes, "byte"), quantity(totals.damage, "problem"),
+                     quantity(totals.notes, "note"));
 }
 
 std::string recovery_json(const log::PartitionRecovery& recovery) {
@@ -107,10 +111,10 @@ std::string recovery_text(const log::PartitionRecovery& recovery) {
                    recovery.cut_from.value(), recovery.reason);
   }
   if (recovery.segments_removed > 0) {
-    fmt::format_to(out, ", {} segments removed", recovery.segments_removed);
+    fmt::format_to(out, ", {} removed", quantity(recovery.segments_removed, "segment"));
   }
   if (recovery.indexes_rebuilt > 0) {
-    fmt::format_to(out, ", {} indexes rebuilt", recovery.indexes_rebuilt);
+    fmt::format_to(out, ", {} rebuilt", quantity(recovery.indexes_rebuilt, "index", "es"));
   }
   text += "\n";
   for (const std::string& what : recovery.damaged) {
@@ -147,6 +151,67 @@ int recovery_exit_code(const log::RecoveryResult& recovery) {
                                                                                          : kOk;
 }
 
+std::string repair_json(const std::string& data, const log::RepairResult& result) {
+  std::string repairs;
+  for (const log::Repair& repair : result.repairs) {
+    repairs += fmt::format(R"({}{{"file":{},"what":{}}})", repairs.empty() ? "" : ",",
+                           json_string(repair.file), json_string(repair.what));
+  }
+  std::string damage;
+  for (const log::VerifyFinding& finding : result.damage) {
+    damage += (damage.empty() ? "" : ",") + finding_json(finding);
+  }
+  std::string json =
+      fmt::format(R"({{"recovered":{},"wasClean":{},"partitions":{})", json_string(data),
+                  result.recovery.was_clean, result.recovery.partitions.size());
+  if (!repairs.empty() || !damage.empty()) {
+    json += fmt::format(R"(,"repairs":[{}],"damage":[{}])", repairs, damage);
+  }
+  return json + "}";
+}
+
+std::string repair_text(const std::string& data, const log::RepairResult& result) {
+  std::string text;
+  for (const log::Repair& repair : result.repairs) {
+    text += fmt::format("repaired: {}: {}\n", repair.file, repair.what);
+  }
+  for (const log::VerifyFinding& finding : result.damage) {
+    text += finding_text(finding) + "\n";
+  }
+  text += data;
+  if (!result.damage.empty()) {
+    return text + fmt::format(
+                      " still has {}: restore the files from a backup and run this command again, "
+                      "or move damaged .log files away and add --accept-loss",
+                      quantity(result.damage.size(), "problem"));
+  }
+  if (!result.recovery.was_clean) {
+    return text + " is recovered and closed cleanly: " +
+           quantity(result.recovery.partitions.size(), "partition");
+  }
+  return text + (result.repairs.empty()
+                     ? " was closed cleanly: nothing to recover"
+                     : " is sound after " + quantity(result.repairs.size(), "repair"));
+}
+
+int repair_directory(const CommonOptions& common, const std::string& directory,
+                     const log::RepairOptions& options) {
+  const std::string& data = directory.empty() ? common.data : directory;
+  std::optional<Progress> progress(std::in_place, common, counted_reading());
+  const Result<log::RepairResult> result = log::repair_log(data, options);
+  progress.reset();
+  if (!result.ok()) {
+    return report(kProgram, result.error());
+  }
+  Output out;
+  write_recovery(common, result->recovery, out);
+  out.line(common.format == Format::kJson ? repair_json(data, *result)
+                                          : repair_text(data, *result));
+  const bool all_open = std::ranges::all_of(result->recovery.partitions,
+                                            [](const auto& one) { return one.failure.ok(); });
+  return all_open && result->damage.empty() ? kOk : kDamage;
+}
+
 }  // namespace
 
 int log_dump(const CommonOptions& common, const LogDumpOptions& options) {
@@ -181,7 +246,7 @@ int log_verify(const CommonOptions& common, const std::vector<std::string>& path
   log::VerifyTotals totals;
   int code = kOk;
   std::optional<Progress> progress(std::in_place, common, counted_reading());
-  for (const std::string& path : paths) {
+  for (const std::string& path : paths.empty() ? std::vector{common.data} : paths) {
     const Result<log::VerifyTotals> one =
         log::verify_log(posix_file_system(), path, [&out, json](const log::VerifyFinding& finding) {
           out.line(json ? finding_json(finding) : finding_text(finding));
@@ -198,6 +263,11 @@ int log_verify(const CommonOptions& common, const std::vector<std::string>& path
     out.line(json ? totals_json(totals) : totals_text(totals));
   }
   out.flush();
+  if (!totals.sound() && !common.quiet) {
+    say("{}: restore damaged or lost .log files from a backup, then run `weir log recover`, which "
+        "also rebuilds indexes\n",
+        kProgram);
+  }
   return totals.sound() ? code : kDamage;
 }
 
@@ -223,23 +293,11 @@ int log_seal(const CommonOptions& common, const std::string& directory) {
 }
 
 int log_recover(const CommonOptions& common, const std::string& directory) {
-  const std::string& data = directory.empty() ? common.data : directory;
-  const Result<log::RecoveryResult> recovery = open_and_close(common, data);
-  if (!recovery.ok()) {
-    return report(kProgram, recovery.error());
-  }
-  Output out;
-  write_recovery(common, *recovery, out);
-  if (common.format == Format::kJson) {
-    out.line(fmt::format(R"({{"recovered":{},"wasClean":{},"partitions":{}}})", json_string(data),
-                         recovery->was_clean, recovery->partitions.size()));
-  } else if (recovery->was_clean) {
-    out.line(fmt::format("{} was closed cleanly: nothing to recover", data));
-  } else {
-    out.line(fmt::format("{} is recovered and closed cleanly: {} partitions", data,
-                         recovery->partitions.size()));
-  }
-  return recovery_exit_code(*recovery);
+  return repair_directory(common, directory, {});
+}
+
+int log_recover_accepting_loss(const CommonOptions& common, const std::string& directory) {
+  return repair_directory(common, directory, {.accept_loss = true});
 }
 
 int version(const CommonOptions& common) {

@@ -16,6 +16,7 @@
 #include <atomic>
 #include <chrono>
 #include <optional>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -47,24 +48,80 @@ class Printer final : public Target {
   Output out_;
 };
 
+// Gives a topic that the replay creates the settings of its source. Most are applied after the
+// copy, because they could reject or restamp records that the source once accepted.
+class SettingsCopy {
+ public:
+  SettingsCopy(Admin& admin, std::string topic, TopicConfig source)
+      : admin_(admin), topic_(std::move(topic)), source_(std::move(source)) {}
+
+  Result<TopicDescription> create_topic(std::int32_t partitions) {
+    TopicConfig config = history_config();
+    config[kMessageLimit] = std::to_string(INT32_MAX);
+    WEIR_TRY_ASSIGN(TopicDescription created, admin_.create_topic({topic_, partitions, config}));
+    for (const auto& [key, value] : source_) {
+      if (key.starts_with(kCompression)) {
+        WEIR_TRY(apply(key, value));
+      }
+    }
+    return created;
+  }
+
+  Status finish() {
+    WEIR_TRY(admin_.alter_topic(topic_, {}, {kMessageLimit}));
+    for (const auto& [key, value] : source_) {
+      if (key.starts_with("retention.") && value != "-1") {
+        skip(key, value, "it could delete the copied records; set it with `weir topic alter`");
+      } else if (!key.starts_with(kCompression)) {
+        WEIR_TRY(apply(key, value));
+      }
+    }
+    return {};
+  }
+
+ private:
+  static constexpr const char* kMessageLimit = "max.message.bytes";
+  static constexpr const char* kCompression = "compression.";
+
+  Status apply(const std::string& key, const std::string& value) {
+    Status altered = admin_.alter_topic(topic_, {{key, value}}, {});
+    if (altered.ok() || altered.error().code() != Errc::kInvalidConfig) {
+      return altered;
+    }
+    skip(key, value, "Weir does not support it");
+    return {};
+  }
+
+  void skip(const std::string& key, const std::string& value, std::string_view reason) const {
+    say("{}: {}={} was not copied to topic {}: {}\n", kProgram, key, value, topic_, reason);
+  }
+
+  Admin& admin_;
+  const std::string topic_;
+  const TopicConfig source_;
+};
+
 // Appends to the partition of the same number.
 class Copier final : public Target {
  public:
   // Makes the topic if it is absent. Errors: kInvalidArgument (it has fewer partitions).
   static Result<std::unique_ptr<Target>> open(log::EmbeddedLog& log, const std::string& topic,
-                                              std::int32_t partitions) {
+                                              const TopicDescription& source) {
+    const std::int32_t partitions = source.partitions;
+    std::unique_ptr<Copier> copier(new Copier());
     Result<TopicDescription> there = log.admin().describe_topic(topic);
     if (!there.ok() && there.error().code() == Errc::kUnknownTopic) {
-      there = log.admin().create_topic({topic, partitions, history_config()});
+      there = copier->settings_.emplace(log.admin(), topic, source.config).create_topic(partitions);
     }
     WEIR_TRY(there.status());
     if (there->partitions < partitions) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("topic {} has {} partitions, {} are needed: weir topic alter {} "
-                               "--partitions {}, or choose another --to",
-                               topic, there->partitions, partitions, topic, partitions));
+      return Error(
+          Errc::kInvalidArgument,
+          fmt::format("topic {} has {}, {} are needed: weir topic alter {} "
+                      "--partitions {}, or choose another --to",
+                      topic, quantity(static_cast<std::uint64_t>(there->partitions), "partition"),
+                      partitions, topic, partitions));
     }
-    std::unique_ptr<Copier> copier(new Copier());
     WEIR_TRY_ASSIGN(copier->sink_,
                     log.make_sink({.client_id = kProgram, .batch_bytes = kBatchBytes}));
     WEIR_TRY_ASSIGN(const SinkTopicInfo info, copier->sink_->open_topic(topic));
@@ -78,12 +135,17 @@ class Copier final : public Target {
                      : std::move(sent).error().with_context(
                            fmt::format("{} offset {}", from.to_string(), record.offset.value()));
   }
-  Status finish() override { return sink_->flush().status(); }
+  Status finish() override {
+    const Status flushed = sink_->flush().status();
+    const Status configured = settings_ ? settings_->finish() : Status();
+    return flushed.ok() ? configured : flushed;
+  }
 
  private:
   Copier() = default;
   std::unique_ptr<RecordSink> sink_;
   SinkTopic topic_ = 0;
+  std::optional<SettingsCopy> settings_;  // only for a topic that was created here
 };
 
 class Replay {
@@ -121,7 +183,7 @@ class Replay {
     return finished;
   }
 
-  std::int32_t partition_count() const { return topic_.partitions; }
+  const TopicDescription& topic() const { return topic_; }
 
   int say_totals() const {
     const auto with_records = std::count_if(counts_.begin(), counts_.end(),
@@ -132,11 +194,14 @@ class Replay {
       out.line(fmt::format(R"({{"topic":{},"to":{},"records":{},"partitions":{},)"
                            R"("damagedRanges":{},"lostOffsets":{},"complete":{}}})",
                            json_string(topic_.name), json_string(options_.to), records,
-                           with_records, losses_.ranges, losses_.offsets, !stop_));
+                           with_records, losses_.ranges, losses_.offsets,
+                           !stop_ && losses_.offsets == 0));
     } else if (!common_.quiet) {
-      say("{} records of {} partitions of {} {}{}; {} damaged ranges, {} offsets lost{}\n", records,
-          with_records, topic_.name, options_.to.empty() ? "printed" : "appended to ", options_.to,
-          losses_.ranges, losses_.offsets, stop_ ? "; stopped before the end" : "");
+      say("{} of {} of {} {}{}; {}, {} lost{}\n", quantity(records, "record"),
+          quantity(static_cast<std::uint64_t>(with_records), "partition"), topic_.name,
+          options_.to.empty() ? "printed" : "appended to ", options_.to,
+          quantity(losses_.ranges, "damaged range"), quantity(losses_.offsets, "offset"),
+          stop_ ? "; stopped before the end" : "");
     }
     if (stop_ && !options_.to.empty()) {
       return kRuntimeFailure;
@@ -258,7 +323,7 @@ int replay(const CommonOptions& common, const ReplayOptions& options) {
   }
   const int code = with_log(common, Access::kCreate, [&](log::EmbeddedLog& log) -> Status {
     WEIR_TRY_ASSIGN(const std::unique_ptr<Target> target,
-                    Copier::open(log, options.to, replay.partition_count()));
+                    Copier::open(log, options.to, replay.topic()));
     return replay.run(*target);
   });
   return code == kOk ? replay.say_totals() : code;

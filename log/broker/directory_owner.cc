@@ -1,6 +1,7 @@
 #include "log/broker/directory_owner.h"
 
 #include "log/durability/wal_reader.h"
+#include "log/partition/log_checkpoints.h"
 
 #include <weir/runtime/logger.h>
 
@@ -14,8 +15,6 @@
 namespace weir::log {
 namespace {
 
-// Kafka writes comments first (java.util.Properties.store).
-constexpr std::string_view kOwnBeginning = "version=1\ncluster.id=";
 constexpr std::string_view kLostAndFound = "lost+found";
 
 Result<std::vector<DirectoryEntry>> entries_of(FileSystem& files, const std::string& folder) {
@@ -32,7 +31,7 @@ Status check_properties(FileSystem& files, const DirectoryLayout& layout) {
     return {};
   }
   WEIR_TRY_ASSIGN(const std::string text, read_file(files, layout.meta_properties));
-  if (text.starts_with(kOwnBeginning)) {
+  if (text.starts_with(kOwnPropertiesPrefix)) {
     return {};
   }
   return Error(Errc::kInvalidArgument,
@@ -117,8 +116,22 @@ std::string lock_holder() {
 }
 
 std::string meta_properties(const Uuid& cluster, const Uuid& directory) {
-  return fmt::format("{}{}\nnode.id={}\ndirectory.id={}\n", kOwnBeginning, cluster.to_string(),
-                     kNodeId, directory.to_string());
+  return fmt::format("{}{}\nnode.id={}\ndirectory.id={}\n", kOwnPropertiesPrefix,
+                     cluster.to_string(), kNodeId, directory.to_string());
+}
+
+Status check_same_directory(FileSystem& files, const DirectoryLayout& layout, const Uuid& id) {
+  const Result<std::string> text = read_file(files, layout.meta_properties);
+  const bool is_gone = text.ok() ? text->find(id.to_string()) == std::string::npos
+                                 : text.error().code() == Errc::kNotFound;
+  if (!is_gone) {
+    return {};
+  }
+  return Error(
+      Errc::kNotFound,
+      fmt::format(
+          "data directory {} was removed or replaced while it was being read; open it again",
+          layout.root));
 }
 
 Status check_owner(FileSystem& files, const DirectoryLayout& layout, bool read_only) {
@@ -141,8 +154,7 @@ Status check_owner(FileSystem& files, const DirectoryLayout& layout, bool read_o
     if (info.error().code() != Errc::kNotFound) {
       return std::move(info).error();
     }
-    WEIR_TRY(files.create_directories(layout.root));
-    return files.sync_directory(parent_path(layout.root));
+    return create_directories_durably(files, layout.root);
   }
   if (info->kind != FileKind::kDirectory) {
     return Error(Errc::kInvalidArgument,

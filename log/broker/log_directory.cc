@@ -1,5 +1,6 @@
 #include "log/broker/log_directory.h"
 
+#include "log/broker/directory_owner.h"
 #include "log/broker/kafka_files.h"
 #include "log/segment/segment_resources.h"
 
@@ -127,8 +128,7 @@ Partition::OpenOptions LogDirectory::open_options(const TopicPartition& name,
   options.name = name;
   options.topic_id = topic.id;
   options.path = join_path(layout_.log, name.to_string());
-  const bool is_old =
-      options_.read_only || topic.name == kMetadataTopic || topics_at_start_.contains(topic.id);
+  const bool is_old = topic.name == kMetadataTopic || topics_at_start_.contains(topic.id);
   const auto value = [&name, is_old](const OffsetCheckpoint& offsets) {
     const auto found = offsets.find(name);
     return !is_old || found == offsets.end() ? Offset(0) : found->second;
@@ -144,7 +144,11 @@ Partition::OpenOptions LogDirectory::open_options(const TopicPartition& name,
   options.leader_epoch =
       index < topic.leader_epochs.size() ? topic.leader_epochs[index] : LeaderEpoch(0);
   options.settings = settings_of(topic);
-  if (!options_.read_only) {
+  options.contiguous_segments = written_only_by_weir_ || !options.settings.cleanup.compacts;
+  options.rebuild_producer_files = options_.rebuild_producer_files.contains(name);
+  if (options_.read_only) {
+    published_->fill(options);
+  } else {
     options.checksum_folder = layout_.checksum_folder(topic.id, name.partition);
   }
   if (const auto known = known_producers_.find({topic.id, name.partition});
@@ -217,7 +221,9 @@ Result<std::shared_ptr<Partition>> LogDirectory::open_partition(const TopicParti
   }
   Result<std::shared_ptr<Partition>> partition = Partition::open(environment(), std::move(options));
   if (!partition.ok()) {
-    watermarks_->release(opened.slot);
+    if (watermarks_) {
+      watermarks_->release(opened.slot);
+    }
     return std::move(partition).error().with_context(
         fmt::format("open partition {}", name.to_string()));
   }
@@ -320,17 +326,13 @@ Status LogDirectory::refresh() {
   if (!options_.read_only) {
     return {};
   }
-  if (!watermarks_) {
-    Result<std::unique_ptr<Watermarks>> published = Watermarks::open(files_, layout_.watermarks);
-    if (published.ok()) {
-      watermarks_ = std::move(published).value();
-    }
-  }
-  const Offset before = metadata_->offsets().high_watermark;
+  WEIR_TRY(check_same_directory(files_, layout_, directory_id_));
+  published_->follow_writer();
   WEIR_TRY(refresh_partition(*metadata_));
-  if (metadata_->offsets().high_watermark == before) {
+  if (metadata_->offsets().high_watermark <= next_metadata_offset()) {
     return {};
   }
+  published_->reload_checkpoints();
   WEIR_TRY(replay_metadata());
   {
     const MutexLock lock(state_mutex_);
@@ -345,23 +347,7 @@ Status LogDirectory::refresh() {
 }
 
 Status LogDirectory::refresh_partition(Partition& partition) {
-  if (!options_.read_only) {
-    return {};
-  }
-  const Partition::OpenOptions& options = partition.options();
-  if (watermarks_) {
-    if (const auto published = watermarks_->find(options.topic_id, options.name.partition)) {
-      return partition.refresh(published->log_start, published->high_watermark,
-                               published->last_stable);
-    }
-  }
-  // Not opened by the holder since its start: what its last close or checkpoint said, else, without
-  // a holder, all that is whole.
-  const PartitionOffsets at = partition.offsets();
-  const auto checkpointed = high_watermarks_.find(options.name);
-  const Offset high =
-      clean_ && checkpointed != high_watermarks_.end() ? checkpointed->second : at.log_end;
-  return partition.refresh(at.log_start, std::max(high, at.high_watermark));
+  return options_.read_only ? published_->refresh(partition) : Status();
 }
 
 Status LogDirectory::write_offsets(const std::string& path, const OffsetCheckpoint& known,
@@ -541,7 +527,9 @@ Status LogDirectory::close_all() {
   partitions.push_back(metadata_);
   // Few are synced file by file, many by one sync of the disk.
   constexpr std::size_t kByFileMax = 16;
-  const FlushMode mode = partitions.size() > kByFileMax ? FlushMode::kByDisk : FlushMode::kByFile;
+  const FlushMode mode = partitions.size() > kByFileMax && files_.can_sync_disk(layout_.log)
+                             ? FlushMode::kByDisk
+                             : FlushMode::kByFile;
   if (!options_.read_only) {
     durability_->drain();
   }

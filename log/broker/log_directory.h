@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/broker/cleaner.h"
+#include "log/broker/published_offsets.h"
 #include "log/broker/scrubber.h"
 #include "log/coordinator/group_offsets.h"
 #include "log/coordinator/group_service.h"
@@ -43,7 +44,6 @@ struct DirectoryLayout {
 };
 
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
-inline constexpr std::string_view kDeletedFolderSuffix = "-delete";
 inline constexpr std::int32_t kNodeId = 1;  // of this directory's one node
 bool is_internal_topic(const std::string& topic);
 
@@ -74,6 +74,8 @@ struct LogDirectoryOptions {
   std::uint64_t metadata_snapshot_bytes = 20U << 20U;
   // Told, on any thread, when checkpoint() is due; null: it is run when there is no other way.
   std::function<void()> checkpoint_due;
+  // See Partition::OpenOptions::rebuild_producer_files.
+  std::set<TopicPartition> rebuild_producer_files = {};
 };
 
 // One data directory: its topics (from the metadata log), their partitions, committed offsets.
@@ -205,7 +207,7 @@ class LogDirectory : private OffsetsTopic, private TransactionTopics {
   void remove_garbage(const TopicDescription& removed, const std::vector<std::string>& folders);
   Status apply_metadata(const std::vector<MetadataRecord>& records);
   Status sweep_folders();
-  Result<bool> sweep_folder(const std::string& folder);
+  bool sweep_folder(const std::string& folder);
   Status recover_all();
   Status keep_unserved(const std::vector<RecoveredPartition>& recovered)
       WEIR_EXCLUDES(checkpoint_mutex_);
@@ -250,7 +252,8 @@ class LogDirectory : private OffsetsTopic, private TransactionTopics {
       WEIR_REQUIRES(change_mutex_);
   std::vector<std::shared_ptr<Partition>> opened_partitions(const TopicImage& topic) const;
   Status check_policy_deletes(const std::string& name) const;
-  Status remove_partition_folder(const std::string& folder, const Uuid& topic_id);
+  // Retries what the deletion of an earlier topic of this name left undone.
+  Status remove_former_folders(const TopicSpec& spec) WEIR_REQUIRES(change_mutex_);
   void topics_changed();
   Status check_writable(std::string_view action) const;
   Status check_name_is_free(const std::string& name) const;
@@ -281,14 +284,16 @@ class LogDirectory : private OffsetsTopic, private TransactionTopics {
   std::shared_ptr<SegmentResources> resources_;
   mutable DiskReserve reserve_;
   std::unique_ptr<WriteAheadLog> durability_;
-  std::unique_ptr<Watermarks> watermarks_;
-  ScrubMemory scrub_memory_;            // what the last process knew
-  std::unique_ptr<Scrubber> scrubber_;  // null: read only
+  std::unique_ptr<Watermarks> watermarks_;       // null: read only
+  std::unique_ptr<PublishedOffsets> published_;  // null unless read only
+  ScrubMemory scrub_memory_;                     // what the last process knew
+  std::unique_ptr<Scrubber> scrubber_;           // null: read only
   Mutex upkeep_mutex_;  // a step of the scrub, or of a compaction; before the partitions' own
   std::unique_ptr<Cleaner> cleaner_;  // null: read only
   Uuid directory_id_;
   bool clean_ = false;
   bool first_start_ = false;
+  bool written_only_by_weir_ = false;
   // As the files said at the start. They know topics by name alone: they hold for the topics that
   // were there then, not for one that was made since under a name of them.
   OffsetCheckpoint recovery_points_, high_watermarks_, log_starts_;

@@ -47,8 +47,8 @@ Status LogDirectory::check_metadata_exists(const WalContents* wal) const {
   // first start that was cut short has neither, and no partition.
   if (!is_lost && wal != nullptr && !wal->tails.contains({metadata_topic_id(), PartitionId(0)})) {
     WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, files_.list(layout_.log));
-    is_lost = std::any_of(entries.begin(), entries.end(), [](const DirectoryEntry& entry) {
-      return entry.kind == FileKind::kDirectory && parse_partition_folder(entry.name);
+    is_lost = std::any_of(entries.begin(), entries.end(), [this](const DirectoryEntry& entry) {
+      return is_folder(files_, layout_.log, entry) && parse_partition_folder(entry.name);
     });
   }
   return is_lost ? Status(Error(Errc::kCorrupt,

@@ -136,6 +136,7 @@ Status LogDirectory::alter_topic(const std::string& name, const TopicConfig& set
     set_all(partitions, before).ignore("a partition that fails says so at its next append");
     return written;
   }
+  warn_of_ineffective_settings(name, changed.config);
   Status done = set_all(partitions, after);
   topics_changed();
   return done;

@@ -1,4 +1,5 @@
 // The start of a directory: what a folder must be, what a crash left behind, recovery.
+#include "log/broker/deleted_folders.h"
 #include "log/broker/directory_owner.h"
 #include "log/broker/kafka_files.h"
 #include "log/broker/log_directory.h"
@@ -55,6 +56,7 @@ Status LogDirectory::start() {
     WEIR_TRY(files_.sync_directory(layout_.log));
   }
   WEIR_TRY(read_meta_properties());
+  written_only_by_weir_ = is_written_only_by_weir(files_, layout_.log);
   clean_ = first_start_ || path_exists(files_, layout_.clean_shutdown);
   WEIR_TRY(read_checkpoints());
   if (Result<ScrubMemory> memory = read_scrub_memory(files_, layout_.scrub_memory); memory.ok()) {
@@ -71,10 +73,7 @@ Status LogDirectory::start() {
   }
   if (options_.read_only) {
     WEIR_TRY(check_metadata_exists(nullptr));
-    Result<std::unique_ptr<Watermarks>> published = Watermarks::open(files_, layout_.watermarks);
-    if (published.ok()) {
-      watermarks_ = std::move(published).value();
-    }
+    published_ = std::make_unique<PublishedOffsets>(files_, layout_.log, layout_.watermarks);
   } else {
     reserve_.stands();
     WEIR_TRY(open_wal());  // while the marker still says that nothing in it is needed
@@ -207,8 +206,10 @@ Status LogDirectory::sweep_folders() {
   std::string foreign;
   for (const DirectoryEntry& entry : entries) {
     bool is_ours = is_known_file(entry.name);
-    if (entry.kind == FileKind::kDirectory) {
-      WEIR_TRY_ASSIGN(is_ours, sweep_folder(entry.name));
+    if (entry.kind == FileKind::kDirectory ||
+        (entry.kind == FileKind::kOther &&
+         files_.link_target(join_path(layout_.log, entry.name)))) {
+      is_ours = sweep_folder(entry.name);
     }
     if (!is_ours) {
       foreign += (foreign.empty() ? "" : ", ") + entry.name;
@@ -221,9 +222,9 @@ Status LogDirectory::sweep_folders() {
 }
 
 // False: the folder is not this log's.
-Result<bool> LogDirectory::sweep_folder(const std::string& folder) {
-  if (folder.ends_with(kDeletedFolderSuffix) && folder.find('.') != std::string::npos) {
-    WEIR_TRY(remove_tree(files_, join_path(layout_.log, folder)));
+bool LogDirectory::sweep_folder(const std::string& folder) {
+  if (is_deleted_folder_name(folder)) {
+    remove_deleted_folder(files_, join_path(layout_.log, folder));
     return true;
   }
   const std::optional<TopicPartition> name = parse_partition_folder(folder);
@@ -254,12 +255,21 @@ Result<bool> LogDirectory::sweep_folder(const std::string& folder) {
     removed = id.ok() && image_.was_removed(*id);
     known = topic != nullptr && (!id.ok() || topic->id == *id);
   }
-  if (removed) {
+  if (!removed) {
+    return known;
+  }
+  // A folder that cannot be renamed, such as a mount point, must not block the other topics.
+  if (const Status deleted = delete_partition_folder(files_, layout_.log, *name, *id);
+      deleted.ok()) {
     WEIR_INFO("finished the deletion of a partition folder={} topic_id={}", folder,
               id->to_string());
-    WEIR_TRY(remove_partition_folder(folder, *id));
+  } else {
+    WEIR_WARN("cannot remove the folder of a deleted partition error=\"{}\"",
+              deleted.error().message());
+    const MutexLock change(change_mutex_);
+    folders_remain_ = true;
   }
-  return removed || known;
+  return true;
 }
 
 void LogDirectory::report_recovery(const Partition& partition) const {

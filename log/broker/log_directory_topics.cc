@@ -1,4 +1,5 @@
 // Topics of a directory: create, list, describe, grow, delete.
+#include "log/broker/deleted_folders.h"
 #include "log/broker/log_directory.h"
 #include "log/metadata/config_records.h"
 #include "log/partition/topic_settings.h"
@@ -42,11 +43,6 @@ bool share_metrics(std::string_view a, std::string_view b) {
   const auto metric = [](char c) { return c == '.' ? '_' : c; };
   return std::equal(a.begin(), a.end(), b.begin(), b.end(),
                     [metric](char x, char y) { return metric(x) == metric(y); });
-}
-
-// Of a partition folder that is to be removed.
-std::string doomed_name(const std::string& path, const Uuid& topic_id) {
-  return fmt::format("{}.{}{}", path, topic_id.to_string(), kDeletedFolderSuffix);
 }
 
 // "there are lines, orders and 3 more".
@@ -107,6 +103,7 @@ Result<TopicDescription> LogDirectory::create_topic(const TopicSpec& spec) {
   WEIR_TRY(begin_change(fmt::format("create topic {}", spec.name)));
   WEIR_TRY(check_name_is_free(spec.name));
   if (was_deleted(spec.name)) {
+    WEIR_TRY(remove_former_folders(spec));
     // The checkpoint files know topics by name: the former one's positions must not be taken for
     // the new one's after a crash.
     WEIR_TRY(write_checkpoints());
@@ -124,6 +121,7 @@ Result<TopicDescription> LogDirectory::create_topic(const TopicSpec& spec) {
         PartitionMetadataRecord{PartitionId(i), id, kNodeId, LeaderEpoch(0), 0, directory_id_});
   }
   WEIR_TRY(append_metadata(records));
+  warn_of_ineffective_settings(spec.name, spec.config);
   topics_changed();
   const MutexLock lock(state_mutex_);
   return describe(*image_.find(spec.name));
@@ -232,14 +230,12 @@ Result<std::vector<std::string>> LogDirectory::set_folders_aside(const TopicDesc
   std::vector<std::string> aside;
   Status first;
   for (std::int32_t i = 0; i < removed.partitions; ++i) {
-    const std::string path =
-        join_path(layout_.log, TopicPartition{removed.name, PartitionId(i)}.to_string());
-    const std::string doomed = doomed_name(path, removed.id);
-    Status renamed = path_exists(files_, path) ? files_.rename(path, doomed) : Status();
+    const Result<std::string> renamed =
+        mark_folder_deleted(files_, layout_.log, {removed.name, PartitionId(i)}, removed.id);
     if (renamed.ok()) {
-      aside.push_back(doomed);
+      aside.push_back(*renamed);
     } else if (first.ok()) {
-      first = std::move(renamed);
+      first = renamed.status();
     }
   }
   if (!aside.empty()) {
@@ -254,10 +250,7 @@ Result<std::vector<std::string>> LogDirectory::set_folders_aside(const TopicDesc
 void LogDirectory::remove_garbage(const TopicDescription& removed,
                                   const std::vector<std::string>& folders) {
   for (const std::string& folder : folders) {
-    if (Status gone = remove_tree(files_, folder); !gone.ok()) {
-      WEIR_WARN("a removed partition's files stay until the next start folder={} error=\"{}\"",
-                folder, gone.error().message());
-    }
+    remove_deleted_folder(files_, folder);
   }
   for (std::int32_t i = 0; i < removed.partitions; ++i) {
     remove_tree(files_, layout_.checksum_folder(removed.id, PartitionId(i)))
@@ -265,13 +258,19 @@ void LogDirectory::remove_garbage(const TopicDescription& removed,
   }
 }
 
-Status LogDirectory::remove_partition_folder(const std::string& folder, const Uuid& topic_id) {
-  // First the new name, so that a crash while files go leaves nothing that looks like a partition.
-  const std::string path = join_path(layout_.log, folder);
-  const std::string doomed = doomed_name(path, topic_id);
-  WEIR_TRY(files_.rename(path, doomed));
-  WEIR_TRY(files_.sync_directory(layout_.log));
-  return remove_tree(files_, doomed);
+Status LogDirectory::remove_former_folders(const TopicSpec& spec) {
+  std::optional<Uuid> former;
+  {
+    const MutexLock lock(state_mutex_);
+    former = image_.removed_id(spec.name);
+  }
+  if (!folders_remain_ || !former) {
+    return {};
+  }
+  for (std::int32_t i = 0; i < spec.partitions; ++i) {
+    WEIR_TRY(delete_partition_folder(files_, layout_.log, {spec.name, PartitionId(i)}, *former));
+  }
+  return {};
 }
 
 Status LogDirectory::grow_topic(const std::string& name, std::int32_t partitions,
@@ -292,9 +291,7 @@ Status LogDirectory::grow_topic(const std::string& name, std::int32_t partitions
                              "give {} to {}",
                              name, present, partitions, present + 1, kPartitionsMax));
   }
-  const auto is_ordered = topic.config.find("weir.ordered");
-  if (ordered == OrderedGrowth::kRefuse && is_ordered != topic.config.end() &&
-      is_ordered->second == "true") {
+  if (ordered == OrderedGrowth::kRefuse && is_ordered_topic(topic.config)) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has weir.ordered=true: with more partitions a key's next "
                              "records would go to another partition than its former ones; copy the "

@@ -178,12 +178,6 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
     assigned.position = block.next_offset;
     blocks.push_back(std::move(block));
   };
-  if (fetched.batches.empty() && fetched.next_offset > assigned.position) {
-    RecordBlock hole;
-    hole.leader_epoch = fetched.leader_epoch;
-    hole.next_offset = fetched.next_offset;
-    hand_out(std::move(hole));
-  }
   for (std::size_t i = 0; i < fetched.batches.size(); ++i) {
     FetchedBatch& batch = fetched.batches[i];
     Result<RecordBlock> block = open_batch(assigned, batch, fetched.aborted);
@@ -198,6 +192,24 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
   }
   const Offset end = assigned.read_committed ? fetched.last_stable_offset : fetched.high_watermark;
   assigned.at_end = fetched.batches.empty() || assigned.position >= end;
+  return {};
+}
+
+// In a read-only process, files also vanish because the writer has just deleted the topic or its
+// oldest records. The next poll then reports that instead of damage.
+Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
+                                         std::vector<RecordBlock>& blocks) {
+  Assigned& assigned = assigned_[index];
+  if (directory_.read_only() && error.code() != Errc::kOffsetOutOfRange) {
+    WEIR_TRY(directory_.refresh());
+    WEIR_TRY(directory_.refresh_partition(*assigned.log));
+    if (directory_.topic_generation() != topics_seen_ ||
+        assigned.position < assigned.log->offsets().log_start) {
+      assigned.at_end = false;
+      return {};
+    }
+  }
+  fail(index, std::move(error), blocks);
   return {};
 }
 
@@ -226,7 +238,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
     const std::size_t bytes_max =
         std::min(options_.partition_bytes_max, options_.poll_bytes_max - bytes);
     if (Status done = read(index, bytes_max, blocks, &bytes); !done.ok()) {
-      fail(index, std::move(done).error(), blocks);
+      WEIR_TRY(handle_read_error(index, std::move(done).error(), blocks));
     }
   }
   for (std::size_t i = next_; tried < assigned_.size(); ++tried, i = (i + 1) % assigned_.size()) {

@@ -54,6 +54,7 @@ class EmbeddedSource : public RecordSource {
   // Sound batches in front of a damaged one are handed out; the read that begins with it fails.
   Status read(std::uint32_t index, std::size_t bytes_max, std::vector<RecordBlock>& blocks,
               std::size_t* bytes);
+  Status handle_read_error(std::uint32_t index, Error error, std::vector<RecordBlock>& blocks);
   void fail(std::uint32_t index, Error error, std::vector<RecordBlock>& blocks);
 
   LogDirectory& directory_;

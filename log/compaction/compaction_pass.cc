@@ -1,5 +1,7 @@
 #include "log/compaction/compaction_pass.h"
 
+#include "log/partition/missing_offsets.h"
+#include "log/segment/batch_validator.h"
 #include "log/segment/segment_names.h"
 
 #include <fmt/format.h>
@@ -100,11 +102,19 @@ Result<std::optional<BatchHeader>> CompactionPass::peek() {
   if (!header.ok()) {
     return header.error().code() == Errc::kIo ? header.error() : damaged(header.error());
   }
-  if (*header &&
-      ((*header)->base_offset < expected_ || (*header)->last_offset() >= segment_->next_offset())) {
-    return damaged(Error(Errc::kCorrupt, fmt::format("offsets {} to {} do not fit in here",
-                                                     (*header)->base_offset.value(),
-                                                     (*header)->last_offset().value())));
+  const Offset end = segment_->next_offset();
+  if (!*header) {
+    // Merging segments across a lost file would hide the loss and prevent its restoration.
+    const Offset from = std::max(expected_, partition_->offsets().log_start);
+    if (from < end && partition_->options().contiguous_segments) {
+      return missing_offsets_error(partition_->options(), from, end);
+    }
+    return header;
+  }
+  WEIR_TRY_ASSIGN(const std::optional<BatchFault> fault,
+                  validate_batch(*scanner_, **header, {expected_, end}, BatchCheck::kHeader));
+  if (fault) {
+    return damaged(Error(Errc::kCorrupt, fault->what));
   }
   return header;
 }

@@ -165,6 +165,9 @@ void IndexCheck::add(const DamagedRange& range) {
 void IndexCheck::add(const AbortMarker& marker) {
   const auto found = aborted_.find(marker.offset);
   if (found == aborted_.end()) {
+    if (!has_transaction_index_ && marker.ends_records) {
+      lacks_transaction_index_ = true;
+    }
     if (has_transaction_index_ && marker.ends_records) {
       fault(transaction_file_, std::nullopt, marker.offset,
             fmt::format("the transaction of producer {} that was aborted at {} is not in it",

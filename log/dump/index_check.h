@@ -67,6 +67,8 @@ class IndexCheck {
   // Once, behind the last batch.
   std::vector<IndexFault> finish();
 
+  // The segment aborts a transaction and has no .txnindex.
+  bool lacks_transaction_index() const { return lacks_transaction_index_; }
   bool has_offset_index() const { return has_offset_index_; }
   bool has_time_index() const { return has_time_index_; }
 
@@ -104,6 +106,7 @@ class IndexCheck {
   std::size_t next_time_entry_ = 0;
   Timestamp largest_ = kNoTimestamp;
   bool has_damage_ = false;
+  bool lacks_transaction_index_ = false;
   std::vector<IndexFault> faults_;
 };
 

@@ -1,5 +1,6 @@
 #include "log/dump/segment_walk.h"
 
+#include "log/segment/batch_validator.h"
 #include "log/segment/segment_scan.h"
 
 #include <weir/runtime/endian.h>
@@ -180,64 +181,16 @@ Result<SegmentWalk::Step> SegmentWalk::step() {
   if (!*header) {
     return at;
   }
-  WEIR_TRY_ASSIGN(at.fault, check(**header));
-  if (!at.fault) {
-    // check() has just read it: from the buffer.
+  const BatchBounds bounds{next_offset_, offset_end_, known_boundary_};
+  WEIR_TRY_ASSIGN(const std::optional<BatchFault> fault,
+                  validate_batch(scanner_, **header, bounds, BatchCheck::kCrc));
+  if (fault) {
+    at.fault = Fault{fault->what, *header, !fault->is_crc_wrong};
+  } else {
     WEIR_TRY_ASSIGN(const ByteView bytes, scanner_.whole(**header));
     at.batch = WalkedBatch{scanner_.position(), **header, bytes};
   }
   return at;
-}
-
-Result<std::optional<SegmentWalk::Fault>> SegmentWalk::check(const BatchHeader& header) {
-  const auto fault = [&](std::string what, bool is_crc_right = true) {
-    return std::optional(Fault{std::move(what), header, is_crc_right});
-  };
-  const Result<ByteView> bytes = scanner_.whole(header);
-  if (!bytes.ok()) {
-    if (bytes.error().code() != Errc::kCorrupt) {
-      return bytes.error();
-    }
-    return fault(bytes.error().message(), false);
-  }
-  if (const Result<BatchHeader> verified = verify_batch(*bytes); !verified.ok()) {
-    return fault(verified.error().message(), false);
-  }
-  if (header.base_offset < next_offset_) {
-    return fault(
-        fmt::format("batch at offset {}: falls back behind {}, the offset that was to "
-                    "come next",
-                    header.base_offset.value(), next_offset_.value()));
-  }
-  if (header.last_offset() >= offset_end_ || header.last_offset() < header.base_offset) {
-    return fault(fmt::format("batch at offset {}: its last offset {} reaches into the next segment",
-                             header.base_offset.value(), header.last_offset().value()));
-  }
-  if (header.base_offset > next_offset_) {
-    WEIR_TRY_ASSIGN(const bool lies, lies_about_offset(header));
-    if (lies) {
-      return fault(
-          fmt::format("batch at offset {}: jumps ahead, the batch behind it goes on from "
-                      "{}",
-                      header.base_offset.value(), next_offset_.value()));
-    }
-  }
-  return std::optional<Fault>();
-}
-
-// Offsets may have holes (compaction), but base offsets are not covered by the CRC: if the next
-// batch goes on from before the end of this one, this one lies.
-Result<bool> SegmentWalk::lies_about_offset(const BatchHeader& header) {
-  BatchScanner ahead(file_, scanner_.position() + header.size_bytes(), size_);
-  const Result<std::optional<BatchHeader>> next = ahead.peek();
-  if (!next.ok()) {
-    if (next.error().code() == Errc::kIo) {
-      return next.error();
-    }
-    return false;
-  }
-  return *next && (*next)->base_offset >= next_offset_ &&
-         (*next)->base_offset < header.next_offset();
 }
 
 Status SegmentWalk::pass_over(Fault fault) {

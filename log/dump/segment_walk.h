@@ -51,6 +51,8 @@ class SegmentWalk {
   SegmentWalk(File& file, std::uint64_t size, Offset base, Offset offset_end,
               std::vector<Damage> known = {});
 
+  // See BatchBounds::known_boundary.
+  void set_known_boundary(Offset boundary) { known_boundary_ = boundary; }
   // Errors: kIo.
   Result<WalkItem> next();
   // Position behind the last whole batch so far.
@@ -69,8 +71,6 @@ class SegmentWalk {
     std::optional<Fault> fault;
   };
   Result<Step> step();
-  Result<std::optional<Fault>> check(const BatchHeader& header);
-  Result<bool> lies_about_offset(const BatchHeader& header);
   // Remembers that the bytes at the scanner's position are damaged and goes on behind them.
   Status pass_over(Fault fault);
   Result<bool> pass_over_message_sets();
@@ -82,6 +82,7 @@ class SegmentWalk {
   File& file_;
   std::uint64_t size_;
   Offset offset_end_;
+  Offset known_boundary_ = kNoOffset;
   std::vector<Damage> known_;
   BatchScanner scanner_;
   Offset next_offset_;

@@ -481,12 +481,18 @@ Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>
   for (const auto& log : logs) {
     count += log->unflushed_count();
   }
-  const FlushMode mode =
-      count > options_.flush_by_file_max ? FlushMode::kByDisk : FlushMode::kByFile;
+  const FlushMode mode = count > options_.flush_by_file_max && disk_.can_sync_disk(host_.log_folder)
+                             ? FlushMode::kByDisk
+                             : FlushMode::kByFile;
   std::vector<DurableLog::Unflushed> parts;
   parts.reserve(logs.size());
   for (const auto& log : logs) {
     WEIR_TRY_ASSIGN(DurableLog::Unflushed part, log->prepare_flush(mode));
+    // At once, so that thousands of partitions do not keep their files open together.
+    for (const std::shared_ptr<File>& file : part.files) {
+      WEIR_TRY(file->sync());
+    }
+    part.files.clear();
     parts.push_back(std::move(part));
   }
   if (mode == FlushMode::kByDisk) {
@@ -494,9 +500,6 @@ Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>
   }
   std::set<std::string> synced;
   for (const DurableLog::Unflushed& part : parts) {
-    for (const std::shared_ptr<File>& file : part.files) {
-      WEIR_TRY(file->sync());
-    }
     for (const std::string& folder : part.folders) {
       if (!synced.insert(folder).second) {
         continue;

@@ -1,6 +1,6 @@
 #include "log/partition/batch_reader.h"
 
-#include "log/segment/batch_scanner.h"
+#include "log/segment/batch_validator.h"
 
 #include <fmt/format.h>
 
@@ -9,11 +9,10 @@
 namespace weir::log {
 namespace {
 
-constexpr std::size_t kBatchBytesMax = 256U << 20U;
-
 class Reading {
  public:
-  Reading(File& file, const ReadRange& range) : file_(file), range_(range) {
+  Reading(File& file, const ReadRange& range)
+      : file_(file), range_(range), scanner_(file, range.position, range.end_position) {
     out_.end_position = range.position;
     expected_ = range.from;
   }
@@ -52,7 +51,8 @@ class Reading {
       }
       return false;
     }
-    Result<BatchHeader> read = read_batch_header(buffer_.view().substr(at_), kBatchBytesMax);
+    Result<BatchHeader> read =
+        parse_stored_header(buffer_.view().substr(at_), range_.end_position - position);
     if (!read.ok()) {
       return read.error().code() == Errc::kUnsupported
                  ? Error(Errc::kUnsupported, fmt::format("{} at position {}: {}", file_.path(),
@@ -60,19 +60,11 @@ class Reading {
                  : corrupt(position, read.error().message());
     }
     const BatchHeader header = *std::move(read);
-    if (!offsets_fit(header)) {
-      return corrupt(position, fmt::format("base offset {} with lastOffsetDelta {}",
-                                           header.base_offset.value(), header.last_offset_delta));
-    }
-    WEIR_TRY(check_offsets(header, position));
+    WEIR_TRY(validate(header, position));
     if (header.base_offset >= range_.limit) {
       return false;
     }
     const std::size_t size = header.size_bytes();
-    if (size > range_.end_position - position) {
-      return corrupt(position, fmt::format("the batch has {} bytes by its header, {} are left",
-                                           size, range_.end_position - position));
-    }
     if (buffer_.size() - at_ < size) {
       if (!out_.batches.empty() || at_ > 0) {
         return false;  // straddles the end of the buffer: the next read starts with it
@@ -90,26 +82,16 @@ class Reading {
     return true;
   }
 
-  // Base offsets are not covered by the CRC; their neighbours tell.
-  Status check_offsets(const BatchHeader& header, std::uint64_t position) {
-    if (header.last_offset() >= range_.offset_end) {
-      return corrupt(position,
-                     fmt::format("offsets {} to {} do not fit below {}", header.base_offset.value(),
-                                 header.last_offset().value(), range_.offset_end.value()));
-    }
-    if (!out_.batches.empty() && header.base_offset < expected_) {
-      return corrupt(position, fmt::format("base offset {} falls back behind {}",
-                                           header.base_offset.value(), expected_.value()));
-    }
-    if (header.base_offset <= expected_) {
-      return Status();
-    }
-    WEIR_TRY_ASSIGN(const bool lies,
-                    jumps_ahead(file_, header, position, range_.end_position, expected_));
-    return lies ? Status(
-                      corrupt(position, fmt::format("base offset {} jumps ahead of the next batch",
-                                                    header.base_offset.value())))
-                : Status();
+  Status validate(const BatchHeader& header, std::uint64_t position) {
+    // The first batch may start before the offset that was asked for.
+    const Offset expected = out_.batches.empty()
+                                ? std::max(range_.base_min, std::min(expected_, header.base_offset))
+                                : expected_;
+    scanner_.seek(position);
+    WEIR_TRY_ASSIGN(const std::optional<BatchFault> fault,
+                    validate_batch(scanner_, header, {expected, range_.offset_end, range_.limit},
+                                   BatchCheck::kHeader));
+    return fault ? Status(corrupt(position, fault->what)) : Status();
   }
 
   Error corrupt(std::uint64_t position, std::string_view what) const {
@@ -120,6 +102,7 @@ class Reading {
 
   File& file_;
   const ReadRange& range_;
+  BatchScanner scanner_;  // reads only when the validator has to look ahead
   SharedBytes buffer_;
   std::size_t at_ = 0;
   Offset expected_;

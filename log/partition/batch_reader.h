@@ -13,6 +13,7 @@ struct ReadRange {
   Offset limit;                    // no batch at or behind it
   Offset offset_end = kOffsetMax;  // base of the next segment
   std::size_t bytes_max = 0;
+  Offset base_min = Offset(0);  // lowest valid base offset of the batch at `position`
 };
 
 struct ReadBatches {

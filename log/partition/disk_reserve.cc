@@ -27,7 +27,7 @@ bool DiskReserve::make() {
     }
     file = files_.open(path_, OpenMode::kCreateNew);
   }
-  if (!file.ok() || !(*file)->reserve(bytes).ok()) {
+  if (!file.ok() || !(*file)->allocate(bytes).ok()) {
     files_.remove_file(path_).ignore("it is made when there is room for it");
     return false;
   }

@@ -24,7 +24,8 @@ Status PartitionLoading::load_epochs() {
   if (replays()) {
     note_walked_epochs();
   }
-  log_.epochs.truncate_from_end(log_.log_end);
+  // The epochs of a lost segment are needed again when it is restored.
+  log_.epochs.truncate_from_end(std::max(log_.log_end, options_.recovery_point));
   log_.epochs.truncate_from_start(log_.log_start);
   log_.epochs_changed = (exists || !log_.epochs.empty()) && log_.epochs.encode() != text;
   return Status();

@@ -64,8 +64,6 @@ LocalPartition::LocalPartition(const Environment& environment, OpenOptions optio
       // What is here was synced by the recovery or by the last close; a read-only log is told.
       high_watermark_(options_.read_only ? log.log_start : log.log_end),
       recovery_point_(options_.read_only ? high_watermark_ : log.recovery_point),
-      lost_from_(report_.lost_from),
-      lost_to_(report_.lost_to),
       told_last_stable_(high_watermark_),
       newest_abort_(log.producers.newest_abort),
       flushed_producers_(options_.producers),

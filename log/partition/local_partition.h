@@ -155,9 +155,7 @@ class LocalPartition final : public Partition {
   // After a look-up failed: whether its segments were replaced meanwhile, so that it may be tried
   // again.
   bool segments_changed(const Error& error, std::uint64_t seen) WEIR_EXCLUDES(mutex_);
-  Offset find_lost_end(const Segments& segments, Offset high_watermark) const;
   bool has_changed(std::uint64_t seen) const WEIR_EXCLUDES(mutex_);
-  Error out_of_range(Offset from) const WEIR_REQUIRES(mutex_);
   struct Place {
     std::shared_ptr<Segment> segment;
     std::optional<std::uint64_t> position;  // known without a look-up
@@ -204,9 +202,6 @@ class LocalPartition final : public Partition {
   Offset log_end_ WEIR_GUARDED_BY(mutex_);
   Offset high_watermark_ WEIR_GUARDED_BY(mutex_);
   Offset recovery_point_ WEIR_GUARDED_BY(mutex_);
-  // Offsets [lost_from_, lost_to_) of no file, at the end of the log: readers pass over them.
-  Offset lost_from_ WEIR_GUARDED_BY(mutex_);
-  Offset lost_to_ WEIR_GUARDED_BY(mutex_);
   UnstableTransactions unstable_ WEIR_GUARDED_BY(mutex_);
   // A read-only log is told its last stable offset.
   Offset told_last_stable_ WEIR_GUARDED_BY(mutex_);

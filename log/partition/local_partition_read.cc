@@ -1,12 +1,10 @@
 #include "log/partition/batch_reader.h"
 #include "log/partition/local_partition.h"
+#include "log/partition/missing_offsets.h"
 #include "log/segment/segment_names.h"
 
-#include <weir/runtime/logger.h>
-
-#include <fmt/format.h>
-
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 // The half of LocalPartition that reads.
@@ -19,6 +17,22 @@ constexpr std::size_t kOpenSegmentsMax = 4;
 // How often a read looks again when the segment that it was sent to is gone.
 constexpr int kLooksMax = 8;
 
+// While the writing process swaps a compacted segment in, some offsets are in no .log file.
+void await_segment_swap(FileSystem& files, const std::string& folder) {
+  constexpr int kWaitsMax = 100;
+  const auto is_swap = [](const DirectoryEntry& entry) {
+    return entry.name.ends_with(kSwapSuffix);
+  };
+  Notifier timer;
+  for (int wait = 0; wait < kWaitsMax; ++wait) {
+    const Result<std::vector<DirectoryEntry>> entries = files.list(folder);
+    if (!entries.ok() || std::ranges::none_of(*entries, is_swap)) {
+      return;
+    }
+    timer.wait(timer.generation(), std::chrono::milliseconds(5));
+  }
+}
+
 }  // namespace
 
 PartitionOffsets LocalPartition::offsets() const {
@@ -29,12 +43,6 @@ PartitionOffsets LocalPartition::offsets() const {
 std::optional<Offset> LocalPartition::epoch_end_offset(LeaderEpoch epoch) const {
   const MutexLock lock(mutex_);
   return epochs_.end_offset(epoch, log_end_);
-}
-
-Error LocalPartition::out_of_range(Offset from) const {
-  return Error(Errc::kOffsetOutOfRange,
-               fmt::format("offset {} of {} is outside its log, which has {} to {}", from.value(),
-                           options_.name.to_string(), log_start_.value(), log_end_.value()));
 }
 
 Result<FetchResult> LocalPartition::read(Offset from, std::size_t bytes_max,
@@ -64,48 +72,18 @@ bool LocalPartition::segments_changed(const Error& error, std::uint64_t seen) {
   const bool may_be_gone = error.code() == Errc::kNotFound || error.code() == Errc::kCorrupt;
   if (may_be_gone && options_.read_only) {
     // The holder may have compacted or removed what was listed here.
+    await_segment_swap(environment_.files, options_.path);
     const MutexLock appending(append_mutex_);
     const Offset high_watermark = offsets().high_watermark;
     Result<Segments> segments = list_segments(high_watermark, true);
     if (!segments.ok()) {
       return false;
     }
-    const Offset lost = find_lost_end(*segments, high_watermark);
-    bool is_news = false;
-    {
-      const MutexLock lock(mutex_);
-      const Segments before = std::exchange(segments_, *std::move(segments));
-      forget(before);
-      if (lost < high_watermark) {
-        is_news = std::exchange(lost_to_, high_watermark) != high_watermark;
-        lost_from_ = lost;
-      }
-    }
-    if (is_news) {
-      WEIR_WARN("passed over what no file has any more partition={} offsets={}-{}",
-                options_.name.to_string(), lost.value(), high_watermark.value() - 1);
-    }
+    const MutexLock lock(mutex_);
+    forget(std::exchange(segments_, *std::move(segments)));
     return true;
   }
   return may_be_gone && has_changed(seen);
-}
-
-// Where the files of a read-only log end, when they end with a whole batch and below the high
-// watermark: the rest is lost, and the holder goes on behind it. Else the high watermark: bytes
-// behind the last batch are damage, and of the log's own records none may be passed over.
-Offset LocalPartition::find_lost_end(const Segments& segments, Offset high_watermark) const {
-  if (options_.internal || segments.empty()) {
-    return high_watermark;
-  }
-  const auto [bytes, end] = segments.back()->published_end();
-  if (end >= high_watermark) {
-    return high_watermark;
-  }
-  const Result<FileInfo> file = environment_.files.info(segments.back()->path(kLogSuffix));
-  if (!file.ok() || file->size != bytes) {
-    return high_watermark;
-  }
-  return std::max(end, segments.back()->base_offset());
 }
 
 Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t bytes_max,
@@ -118,7 +96,7 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
     const MutexLock lock(mutex_);
     seen = segment_changes_;
     if (from < log_start_ || from > log_end_) {
-      return out_of_range(from);
+      return offset_out_of_range_error(options_.name, from, log_start_, log_end_);
     }
     // Read once: what the answer says and what it holds are of the same moment (KAFKA-9807).
     result.next_offset = from;
@@ -132,13 +110,6 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
     if (from >= limit) {
       return result;
     }
-    if (from >= lost_from_ && from < lost_to_) {
-      from = lost_to_;
-      result.next_offset = from;
-      if (from >= limit) {
-        return result;
-      }
-    }
     if (tail_.collect(from, limit, bytes_max, result.batches)) {
       if (!result.batches.empty()) {
         result.next_offset = result.batches.back().header.next_offset();
@@ -148,8 +119,7 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
     place = place_of(from);
   }
   if (!place) {
-    return Error(Errc::kCorrupt, fmt::format("{} has no file for offset {}",
-                                             options_.name.to_string(), from.value()));
+    return missing_offsets_error(options_, from, limit);
   }
   return read_files(std::move(result), *std::move(place), limit, bytes_max);
 }
@@ -191,14 +161,20 @@ std::optional<LocalPartition::Place> LocalPartition::place_behind(const Segment&
 Result<FetchResult> LocalPartition::read_files(FetchResult result, Place place, Offset limit,
                                                std::size_t bytes_max) {
   const Offset from = result.next_offset;
-  while (true) {
+  const auto is_lost_before = [&](const Segment& segment) {
+    return options_.contiguous_segments && from < segment.base_offset();
+  };
+  while (!is_lost_before(*place.segment)) {
+    // A remembered position is the exact end of the previous batch.
+    const Offset base_min = place.position ? from : place.segment->base_offset();
     if (!place.position || place.segment->readable_end(*place.position) == *place.position) {
       WEIR_TRY_ASSIGN(place.position, place.segment->locate(from));
     }
     const std::uint64_t end = place.segment->readable_end(place.position.value_or(0));
     if (place.position && *place.position < end) {
       WEIR_TRY_ASSIGN(const std::shared_ptr<File> file, place.segment->file());
-      const ReadRange range{*place.position, end, from, limit, place.offset_end, bytes_max};
+      const ReadRange range{*place.position,  end,       from,    limit,
+                            place.offset_end, bytes_max, base_min};
       Result<ReadBatches> attempt = read_batches(*file, range);
       if (!attempt.ok()) {
         // The look-up knows where reading can go on behind the damage.
@@ -216,13 +192,11 @@ Result<FetchResult> LocalPartition::read_files(FetchResult result, Place place, 
     }
     std::optional<Place> next = place_behind(*place.segment);
     if (!next || next->segment->base_offset() >= limit) {
-      return Error(Errc::kCorrupt,
-                   fmt::format("offsets {} to {} of {} are missing behind {}", from.value(),
-                               limit.value() - 1, options_.name.to_string(),
-                               place.segment->path(kLogSuffix)));
+      return missing_offsets_error(options_, from, limit);
     }
     place = *std::move(next);
   }
+  return missing_offsets_error(options_, from, place.segment->base_offset());
 }
 
 void LocalPartition::remember(const std::shared_ptr<Segment>& segment, Offset next,

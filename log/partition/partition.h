@@ -73,8 +73,8 @@ struct RecoveryReport {
   // Damage to bytes that were durable, one text each with file, position and offsets. They are
   // kept, reading them answers kCorrupt, and what stands behind them is served.
   std::vector<std::string> damaged;
-  // Durable offsets [lost_from, lost_to) that no file has any more, at the end of the log: it goes
-  // on behind them, and readers pass over them. kNoOffset: none.
+  // Durable offsets [lost_from, lost_to) that no file has any more, at the end of the log: appends
+  // continue after them, and reading them returns kCorrupt. kNoOffset: none.
   Offset lost_from = kNoOffset;
   Offset lost_to = kNoOffset;
 };
@@ -103,7 +103,7 @@ enum class FetchIsolation {
 struct FetchResult {
   std::vector<FetchedBatch> batches;
   AbortedTransactions aborted;  // kCommitted: those that overlap the batches, in marker order
-  Offset next_offset;  // behind the last batch; without one `from`, or behind what is lost there
+  Offset next_offset;           // behind the last batch; without one `from`
   Offset log_start;
   Offset high_watermark;
   Offset last_stable_offset;
@@ -155,6 +155,10 @@ class Partition : public DurableLog, public std::enable_shared_from_this<Partiti
     std::optional<ProducersAt> producers;
     // Published on every move of log start, high watermark or last stable offset; null: nowhere.
     WatermarkSlot* watermark = nullptr;
+    // Each segment ends where the next one starts, so a gap between files is a loss.
+    bool contiguous_segments = false;
+    // Rebuilds the transaction indexes from the batches and removes damaged producer snapshots.
+    bool rebuild_producer_files = false;
   };
 
   // Opens or makes the log. An unclean start scans from the recovery point, cuts the tail behind

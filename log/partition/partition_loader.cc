@@ -55,6 +55,11 @@ bool PartitionLoading::cuts_unlogged() const {
 Status PartitionLoading::list_folder() {
   Result<std::vector<DirectoryEntry>> entries = files_.list(options_.path);
   if (!entries.ok()) {
+    if (const std::optional<std::string> target = files_.link_target(options_.path)) {
+      return Error(Errc::kIo, fmt::format("{} is a symbolic link to {}, which cannot be listed; "
+                                          "mount its disk or correct the link",
+                                          options_.path, *target));
+    }
     return entries.error().code() == Errc::kNotFound ? Status() : entries.status();
   }
   log_.folder_exists = true;
@@ -235,6 +240,15 @@ Status PartitionLoading::sync_what_is_left() {
   return files_.sync_directory(parent_path(options_.path));
 }
 
+// The log start does not move past durable records whose files are lost: readers must notice the
+// loss, and the files can be restored.
+Offset PartitionLoading::log_start_for(Offset first_stored) const {
+  const bool is_durable = options_.contiguous_segments && options_.log_start_known &&
+                          options_.log_start < options_.recovery_point &&
+                          (options_.clean || !memory_log());
+  return is_durable ? options_.log_start : std::max(options_.log_start, first_stored);
+}
+
 void PartitionLoading::finish_offsets() {
   const Offset first = log_.segments.empty() ? Offset(0) : log_.segments.front()->base_offset();
   // The log start moves durably before a file is given up. What was written again has told of it.
@@ -243,7 +257,7 @@ void PartitionLoading::finish_offsets() {
     damaged(fmt::format("{}: offsets {} to {} are gone: there is no file of them", options_.path,
                         options_.log_start.value(), first.value() - 1));
   }
-  log_.log_start = std::max(options_.log_start, first);
+  log_.log_start = log_start_for(first);
   log_.log_end = log_.segments.empty() ? log_.log_start : log_.segments.back()->next_offset();
   log_.log_end = std::max(log_.log_end, log_.log_start);
 }
@@ -259,7 +273,7 @@ void PartitionLoading::go_on_behind_lost() {
   log_.report.lost_from = log_.log_end;
   log_.report.lost_to = recovery_point_;
   if (log_.log_end == log_.log_start) {  // nothing is left
-    log_.log_start = recovery_point_;
+    log_.log_start = log_start_for(recovery_point_);
   }
   log_.log_end = recovery_point_;
 }
@@ -268,6 +282,7 @@ Status PartitionLoading::load_producers() {
   ProducerLoad load{files_,        options_.path,  options_.name, names_,
                     log_.segments, log_.log_start, log_.log_end};
   load.clean = options_.clean;
+  load.rebuild = options_.rebuild_producer_files;
   load.trusted = options_.clean ? kOffsetMax : options_.recovery_point;
   load.known = options_.producers;
   load.limits = environment_.producers;

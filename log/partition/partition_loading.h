@@ -64,6 +64,7 @@ class PartitionLoading {
   bool has(const Candidate& candidate, std::string_view suffix) const;
   Status adopt_walked(Candidate& candidate);
   Status sync_what_is_left();
+  Offset log_start_for(Offset first_stored) const;
   void finish_offsets();
   void go_on_behind_lost();
 

@@ -25,6 +25,9 @@ class ProducerLoader {
     // Below it every transaction index is to be trusted; each one that is not moves it down.
     Offset limit = std::min(load_.trusted, load_.log_end);
     WEIR_TRY_ASSIGN(Offset from, choose(limit, true));
+    if (load_.rebuild) {
+      WEIR_TRY_ASSIGN(from, choose(first_base(), false));
+    }
     for (bool sound = false; !sound;) {
       WEIR_TRY_ASSIGN(const std::optional<Offset> broken, check_indexes(from));
       sound = !broken;
@@ -312,7 +315,7 @@ class ProducerLoader {
   }
 
   Status tidy() {
-    if (!load_.clean) {
+    if (!load_.clean || load_.rebuild) {
       find_torn_snapshots();
     }
     std::set<Offset> bases;

@@ -29,6 +29,7 @@ struct ProducerLoad {
   Timestamp now = 0;
   // Segments that were walked and have no batch with a producer id: they are not walked again.
   std::set<Offset> plain;
+  bool rebuild = false;  // trusts no transaction index and checks every snapshot
 };
 
 struct LoadedProducers {

@@ -125,8 +125,9 @@ Status PartitionLoading::resume_once(Candidate& candidate) {
     return indexes.error();
   }
   if (options_.clean && candidate.file_bytes > 0) {
-    WEIR_WARN("index rebuilt from the log file={} reason={}", candidate.segment->path(kLogSuffix),
-              indexes.error().message());
+    WEIR_WARN("index rebuilt from the log file={} reason=\"{}\"{}",
+              candidate.segment->path(kLogSuffix), indexes.error().message(),
+              options_.read_only ? kIndexNotSavedHint : "");
     ++log_.report.indexes_rebuilt;
   }
   candidate.indexes = SegmentIndexes(candidate.base);

@@ -1,6 +1,7 @@
 #include "log/partition/topic_settings.h"
 
 #include <weir/log/settings.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -21,7 +22,7 @@ constexpr std::int64_t kMaxInt = INT32_MAX;
 const std::array kProperties{
     P{.name = "cleanup.policy",
       .member = &S::cleanup_policy,
-      .doc = "What happens to old segments: delete, compact, or both."},
+      .doc = "What happens to old segments: delete, compact, both, or empty for neither."},
     P{.name = "compression.gzip.level",
       .member = &S::compression_gzip_level,
       .one_of = CompressionSettings::kGzipLevels,
@@ -56,11 +57,25 @@ const std::array kProperties{
       .member = &S::flush_ms,
       .min = 0,
       .doc = "Kafka's forced sync by time; weir.durability decides here."},
+    P{.name = "follower.replication.throttled.replicas",
+      .member = &S::follower_replication_throttled_replicas,
+      .doc = "No effect: there is one replica."},
     P{.name = "index.interval.bytes",
       .member = &S::index_interval_bytes,
       .min = 0,
       .max = kMaxInt,
       .doc = "Appended bytes between two index entries."},
+    P{.name = "leader.replication.throttled.replicas",
+      .member = &S::leader_replication_throttled_replicas,
+      .doc = "No effect: there is one replica."},
+    P{.name = "local.retention.bytes",
+      .member = &S::local_retention_bytes,
+      .min = -2,
+      .doc = "No effect: there is no tiered storage."},
+    P{.name = "local.retention.ms",
+      .member = &S::local_retention_ms,
+      .min = -2,
+      .doc = "No effect: there is no tiered storage."},
     P{.name = "max.compaction.lag.ms",
       .member = &S::max_compaction_lag_ms,
       .min = 1,
@@ -97,6 +112,15 @@ const std::array kProperties{
     P{.name = "preallocate",
       .member = &S::preallocate,
       .doc = "Kafka's preallocation; segments are always reserved in growing steps here."},
+    P{.name = "remote.log.copy.disable",
+      .member = &S::remote_log_copy_disable,
+      .doc = "No effect: there is no tiered storage."},
+    P{.name = "remote.log.delete.on.disable",
+      .member = &S::remote_log_delete_on_disable,
+      .doc = "No effect: there is no tiered storage."},
+    P{.name = "remote.storage.enable",
+      .member = &S::remote_storage_enable,
+      .doc = "Must be false: there is no tiered storage."},
     P{.name = "retention.bytes",
       .member = &S::retention_bytes,
       .min = -1,
@@ -146,6 +170,9 @@ std::string_view trimmed(std::string_view text) {
 
 // A list, as Kafka reads it: in any order, with spaces around the comma. Absent: no policy.
 std::optional<std::string_view> policy_of(std::string_view text) {
+  if (trimmed(text).empty()) {
+    return "";  // neither retention nor compaction
+  }
   const std::size_t comma = text.find(',');
   const std::string_view first = trimmed(text.substr(0, comma));
   if (comma == std::string_view::npos) {
@@ -163,6 +190,17 @@ std::string policy_problem(std::string_view text) {
   const std::string nearest = nearest_name(text, kPolicies);
   return fmt::format("cleanup.policy=\"{}\" is not {}{}", text.substr(0, kQuotedMax), kPoliciesText,
                      nearest.empty() ? "" : fmt::format("; did you mean \"{}\"?", nearest));
+}
+
+// A boolean setting, whatever is wrong with the others.
+bool is_enabled(const TopicConfig& config, const std::string& key, bool TopicSettings::* member) {
+  const auto given = config.find(key);
+  if (given == config.end()) {
+    return false;
+  }
+  const Result<TopicSettings> parsed =
+      parse_settings<TopicSettings>("topic", kProperties, TopicConfig{*given}, {}, {});
+  return parsed.ok() && (*parsed).*member;
 }
 
 bool is_ratio(std::string_view text) {
@@ -200,6 +238,9 @@ Result<TopicSettings> parse_topic_settings(const std::string& topic, const Topic
     problems.push_back(fmt::format(
         "min.cleanable.dirty.ratio={} is not a number from 0 to 1, such as 0.5", ratio->second));
   }
+  if (is_enabled(config, "remote.storage.enable", &S::remote_storage_enable)) {
+    problems.emplace_back("remote.storage.enable must be false: there is no tiered storage");
+  }
   Result<TopicSettings> settings = parse_settings<TopicSettings>(
       fmt::format("topic {}", topic), kProperties, judged, {}, std::move(problems));
   if (settings.ok() && policy) {
@@ -224,8 +265,8 @@ std::optional<Compression> stored_compression(const TopicSettings& settings) {
 
 CleanupSettings cleanup_settings(const TopicSettings& settings) {
   CleanupSettings result;
-  result.compacts = settings.cleanup_policy != "delete";
-  result.deletes = settings.cleanup_policy != "compact";
+  result.compacts = settings.cleanup_policy.starts_with("compact");
+  result.deletes = settings.cleanup_policy.ends_with("delete");
   result.retention_ms = settings.retention_ms;
   result.retention_bytes = settings.retention_bytes;
   result.delete_retention_ms = settings.delete_retention_ms;
@@ -261,6 +302,29 @@ PartitionSettings partition_settings(const TopicSettings& settings) {
     result.segment_ms = std::min(result.segment_ms, settings.max_compaction_lag_ms);
   }
   return result;
+}
+
+bool is_ordered_topic(const TopicConfig& config) {
+  return is_enabled(config, "weir.ordered", &S::weir_ordered);
+}
+
+void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config) {
+  const Result<TopicSettings> settings = parse_topic_settings(topic, config);
+  if (!settings.ok()) {
+    return;
+  }
+  if (settings->min_insync_replicas > 1) {
+    WEIR_WARN(
+        "min.insync.replicas={} has no effect: writes are acknowledged with one replica topic={}",
+        settings->min_insync_replicas, topic);
+  }
+  for (const auto& [key, value] : {std::pair("flush.messages", settings->flush_messages),
+                                   std::pair("flush.ms", settings->flush_ms)}) {
+    if (settings->weir_durability == "memory" && value != INT64_MAX) {
+      WEIR_WARN("{}={} has no effect; set weir.durability=fsync to sync writes to disk topic={}",
+                key, value, topic);
+    }
+  }
 }
 
 std::vector<TopicSetting> list_topic_settings(const TopicConfig& config) {

@@ -42,6 +42,13 @@ struct TopicSettings {
   bool unclean_leader_election_enable = false;
   std::string weir_durability = "fsync";
   bool weir_ordered = false;
+  std::string follower_replication_throttled_replicas;
+  std::string leader_replication_throttled_replicas;
+  std::int64_t local_retention_bytes = -2;
+  std::int64_t local_retention_ms = -2;
+  bool remote_log_copy_disable = false;
+  bool remote_log_delete_on_disable = false;
+  bool remote_storage_enable = false;
 };
 
 std::span<const Property<TopicSettings>> topic_properties();
@@ -50,6 +57,11 @@ std::span<const Property<TopicSettings>> topic_properties();
 // keys with the nearest valid name.
 Result<TopicSettings> parse_topic_settings(const std::string& topic, const TopicConfig& config,
                                            std::vector<std::string> problems = {});
+
+// Logs a warning for each setting that promises a safety which the topic does not get.
+void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config);
+// Whether weir.ordered is true.
+bool is_ordered_topic(const TopicConfig& config);
 
 PartitionSettings partition_settings(const TopicSettings& settings);
 // Every known setting by name with what is in force under `config`, and those of `config` that are

@@ -176,7 +176,7 @@ Status PartitionLoading::append(const WalBatch& batch) {
     log_.epochs_changed = true;
   }
   if (log_.segments.size() == 1) {
-    log_.log_start = std::max(options_.log_start, log_.segments.front()->base_offset());
+    log_.log_start = log_start_for(log_.segments.front()->base_offset());
   }
   log_.log_end = std::max(log_.log_end, header.next_offset());
   log_.report.replayed_bytes += batch.bytes.bytes.size();

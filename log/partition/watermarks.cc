@@ -23,6 +23,10 @@ bool names(const WatermarkSlot& slot, const Uuid& topic_id, PartitionId partitio
 
 }  // namespace
 
+std::atomic<std::uint64_t>& Watermarks::generation_field() const {
+  return *reinterpret_cast<std::atomic<std::uint64_t>*>(mapping_->data() + kMagic.size());
+}
+
 WatermarkSlot* Watermarks::slots() const {
   return reinterpret_cast<WatermarkSlot*>(mapping_->data() + kHeaderBytes);
 }
@@ -33,6 +37,7 @@ Result<std::unique_ptr<Watermarks>> Watermarks::create(FileSystem& files, const 
   WEIR_TRY_ASSIGN(std::unique_ptr<SharedMapping> mapping,
                   files.map(path, kFileBytes, /*writable=*/true));
   std::unique_ptr<Watermarks> watermarks(new Watermarks(std::move(mapping)));
+  watermarks->generation_field().fetch_add(1, std::memory_order_acq_rel);
   for (std::size_t i = 0; i < kSlots; ++i) {
     watermarks->slots()[i].state.store(kFree, std::memory_order_release);
   }

@@ -34,7 +34,7 @@ struct alignas(64) WatermarkSlot {
 };
 static_assert(sizeof(WatermarkSlot) == 64);
 
-// The file `wal/watermarks`: a 64-byte header (magic "WEIRWM01"), then slots. Not
+// The file `wal/watermarks`: a 64-byte header (magic "WEIRWM01", generation u64), then slots. Not
 // durable and not needed for recovery: after a power cut its content is ignored.
 //
 // Threading: thread-safe.
@@ -61,7 +61,11 @@ class Watermarks {
   // A reader's; nullopt when the holder has not opened the partition.
   std::optional<Published> find(const Uuid& topic_id, PartitionId partition) const;
 
+  // Changes whenever a new holder frees all slots.
+  std::uint64_t generation() const { return generation_field().load(std::memory_order_acquire); }
+
  private:
+  std::atomic<std::uint64_t>& generation_field() const;
   explicit Watermarks(std::unique_ptr<SharedMapping> mapping) : mapping_(std::move(mapping)) {}
   WatermarkSlot* slots() const;
 

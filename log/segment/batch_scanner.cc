@@ -18,6 +18,24 @@ constexpr std::size_t kBatchBytesMax = 256U << 20U;
 
 }  // namespace
 
+Result<BatchHeader> parse_stored_header(ByteView bytes, std::uint64_t left) {
+  if (bytes.size() < kBatchHeaderBytes) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("{} bytes are left, a header has {}", left, kBatchHeaderBytes));
+  }
+  WEIR_TRY_ASSIGN(BatchHeader header, read_batch_header(bytes, kBatchBytesMax));
+  if (header.base_offset < Offset(0) || header.last_offset_delta < 0 ||
+      header.base_offset.value() >= INT64_MAX - INT32_MAX) {
+    return Error(Errc::kCorrupt, fmt::format("base offset {} with lastOffsetDelta {}",
+                                             header.base_offset.value(), header.last_offset_delta));
+  }
+  if (header.size_bytes() > left) {
+    return Error(Errc::kCorrupt, fmt::format("the batch has {} bytes by its header, {} are left",
+                                             header.size_bytes(), left));
+  }
+  return header;
+}
+
 Result<ByteView> BatchScanner::fill(std::uint64_t position, std::size_t need, std::size_t wish) {
   const std::uint64_t left = end_ - position;
   need = static_cast<std::size_t>(std::min<std::uint64_t>(need, left));
@@ -42,27 +60,13 @@ Result<std::optional<BatchHeader>> BatchScanner::peek() {
   }
   const std::size_t wish = hop_ > kLargeBatchBytes ? kHopBytes : kChunkBytes;
   WEIR_TRY_ASSIGN(const ByteView bytes, fill(position_, kBatchHeaderBytes, wish));
-  const std::uint64_t left = end_ - position_;
-  if (bytes.size() < kBatchHeaderBytes) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} bytes are left, a header has {}", left, kBatchHeaderBytes));
-  }
-  Result<BatchHeader> header = read_batch_header(bytes, kBatchBytesMax);
+  Result<BatchHeader> header = parse_stored_header(bytes, end_ - position_);
   if (!header.ok()) {
     // Torn bytes look like magic 0 as easily as anything else: only the old CRC proves the format.
     if (header.error().code() == Errc::kUnsupported && !is_legacy_message(bytes)) {
       return Error(Errc::kCorrupt, "bytes that are no batch");
     }
     return std::move(header).error();
-  }
-  if (!offsets_fit(*header)) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("base offset {} with lastOffsetDelta {}", header->base_offset.value(),
-                             header->last_offset_delta));
-  }
-  if (header->size_bytes() > left) {
-    return Error(Errc::kCorrupt, fmt::format("the batch has {} bytes by its header, {} are left",
-                                             header->size_bytes(), left));
   }
   return std::optional<BatchHeader>(*std::move(header));
 }
@@ -74,22 +78,6 @@ Result<ByteView> BatchScanner::whole(const BatchHeader& header) {
                  fmt::format("the file ends inside a batch of {} bytes", header.size_bytes()));
   }
   return bytes.substr(0, header.size_bytes());
-}
-
-Result<bool> BatchScanner::reaches_into_next(const BatchHeader& header) {
-  const std::uint64_t position = position_;
-  skip(header);
-  const Result<std::optional<BatchHeader>> next = peek();
-  seek(position);
-  if (!next.ok()) {
-    return next.error().code() == Errc::kIo ? Result<bool>(next.error()) : Result<bool>(false);
-  }
-  if (!*next || (*next)->base_offset <= header.base_offset ||
-      (*next)->base_offset >= header.next_offset()) {
-    return false;
-  }
-  WEIR_TRY_ASSIGN(const ByteView bytes, whole(header));
-  return !verify_batch(bytes).ok();
 }
 
 // MessageSet entry (reference old-magic): offset i64 | size i32 | crc u32 of all behind it | magic.

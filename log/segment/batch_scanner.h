@@ -9,11 +9,9 @@
 
 namespace weir::log {
 
-// The batch's offsets are from 0 up and none overflows: false only for bytes that are no batch.
-inline bool offsets_fit(const BatchHeader& header) {
-  return header.base_offset >= Offset(0) && header.last_offset_delta >= 0 &&
-         header.base_offset.value() < INT64_MAX - INT32_MAX;
-}
+// Parses the header at the start of `bytes` and checks that its offsets cannot overflow and that
+// the batch fits into the `left` bytes that remain of the file. Errors: kCorrupt, kUnsupported.
+Result<BatchHeader> parse_stored_header(ByteView bytes, std::uint64_t left);
 
 // Walks the batches of a part of a segment file through one buffer.
 //
@@ -32,9 +30,6 @@ class BatchScanner {
   Result<std::optional<BatchHeader>> peek();
   // All bytes of the batch that peek() returned; valid until the next call.
   Result<ByteView> whole(const BatchHeader& header);
-  // Whether the batch that peek() returned claims offsets of the one behind it and has a wrong CRC:
-  // then its last offset is not to be believed. Errors: kIo.
-  Result<bool> reaches_into_next(const BatchHeader& header);
   void skip(const BatchHeader& header) {
     position_ += header.size_bytes();
     hop_ = header.size_bytes();

@@ -74,7 +74,8 @@ bool Segment::must_roll(const BatchHeader& header, const SegmentSettings& settin
                         Timestamp now) const {
   const MutexLock lock(mutex_);
   if (size_bytes_ == 0) {
-    return header.last_offset().value() - base_.value() > INT32_MAX;
+    // An emptied file keeps its name free for the copy from a backup.
+    return header.base_offset > base_ || header.last_offset().value() - base_.value() > INT32_MAX;
   }
   if (size_bytes_ + header.size_bytes() > static_cast<std::uint64_t>(settings.segment_bytes)) {
     return true;

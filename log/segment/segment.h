@@ -19,6 +19,9 @@
 
 namespace weir::log {
 
+inline constexpr std::string_view kIndexNotSavedHint =
+    " (in memory only; `weir log recover` saves it)";
+
 struct SegmentSettings {
   std::int64_t segment_bytes = 1LL << 30;
   std::int64_t segment_ms = 7LL * 24 * 3600 * 1000;
@@ -176,8 +179,6 @@ class Segment {
     bool index_lies = false;
     bool look_again = false;  // it became known what is damaged
   };
-  Result<bool> breaks_order(const View& view, const BatchHeader& header, std::uint64_t position,
-                            Offset expected) const;
   Result<Located> walk_to(const View& view, std::optional<OffsetIndex::Entry> entry, Offset target);
   std::optional<OffsetIndex::Entry> entry_below(const View& view, Offset target) const;
   Result<bool> learn_damage();

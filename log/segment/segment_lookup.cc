@@ -1,5 +1,5 @@
 #include "log/record/batch_decoder.h"
-#include "log/segment/batch_scanner.h"
+#include "log/segment/batch_validator.h"
 #include "log/segment/segment.h"
 #include "log/segment/segment_names.h"
 
@@ -30,6 +30,24 @@ Result<std::optional<Offset>> find_in_batch(const BatchHeader& header, ByteView 
     }
   }
   return std::optional<Offset>();
+}
+
+// Validates what peek() returned on the way to `target`.
+Result<std::optional<BatchFault>> lookup_fault(BatchScanner& scanner,
+                                               const Result<std::optional<BatchHeader>>& header,
+                                               const BatchBounds& bounds, Offset target) {
+  if (!header.ok()) {
+    if (header.error().code() != Errc::kCorrupt) {
+      return header.error();
+    }
+    return std::optional(BatchFault{header.error().message()});
+  }
+  if (!*header) {
+    return std::optional<BatchFault>();
+  }
+  return validate_batch(
+      scanner, **header, bounds,
+      (*header)->base_offset < target ? BatchCheck::kExtent : BatchCheck::kHeader);
 }
 
 }  // namespace
@@ -90,10 +108,15 @@ Status Segment::load_indexes() {
 }
 
 Result<SegmentIndexes> Segment::read_index_files(std::uint64_t log_bytes) {
-  WEIR_TRY_ASSIGN(const std::string offsets,
-                  read_file(files_, path(kOffsetIndexSuffix), kIndexFileBytesMax));
-  WEIR_TRY_ASSIGN(const std::string times,
-                  read_file(files_, path(kTimeIndexSuffix), kIndexFileBytesMax));
+  const auto read = [this](std::string_view suffix) -> Result<std::string> {
+    Result<std::string> bytes = read_file(files_, path(suffix), kIndexFileBytesMax);
+    if (!bytes.ok() && bytes.error().code() == Errc::kNotFound) {
+      return Error(Errc::kNotFound, fmt::format("the {} file was missing", suffix));
+    }
+    return bytes;
+  };
+  WEIR_TRY_ASSIGN(const std::string offsets, read(kOffsetIndexSuffix));
+  WEIR_TRY_ASSIGN(const std::string times, read(kTimeIndexSuffix));
   WEIR_TRY_ASSIGN(OffsetIndex offset_index, OffsetIndex::parse(base_, offsets, log_bytes));
   WEIR_TRY_ASSIGN(TimeIndex time_index, TimeIndex::parse(base_, times));
   return SegmentIndexes(std::move(offset_index), std::move(time_index));
@@ -118,7 +141,8 @@ Status Segment::rebuild_indexes(std::string_view reason) {
   indexes.finish();
   const std::string offsets = indexes.offsets().encode();
   const std::string times = indexes.times().encode();
-  WEIR_WARN("index rebuilt from the log file={} reason={}", path(kLogSuffix), reason);
+  WEIR_WARN("index rebuilt from the log file={} reason=\"{}\"{}", path(kLogSuffix), reason,
+            writable_ ? "" : kIndexNotSavedHint);
   {
     const MutexLock lock(mutex_);
     ++indexes_rebuilt_;
@@ -148,17 +172,6 @@ Result<std::optional<OffsetIndex::Entry>> Segment::index_entry(Offset target) {
 
 // --- Offsets
 
-Result<bool> Segment::breaks_order(const View& view, const BatchHeader& header,
-                                   std::uint64_t position, Offset expected) const {
-  if (header.base_offset < expected || header.last_offset() >= view.end_offset) {
-    return true;
-  }
-  if (header.base_offset == expected) {
-    return false;
-  }
-  return jumps_ahead(*view.file, header, position, view.size_bytes, expected);
-}
-
 // Walks from `entry` (or the start) to the batch that ends at or behind `target`. Damage before the
 // target is stepped over.
 Result<Segment::Located> Segment::walk_to(const View& view, std::optional<OffsetIndex::Entry> entry,
@@ -185,17 +198,9 @@ Result<Segment::Located> Segment::walk_to(const View& view, std::optional<Offset
       continue;
     }
     Result<std::optional<BatchHeader>> header = scanner.peek();
-    if (!header.ok() && header.error().code() != Errc::kCorrupt) {
-      return std::move(header).error();
-    }
-    bool broken = !header.ok();
-    if (header.ok() && *header) {
-      WEIR_TRY_ASSIGN(broken, breaks_order(view, **header, scanner.position(), expected));
-      if (!broken && (*header)->base_offset < target) {
-        WEIR_TRY_ASSIGN(broken, scanner.reaches_into_next(**header));
-      }
-    }
-    if (broken) {
+    WEIR_TRY_ASSIGN(const std::optional<BatchFault> fault,
+                    lookup_fault(scanner, header, {expected, view.end_offset}, target));
+    if (fault) {
       WEIR_TRY_ASSIGN(const bool learned, learn_damage());
       if (learned) {
         return Located{.look_again = true};
@@ -203,7 +208,7 @@ Result<Segment::Located> Segment::walk_to(const View& view, std::optional<Offset
       WEIR_TRY_ASSIGN(const std::optional<std::uint64_t> next,
                       scanner.find_next(scanner.position() + 1, expected, view.end_offset));
       const std::uint64_t bad = scanner.position();
-      const std::string what = header.ok() ? "offsets out of order" : header.error().message();
+      const std::string& what = fault->what;
       if (!next) {
         return damaged(bad, expected, std::nullopt, what);
       }

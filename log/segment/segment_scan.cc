@@ -1,6 +1,6 @@
 #include "log/segment/segment_scan.h"
 
-#include "log/segment/batch_scanner.h"
+#include "log/segment/batch_validator.h"
 
 #include <fmt/format.h>
 
@@ -23,7 +23,7 @@ const Damage* known_damage_at(const ScanRange& range, std::uint64_t position) {
 class Walk {
  public:
   Walk(File& file, const ScanRange& range, SegmentIndexes& indexes)
-      : range_(range), indexes_(indexes), scanner_(file, range.begin, range.end), file_(file) {
+      : range_(range), indexes_(indexes), scanner_(file, range.begin, range.end) {
     result_.valid_bytes = range.begin;
     result_.next_offset = range.expected;
   }
@@ -58,9 +58,13 @@ class Walk {
     if (!*header) {
       return false;
     }
-    WEIR_TRY_ASSIGN(const std::string wrong, check(**header));
-    if (!wrong.empty()) {
-      return damaged(wrong);
+    const BatchCheck check =
+        (*header)->last_offset() >= range_.verify_from ? BatchCheck::kCrc : BatchCheck::kExtent;
+    WEIR_TRY_ASSIGN(
+        const std::optional<BatchFault> fault,
+        validate_batch(scanner_, **header, {result_.next_offset, range_.offset_end}, check));
+    if (fault) {
+      return damaged(fault->what);
     }
     accept(**header);
     return true;
@@ -79,43 +83,6 @@ class Walk {
     result_.next_offset = header.next_offset();
     scanner_.skip(header);
     result_.valid_bytes = scanner_.position();
-  }
-
-  // What is wrong with the batch at the scanner's position; empty when nothing is.
-  Result<std::string> check(const BatchHeader& header) {
-    if (header.records_count < 0) {
-      return fmt::format("recordsCount {} is negative", header.records_count);
-    }
-    if (header.base_offset < result_.next_offset) {
-      return fmt::format("base offset {} falls back behind {}", header.base_offset.value(),
-                         result_.next_offset.value());
-    }
-    if (header.last_offset() >= range_.offset_end) {
-      return fmt::format("offset {} reaches behind the segment's end at {}",
-                         header.last_offset().value(), range_.offset_end.value());
-    }
-    if (header.last_offset() >= range_.verify_from) {
-      WEIR_TRY_ASSIGN(const ByteView batch, scanner_.whole(header));
-      const Result<BatchHeader> verified = verify_batch(batch);
-      if (!verified.ok()) {
-        return verified.error().message();
-      }
-    } else {
-      WEIR_TRY_ASSIGN(const bool lies, scanner_.reaches_into_next(header));
-      if (lies) {
-        return fmt::format("last offset {} reaches into the next batch",
-                           header.last_offset().value());
-      }
-    }
-    if (header.base_offset > result_.next_offset) {
-      WEIR_TRY_ASSIGN(const bool lies, jumps_ahead(file_, header, scanner_.position(), range_.end,
-                                                   result_.next_offset));
-      if (lies) {
-        return fmt::format("base offset {} jumps ahead of the next batch",
-                           header.base_offset.value());
-      }
-    }
-    return std::string();
   }
 
   Result<bool> damaged(const std::string& what) {
@@ -139,7 +106,6 @@ class Walk {
   const ScanRange& range_;
   SegmentIndexes& indexes_;
   BatchScanner scanner_;
-  File& file_;
   ScanResult result_;
 };
 
@@ -193,17 +159,6 @@ Offset segment_offset_end(Offset base, Offset next_base) {
   constexpr std::int64_t kReach = std::int64_t{1} << 31;
   const Offset reach(base.value() > INT64_MAX - kReach ? INT64_MAX : base.value() + kReach);
   return std::min(next_base, reach);
-}
-
-Result<bool> jumps_ahead(File& file, const BatchHeader& header, std::uint64_t position,
-                         std::uint64_t end, Offset expected) {
-  // Offsets may have holes: compaction leaves them.
-  BatchScanner ahead(file, position + header.size_bytes(), end);
-  const Result<std::optional<BatchHeader>> next = ahead.peek();
-  if (!next.ok()) {
-    return next.error().code() == Errc::kIo ? Result<bool>(next.error()) : Result<bool>(false);
-  }
-  return *next && (*next)->base_offset >= expected && (*next)->base_offset < header.next_offset();
 }
 
 void note_epoch(std::vector<EpochStart>& epochs, const BatchHeader& header) {

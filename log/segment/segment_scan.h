@@ -82,11 +82,6 @@ Result<ScanResult> scan_segment(File& file, const ScanRange& range, SegmentIndex
 // kCorrupt when an entry names no batch or stands behind new damage; `indexes` are of no use then.
 Result<ScanResult> resume_scan(File& file, ScanRange range, SegmentIndexes& indexes);
 
-// Base offsets are not covered by the CRC. Whether the batch at `position`, which leaves a hole
-// behind `expected`, lies about its own: then the next one goes on from before the hole.
-Result<bool> jumps_ahead(File& file, const BatchHeader& header, std::uint64_t position,
-                         std::uint64_t end, Offset expected);
-
 // Adds what one batch says about epochs. An epoch that falls back later was not one: the field has
 // no CRC.
 void note_epoch(std::vector<EpochStart>& epochs, const BatchHeader& header);

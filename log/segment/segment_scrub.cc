@@ -13,6 +13,11 @@ bool is_at(const std::optional<KnownBatch>& known, std::uint64_t position) {
   return known && known->position == position;
 }
 
+Result<std::string> fault_text(const Result<std::optional<BatchFault>>& fault) {
+  WEIR_TRY(fault.status());
+  return *fault ? (*fault)->what : std::string();
+}
+
 }  // namespace
 
 Result<bool> SegmentScrub::step(std::uint64_t bytes) {
@@ -62,7 +67,7 @@ Status SegmentScrub::pass_unknown() {
     return header.error();
   }
   if (header.ok()) {
-    WEIR_TRY_ASSIGN(const std::string fault, order_fault(**header));
+    WEIR_TRY_ASSIGN(const std::string fault, fault_of(**header, BatchCheck::kHeader));
     if (fault.empty()) {
       return accept(**header);
     }
@@ -93,14 +98,11 @@ Result<SegmentScrub::Verdict> SegmentScrub::judge() {
   if (is_at(at_, scanner_.position())) {
     WEIR_TRY_ASSIGN(verdict.fault, compare_head(**header, *at_));
     if (verdict.fault.empty() && range_.depth == ScrubDepth::kAll) {
-      WEIR_TRY_ASSIGN(verdict.fault, body_fault(**header));
+      WEIR_TRY_ASSIGN(verdict.fault, fault_text(validate_batch_crc(scanner_, **header)));
     }
     return verdict;
   }
-  WEIR_TRY_ASSIGN(verdict.fault, body_fault(**header));
-  if (verdict.fault.empty()) {
-    WEIR_TRY_ASSIGN(verdict.fault, order_fault(**header));
-  }
+  WEIR_TRY_ASSIGN(verdict.fault, fault_of(**header, BatchCheck::kCrc));
   return verdict;
 }
 
@@ -111,14 +113,9 @@ Result<std::string> SegmentScrub::compare_head(const BatchHeader& header, const 
       batch_head_crc({head.data(), head.size()}) == known.header_crc) {
     return std::string();
   }
-  const Result<ByteView> bytes = scanner_.whole(header);
-  if (!bytes.ok()) {
-    return bytes.error().code() == Errc::kIo ? Result<std::string>(bytes.error())
-                                             : bytes.error().message();
-  }
-  const Result<BatchHeader> verified = verify_batch(*bytes);
-  if (!verified.ok()) {
-    return verified.error().message();
+  WEIR_TRY_ASSIGN(const std::optional<BatchFault> fault, validate_batch_crc(scanner_, header));
+  if (fault) {
+    return fault->what;
   }
   if (header.crc != known.batch_crc) {
     is_foreign_ = true;
@@ -129,34 +126,8 @@ Result<std::string> SegmentScrub::compare_head(const BatchHeader& header, const 
              : fmt::format("leader epoch {} is not what was written", header.leader_epoch.value());
 }
 
-Result<std::string> SegmentScrub::body_fault(const BatchHeader& header) {
-  const Result<ByteView> bytes = scanner_.whole(header);
-  if (!bytes.ok()) {
-    return bytes.error().code() == Errc::kIo ? Result<std::string>(bytes.error())
-                                             : bytes.error().message();
-  }
-  const Result<BatchHeader> verified = verify_batch(*bytes);
-  return verified.ok() ? std::string() : verified.error().message();
-}
-
-Result<std::string> SegmentScrub::order_fault(const BatchHeader& header) {
-  if (header.base_offset < expected_) {
-    return fmt::format("base offset {} falls back behind {}", header.base_offset.value(),
-                       expected_.value());
-  }
-  if (header.last_offset() >= range_.offset_end) {
-    return fmt::format("offset {} reaches behind the segment's end at {}",
-                       header.last_offset().value(), range_.offset_end.value());
-  }
-  if (header.base_offset > expected_) {
-    WEIR_TRY_ASSIGN(const bool lies, jumps_ahead(*log_, header, scanner_.position(),
-                                                 range_.end_position, expected_));
-    if (lies) {
-      return fmt::format("base offset {} jumps ahead of the next batch",
-                         header.base_offset.value());
-    }
-  }
-  return std::string();
+Result<std::string> SegmentScrub::fault_of(const BatchHeader& header, BatchCheck check) {
+  return fault_text(validate_batch(scanner_, header, {expected_, range_.offset_end}, check));
 }
 
 Status SegmentScrub::accept(const BatchHeader& header) {

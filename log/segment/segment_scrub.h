@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/segment/batch_scanner.h"
+#include "log/segment/batch_validator.h"
 #include "log/segment/checksum_file.h"
 #include "log/segment/segment_scan.h"
 
@@ -65,8 +65,7 @@ class SegmentScrub {
   void start_without_side_car();
   Result<Verdict> judge();
   Result<std::string> compare_head(const BatchHeader& header, const KnownBatch& known);
-  Result<std::string> order_fault(const BatchHeader& header);
-  Result<std::string> body_fault(const BatchHeader& header);
+  Result<std::string> fault_of(const BatchHeader& header, BatchCheck check);
   Status accept(const BatchHeader& header);
   const Damage* suspect_at(std::uint64_t position) const;
   Status pass_over(std::string fault, const std::optional<KnownBatch>& known);

@@ -37,6 +37,7 @@ using Event = std::variant<BatchHeader, Marker, Loss>;
 struct Piece {
   Offset base;
   Offset next_base = kOffsetMax;
+  Offset known_boundary = kNoOffset;
   std::uint64_t file_bytes = 0;
   std::string path;
   // Found:
@@ -58,6 +59,7 @@ class PieceWalk {
     WEIR_TRY_ASSIGN(const std::shared_ptr<File> file, files_.open(piece_.path, OpenMode::kRead));
     piece_.next_offset = piece_.base;
     SegmentWalk walk(*file, piece_.file_bytes, piece_.base, offset_end());
+    walk.set_known_boundary(piece_.known_boundary);
     while (true) {
       WEIR_TRY_ASSIGN(const WalkItem item, walk.next());
       if (const auto* batch = std::get_if<WalkedBatch>(&item)) {
@@ -155,14 +157,15 @@ class PieceWalk {
 
 class Surveyor {
  public:
-  Surveyor(FileSystem& files, const std::string& folder, bool compacted)
-      : files_(files), folder_(folder), compacted_(compacted) {}
+  Surveyor(FileSystem& files, const std::string& folder, const SurveyOptions& options)
+      : files_(files), folder_(folder), options_(options), compacted_(options.compacted) {}
 
   Result<Survey> run() {
     WEIR_TRY(list());
     if (pieces_.empty()) {
       return std::move(out_);
     }
+    pieces_.back().known_boundary = options_.known_boundary;
     walk_all();
     for (Piece& piece : pieces_) {
       WEIR_TRY(std::move(piece.status));
@@ -234,9 +237,11 @@ class Surveyor {
 
   void take(const Piece& piece) {
     // The hole in front of this segment.
-    if (piece.base > out_.end && &piece != &pieces_.front() && !compacted_) {
+    if (piece.base > out_.end && &piece != &pieces_.front() &&
+        (options_.contiguous_segments || !compacted_)) {
       lose(out_.end, piece.base,
-           fmt::format("missing in front of {}: a lost file, or compaction", piece.path));
+           fmt::format("missing before {}: a lost file{}", piece.path,
+                       options_.contiguous_segments ? "" : ", or compaction"));
       out_.transactions.add_loss(out_.end, piece.base);
     }
     for (const Event& event : piece.events) {
@@ -283,6 +288,7 @@ class Surveyor {
 
   FileSystem& files_;
   const std::string& folder_;
+  const SurveyOptions options_;
   bool compacted_;
   std::vector<Piece> pieces_;
   Survey out_;
@@ -290,10 +296,11 @@ class Surveyor {
 
 }  // namespace
 
-Result<Survey> survey_folder(FileSystem& files, const std::string& folder, bool compacted) {
+Result<Survey> survey_folder(FileSystem& files, const std::string& folder,
+                             const SurveyOptions& options) {
   constexpr int kAttempts = 3;
   for (int attempt = 1;; ++attempt) {
-    Result<Survey> survey = Surveyor(files, folder, compacted).run();
+    Result<Survey> survey = Surveyor(files, folder, options).run();
     // A running process took a segment away since it was listed.
     if (survey.ok() || survey.error().code() != Errc::kNotFound || attempt == kAttempts) {
       return survey;

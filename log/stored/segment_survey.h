@@ -34,9 +34,15 @@ struct Survey {
   TransactionEnds transactions;
 };
 
+struct SurveyOptions {
+  bool compacted = false;             // gaps between segments are not a loss
+  bool contiguous_segments = false;   // they are a loss even if the partition is compacted
+  Offset known_boundary = kNoOffset;  // in the last segment; see BatchBounds
+};
+
 // Reads every .log file of `folder` through and checks each batch, segments side by side.
-// `compacted`: holes between segments are no loss.
 // Errors: kUnsupported (message sets of magic 0 or 1; names file and position), kNotFound, kIo.
-Result<Survey> survey_folder(FileSystem& files, const std::string& folder, bool compacted);
+Result<Survey> survey_folder(FileSystem& files, const std::string& folder,
+                             const SurveyOptions& options);
 
 }  // namespace weir::log

@@ -101,6 +101,11 @@ class FolderReader {
   }
 
   void take_one_partition() {
+    out_.is_single_partition = true;
+    if (const std::string above = parent_path(out_.path);
+        path_exists(files_, join_path(above, "meta.properties"))) {
+      out_.checkpoints = LogCheckpoints::read(files_, above);
+    }
     const std::string folder = last_part(out_.path);
     const TopicPartition name =
         parse_partition_folder(folder).value_or(TopicPartition{folder, PartitionId(0)});
@@ -111,15 +116,17 @@ class FolderReader {
   }
 
   Status take_directory() {
-    out_.log_starts = read_checkpoint("log-start-offset-checkpoint");
-    out_.cleaned = read_checkpoint("cleaner-offset-checkpoint");
+    out_.checkpoints = LogCheckpoints::read(files_, out_.path);
+    for (const LogCheckpoints::Unreadable& file : out_.checkpoints.unreadable) {
+      out_.notes.push_back(fmt::format("not used: {}", file.what));
+    }
     if (has(kMetadataFolder)) {
       WEIR_TRY(read_metadata());
     }
     bool any = has(kMetadataFolder);
     for (const DirectoryEntry& entry : entries_) {
       const std::optional<TopicPartition> name = parse_partition_folder(entry.name);
-      if (entry.kind != FileKind::kDirectory || !name || entry.name == kMetadataFolder) {
+      if (!is_folder(files_, out_.path, entry) || !name || entry.name == kMetadataFolder) {
         continue;
       }
       any = true;
@@ -152,16 +159,6 @@ class FolderReader {
   bool has(std::string_view name) const {
     return std::any_of(entries_.begin(), entries_.end(),
                        [name](const DirectoryEntry& entry) { return entry.name == name; });
-  }
-
-  // Without them the files tell where each log begins and whether it was compacted.
-  OffsetCheckpoint read_checkpoint(std::string_view name) {
-    Result<OffsetCheckpoint> read = read_offset_checkpoint(files_, join_path(out_.path, name));
-    if (read.ok()) {
-      return *std::move(read);
-    }
-    out_.notes.push_back(fmt::format("not used: {}", read.error().message()));
-    return {};
   }
 
   Status read_metadata() {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/partition/checkpoint_file.h"
+#include "log/partition/log_checkpoints.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/file_system.h>
@@ -24,8 +24,9 @@ struct StoredTopic {
 struct StoredFolder {
   std::string path;
   std::map<std::string, StoredTopic> topics;
-  OffsetCheckpoint log_starts;
-  OffsetCheckpoint cleaned;  // partitions that were compacted
+  // For a single partition folder, those of the log directory around it, if there is one.
+  LogCheckpoints checkpoints;
+  bool is_single_partition = false;
   std::vector<std::string> notes;
   bool may_be_in_use = false;  // no clean end
 };

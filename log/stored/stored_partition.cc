@@ -1,6 +1,7 @@
 #include "log/stored/stored_partition.h"
 
 #include "log/partition/batch_reader.h"
+#include "log/partition/missing_offsets.h"
 #include "log/record/batch_decoder.h"
 #include "log/segment/batch_scanner.h"
 
@@ -56,12 +57,37 @@ Result<std::optional<Offset>> find_in_batch(const FetchedBatch& batch, Timestamp
   return std::optional<Offset>();
 }
 
+SurveyOptions survey_options(const StoredPartition::Options& options) {
+  if (options.checkpoints == nullptr || !options.checkpoints->written_only_by_weir) {
+    return {.compacted = options.compacted};
+  }
+  return {.contiguous_segments = true,
+          .known_boundary = options.checkpoints->durable_end(options.name)};
+}
+
+// Lost files at either end of a log leave no gap; only the checkpoints reveal them.
+void add_lost_ends(FileSystem& files, const LogCheckpoints& checkpoints,
+                   StoredPartitionReport& report) {
+  const PartitionOffsets& stored = report.offsets;
+  const std::string folder = join_path(checkpoints.directory, report.name.to_string());
+  const std::string what = fmt::format("the checkpoint files list them, but {} {}", folder,
+                                       report.folder.empty() ? "is missing" : "does not hold them");
+  if (const auto start = checkpoints.lost_start(files, report.name, stored.log_start)) {
+    report.lost.insert(report.lost.begin(), {*start, stored.log_start, what});
+  }
+  const Offset from = std::max(
+      stored.log_end, checkpointed(checkpoints.log_starts, report.name).value_or(Offset(0)));
+  if (const Offset end = checkpoints.durable_end(report.name); from < end) {
+    report.lost.push_back({from, end, report.tail.empty() ? what : report.tail});
+  }
+}
+
 }  // namespace
 
 Result<std::shared_ptr<StoredPartition>> StoredPartition::open(FileSystem& files, Options options) {
   std::shared_ptr<StoredPartition> opened(new StoredPartition(files));
   if (!options.path.empty()) {
-    WEIR_TRY_ASSIGN(opened->survey_, survey_folder(files, options.path, options.compacted));
+    WEIR_TRY_ASSIGN(opened->survey_, survey_folder(files, options.path, survey_options(options)));
   }
   Survey& survey = opened->survey_;
   const Offset start = std::max(options.log_start, survey.first);
@@ -83,6 +109,9 @@ Result<std::shared_ptr<StoredPartition>> StoredPartition::open(FileSystem& files
   }
   survey.lost.clear();
   report.tail = survey.tail;
+  if (options.checkpoints != nullptr) {
+    add_lost_ends(files, *options.checkpoints, report);
+  }
   report.transactions = transaction_texts(survey.transactions);
   return opened;
 }
@@ -134,9 +163,7 @@ Result<StoredPartition::Fetched> StoredPartition::read(Offset from, std::size_t 
   const Offset start = report_.offsets.log_start;
   const Offset end = report_.offsets.log_end;
   if (from < start || from > end) {
-    return Error(Errc::kOffsetOutOfRange,
-                 fmt::format("offset {} of {} is outside its log, which has {} to {}", from.value(),
-                             report_.name.to_string(), start.value(), end.value()));
+    return offset_out_of_range_error(report_.name, from, start, end);
   }
   const auto run =
       std::upper_bound(survey_.runs.begin(), survey_.runs.end(), from,

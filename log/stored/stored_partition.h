@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/partition/leader_epoch_cache.h"
+#include "log/partition/log_checkpoints.h"
 #include "log/partition/partition.h"
 #include "log/stored/segment_survey.h"
 
@@ -25,10 +26,11 @@ class StoredPartition {
  public:
   struct Options {
     TopicPartition name;
-    std::string path;                           // empty: a partition without records
-    Offset log_start;                           // of log-start-offset-checkpoint; 0 if unknown
-    LeaderEpoch leader_epoch = kNoLeaderEpoch;  // of the metadata; no batch has a later one
-    bool compacted = false;                     // holes between segments are no loss
+    std::string path;                             // empty: a partition without records
+    Offset log_start;                             // of log-start-offset-checkpoint; 0 if unknown
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;    // of the metadata; no batch has a later one
+    bool compacted = false;                       // holes between segments are no loss
+    const LogCheckpoints* checkpoints = nullptr;  // used only by open(); may be null
   };
   struct Fetched {
     std::vector<FetchedBatch> batches;

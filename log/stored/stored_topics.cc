@@ -72,15 +72,17 @@ Result<std::shared_ptr<StoredPartition>> StoredTopics::open_partition(const Topi
   if (folder != topic.folders.end()) {
     options.path = folder->second;
   }
-  const auto start = folder_.log_starts.find(name);
-  options.log_start = start != folder_.log_starts.end() ? start->second : Offset(0);
+  options.checkpoints = &folder_.checkpoints;
+  if (!folder_.is_single_partition) {
+    options.log_start = checkpointed(folder_.checkpoints.log_starts, name).value_or(Offset(0));
+  }
   const auto index = static_cast<std::size_t>(name.partition.value());
   if (index < topic.leader_epochs.size()) {
     options.leader_epoch = topic.leader_epochs[index];
   }
   const auto policy = topic.config.find("cleanup.policy");
   options.compacted =
-      folder_.cleaned.contains(name) ||
+      folder_.checkpoints.cleaned.contains(name) ||
       (policy != topic.config.end() && policy->second.find("compact") != std::string::npos);
   Result<std::shared_ptr<StoredPartition>> opened =
       StoredPartition::open(files_, std::move(options));

@@ -211,6 +211,7 @@ class Check {
       if (log.error().code() != Errc::kNotFound) {
         findings_.damage(segment.path, log.error().message());
       }
+      has_vanished_ = true;
       return Status();  // else a running process took it away meanwhile
     }
     if (segment.base > result_.log_end) {
@@ -227,6 +228,9 @@ class Check {
     result_.totals.bytes += size;
     is_compacted_ |= size == 0 && !is_last;
     SegmentWalk walk(**log, size, segment.base, segment.end, compare_heads(*log, size, segment));
+    if (is_last && options_.contiguous_segments) {
+      walk.set_known_boundary(options_.recovery_point);
+    }
     WEIR_TRY(check_items(walk, segment, is_last, indexes ? &*indexes : nullptr));
     if (indexes) {
       const bool may_lack_indexes = size == 0 || (is_last && !options_.clean);
@@ -362,6 +366,12 @@ class Check {
           .what = std::move(fault.what)};
       findings_.add(std::move(finding));
     }
+    if (indexes.lacks_transaction_index() && options_.contiguous_segments &&
+        !is_made_anew(segment.end)) {
+      findings_.damage(
+          join_path(target_.path, segment_file_name(segment.base, kTransactionIndexSuffix)),
+          "missing, so aborted records would be read as committed");
+    }
     for (const auto& [suffix, is_there] :
          {std::pair(kOffsetIndexSuffix, indexes.has_offset_index()),
           std::pair(kTimeIndexSuffix, indexes.has_time_index())}) {
@@ -376,16 +386,21 @@ class Check {
   // --- Behind the last segment
 
   void report_holes() {
+    const bool is_swapping = std::ranges::any_of(
+        target_.files, [](const DumpFile& file) { return file.name.ends_with(kSwapSuffix); });
+    const bool is_normal =
+        options_.contiguous_segments ? is_swapping || has_vanished_ : is_compacted_;
     for (const Hole& hole : holes_) {
       if (hole.to <= options_.log_start) {
         continue;  // of deleted records
       }
-      findings_.add({.severity = is_compacted_ ? VerifySeverity::kNote : VerifySeverity::kDamage,
+      findings_.add({.severity = is_normal ? VerifySeverity::kNote : VerifySeverity::kDamage,
                      .file = hole.file,
-                     .first_offset = hole.from,
+                     .first_offset = std::max(hole.from, options_.log_start),
                      .next_offset = hole.to,
-                     .what = is_compacted_ ? "a hole in front of this segment, as compaction leaves"
-                                           : "a hole in front of this segment: a file is lost"});
+                     .what = is_normal ? "a hole in front of this segment, as compaction leaves"
+                                       : "a hole in front of this segment: a file is lost",
+                     .offsets_missing = !is_normal});
     }
   }
 
@@ -402,9 +417,10 @@ class Check {
         !is_tail_reported_) {
       findings_.add({.severity = VerifySeverity::kDamage,
                      .file = target_.path,
-                     .first_offset = result_.log_end,
+                     .first_offset = std::max(result_.log_end, options_.log_start),
                      .next_offset = options_.recovery_point,
-                     .what = "durable by the recovery point, and not there"});
+                     .what = "durable by the recovery point, and not there",
+                     .offsets_missing = true});
     }
   }
 
@@ -418,6 +434,7 @@ class Check {
   std::vector<LogFile> segments_;
   std::vector<Hole> holes_;
   bool is_tail_reported_ = false;
+  bool has_vanished_ = false;  // a listed segment could not be opened
   AbortTracker aborts_;
   RecordViews records_;
   SharedBytes decompressed_;

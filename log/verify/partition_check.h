@@ -26,6 +26,8 @@ struct PartitionCheckOptions {
   std::string checksum_folder;
   // Findings behind this number are counted only, and the last one says so.
   std::size_t findings_max = 1000;
+  // A gap between two files is a loss even if the partition is compacted.
+  bool contiguous_segments = false;
 };
 
 struct PartitionCheck {

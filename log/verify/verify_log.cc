@@ -1,6 +1,6 @@
 #include "log/dump/dump_target.h"
 #include "log/durability/wal_reader.h"
-#include "log/partition/checkpoint_file.h"
+#include "log/partition/log_checkpoints.h"
 #include "log/partition/partition_folder.h"
 #include "log/partition/partition_metadata.h"
 #include "log/verify/findings.h"
@@ -19,34 +19,16 @@
 namespace weir::log {
 namespace {
 
-constexpr std::string_view kRecoveryPoints = "recovery-point-offset-checkpoint";
 constexpr std::string_view kHighWatermarks = "replication-offset-checkpoint";
 constexpr std::string_view kLogStarts = "log-start-offset-checkpoint";
-constexpr std::string_view kCleaned = "cleaner-offset-checkpoint";
-constexpr std::string_view kCleanShutdown = ".kafka_cleanshutdown";
 constexpr std::string_view kWalFolder = "wal";  // beside log/ in a data directory
 constexpr std::string_view kMetaProperties = "meta.properties";
 constexpr std::size_t kFindingsMax = 1000;
-
-// What a log directory says about its partitions.
-struct DirectoryFacts {
-  bool clean = false;
-  bool has_write_ahead_log = false;
-  OffsetCheckpoint recovery_points;
-  OffsetCheckpoint high_watermarks;
-  OffsetCheckpoint log_starts;
-  OffsetCheckpoint cleaned;
-};
 
 // Folders on their way: "orders-3.<id>-delete", -future, -stray.
 bool is_in_transition(std::string_view folder) {
   return folder.find('.') != std::string_view::npos &&
          (folder.ends_with("-delete") || folder.ends_with("-future") || folder.ends_with("-stray"));
-}
-
-std::optional<Offset> find_offset(const OffsetCheckpoint& offsets, const TopicPartition& name) {
-  const auto found = offsets.find(name);
-  return found == offsets.end() ? std::nullopt : std::optional(found->second);
 }
 
 class DirectoryCheck {
@@ -57,10 +39,10 @@ class DirectoryCheck {
 
   Result<VerifyTotals> run() {
     Findings own(kFindingsMax);
-    facts_ = read_facts(own);
+    read_facts(own);
     WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, files_.list(path_));
     for (const DirectoryEntry& entry : entries) {
-      if (entry.kind != FileKind::kDirectory) {
+      if (!is_folder(files_, path_, entry)) {
         continue;
       }
       if (const std::optional<TopicPartition> name = parse_partition_folder(entry.name)) {
@@ -80,7 +62,7 @@ class DirectoryCheck {
   // One partition folder of a log directory.
   Result<VerifyTotals> run_one(const TopicPartition& name, const std::string& folder) {
     Findings own(kFindingsMax);
-    facts_ = read_facts(own);
+    read_facts(own);
     WEIR_TRY_ASSIGN(const PartitionCheck check,
                     check_partition(files_, folder, options_for(name, folder)));
     compare(name, folder, check, own);
@@ -93,33 +75,23 @@ class DirectoryCheck {
   }
 
  private:
-  DirectoryFacts read_facts(Findings& own) {
-    DirectoryFacts facts;
-    facts.clean = path_exists(files_, join_path(path_, kCleanShutdown));
+  void read_facts(Findings& own) {
+    facts_ = LogCheckpoints::read(files_, path_);
+    for (const auto& [file, what] : facts_.unreadable) {
+      own.damage(file, what);
+    }
     const Result<WalContents> wal =
         read_wal_files(files_, join_path(parent_path(path_), kWalFolder));
-    facts.has_write_ahead_log = wal.ok() && !wal->files.empty();
-    for (const auto& [name, offsets] :
-         {std::pair(kRecoveryPoints, &facts.recovery_points),
-          std::pair(kHighWatermarks, &facts.high_watermarks),
-          std::pair(kLogStarts, &facts.log_starts), std::pair(kCleaned, &facts.cleaned)}) {
-      const std::string file = join_path(path_, name);
-      Result<OffsetCheckpoint> read = read_offset_checkpoint(files_, file);
-      if (read.ok()) {
-        *offsets = *std::move(read);
-      } else {
-        own.damage(file, read.error().message());
-      }
-    }
-    return facts;
+    has_write_ahead_log_ = wal.ok() && !wal->files.empty();
   }
 
   PartitionCheckOptions options_for(const TopicPartition& name, const std::string& folder) const {
     PartitionCheckOptions options;
     options.clean = facts_.clean;
-    options.recovery_point = find_offset(facts_.recovery_points, name).value_or(Offset(0));
-    options.has_write_ahead_log = facts_.has_write_ahead_log;
-    options.log_start = find_offset(facts_.log_starts, name).value_or(Offset(0));
+    options.recovery_point = checkpointed(facts_.recovery_points, name).value_or(Offset(0));
+    options.has_write_ahead_log = has_write_ahead_log_;
+    options.contiguous_segments = facts_.written_only_by_weir;
+    options.log_start = checkpointed(facts_.log_starts, name).value_or(Offset(0));
     options.compacted = facts_.cleaned.contains(name);
     options.checksum_folder = checksum_folder(name, folder);
     return options;
@@ -139,6 +111,9 @@ class DirectoryCheck {
     const Result<PartitionCheck> check = check_partition(files_, folder, options_for(name, folder));
     if (!check.ok()) {
       note_unchecked(folder, check.error(), own);
+      if (check.error().code() == Errc::kInvalidArgument) {
+        folders_.erase(name);  // an emptied folder is a lost one
+      }
       return;
     }
     totals_ += check->totals;
@@ -150,13 +125,14 @@ class DirectoryCheck {
   // topic and the next checkpoint.
   void check_lost_folders(Findings& own) {
     for (const auto& [name, offset] : facts_.recovery_points) {
-      const Offset start = find_offset(facts_.log_starts, name).value_or(Offset(0));
+      const Offset start = checkpointed(facts_.log_starts, name).value_or(Offset(0));
       if (offset > start && !folders_.contains(name)) {
         own.add({.severity = facts_.clean ? VerifySeverity::kDamage : VerifySeverity::kNote,
                  .file = join_path(path_, name.to_string()),
                  .first_offset = start,
                  .next_offset = offset,
-                 .what = "durable by the recovery point, and the folder is not there"});
+                 .what = "durable by the recovery point, and the folder is not there",
+                 .offsets_missing = true});
       }
     }
   }
@@ -175,7 +151,7 @@ class DirectoryCheck {
   // Where the checkpoints contradict the end of the log. A recovery point behind it is check's own.
   void compare(const TopicPartition& name, const std::string& folder, const PartitionCheck& check,
                Findings& own) {
-    const std::optional<Offset> start = find_offset(facts_.log_starts, name);
+    const std::optional<Offset> start = checkpointed(facts_.log_starts, name);
     const Offset end = std::max(check.log_end, start.value_or(check.log_end));
     if (start && *start > check.log_end && check.log_end > check.log_start) {
       own.add({.severity = VerifySeverity::kNote,
@@ -186,15 +162,17 @@ class DirectoryCheck {
                                    name.to_string())});
     }
     // The log start moves durably before a file is given up.
-    if (facts_.clean && start && *start < check.log_start) {
+    if (facts_.lost_start(files_, name, check.log_start)) {
       own.add({.severity = VerifySeverity::kDamage,
                .file = folder,
                .first_offset = start,
                .next_offset = check.log_start,
-               .what = "there is no file of what stands behind the log start"});
+               .what = "there is no file of what stands behind the log start",
+               .offsets_missing = true});
     }
-    const std::optional<Offset> watermark = find_offset(facts_.high_watermarks, name);
-    if (watermark && *watermark > end) {
+    const std::optional<Offset> watermark = checkpointed(facts_.high_watermarks, name);
+    const bool is_reported = watermark == checkpointed(facts_.recovery_points, name);
+    if (watermark && *watermark > end && !is_reported) {
       own.add({.severity = facts_.clean ? VerifySeverity::kDamage : VerifySeverity::kNote,
                .file = join_path(path_, kHighWatermarks),
                .first_offset = end,
@@ -213,7 +191,8 @@ class DirectoryCheck {
   FileSystem& files_;
   const std::string path_;
   const std::function<void(const VerifyFinding&)>& report_;
-  DirectoryFacts facts_;
+  LogCheckpoints facts_;
+  bool has_write_ahead_log_ = false;
   std::set<TopicPartition> folders_;
   VerifyTotals totals_;
 };
@@ -224,8 +203,8 @@ Result<bool> is_log_directory(FileSystem& files, const std::string& path) {
     return true;
   }
   WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, files.list(path));
-  return std::any_of(entries.begin(), entries.end(), [](const DirectoryEntry& entry) {
-    return entry.kind == FileKind::kDirectory && parse_partition_folder(entry.name);
+  return std::any_of(entries.begin(), entries.end(), [&](const DirectoryEntry& entry) {
+    return is_folder(files, path, entry) && parse_partition_folder(entry.name);
   });
 }
 

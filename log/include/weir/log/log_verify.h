@@ -26,6 +26,7 @@ struct VerifyFinding {
   std::optional<Offset> first_offset;
   std::optional<Offset> next_offset;
   std::string what;
+  bool offsets_missing = false;  // no file holds [first_offset, next_offset)
 };
 
 struct VerifyTotals {

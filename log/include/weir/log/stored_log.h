@@ -54,6 +54,8 @@ struct StoredPartitionReport {
 // answers kCorrupt: seek behind it. Message sets of magic 0 and 1 are refused: the partition
 // answers kUnsupported.
 //
+// Offsets that the checkpoint files list as durable and no segment holds are in report() too.
+//
 // Transactions. With kReadCommitted, aborted records are left out, by the markers in the log and by
 // .txnindex where a marker is lost, and the log ends at the first record of a transaction that is
 // still open: that offset is what high_watermark and last_stable say, so that a reader that waits
