@@ -12,7 +12,7 @@ namespace {
 void print_lost(const char* program, const TopicPartition& name, const log::LostOffsets& lost) {
   const std::string offsets =
       lost.from == lost.to
-          ? fmt::format("bytes in front of offset {} are no records", lost.to.value())
+          ? fmt::format("bytes before offset {} are not records", lost.to.value())
           : fmt::format("offsets {} to {} are lost", lost.from.value(), lost.to.value() - 1);
   say("{}: {}: {}: {}\n", program, name.to_string(), offsets, lost.what);
 }
@@ -22,13 +22,13 @@ void print_extent(const char* program, const log::StoredPartitionReport& report,
   const std::string name = report.name.to_string();
   const std::int64_t end = report.offsets.log_end.value();
   if (report.folder.empty() && report.lost.empty()) {
-    say("{}: {}: has no folder there and is read as empty\n", program, name);
+    say("{}: {}: has no folder and is read as empty\n", program, name);
   } else if (report.offsets.high_watermark < report.offsets.log_end) {
-    say("{}: {}: read up to offset {}, where a transaction begins that has no end; the log "
-        "goes on to {}\n",
+    say("{}: {}: read up to offset {}, where an unfinished transaction begins; the log continues "
+        "to {}\n",
         program, name, report.offsets.high_watermark.value(), end);
   } else if (!report.tail.empty()) {
-    say("{}: {}: read up to offset {}; behind it stands: {}\n", program, name, end, report.tail);
+    say("{}: {}: read up to offset {}; followed by: {}\n", program, name, end, report.tail);
   } else if (is_in_use) {
     say("{}: {}: read up to offset {}\n", program, name, end);
   }

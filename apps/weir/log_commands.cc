@@ -99,7 +99,7 @@ std::string recovery_json(const log::PartitionRecovery& recovery) {
 std::string recovery_text(const log::PartitionRecovery& recovery) {
   const std::string name = recovery.name.to_string();
   if (!recovery.failure.ok()) {
-    return fmt::format("{}: not served: {}\n", name, recovery.failure.error().message());
+    return fmt::format("{}: unavailable: {}\n", name, recovery.failure.error().message());
   }
   std::string text = fmt::format("{}: {} bytes scanned", name, recovery.scanned_bytes);
   const auto out = std::back_inserter(text);
@@ -107,7 +107,7 @@ std::string recovery_text(const log::PartitionRecovery& recovery) {
     fmt::format_to(out, ", {} bytes from the write-ahead log", recovery.replayed_bytes);
   }
   if (recovery.cut_bytes > 0) {
-    fmt::format_to(out, ", {} bytes cut from offset {} on ({})", recovery.cut_bytes,
+    fmt::format_to(out, ", {} bytes truncated from offset {} ({})", recovery.cut_bytes,
                    recovery.cut_from.value(), recovery.reason);
   }
   if (recovery.segments_removed > 0) {

@@ -64,7 +64,7 @@ Duration Cleaner::step() {
       const CleanupTarget target = std::move(todo_.back());
       todo_.pop_back();
       if (Status kept = retain(target); !kept.ok() && !is_passing(kept.error().code())) {
-        WEIR_WARN("old records stay partition={} error=\"{}\"", target.name.to_string(),
+        WEIR_WARN("cannot delete old records partition={} error=\"{}\"", target.name.to_string(),
                   kept.error().message());
       }
     }

@@ -22,7 +22,8 @@ Result<TombstoneHorizons> parse_horizons(std::string_view text, const std::strin
     std::int64_t offset = 0;
     if (!id.ok() || !parse_natural(take_field(line, ' '), &partition) || partition > INT32_MAX ||
         !parse_natural(line, &offset)) {
-      return Error(Errc::kCorrupt, fmt::format("{}: line {} is no horizon", path, i + 3));
+      return Error(Errc::kCorrupt,
+                   fmt::format("{}: line {} is not a tombstone horizon", path, i + 3));
     }
     horizons[{*id, PartitionId(static_cast<std::int32_t>(partition))}] = Offset(offset);
   }

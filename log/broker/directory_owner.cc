@@ -42,7 +42,7 @@ Status check_properties(FileSystem& files, const DirectoryLayout& layout) {
 
 Error foreign(const DirectoryLayout& layout, const std::string& entry) {
   return Error(Errc::kInvalidArgument,
-               fmt::format("{} is not empty and no Weir data directory (it holds '{}' and no "
+               fmt::format("{} is not empty and not a Weir data directory (it holds '{}' and no "
                            "log/meta.properties); choose an empty or a new folder with --data",
                            layout.root, entry));
 }
@@ -57,7 +57,7 @@ Status begin_anew(FileSystem& files, const DirectoryLayout& layout) {
   if (path_exists(files, layout.log)) {
     return {};  // another process has done it
   }
-  WEIR_WARN("begins anew, its log was removed directory={}", layout.root);
+  WEIR_WARN("log/ was removed, starting with an empty log directory={}", layout.root);
   for (const bool is_log : {false, true}) {
     WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, files.list(layout.wal));
     for (const DirectoryEntry& entry : entries) {
@@ -143,11 +143,10 @@ Status check_owner(FileSystem& files, const DirectoryLayout& layout, bool read_o
     return check_properties(files, layout);
   }
   if (read_only) {
-    return Error(
-        Errc::kNotFound,
-        fmt::format("{} is no Weir data directory (it has no log/meta.properties); name one with "
-                    "--data, or write to it first",
-                    layout.root));
+    return Error(Errc::kNotFound,
+                 fmt::format("{} is not a Weir data directory (it has no log/meta.properties); "
+                             "name one with --data, or write to it first",
+                             layout.root));
   }
   Result<FileInfo> info = files.info(layout.root);
   if (!info.ok()) {

@@ -36,12 +36,12 @@ Result<Uuid> parse_meta_properties(std::string_view text, const std::string& pat
   if (text.find("version=1") == std::string_view::npos || at == std::string_view::npos) {
     return Error(
         Errc::kCorrupt,
-        fmt::format("{} has no 'version=1' or no 'directory.id'; restore it from a copy", path));
+        fmt::format("{} has no 'version=1' or no 'directory.id'; restore it from a backup", path));
   }
   Result<Uuid> id = Uuid::parse(text.substr(at + kKey.size(), 22));
   if (!id.ok()) {
     return Error(Errc::kCorrupt,
-                 fmt::format("{} has a damaged 'directory.id' ({}); restore it from a copy", path,
+                 fmt::format("{} has a damaged 'directory.id' ({}); restore it from a backup", path,
                              id.error().message()));
   }
   return id;

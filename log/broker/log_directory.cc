@@ -197,7 +197,7 @@ Status LogDirectory::check_may_open(const TopicImage& topic) const {
   if (maybe_removed_ && maybe_removed_->id == topic.id) {
     return Error(
         Errc::kTimedOut,
-        fmt::format("topic {} is being deleted, and the disk has not answered yet", topic.name));
+        fmt::format("topic {} is being deleted, and the deletion is not durable yet", topic.name));
   }
   return {};
 }
@@ -438,7 +438,7 @@ Status LogDirectory::write_producers() {
 
 Result<ProducerId> LogDirectory::next_producer_id() {
   constexpr std::int64_t kBlock = 1000;
-  WEIR_TRY(check_writable("give a producer id"));
+  WEIR_TRY(check_writable("allocate a producer id"));
   const MutexLock ids(producer_ids_mutex_);
   if (next_producer_id_ == producer_ids_end_) {
     const MutexLock change(change_mutex_);

@@ -51,10 +51,10 @@ Status LogDirectory::check_metadata_exists(const WalContents* wal) const {
       return is_folder(files_, layout_.log, entry) && parse_partition_folder(entry.name);
     });
   }
-  return is_lost ? Status(Error(Errc::kCorrupt,
-                                fmt::format("{} is missing: it says which topics there are; "
-                                            "restore it from a copy of the directory",
-                                            folder)))
+  return is_lost ? Status(Error(
+                       Errc::kCorrupt,
+                       fmt::format("{} is missing: it lists the topics; restore it from a backup",
+                                   folder)))
                  : Status();
 }
 
@@ -140,23 +140,22 @@ Status LogDirectory::load_metadata_snapshot() {
   const Offset end = snapshot ? snapshot->id.end : Offset(0);
   const RecoveryReport& recovery = metadata_->recovery();
   if (end < recovery.lost_to) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} has lost its offsets {} to {}, which say what became of topics; "
-                             "restore the folder from a copy of the directory",
-                             folder, std::max(end, recovery.lost_from).value(),
-                             recovery.lost_to.value() - 1));
+    return Error(Errc::kCorrupt, fmt::format("{} has lost its offsets {} to {}, which record "
+                                             "changes to topics; restore the folder from a backup",
+                                             folder, std::max(end, recovery.lost_from).value(),
+                                             recovery.lost_to.value() - 1));
   }
   if (end < at.log_start) {
     return Error(Errc::kCorrupt,
-                 fmt::format("{} has records from offset {} on and no whole snapshot up to there; "
-                             "restore its newest .checkpoint file from a copy of the directory",
+                 fmt::format("{} has records from offset {} but no complete snapshot before them; "
+                             "restore its newest .checkpoint file from a backup",
                              folder, at.log_start.value()));
   }
   if (end > at.log_end && !options_.read_only) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} ends at offset {}, below its snapshot {}; restore the folder from "
-                             "a copy of the directory",
-                             folder, at.log_end.value(), snapshot_name(snapshot->id)));
+    return Error(
+        Errc::kCorrupt,
+        fmt::format("{} ends at offset {}, below its snapshot {}; restore the folder from a backup",
+                    folder, at.log_end.value(), snapshot_name(snapshot->id)));
   }
   const MutexLock change(change_mutex_);
   const MutexLock lock(state_mutex_);

@@ -33,7 +33,7 @@ Status check_change(const TopicImage& topic, const TopicConfig& set,
   }
   const auto durability = set.find("weir.durability");
   if (is_internal_topic(topic.name) && durability != set.end() && durability->second != "fsync") {
-    problems.emplace_back("weir.durability of the log's own topics is fsync");
+    problems.emplace_back("weir.durability of internal topics must be fsync");
   }
   return parse_topic_settings(topic.name, judged, std::move(problems)).status();
 }

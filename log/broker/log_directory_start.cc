@@ -62,13 +62,14 @@ Status LogDirectory::start() {
   if (Result<ScrubMemory> memory = read_scrub_memory(files_, layout_.scrub_memory); memory.ok()) {
     scrub_memory_ = *std::move(memory);
   } else {
-    WEIR_WARN("scrub begins anew error=\"{}\"", memory.error().message());
+    WEIR_WARN("scrub checkpoint ignored, restarting the scrub error=\"{}\"",
+              memory.error().message());
   }
   if (Result<ProducersOfPartitions> known = read_producers_file(files_, layout_.producers);
       known.ok()) {
     known_producers_ = *std::move(known);
   } else {
-    WEIR_WARN("of each producer the last batch alone is known error=\"{}\"",
+    WEIR_WARN("only the last batch of each producer is known error=\"{}\"",
               known.error().message());
   }
   if (options_.read_only) {
@@ -216,7 +217,7 @@ Status LogDirectory::sweep_folders() {
     }
   }
   if (!foreign.empty()) {
-    WEIR_WARN("entries of {} that are not this log's are left alone: {}", layout_.log, foreign);
+    WEIR_WARN("ignoring unknown entries of {}: {}", layout_.log, foreign);
   }
   return {};
 }
@@ -351,7 +352,7 @@ Status LogDirectory::recover_all() {
     } else {
       opened.failure = one.partition.status();
       ++failed;
-      WEIR_ERROR("partition is not served partition={} error=\"{}\"", one.name.to_string(),
+      WEIR_ERROR("partition is unavailable partition={} error=\"{}\"", one.name.to_string(),
                  opened.failure.error().to_string());
     }
     const MutexLock lock(state_mutex_);
@@ -360,8 +361,8 @@ Status LogDirectory::recover_all() {
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(options_.clock->monotonic() - began);
   WEIR_INFO(
-      "recovered after an unclean end directory={} partitions={} scanned_bytes={} cut_bytes={} "
-      "replayed_bytes={} failed={} took_ms={}",
+      "recovered after an unclean shutdown directory={} partitions={} scanned_bytes={} "
+      "cut_bytes={} replayed_bytes={} failed={} took_ms={}",
       layout_.root, count, scanned, cut, replayed, failed, took.count());
   wal_contents_ = WalContents();
   return {};

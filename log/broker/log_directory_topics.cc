@@ -7,6 +7,7 @@
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <utility>
@@ -178,7 +179,7 @@ Status LogDirectory::delete_topic(const std::string& name) {
   WEIR_TRY(check_writable(fmt::format("delete topic {}", name)));
   if (is_internal_topic(name)) {
     return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is the log's own and cannot be deleted", name));
+                 fmt::format("topic {} is internal and cannot be deleted", name));
   }
   TopicDescription topic;
   Result<std::vector<std::string>> garbage = std::vector<std::string>();
@@ -278,9 +279,7 @@ Status LogDirectory::grow_topic(const std::string& name, std::int32_t partitions
   WEIR_TRY(check_writable(fmt::format("grow topic {}", name)));
   if (is_internal_topic(name)) {
     return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is the log's own: what it holds is found by its partition "
-                             "count, which stays",
-                             name));
+                 fmt::format("topic {} is internal: its partition count cannot change", name));
   }
   const MutexLock change(change_mutex_);
   WEIR_TRY_ASSIGN(const TopicImage topic, image_to_change(name, "grow"));

@@ -54,7 +54,7 @@ bool parse_damage(std::string_view line, ScrubMemory& memory) {
 // Text: "0", "<pass began> [<topic> <partition>]", count, lines of damage.
 Result<ScrubMemory> parse_scrub_memory(std::string_view text, const std::string& path) {
   const auto corrupt = [&path](std::string_view what) {
-    return Error(Errc::kCorrupt, fmt::format("{}: {}; the next scrub makes it anew", path, what));
+    return Error(Errc::kCorrupt, fmt::format("{}: {}; the next scrub rebuilds it", path, what));
   };
   ScrubMemory memory;
   if (take_field(text, '\n') != "0") {
@@ -62,7 +62,7 @@ Result<ScrubMemory> parse_scrub_memory(std::string_view text, const std::string&
   }
   std::string_view pass = take_field(text, '\n');
   if (!parse_decimal(take_field(pass, ' '), &memory.pass_began)) {
-    return corrupt("its second line is no time");
+    return corrupt("its second line is not a timestamp");
   }
   if (!pass.empty()) {
     TopicPartition cursor;
@@ -74,12 +74,12 @@ Result<ScrubMemory> parse_scrub_memory(std::string_view text, const std::string&
   }
   std::int64_t count = 0;
   if (!parse_decimal(take_field(text, '\n'), &count)) {
-    return corrupt("its third line is no number");
+    return corrupt("its third line is not a number");
   }
   for (std::int64_t i = 0; i < count; ++i) {
     if (text.find('\n') == std::string_view::npos ||
         !parse_damage(take_field(text, '\n'), memory)) {
-      return corrupt(fmt::format("line {} is no damaged range", i + 4));
+      return corrupt(fmt::format("line {} is not a damaged range", i + 4));
     }
   }
   return memory;
@@ -219,7 +219,8 @@ void Scrubber::remember() {
     written = replace_file(files_, memory_path_, text);
   }
   if (!written.ok()) {
-    WEIR_WARN("scrub not remembered file={} error=\"{}\"", memory_path_, written.error().message());
+    WEIR_WARN("scrub checkpoint not written file={} error=\"{}\"", memory_path_,
+              written.error().message());
   }
 }
 

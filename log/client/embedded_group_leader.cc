@@ -115,7 +115,7 @@ Result<std::map<std::string, ConsumerAssignment>> EmbeddedGroup::assign_by_own(
   std::set<TopicPartition> given;
   for (auto& [member, assigned] : options_.assignor->assign(counts, asked)) {
     if (!ids.contains(member)) {
-      return wrong(fmt::format("{} is no member", member));
+      return wrong(fmt::format("{} is not a member", member));
     }
     for (const TopicPartition& partition : assigned.partitions) {
       const auto topic = counts.find(partition.topic);

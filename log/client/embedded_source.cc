@@ -161,7 +161,7 @@ Error EmbeddedSource::unreadable(const Assigned& assigned, const BatchHeader& ba
     const Offset found = behind->batches.front().header.base_offset;
     next = found > batch.base_offset ? found : batch.next_offset();
   }
-  return Error(why.code(), fmt::format("{}: {}; reading can go on at offset {}", place,
+  return Error(why.code(), fmt::format("{}: {}; reading can resume at offset {}", place,
                                        why.message(), next.value()));
 }
 

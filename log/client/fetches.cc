@@ -91,10 +91,11 @@ Status Fetches::add(RecordBlock block) {
     return {};  // of before a seek that is yet to be carried out, or behind a failure
   }
   if (!to.topic_id.is_zero() && to.topic_id != block.topic_id) {
-    return Error(Errc::kUnknownTopic,
-                 fmt::format("topic {} was deleted and made again while {} was being read; seek to "
-                             "read the new one",
-                             to.name->topic, to.name->to_string()));
+    return Error(
+        Errc::kUnknownTopic,
+        fmt::format(
+            "topic {} was deleted and recreated while {} was being read; seek to read the new one",
+            to.name->topic, to.name->to_string()));
   }
   to.topic_id = block.topic_id;
   to.fetched.push_back({std::make_shared<const RecordBlock>(std::move(block)), 0});

@@ -92,7 +92,7 @@ void CleanedWriter::write_side_car() {
     return side_car.finish();
   }();
   if (!made.ok()) {
-    WEIR_WARN("side-car not written, the scrub makes it later file={} error=\"{}\"",
+    WEIR_WARN("checksum file not written, the scrub will create it file={} error=\"{}\"",
               target_.side_car, made.error().message());
   }
 }

@@ -120,11 +120,11 @@ Result<DumpTarget> file_target(const std::string& path, std::uint64_t size) {
   const std::string name = last_part(path);
   DumpFile file = classify(without_transition_suffix(name));
   if (file.kind == DumpFileKind::kOther) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("{} is no file of a log; give a partition folder, or a file such as "
-                             "{}, .index, .timeindex, .txnindex, .snapshot, .checkpoint or "
-                             "leader-epoch-checkpoint",
-                             path, segment_file_name(Offset(0), kLogSuffix)));
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("{} is not a log file; give a partition folder, or a file such as {}, .index, "
+                    ".timeindex, .txnindex, .snapshot, .checkpoint or leader-epoch-checkpoint",
+                    path, segment_file_name(Offset(0), kLogSuffix)));
   }
   file.name = name;
   file.size = size;
@@ -157,8 +157,8 @@ Result<DumpTarget> folder_target(FileSystem& files, const std::string& path) {
   }
   if (!is_partition) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("{} is no partition folder: no {} or other file of a partition is in "
-                             "it; give a folder such as DATA/log/TOPIC-0",
+                 fmt::format("{} is not a partition folder: no {} or other file of a partition is "
+                             "in it; give a folder such as DATA/log/TOPIC-0",
                              path, segment_file_name(Offset(0), kLogSuffix)));
   }
   return target;

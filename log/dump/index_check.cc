@@ -176,10 +176,10 @@ void IndexCheck::add(const AbortMarker& marker) {
     return;
   }
   if (found->second.producer_id != marker.producer) {
-    fault(
-        transaction_file_, std::nullopt, marker.offset,
-        fmt::format("the marker at {} is of producer {}, the entry says {}", marker.offset.value(),
-                    marker.producer.value(), found->second.producer_id.value()));
+    fault(transaction_file_, std::nullopt, marker.offset,
+          fmt::format("the marker at {} belongs to producer {}, the entry says {}",
+                      marker.offset.value(), marker.producer.value(),
+                      found->second.producer_id.value()));
   }
   aborted_.erase(found);
 }
@@ -188,13 +188,13 @@ std::vector<IndexFault> IndexCheck::finish() {
   if (next_offset_entry_ < offsets_.size()) {
     const OffsetIndex::Entry& entry = offsets_[next_offset_entry_];
     fault(offset_file_, next_offset_entry_ * OffsetIndex::kEntryBytes, entry.last_offset,
-          fmt::format("entry {} (offset {}, position {}) points behind the last batch",
+          fmt::format("entry {} (offset {}, position {}) points past the last batch",
                       next_offset_entry_, entry.last_offset.value(), entry.position));
   }
   if (next_time_entry_ < times_.size()) {
     const TimeEntry& entry = times_[next_time_entry_];
     fault(time_file_, next_time_entry_ * TimeIndex::kEntryBytes, entry.offset,
-          fmt::format("entry {} (timestamp {}, offset {}) points behind the last batch",
+          fmt::format("entry {} (timestamp {}, offset {}) points past the last batch",
                       next_time_entry_, entry.timestamp, entry.offset.value()));
   }
   if (!aborted_.empty() && !has_damage_) {

@@ -188,7 +188,7 @@ Result<Json> decode_message(const MessageSchema& schema, std::int32_t version, B
                                              schema.name, version, body.size()));
   }
   if (in.left() > 0) {
-    return Error(Errc::kCorrupt, fmt::format("{} of version {} has {} bytes behind its end",
+    return Error(Errc::kCorrupt, fmt::format("{} of version {} has {} bytes after its end",
                                              schema.name, version, in.left()));
   }
   return json;

@@ -49,11 +49,11 @@ Result<std::vector<EpochStart>> parse_leader_epochs(std::string_view text) {
   if (const auto version = parse_number<int>(take_line(text)); version != 0) {
     return version
                ? Error(Errc::kUnsupported, fmt::format("its version is {}, known is 0", *version))
-               : Error(Errc::kCorrupt, "its first line is no version");
+               : Error(Errc::kCorrupt, "its first line is not a version");
   }
   const auto count = parse_number<std::uint32_t>(take_line(text));
   if (!count) {
-    return Error(Errc::kCorrupt, "its second line is no count");
+    return Error(Errc::kCorrupt, "its second line is not a count");
   }
   while (!text.empty()) {
     const std::string_view line = take_line(text);
@@ -62,13 +62,13 @@ Result<std::vector<EpochStart>> parse_leader_epochs(std::string_view text) {
     const auto start = parse_number<std::int64_t>(line.substr(std::min(space + 1, line.size())));
     if (!epoch || !start || *start < 0) {
       return Error(Errc::kCorrupt,
-                   fmt::format("line {} is no epoch and start offset", epochs.size() + 3));
+                   fmt::format("line {} is not an epoch and start offset", epochs.size() + 3));
     }
     epochs.push_back({LeaderEpoch(*epoch), Offset(*start)});
   }
   if (epochs.size() != *count) {
     return Error(Errc::kCorrupt,
-                 fmt::format("it says {} entries and has {}", *count, epochs.size()));
+                 fmt::format("it declares {} entries and has {}", *count, epochs.size()));
   }
   return epochs;
 }
@@ -125,7 +125,7 @@ Status for_each_entry(File& file, std::uint64_t size, std::size_t entry_bytes,
 
 Error odd_size(std::uint64_t size, std::size_t entry_bytes) {
   return Error(Errc::kCorrupt,
-               fmt::format("{} bytes are no multiple of {}: the last {} are left out", size,
+               fmt::format("{} bytes are not a multiple of {}: the last {} are left out", size,
                            entry_bytes, size % entry_bytes));
 }
 

@@ -36,7 +36,7 @@ Result<std::vector<WalBatch>> parse_batches(const SharedBytes& file, const std::
   };
   ByteView rest = file.view();
   if (!rest.starts_with(kMagic) || rest.size() < kHeadBytes) {
-    return corrupt("is no file of kept batches");
+    return corrupt("is not a file of saved batches");
   }
   if (load_be<std::uint32_t>(rest.data() + kMagic.size()) != crc32c(rest.substr(kHeadBytes))) {
     return corrupt("its checksum is wrong");

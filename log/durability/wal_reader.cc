@@ -86,8 +86,8 @@ Status adopt_damaged(FileSystem& files, WalContents& contents, std::vector<WalFi
     contents.generation = std::max<std::uint64_t>(contents.generation, 1);
     file.header.generation = contents.generation;
     contents.headless.push_back(
-        fmt::format("{}: its header cannot be read; its frames from {} on say what it is",
-                    file.path, file.header.first_sequence));
+        fmt::format("{}: its header cannot be read; identified by its frames from {}", file.path,
+                    file.header.first_sequence));
     contents.files.push_back(std::move(file));
   }
   return {};

@@ -11,7 +11,7 @@ namespace weir::log {
 Result<TopicDescription> EmbeddedAdmin::create_topic(const TopicSpec& spec) {
   if (is_internal_topic(spec.name)) {
     return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is the log's own; choose another name", spec.name));
+                 fmt::format("topic {} is internal; choose another name", spec.name));
   }
   return directory_.create_topic(spec);
 }

@@ -92,7 +92,7 @@ void EmbeddedLog::State::schedule_transactions() {
   const auto wait = std::chrono::milliseconds(options.transaction_abort_interval_ms);
   transaction_timer = run_after(wait, [this] {
     if (Status done = directory->transactions().tick(); !done.ok()) {
-      WEIR_WARN("transactions wait for the next look at them error=\"{}\"",
+      WEIR_WARN("transaction timeout check failed and will be retried error=\"{}\"",
                 done.error().to_string());
     }
     schedule_transactions();
@@ -128,8 +128,7 @@ void EmbeddedLog::State::schedule_expiry() {
   const auto wait = std::chrono::milliseconds(options.offsets_check_interval_ms);
   expiry_timer = run_after(wait, [this] {
     if (const auto expired = expire_offsets(); !expired.ok()) {
-      WEIR_WARN("committed offsets could not be looked through for old ones error=\"{}\"",
-                expired.error().to_string());
+      WEIR_WARN("cannot expire committed offsets error=\"{}\"", expired.error().to_string());
     }
     schedule_expiry();
   });
@@ -213,7 +212,7 @@ Result<std::unique_ptr<EmbeddedLog>> EmbeddedLog::open(const std::string& path,
     // What was decided before a crash is ended before anybody reads. Whoever needs transactions
     // tries again and learns why.
     if (Status started = state->directory->transactions().start(); !started.ok()) {
-      WEIR_ERROR("transactions are not served error=\"{}\"", started.error().to_string());
+      WEIR_ERROR("transactions are unavailable error=\"{}\"", started.error().to_string());
     }
   }
   state->schedule_checkpoint();

@@ -149,7 +149,7 @@ Result<PartitionId> Producer::Impl::ask_partition_function(const ProducerRecord&
   }
   if (chosen < 0 || chosen >= count) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("the partition function answered {} for a record of topic {}, which "
+                 fmt::format("the partition function returned {} for a record of topic {}, which "
                              "has partitions 0 to {}",
                              chosen, record.topic, count - 1));
   }

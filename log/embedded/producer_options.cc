@@ -140,7 +140,7 @@ Result<ProducerOptions> ProducerOptions::parse(const std::map<std::string, std::
   if (settings.contains("delivery.timeout.ms") && read.delivery_timeout_ms < read.linger_ms) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("producer: delivery.timeout.ms ({}) is shorter than linger.ms ({}); a "
-                             "batch would be given up before it is sent",
+                             "batch would expire before it is sent",
                              read.delivery_timeout_ms, read.linger_ms));
   }
   ProducerOptions options;

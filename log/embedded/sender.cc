@@ -45,8 +45,8 @@ Status check_record(const ProducerRecord& record) {
   if (record.key.is_null() || record.partition.has_value()) {
     return Error(
         Errc::kInvalidArgument,
-        fmt::format("a record for topic {} {}: a sender takes the key for the session and "
-                    "chooses the partition by it; a Producer does without",
+        fmt::format("a record for topic {} {}: a Sender uses the key as the session and to choose "
+                    "the partition; use a Producer instead",
                     record.topic, record.key.is_null() ? "has no key" : "names its partition"));
   }
   if (record.timestamp < 0 && record.timestamp != kNoTimestamp) {

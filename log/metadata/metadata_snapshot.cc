@@ -101,7 +101,7 @@ Result<MetadataImage> parse_snapshot(ByteView left) {
     left.remove_prefix(header.size_bytes());
   }
   if (!is_whole) {
-    return Error(Errc::kCorrupt, "it has no SNAPSHOT_FOOTER: it is cut off");
+    return Error(Errc::kCorrupt, "it has no SNAPSHOT_FOOTER: it is truncated");
   }
   return image;
 }

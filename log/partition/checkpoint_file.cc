@@ -51,7 +51,7 @@ Result<OffsetCheckpoint> parse_offset_checkpoint(std::string_view text, std::str
     return corrupt("does not start with version 0");
   }
   if (!parse_decimal(take_field(rest, '\n'), &count)) {
-    return corrupt("its second line is no number");
+    return corrupt("its second line is not a number");
   }
   for (std::uint64_t i = 0; i < count; ++i) {
     if (!parse_entry(take_field(rest, '\n'), offsets)) {

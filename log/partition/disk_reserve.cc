@@ -42,8 +42,8 @@ bool DiskReserve::give_up() {
   }
   stands_.store(false, std::memory_order_release);
   WEIR_WARN(
-      "disk full: the reserve is given up for the log's own topics, users' appends are refused "
-      "until there is room again path={}",
+      "disk full: the reserve was released for internal topics; other appends are refused until "
+      "space is freed path={}",
       path_);
   return files_.remove_file(path_).ok();
 }

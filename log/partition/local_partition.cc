@@ -492,7 +492,7 @@ Status LocalPartition::roll(const PartitionSettings& settings) {
 Error LocalPartition::poison(const Error& error) {
   const MutexLock lock(mutex_);
   if (!failure_) {
-    failure_.emplace(Errc::kIo, fmt::format("{} takes no more appends, restart to recover: {}",
+    failure_.emplace(Errc::kIo, fmt::format("{} accepts no more appends, restart to recover: {}",
                                             options_.name.to_string(), error.message()));
     WEIR_ERROR("partition failed partition={} log_end={} high_watermark={} error=\"{}\"",
                options_.name.to_string(), log_end_.value(), high_watermark_.value(),

@@ -48,8 +48,7 @@ Result<std::optional<Partition::Appended>> LocalPartition::check_producer(
                     read_end_transaction_marker(header, batch.view()));
     if (!marker) {
       return Error(Errc::kInvalidRecord,
-                   fmt::format("a control batch of producer {} for {} is no "
-                               "marker",
+                   fmt::format("a control batch of producer {} for {} is not a transaction marker",
                                header.producer_id.value(), options_.name.to_string()));
     }
     const Result<bool> wanted =

@@ -77,7 +77,8 @@ Status PartitionLoading::list_folder() {
       continue;
     }
     if (entry.kind != FileKind::kFile) {
-      return Error(Errc::kCorrupt, fmt::format("{} is no file; move it away", path_of(entry.name)));
+      return Error(Errc::kCorrupt,
+                   fmt::format("{} is not a regular file; move it away", path_of(entry.name)));
     }
     WEIR_TRY_ASSIGN(const FileInfo info, files_.info(path_of(entry.name)));
     Candidate candidate;
@@ -254,7 +255,7 @@ void PartitionLoading::finish_offsets() {
   // The log start moves durably before a file is given up. What was written again has told of it.
   if (!options_.read_only && options_.log_start_known && first > options_.log_start &&
       log_.report.replayed_bytes == 0) {
-    damaged(fmt::format("{}: offsets {} to {} are gone: there is no file of them", options_.path,
+    damaged(fmt::format("{}: offsets {} to {} are gone: no segment file holds them", options_.path,
                         options_.log_start.value(), first.value() - 1));
   }
   log_.log_start = log_start_for(first);
@@ -267,7 +268,7 @@ void PartitionLoading::go_on_behind_lost() {
   if (log_.log_end >= recovery_point_) {
     return;
   }
-  damaged(fmt::format("{}: offsets {} to {} were durable and are gone; the log goes on at {}",
+  damaged(fmt::format("{}: offsets {} to {} were durable and are gone; the log continues at {}",
                       options_.path, log_.log_end.value(), recovery_point_.value() - 1,
                       recovery_point_.value()));
   log_.report.lost_from = log_.log_end;

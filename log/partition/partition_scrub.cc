@@ -125,7 +125,8 @@ Status PartitionScrub::end_segment(Progress& progress) {
   }
   const std::string file = segment_->path(kLogSuffix);
   if (scrub_->side_car_is_foreign()) {
-    WEIR_WARN("side-car is of another log, it is made anew file={}", segment_->checksum_path());
+    WEIR_WARN("checksum file does not match the segment; rebuilding it file={}",
+              segment_->checksum_path());
     files_.remove_file(segment_->checksum_path()).ignore("the next pass meets it again");
   }
   const std::vector<Damage> before = segment_->damage();

@@ -127,7 +127,7 @@ class ProducerLoader {
         entries = *std::move(read);
         in_file = entries.size();
       } else if (is_needed) {
-        WEIR_WARN("transaction index made anew file={} error=\"{}\"", path, read.error().message());
+        WEIR_WARN("transaction index rebuilt file={} error=\"{}\"", path, read.error().message());
         return false;
       }
     }

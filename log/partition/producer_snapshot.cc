@@ -71,7 +71,7 @@ Result<std::vector<ProducerEntry>> parse_producer_snapshot(ByteView file) {
   const auto count = load_be<std::int32_t>(file.data() + kCrcEnd);
   const std::size_t entry_bytes = file.size() - kHeaderBytes;
   if (count < 0 || entry_bytes != static_cast<std::size_t>(count) * kEntryBytes) {
-    return Error(Errc::kCorrupt, fmt::format("it says {} entries of {} bytes and has {} bytes",
+    return Error(Errc::kCorrupt, fmt::format("it declares {} entries of {} bytes and has {} bytes",
                                              count, kEntryBytes, entry_bytes));
   }
   std::vector<ProducerEntry> entries;

@@ -160,15 +160,13 @@ std::size_t PartitionLoading::find_end() {
       // Deleted records are not missed: a log that lost them has gone on at its start.
       if (loose_tail() && candidate.next_base > recovery_point_) {
         note_cut(candidate,
-                 fmt::format("offsets {} to {} are missing behind it", result.next_offset.value(),
+                 fmt::format("offsets {} to {} are missing after it", result.next_offset.value(),
                              candidate.next_base.value() - 1));
         return i;
       }
-      damaged(
-          fmt::format("{}: offsets {} to {} are missing behind it (a lost file, or "
-                      "compaction)",
-                      candidate.segment->path(kLogSuffix), result.next_offset.value(),
-                      candidate.next_base.value() - 1));
+      damaged(fmt::format("{}: offsets {} to {} are missing after it (a lost file, or compaction)",
+                          candidate.segment->path(kLogSuffix), result.next_offset.value(),
+                          candidate.next_base.value() - 1));
     }
   }
   return candidates_.size() - 1;

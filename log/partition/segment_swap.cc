@@ -142,7 +142,7 @@ class Leftovers {
     if (path_exists(files_, swap)) {
       WEIR_TRY_ASSIGN(const Offset end, end_of(files_, swap, base));
       replaced.insert(replaced.end(), bases_.upper_bound(base), bases_.lower_bound(end));
-      WEIR_INFO("finished a compaction that was cut short file={} end_offset={} segments={}", log,
+      WEIR_INFO("finished an interrupted compaction file={} end_offset={} segments={}", log,
                 end.value(), replaced.size());
     }
     if (!checksum_folder_.empty()) {

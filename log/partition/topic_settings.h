@@ -42,8 +42,6 @@ struct TopicSettings {
   bool unclean_leader_election_enable = false;
   std::string weir_durability = "fsync";
   bool weir_ordered = false;
-  std::string follower_replication_throttled_replicas;
-  std::string leader_replication_throttled_replicas;
   std::int64_t local_retention_bytes = -2;
   std::int64_t local_retention_ms = -2;
   bool remote_log_copy_disable = false;

@@ -26,8 +26,8 @@ Status PartitionLoading::cut_at_difference(std::size_t& keep) {
           continue;
         }
         return cut_at(keep, i, batch.base,
-                      fmt::format("the batch at offset {} is of a transaction whose end, or "
-                                  "whose beginning, was not written",
+                      fmt::format("the batch at offset {} belongs to a transaction whose start or "
+                                  "end was not written",
                                   batch.base.value()));
       }
       const BatchHeader& header = known->header;

@@ -117,7 +117,7 @@ Status validate_records(const BatchHeader& header, ByteView records, const Appen
     }
   }
   if (in != end) [[unlikely]] {
-    return refuse(Errc::kInvalidRecord, "{} bytes behind the last of {} records", end - in,
+    return refuse(Errc::kInvalidRecord, "{} bytes after the last of {} records", end - in,
                   header.records_count);
   }
   return Status();

@@ -72,7 +72,7 @@ Status decode_plain(const BatchHeader& header, ByteView records, RecordViews& ou
     out.push_back(view);
   }
   if (in != end) [[unlikely]] {
-    return bad_batch(header, fmt::format("{} bytes behind the last of {} records", end - in,
+    return bad_batch(header, fmt::format("{} bytes after the last of {} records", end - in,
                                          header.records_count));
   }
   return Status();

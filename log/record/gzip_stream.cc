@@ -184,7 +184,7 @@ Status decompress_gzip(ByteView stream, OutputBuffer& out) {
   thread_local Inflater inflater;
   std::optional<std::size_t> header = header_size(stream);
   if (!header) {
-    return bad_stream("no gzip header in front");
+    return bad_stream("no gzip header");
   }
   while (header) {
     stream.remove_prefix(*header);

@@ -82,14 +82,14 @@ bool skip_headers(FieldReader& fields, std::int32_t count) {
   NullableBytes bytes;
   for (std::int32_t i = 0; i < count; ++i) {
     std::int32_t length = 0;
-    if (!fields.read(&length, "a header name's length is cut or too long")) {
+    if (!fields.read(&length, "a header name's length is truncated or too long")) {
       return false;
     }
     if (length < 0) {
       return fields.fail("a header name's length is negative");
     }
     if (!fields.read_bytes(length, bytes, "a header name is longer than the record") ||
-        !fields.read(&length, "a header value's length is cut or too long")) {
+        !fields.read(&length, "a header value's length is truncated or too long")) {
       return false;
     }
     if (length < -1) {
@@ -106,13 +106,13 @@ bool skip_headers(FieldReader& fields, std::int32_t count) {
 bool read_body(FieldReader& fields, RawRecord& record) {
   std::int32_t length = 0;
   if (!fields.skip_byte("the record has no attributes") ||
-      !fields.read(&record.timestamp_delta, "timestampDelta is cut or too long") ||
-      !fields.read(&record.offset_delta, "offsetDelta is cut or too long") ||
-      !fields.read(&length, "the key's length is cut or too long") ||
+      !fields.read(&record.timestamp_delta, "timestampDelta is truncated or too long") ||
+      !fields.read(&record.offset_delta, "offsetDelta is truncated or too long") ||
+      !fields.read(&length, "the key's length is truncated or too long") ||
       !fields.read_bytes(length, record.key, "the key is longer than the record") ||
-      !fields.read(&length, "the value's length is cut or too long") ||
+      !fields.read(&length, "the value's length is truncated or too long") ||
       !fields.read_bytes(length, record.value, "the value is longer than the record") ||
-      !fields.read(&record.header_count, "the count of headers is cut or too long")) {
+      !fields.read(&record.header_count, "the count of headers is truncated or too long")) {
     return false;
   }
   record.headers = fields.position();
@@ -130,7 +130,8 @@ const char* read_record_carefully(const char* in, const char* end, RawRecord& re
   std::int32_t length = 0;
   const char* const body = read_varint(in, end, &length);
   if (body == nullptr) {
-    *fault = in == end ? "the batch ends before it" : "the record's length is cut or too long";
+    *fault =
+        in == end ? "the batch ends before it" : "the record's length is truncated or too long";
     return nullptr;
   }
   if (length < 0) {
@@ -147,7 +148,7 @@ const char* read_record_carefully(const char* in, const char* end, RawRecord& re
     return nullptr;
   }
   if (fields.left() != 0) {
-    *fault = "the record has bytes behind its last field";
+    *fault = "the record has bytes after its last field";
     return nullptr;
   }
   return fields.position();

@@ -64,7 +64,7 @@ Result<std::optional<BatchHeader>> BatchScanner::peek() {
   if (!header.ok()) {
     // Torn bytes look like magic 0 as easily as anything else: only the old CRC proves the format.
     if (header.error().code() == Errc::kUnsupported && !is_legacy_message(bytes)) {
-      return Error(Errc::kCorrupt, "bytes that are no batch");
+      return Error(Errc::kCorrupt, "not a record batch");
     }
     return std::move(header).error();
   }

@@ -45,7 +45,7 @@ std::string OffsetIndex::encode() const {
 Result<OffsetIndex> OffsetIndex::parse(Offset base, ByteView file, std::uint64_t log_bytes) {
   if (file.size() % kEntryBytes != 0) {
     return Error(Errc::kCorrupt,
-                 fmt::format("{} bytes are no multiple of {}", file.size(), kEntryBytes));
+                 fmt::format("{} bytes are not a multiple of {}", file.size(), kEntryBytes));
   }
   std::size_t count = file.size() / kEntryBytes;
   while (count > 0 && load_be<std::uint64_t>(file.data() + (count - 1) * kEntryBytes) == 0) {
@@ -61,7 +61,7 @@ Result<OffsetIndex> OffsetIndex::parse(Offset base, ByteView file, std::uint64_t
     if (entry.relative_offset < 0 || entry.position >= log_bytes || !rises) {
       return Error(Errc::kCorrupt,
                    fmt::format("entry {} (relative offset {}, position {}) does not rise or points "
-                               "behind the log's {} bytes",
+                               "past the log's {} bytes",
                                i, entry.relative_offset, entry.position, log_bytes));
     }
     index.entries_.push_back(entry);

@@ -146,9 +146,11 @@ Status Segment::append(ByteView batch, const BatchHeader& header, const SegmentS
     }
     reserved_bytes_ = position;
     if (Status cut = file->truncate(position); !cut.ok()) {
-      return Error(Errc::kIo, fmt::format("{}: disk full and the partial batch at position {} "
-                                          "could not be cut: {}",
-                                          file->path(), position, cut.error().message()));
+      return Error(
+          Errc::kIo,
+          fmt::format(
+              "{}: disk full and the partial batch at position {} could not be truncated: {}",
+              file->path(), position, cut.error().message()));
     }
     return written;
   }
@@ -277,8 +279,7 @@ bool Segment::is_retired() const {
 }
 
 Error Segment::replaced() const {
-  return Error(Errc::kNotFound,
-               fmt::format("{} was removed or replaced; look again", path(kLogSuffix)));
+  return Error(Errc::kNotFound, fmt::format("{} was removed or replaced; retry", path(kLogSuffix)));
 }
 
 // Another process may have compacted a segment that is only read here.

@@ -100,7 +100,7 @@ Status Segment::write_checksums(Offset end) {
     checksums_trusted_ = kOffsetMax;
   }
   if (Status written = append_checksums(path, batches, position); !written.ok()) {
-    WEIR_WARN("side-car ends early file={} error=\"{}\"", path, written.error().message());
+    WEIR_WARN("checksum file is incomplete file={} error=\"{}\"", path, written.error().message());
     side_car_.reset();  // the next one looks where it ends
   }
   return Status();

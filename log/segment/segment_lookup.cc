@@ -66,8 +66,8 @@ Result<Segment::View> Segment::view() {
 Error Segment::damaged(std::uint64_t position, Offset from, std::optional<Offset> readable,
                        std::string_view what) const {
   const std::string next = readable
-                               ? fmt::format("reading can go on at offset {}", readable->value())
-                               : std::string("nothing behind it in this file is readable");
+                               ? fmt::format("reading can resume at offset {}", readable->value())
+                               : std::string("nothing after it in this file is readable");
   return Error(Errc::kCorrupt, fmt::format("{} is damaged at position {}, offset {}: {}; {}",
                                            path(kLogSuffix), position, from.value(), what, next));
 }

@@ -200,7 +200,7 @@ Result<ScanResult> resume_scan(File& file, ScanRange range, SegmentIndexes& inde
   const std::optional<OffsetIndex::Entry> last = indexes.offsets().last();
   WEIR_TRY_ASSIGN(ScanResult result, scan_segment(file, range, indexes));
   if (last && broke_before(result, range, last->position)) {
-    return Error(Errc::kCorrupt, "the log is damaged in front of the last entry");
+    return Error(Errc::kCorrupt, "the log is damaged before the last entry");
   }
   return result;
 }

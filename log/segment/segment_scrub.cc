@@ -81,7 +81,7 @@ void SegmentScrub::start_without_side_car() {
   known_ = ChecksumReader();
   damage_.clear();
   in_damage_ = false;
-  build_status_ = Error(Errc::kClosed, "the walk began anew");
+  build_status_ = Error(Errc::kClosed, "the scan was restarted");
   expected_ = range_.base;
   scanner_.seek(0);
 }

@@ -52,7 +52,7 @@ std::string TimeIndex::encode() const {
 Result<TimeIndex> TimeIndex::parse(Offset base, ByteView file) {
   if (file.size() % kEntryBytes != 0) {
     return Error(Errc::kCorrupt,
-                 fmt::format("{} bytes are no multiple of {}", file.size(), kEntryBytes));
+                 fmt::format("{} bytes are not a multiple of {}", file.size(), kEntryBytes));
   }
   std::size_t count = file.size() / kEntryBytes;
   while (count > 0 && is_zero(file.data() + (count - 1) * kEntryBytes)) {

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kDigits = 20;
 
 Error refused(std::string_view action, const std::string& path) {
-  return {Errc::kReadOnly, fmt::format("cannot {} {}: the folder is only read", action, path)};
+  return {Errc::kReadOnly, fmt::format("cannot {} {}: the folder is read-only", action, path)};
 }
 
 // Base offset in the name of any file of a segment.
@@ -63,7 +63,7 @@ Status ReadOnlyFiles::remove_directory(const std::string& path) {
   return refused("remove", path);
 }
 Status ReadOnlyFiles::create_directories(const std::string& path) {
-  return refused("make", path);
+  return refused("create", path);
 }
 Status ReadOnlyFiles::sync_directory(const std::string& path) {
   return refused("sync", path);

@@ -11,7 +11,7 @@ Error StoredAdmin::refused(std::string_view action) const {
 }
 
 Result<TopicDescription> StoredAdmin::create_topic(const TopicSpec& spec) {
-  return refused(fmt::format("make topic {}", spec.name));
+  return refused(fmt::format("create topic {}", spec.name));
 }
 
 Result<std::vector<TopicDescription>> StoredAdmin::list_topics() {

@@ -97,7 +97,7 @@ class FolderReader {
                ? Status()
                : Status(Error(
                      Errc::kInvalidArgument,
-                     fmt::format("{} is no folder; name the folder that holds it", out_.path)));
+                     fmt::format("{} is not a folder; name the folder that holds it", out_.path)));
   }
 
   void take_one_partition() {
@@ -137,10 +137,10 @@ class FolderReader {
     }
     out_.may_be_in_use = has("meta.properties") && !has(".kafka_cleanshutdown");
     if (out_.may_be_in_use) {
-      out_.notes.push_back(fmt::format(
-          "{} was not closed cleanly, or its process still runs: each partition is read "
-          "up to the last whole batch that is there now",
-          out_.path));
+      out_.notes.push_back(
+          fmt::format("{} was not closed cleanly, or its process still runs: each partition is "
+                      "read up to the last complete batch",
+                      out_.path));
     }
     return Status();
   }
@@ -193,13 +193,13 @@ class FolderReader {
     const TopicImage* image = image_.find(name.topic);
     const Uuid id = folder_id(files_, path);
     if (!id.is_zero() && image_.was_removed(id)) {
-      out_.notes.push_back(fmt::format("left out: {} is of a topic that was deleted", path));
+      out_.notes.push_back(fmt::format("skipped: {} belongs to a deleted topic", path));
       return;
     }
     if (image == nullptr && !image_.topics().empty() && !id.is_zero()) {
       out_.notes.push_back(
-          fmt::format("{} is of topic id {}, which the metadata does not have: a "
-                      "deletion that was cut short, or a copy",
+          fmt::format("{} belongs to topic id {}, which the metadata does not have: an interrupted "
+                      "deletion, or a copy",
                       path, id.to_string()));
     }
     add_folder(name, path);
@@ -207,7 +207,7 @@ class FolderReader {
 
   void add_folder(const TopicPartition& name, const std::string& path) {
     if (name.partition.value() > kPartitionMax) {
-      out_.notes.push_back(fmt::format("left out: {} has too high a partition number", path));
+      out_.notes.push_back(fmt::format("skipped: {} has too high a partition number", path));
       return;
     }
     StoredTopic& topic = out_.topics[name.topic];
@@ -216,7 +216,7 @@ class FolderReader {
       topic.id = id;
     }
     if (!id.is_zero() && id != topic.id) {
-      out_.notes.push_back(fmt::format("left out: {} is of topic id {}, not of {}", path,
+      out_.notes.push_back(fmt::format("skipped: {} belongs to topic id {}, not to {}", path,
                                        id.to_string(), topic.id.to_string()));
       return;
     }

@@ -89,7 +89,7 @@ class MetadataReader {
     const StoredPartitionReport& report = log_->report();
     if (report.offsets.log_start > next_) {
       return Error(Errc::kCorrupt,
-                   fmt::format("{} has records from offset {} and no whole snapshot up to there",
+                   fmt::format("{} has records from offset {} but no complete snapshot before them",
                                folder_, report.offsets.log_start.value()));
     }
     for (const LostOffsets& lost : report.lost) {

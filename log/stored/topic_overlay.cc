@@ -354,7 +354,8 @@ class Overlay final : public Backend {
           own_.admin().create_topic({borrowed.stand_in, borrowed.partitions, {}});
       if (!made.ok() && made.error().code() != Errc::kTopicExists) {
         return Error(made.error())
-            .with_context(fmt::format("make a stand-in for the offsets of topic {}", name));
+            .with_context(
+                fmt::format("create a placeholder topic for the offsets of topic {}", name));
       }
     }
     WEIR_TRY_ASSIGN(std::unique_ptr<Group> own, own_.make_group_member(group_id, options));

@@ -24,7 +24,7 @@ void EpochCheck::add(const std::string& file, const WalkedBatch& batch) {
                      .end_position = batch.position + header.size_bytes(),
                      .first_offset = header.base_offset,
                      .next_offset = header.next_offset(),
-                     .what = fmt::format("leader epoch {} falls back behind {}",
+                     .what = fmt::format("leader epoch {} is below the previous epoch {}",
                                          header.leader_epoch.value(), last_.value())});
     }
     last_ = header.leader_epoch;
@@ -69,7 +69,7 @@ void EpochCheck::end_run(std::optional<LeaderEpoch> next) {
   VerifyFinding finding = run.finding;
   if (run.is_newest && goes_on && !clean_) {
     finding.severity = VerifySeverity::kNote;
-    finding.what += ": a crash kept it out, a start adds it";
+    finding.what += ": not recorded before a crash; recovery adds it";
   }
   findings_.add(std::move(finding));
 }

@@ -19,7 +19,7 @@ void Findings::add(VerifyFinding finding) {
   if (undecided_from_ && finding.severity == VerifySeverity::kDamage &&
       (!finding.first_offset || *finding.first_offset >= *undecided_from_)) {
     finding.severity = VerifySeverity::kNote;
-    finding.what += "; not flushed when the log ended, a start takes it from the write-ahead log";
+    finding.what += "; not flushed before shutdown; recovery restores it from the write-ahead log";
   }
   const bool is_damage = finding.severity == VerifySeverity::kDamage;
   ++(is_damage ? damage_ : notes_);
@@ -35,7 +35,7 @@ std::vector<VerifyFinding> Findings::take(const std::string& folder) {
     findings_.push_back(
         {.severity = left_out_damage_ > 0 ? VerifySeverity::kDamage : VerifySeverity::kNote,
          .file = folder,
-         .what = fmt::format("{} more of damage and {} more notes are left out", left_out_damage_,
+         .what = fmt::format("{} more problems and {} more notes are not shown", left_out_damage_,
                              left_out_notes_)});
   }
   return std::move(findings_);

@@ -112,7 +112,7 @@ class Check {
       } else if (file.kind == DumpFileKind::kMetadataSnapshot) {
         check_metadata_snapshot(path);
       } else if (is_left_over(file.name)) {
-        findings_.note(path, "left by a deletion or a compaction that a crash cut short");
+        findings_.note(path, "left by an interrupted deletion or compaction");
       }
     }
   }
@@ -150,7 +150,8 @@ class Check {
       first = std::exchange(is_first, false) ? last : first;
     }
     if (first != ControlType::kSnapshotHeader || last != ControlType::kSnapshotFooter) {
-      return Error(Errc::kCorrupt, "does not go from a SNAPSHOT_HEADER to a SNAPSHOT_FOOTER");
+      return Error(Errc::kCorrupt,
+                   "does not start with a SNAPSHOT_HEADER and end with a SNAPSHOT_FOOTER");
     }
     return Status();
   }
@@ -263,7 +264,7 @@ class Check {
                        *std::move(known));
     const Result<bool> walked = scrub.step(UINT64_MAX / 2);
     if (scrub.side_car_is_foreign()) {
-      findings_.note(path, "it is of another log; a scrub makes it anew");
+      findings_.note(path, "does not match the segment; the scrub rebuilds it");
     }
     return walked.ok() ? scrub.damage() : std::vector<Damage>();
   }
@@ -319,7 +320,7 @@ class Check {
     Offset next = batch.header.base_offset;
     for (const RecordView& record : records_) {
       if (record.offset < next || record.offset > batch.header.last_offset()) {
-        return fmt::format("the record at offset {} does not go on from {} to {}",
+        return fmt::format("the record at offset {} is outside the expected range {} to {}",
                            record.offset.value(), next.value(), batch.header.last_offset().value());
       }
       next = record.offset.next();
@@ -343,7 +344,7 @@ class Check {
       finding.severity = VerifySeverity::kNote;
     } else if (is_tail && !is_whole && !was_durable && !options_.clean) {
       finding.severity = VerifySeverity::kNote;
-      finding.what = fmt::format("a torn tail, which a start cuts: {}", range.reason);
+      finding.what = fmt::format("a torn tail, which recovery truncates: {}", range.reason);
     }
     is_tail_reported_ |= is_tail;
     findings_.add(std::move(finding));
@@ -356,7 +357,7 @@ class Check {
   void report_indexes(IndexCheck& indexes, const LogFile& segment, bool may_be_missing) {
     for (IndexFault& fault : indexes.finish()) {
       if (is_made_anew(segment.end)) {
-        fault.what += "; a start makes it anew";
+        fault.what += "; recovery rebuilds it";
       }
       VerifyFinding finding{
           .severity = is_made_anew(segment.end) ? VerifySeverity::kNote : VerifySeverity::kDamage,
@@ -378,7 +379,7 @@ class Check {
       if (!is_there && !may_be_missing) {
         findings_.note(join_path(target_.path, segment_file_name(segment.base, suffix) +
                                                    std::string(segment.suffix)),
-                       "missing; it is made anew from the log");
+                       "missing; it will be rebuilt from the log");
       }
     }
   }
@@ -398,8 +399,8 @@ class Check {
                      .file = hole.file,
                      .first_offset = std::max(hole.from, options_.log_start),
                      .next_offset = hole.to,
-                     .what = is_normal ? "a hole in front of this segment, as compaction leaves"
-                                       : "a hole in front of this segment: a file is lost",
+                     .what = is_normal ? "a gap before this segment, left by compaction"
+                                       : "a gap before this segment: a file is lost",
                      .offsets_missing = !is_normal});
     }
   }
@@ -419,7 +420,7 @@ class Check {
                      .file = target_.path,
                      .first_offset = std::max(result_.log_end, options_.log_start),
                      .next_offset = options_.recovery_point,
-                     .what = "durable by the recovery point, and not there",
+                     .what = "were durable, but no segment file holds them",
                      .offsets_missing = true});
     }
   }

@@ -131,7 +131,7 @@ class DirectoryCheck {
                  .file = join_path(path_, name.to_string()),
                  .first_offset = start,
                  .next_offset = offset,
-                 .what = "durable by the recovery point, and the folder is not there",
+                 .what = "were durable, but the partition folder is missing",
                  .offsets_missing = true});
       }
     }
@@ -142,7 +142,7 @@ class DirectoryCheck {
       return;  // a running process took it away meanwhile
     }
     if (error.code() == Errc::kInvalidArgument) {
-      own.note(folder, "no file of a log is in it");
+      own.note(folder, "contains no log files");
     } else {
       own.damage(folder, error.message());
     }
@@ -157,9 +157,9 @@ class DirectoryCheck {
       own.add({.severity = VerifySeverity::kNote,
                .file = join_path(path_, kLogStarts),
                .first_offset = start,
-               .what = fmt::format("the log start of {} is behind its last record, all before it "
-                                   "are deleted",
-                                   name.to_string())});
+               .what = fmt::format(
+                   "the log start of {} is past its last record: all records are deleted",
+                   name.to_string())});
     }
     // The log start moves durably before a file is given up.
     if (facts_.lost_start(files_, name, check.log_start)) {
@@ -167,7 +167,7 @@ class DirectoryCheck {
                .file = folder,
                .first_offset = start,
                .next_offset = check.log_start,
-               .what = "there is no file of what stands behind the log start",
+               .what = "missing at the log start: a file is lost",
                .offsets_missing = true});
     }
     const std::optional<Offset> watermark = checkpointed(facts_.high_watermarks, name);

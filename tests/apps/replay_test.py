@@ -62,7 +62,7 @@ class Prints(ReplayCase):
         folder = os.path.join(WHOLE, "1-stopped")
         out = self.replay(folder, "--topic", "with-dash-7", "--print-key", "--print-offset", "--separator", "|")
         self.assertEqual(out, b"Partition:0|Offset:0|k0|with-dash-7-0 0\nPartition:0|Offset:1|k1|with-dash-7-0 1\n")
-        self.assertIn("2 records of 1 partitions", self.stderr)
+        self.assertIn("2 records of 1 partition ", self.stderr)
 
     def test_from_a_time_and_of_one_partition(self):
         folder = os.path.join(WHOLE, "1-stopped")
@@ -79,19 +79,19 @@ class Prints(ReplayCase):
             offsets = [r["offset"] for r in self.replayed(folder, "--topic", "txn-segments", *arguments)]
             self.assertEqual(offsets, [o for first, last in partition[key] for o in range(first, last + 1)])
         self.replay(os.path.join(LOG, "stored", "transactions-tv2-open-live"))
-        self.assertIn("read up to offset 3, where a transaction begins that has no end", self.stderr)
+        self.assertIn("read up to offset 3, where an unfinished transaction begins", self.stderr)
 
     def test_what_is_damaged_is_named_and_the_rest_is_given(self):
         folder = self.copy("crash-small", "flip-old-body")
         records = self.replayed(folder, code=DAMAGE)
         self.assertEqual([r["offset"] for r in records], [*range(0, 106), *range(108, 362)])
         self.assertIn("offsets 106 to 107 are lost", self.stderr)
-        self.assertIn("1 damaged ranges, 2 offsets lost", self.stderr)
+        self.assertIn("1 damaged range, 2 offsets lost", self.stderr)
 
     def test_a_torn_tail_is_no_damage(self):
         records = self.replayed(self.copy("crash-small", "tail-cut-in-body"))
         self.assertEqual([r["offset"] for r in records], list(range(361)))
-        self.assertIn("read up to offset 361; behind it stands", self.stderr)
+        self.assertIn("read up to offset 361; followed by", self.stderr)
 
     def test_nothing_is_written_into_the_folder(self):
         folder = self.copy("whole-directory", "3-killed")

@@ -373,7 +373,7 @@ class Damaged(ToolCase):
             with open(path, "wb") as file:
                 file.write(damaged)
             for arguments in (("topic", "list"), ("topic", "create", "x")):
-                self.assert_fails(6, "CORRUPT_MESSAGE", path, "restore it from a copy", arguments=arguments)
+                self.assert_fails(6, "CORRUPT_MESSAGE", path, "restore it from a backup", arguments=arguments)
 
     def damage_batch(self, topic, partition, text):
         """Another letter in a record's value, which the CRC of its batch finds out."""
@@ -392,7 +392,7 @@ class Damaged(ToolCase):
         self.damage_batch("t", 0, b"two")
         self.assertEqual(self.weir("consume", "t", "--partition", "0", code=6), b"one\n")
         self.assertIn("t-0 offset 1", self.stderr)
-        self.assertIn("go on at offset 2", self.stderr)
+        self.assertIn("resume at offset 2", self.stderr)
         self.assertEqual(self.weir("consume", "t", "--partition", "0", "--offset", "2"), b"three\n")
         self.assertEqual(sorted(self.weir("consume", "t", code=6).splitlines()), [b"one", b"sound 1", b"sound 2"])
         self.damage_batch("t", 0, b"one")

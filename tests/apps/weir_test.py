@@ -84,7 +84,7 @@ class Records(Case):
         self.assert_fails(6, "t-1", arguments=("consume", "t", "--partition", "1"))
 
     def test_mistakes(self):
-        self.assert_fails(3, "no Weir data directory", arguments=("consume", "t"))
+        self.assert_fails(3, "Weir data directory", arguments=("consume", "t"))
         self.weir("topic", "create", "t")
         self.assert_fails(3, "nope", "topic create", arguments=("produce", "nope"), stdin=b"x\n")
         self.assert_fails(3, "partitions 0 to 0", arguments=("consume", "t", "--partition", "3"))
@@ -119,7 +119,7 @@ class Log(Case):
 
     def test_a_closed_directory_is_sound(self):
         text = self.weir("log", "verify", self.data).decode()
-        self.assertRegex(text, r"^sound: 2 partitions, 2 segments, \d+ batches, \d+ records, \d+ bytes; 0 of damage, 0 notes\n$")
+        self.assertRegex(text, r"^sound: 2 partitions, 2 segments, \d+ batches, \d+ records, \d+ bytes; 0 problems, 0 notes\n$")
         self.assertEqual(self.rows("log", "verify", os.path.dirname(self.segment)),
                          [{"sound": True, "partitions": 1, "segments": 1, "batches": 3, "records": 3, "bytes": self.size,
                            "damage": 0, "notes": 0}])
@@ -166,7 +166,7 @@ class Log(Case):
             for verb in ("verify", "dump"):
                 self.assert_fails(2, path, arguments=("log", verb, path))
         for verb in ("seal", "recover"):
-            self.assert_fails(3, other, "no Weir data directory", arguments=("log", verb, other))
+            self.assert_fails(3, other, "Weir data directory", arguments=("log", verb, other))
         self.assertEqual(os.listdir(other), ["photo.jpg"])
 
     def test_recover_says_what_was_cut(self):
@@ -188,7 +188,7 @@ class Log(Case):
             file.write(b"\xff\xff")
         text = self.weir("log", "recover", code=0).decode()
         self.assertIn("t-0: ", text)
-        self.assertIn("bytes cut from offset 1 on", text)
+        self.assertIn("bytes truncated from offset 1", text)
 
     def test_recover_reports_durable_damage_with_code_6(self):
         self.crash()
@@ -200,7 +200,7 @@ class Log(Case):
     def test_seal_makes_the_log_complete_by_itself(self):
         self.crash(b"torn")
         text = self.weir("log", "seal", self.data).decode()
-        self.assertIn("4 bytes cut from offset 3 on", text)
+        self.assertIn("4 bytes truncated from offset 3", text)
         self.assertIn("is complete by itself, after a recovery", text)
         self.assertTrue(os.path.exists(os.path.join(self.data, "log", ".kafka_cleanshutdown")))
         self.assertEqual(self.rows("log", "seal"), [{"sealed": os.path.join(self.data, "log"), "wasClean": True}])

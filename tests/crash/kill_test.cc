@@ -253,7 +253,7 @@ void Killing::check(const Run& run) {
     log = std::move(*opened);
     const auto lines = capture.lines();
     const bool reported = std::any_of(lines.begin(), lines.end(), [](const auto& line) {
-      return line.second.find("recovered after an unclean end") != std::string::npos;
+      return line.second.find("recovered after an unclean shutdown") != std::string::npos;
     });
     if (run.commits > 0) {  // it was open for long enough to leave something
       EXPECT_EQ(reported, !run.closed.has_value());
@@ -287,7 +287,7 @@ void Killing::drain() {
   auto log = log::EmbeddedLog::open(folder_ / "data", options);
   ASSERT_TRUE(log.ok()) << log.error().to_string();
   for (const auto& [level, line] : capture.lines()) {
-    EXPECT_EQ(line.find("recovered after an unclean end"), std::string::npos) << line;
+    EXPECT_EQ(line.find("recovered after an unclean shutdown"), std::string::npos) << line;
   }
   ledger_.check_drained(**log, posix_file_system());
 }

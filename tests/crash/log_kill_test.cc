@@ -114,7 +114,7 @@ void LogKilling::check(const Run& run) {
   ledger_.check(**log, posix_file_system(), run.closed ? Ending::kClosed : Ending::kKilled);
   for (const auto& [level, text] : capture.lines()) {
     EXPECT_EQ(text.find("durable bytes damaged"), std::string::npos) << text;
-    EXPECT_EQ(text.find("is not served"), std::string::npos) << text;
+    EXPECT_EQ(text.find("is unavailable"), std::string::npos) << text;
   }
   // No close(): the next start recovers once more.
 }

@@ -208,8 +208,8 @@ bool LogMachine::close() {
   const Result<log::VerifyTotals> verified =
       log::verify_log(files_, kRoot, [&findings](const log::VerifyFinding& finding) {
         // Save a folder that got no record yet, and a log with all its records deleted.
-        if (finding.what != "no file of a log is in it" &&
-            !finding.what.ends_with("all before it are deleted")) {
+        if (finding.what != "contains no log files" &&
+            !finding.what.ends_with("all records are deleted")) {
           findings += finding.file + ": " + finding.what + "\n";
         }
       });

@@ -173,7 +173,7 @@ void TransactionKilling::check(const Run& run) {
   }
   for (const auto& [level, text] : capture.lines()) {
     EXPECT_EQ(text.find("durable bytes damaged"), std::string::npos) << text;
-    EXPECT_EQ(text.find("is not served"), std::string::npos) << text;
+    EXPECT_EQ(text.find("is unavailable"), std::string::npos) << text;
   }
   // No close(): the next start recovers once more.
 }

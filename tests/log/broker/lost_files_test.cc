@@ -117,7 +117,7 @@ TEST(LostFiles, NoOffsetIsGivenTwiceAndTheLossIsTold) {
       ASSERT_TRUE(appended.ok()) << appended.error().to_string();
       EXPECT_EQ(appended->base_offset, Offset(kBatches));
       // The write-ahead log may still have had all of it.
-      const Ranges ranges = directory.ranges();
+      const Ranges ranges = read_all(directory.partition()).ranges;
       EXPECT_EQ(ranges.back().second, kBatches);
       if (ranges != Ranges{{0, kBatches}}) {
         EXPECT_NE(captured.text().find("were durable and are gone"), std::string::npos)
@@ -125,9 +125,9 @@ TEST(LostFiles, NoOffsetIsGivenTwiceAndTheLossIsTold) {
       }
       directory.close();
       directory.open();
-      EXPECT_EQ(directory.ranges(), ranges);
+      EXPECT_EQ(read_all(directory.partition()).ranges, ranges);
       directory.send(1);
-      EXPECT_EQ(directory.ranges().back().second, kBatches + 1);
+      EXPECT_EQ(read_all(directory.partition()).ranges.back().second, kBatches + 1);
     }
   }
 }
@@ -188,7 +188,7 @@ TEST(LostFiles, AStartAfterACrashListsThemInItsResult) {
   EXPECT_FALSE(directory.recovered_without_damage());
 }
 
-TEST(LostFiles, ReadersPassOverTheLostEnd) {
+TEST(LostFiles, ReadersReportTheLostEnd) {
   Directory directory;
   write_and_end(directory, losses().front(), End::kClose);
   ASSERT_TRUE(directory.disk.remove_file(segments_of_lines(directory.disk).back()).ok());
@@ -200,9 +200,9 @@ TEST(LostFiles, ReadersPassOverTheLostEnd) {
 
   const auto read = directory.log->partition(kLines).value()->read(lost, 1000);
 
-  ASSERT_TRUE(read.ok()) << read.error().to_string();
-  EXPECT_TRUE(read->batches.empty());
-  EXPECT_EQ(read->next_offset, Offset(kBatches));
+  ASSERT_FALSE(read.ok());
+  EXPECT_EQ(read.error().code(), Errc::kCorrupt);
+  EXPECT_TRUE(read.error().message().ends_with("resume at offset 20"));
 }
 
 std::unique_ptr<LogDirectory> open_reader(Directory& directory) {
@@ -213,27 +213,25 @@ std::unique_ptr<LogDirectory> open_reader(Directory& directory) {
   return opened.ok() ? *std::move(opened) : nullptr;
 }
 
-TEST(LostFiles, AnotherProcessPassesOverTheLostEndToo) {
+TEST(LostFiles, AnotherProcessReportsTheLostEndToo) {
   for (const bool has_holder : {false, true}) {
     SCOPED_TRACE(has_holder);
     Directory directory;
     write_and_end(directory, losses().front(), End::kClose);
     ASSERT_TRUE(directory.disk.remove_file(segments_of_lines(directory.disk).back()).ok());
     directory.open();
-    const Ranges left = directory.ranges();
+    const Ranges left = read_all(directory.partition()).ranges;
     ASSERT_LT(left.back().second, kBatches - 1);
     if (!has_holder) {
       directory.close();
     }
-    CapturedLog captured;
 
     const std::unique_ptr<LogDirectory> reader = open_reader(directory);
     const ReadBack read = read_all(*reader->partition(kLines).value());
 
-    EXPECT_EQ(read.errors, std::vector<std::string>());
+    EXPECT_EQ(std::ssize(read.errors), kBatches - 1 - left.back().second);
     EXPECT_EQ(read.ranges, left);
     EXPECT_EQ(reader->partition(kLines).value()->offsets().high_watermark, Offset(kBatches));
-    EXPECT_NE(captured.text().find("passed over"), std::string::npos) << captured.text();
   }
 }
 
@@ -259,7 +257,7 @@ TEST(LostFiles, ALostFirstSegmentIsToldByTheCheckAndByTheStart) {
   EXPECT_EQ(findings(directory.disk).size(), 1U);
   CapturedLog captured;
   directory.open();
-  const Ranges ranges = directory.ranges();
+  const Ranges ranges = read_all(directory.partition()).ranges;
 
   EXPECT_GT(ranges.front().first, 0);
   EXPECT_NE(captured.text().find("offsets 0 to " + std::to_string(ranges.front().first - 1) +

@@ -130,7 +130,7 @@ TEST_F(MetadataSnapshots, WithoutAnyTheStartSaysWhatIsMissingAndChangesNothing) 
 
   ASSERT_FALSE(refused.ok());
   EXPECT_EQ(refused.error().code(), Errc::kCorrupt);
-  EXPECT_THAT(refused.error().message(), HasSubstr("no whole snapshot up to there"));
+  EXPECT_THAT(refused.error().message(), HasSubstr("no complete snapshot before them"));
   for (const auto& [path, bytes] : taken) {
     ASSERT_TRUE(replace_file(directory_.disk, path, bytes).ok());
   }

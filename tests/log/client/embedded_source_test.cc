@@ -62,7 +62,7 @@ TEST(EmbeddedSource, GivesWhatStandsInFrontOfADamagedBatchAndSaysWhereItGoesOn) 
   EXPECT_EQ(given.values, Values{"first"});
   ASSERT_EQ(given.errors.size(), 1U);
   EXPECT_NE(given.errors.front().find("lines-0 offset 1"), std::string::npos);
-  EXPECT_NE(given.errors.front().find("reading can go on at offset 2"), std::string::npos);
+  EXPECT_NE(given.errors.front().find("reading can resume at offset 2"), std::string::npos);
   EXPECT_EQ(read_all(*fixture.log, Offset(2)).values, Values{"third"});
   fixture.close();
 }
@@ -85,7 +85,7 @@ TEST(EmbeddedSource, SkipsNoSoundRecordBehindABatchWhoseLastOffsetIsDamaged) {
 
       EXPECT_EQ(given.values, Values{"first"});
       ASSERT_EQ(given.errors.size(), 1U);
-      EXPECT_NE(given.errors.front().find("reading can go on at offset 2"), std::string::npos)
+      EXPECT_NE(given.errors.front().find("reading can resume at offset 2"), std::string::npos)
           << given.errors.front();
       EXPECT_EQ(read_all(*fixture.log, Offset(2)).values, Values{"third"});
       fixture.close();

@@ -277,7 +277,7 @@ TEST(DumpLog, SaysWhyThereIsNothingToDump) {
   EXPECT_EQ(error_of("/nowhere").code(), Errc::kNotFound);
   EXPECT_NE(error_of("/nowhere").message().find("/nowhere"), std::string::npos);
   EXPECT_EQ(error_of("/other/program").code(), Errc::kInvalidArgument);
-  EXPECT_NE(error_of("/other/program").message().find("/other/program is no partition folder"),
+  EXPECT_NE(error_of("/other/program").message().find("/other/program is not a partition folder"),
             std::string::npos);
   EXPECT_EQ(error_of("/other/program/notes.txt").code(), Errc::kInvalidArgument);
 }
@@ -328,7 +328,7 @@ TEST(DumpLog, ListsOtherFilesThatCannotBeReadAndGoesOn) {
             R"("75 bytes are no multiple of 8: the last 3 are left out"})");
   EXPECT_NE(text.find("140.snapshot\nproducerId: "), std::string::npos);
   EXPECT_NE(text.find("68.snapshot\nDamaged: reason: its crc is "), std::string::npos);
-  EXPECT_NE(text.find("Damaged: reason: 75 bytes are no multiple of 8"), std::string::npos);
+  EXPECT_NE(text.find("Damaged: reason: 75 bytes are not a multiple of 8"), std::string::npos);
 }
 
 TEST(DumpLog, SkipsTheZeroesOfAPreallocatedIndex) {

@@ -116,7 +116,7 @@ TEST(EmbeddedLog, SaysWhatItRecovered) {
   EXPECT_NE(captured.text().find("recovered partition=lines-0 cut_bytes=12 cut_from_offset=1"),
             std::string::npos)
       << captured.text();
-  EXPECT_NE(captured.text().find("recovered after an unclean end directory=data partitions=1"),
+  EXPECT_NE(captured.text().find("recovered after an unclean shutdown directory=data partitions=1"),
             std::string::npos)
       << captured.text();
   EXPECT_EQ(f.read("lines"), (Values{"a"}));

@@ -564,7 +564,7 @@ TEST(Producer, AsksTheUsersPartitionFunction) {
   Answers answers;
   const Status outside = producer->send(record("lines", "abc"), answers.next());
   EXPECT_EQ(outside.error().code(), Errc::kInvalidArgument);
-  for (const char* part : {"answered 3", "topic lines", "0 to 2"}) {
+  for (const char* part : {"returned 3", "topic lines", "0 to 2"}) {
     EXPECT_NE(outside.error().message().find(part), std::string::npos) << outside.error().message();
   }
   const Status thrown = producer->send(record("lines", "throw"), answers.next());

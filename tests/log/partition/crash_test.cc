@@ -231,7 +231,7 @@ TEST(CrashRepair, NamesFilePositionAndTheWayOnWhenAReadMeetsDamage) {
   EXPECT_EQ(read.error().code(), Errc::kCorrupt);
   EXPECT_NE(read.error().message().find("00000000000000000068.log"), std::string::npos);
   EXPECT_NE(read.error().message().find("offset 106"), std::string::npos);
-  EXPECT_NE(read.error().message().find("go on at offset 108"), std::string::npos);
+  EXPECT_NE(read.error().message().find("resume at offset 108"), std::string::npos);
 }
 
 }  // namespace

@@ -115,7 +115,7 @@ class PartitionScrubTest : public ::testing::Test {
           error.find(fmt::format("position {}, offset {}", place.position, place.from.value())),
           std::string::npos)
           << error;
-      EXPECT_NE(error.find(fmt::format("go on at offset {}", place.to.value())), std::string::npos)
+      EXPECT_NE(error.find(fmt::format("resume at offset {}", place.to.value())), std::string::npos)
           << error;
     }
     // From any offset, too: the index may have named the batch.

@@ -31,8 +31,8 @@ TEST(TopicSettings, TakeBothPoliciesAsKafkaReadsAList) {
 
 // Whatever is stored is read by a Kafka broker on a copy, too.
 TEST(TopicSettings, TakeNoOtherPolicyAndNameTheThree) {
-  for (const char* policy : {"compact+delete", "compact+nothing", "compact;delete", "", ",",
-                             "compact,", "compact,compact", "compact,delete,delete", "Compact"}) {
+  for (const char* policy : {"compact+delete", "compact+nothing", "compact;delete", ",", "compact,",
+                             "compact,compact", "compact,delete,delete", "Compact"}) {
     const auto parsed = parse_topic_settings("t", {{"cleanup.policy", policy}});
     ASSERT_FALSE(parsed.ok()) << policy;
     EXPECT_NE(parsed.error().message().find("delete, compact or compact,delete"), std::string::npos)
@@ -101,6 +101,13 @@ TEST(TopicSettings, ReachThePartition) {
           .value();
   EXPECT_EQ(partition_settings(settings).durability, DurabilityMode::kMemory);
   EXPECT_EQ(partition_settings(settings).timestamp_type, TimestampType::kLogAppendTime);
+}
+
+TEST(TopicSettings, AnEmptyPolicyNeitherDeletesNorCompacts) {
+  const CleanupSettings cleanup =
+      partition_settings(parse_topic_settings("t", {{"cleanup.policy", ""}}).value()).cleanup;
+  EXPECT_FALSE(cleanup.deletes);
+  EXPECT_FALSE(cleanup.compacts);
 }
 
 TEST(TopicNames, AreLegalWhereKafkaSaysSo) {

@@ -29,25 +29,25 @@ std::string fault_of(const std::string& hex) {
 TEST(ReadRecordCarefully, NamesTheFault) {
   EXPECT_EQ(fault_of("10000000026b027600"), "none");
   EXPECT_EQ(fault_of(""), "the batch ends before it");
-  EXPECT_EQ(fault_of("80"), "the record's length is cut or too long");
+  EXPECT_EQ(fault_of("80"), "the record's length is truncated or too long");
   EXPECT_EQ(fault_of("01"), "the record's length is negative");
   EXPECT_EQ(fault_of("10000000026b0276"), "the record is longer than the bytes left in the batch");
   EXPECT_EQ(fault_of("00"), "the record has no attributes");
-  EXPECT_EQ(fault_of("040080"), "timestampDelta is cut or too long");
-  EXPECT_EQ(fault_of("060000ff"), "offsetDelta is cut or too long");
-  EXPECT_EQ(fault_of("08000000ff"), "the key's length is cut or too long");
+  EXPECT_EQ(fault_of("040080"), "timestampDelta is truncated or too long");
+  EXPECT_EQ(fault_of("060000ff"), "offsetDelta is truncated or too long");
+  EXPECT_EQ(fault_of("08000000ff"), "the key's length is truncated or too long");
   EXPECT_EQ(fault_of("0a000000046b"), "the key is longer than the record");
-  EXPECT_EQ(fault_of("0a000000026b"), "the value's length is cut or too long");
+  EXPECT_EQ(fault_of("0a000000026b"), "the value's length is truncated or too long");
   EXPECT_EQ(fault_of("0e000000026b0476"), "the value is longer than the record");
-  EXPECT_EQ(fault_of("0e000000026b0276"), "the count of headers is cut or too long");
+  EXPECT_EQ(fault_of("0e000000026b0276"), "the count of headers is truncated or too long");
   EXPECT_EQ(fault_of("10000000026b027601"), "the count of headers is negative");
   EXPECT_EQ(fault_of("10000000026b027602"), "the count of headers is larger than the bytes left");
   EXPECT_EQ(fault_of("12000000026b02760201"), "a header name's length is negative");
-  EXPECT_EQ(fault_of("14000000026b0276020203"), "a header value's length is cut or too long");
+  EXPECT_EQ(fault_of("14000000026b0276020203"), "a header value's length is truncated or too long");
   EXPECT_EQ(fault_of("14000000026b0276020468"), "a header name is longer than the record");
   EXPECT_EQ(fault_of("16000000026b027602026803"), "a header value's length is below -1");
   EXPECT_EQ(fault_of("16000000026b027602026804"), "a header value is longer than the record");
-  EXPECT_EQ(fault_of("12000000026b02760000"), "the record has bytes behind its last field");
+  EXPECT_EQ(fault_of("12000000026b02760000"), "the record has bytes after its last field");
 }
 
 TEST(ReadRecordCarefully, TakesEveryNegativeLengthForNullAndSaysSo) {

@@ -171,7 +171,7 @@ TEST_F(CopiedDirectory, LeavesOutWhatIsLeftOfDeletedTopics) {
   ASSERT_NE(log, nullptr);
 
   EXPECT_EQ(code_of(log->admin().describe_topic("gone").status()), Errc::kUnknownTopic);
-  EXPECT_NE(notes_of(*log).find("of a topic that was deleted"), std::string::npos);
+  EXPECT_NE(notes_of(*log).find("belongs to a deleted topic"), std::string::npos);
 }
 
 TEST_F(CopiedDirectory, LeavesOutTheFolderOfAnEarlierTopicOfThatName) {
@@ -181,7 +181,7 @@ TEST_F(CopiedDirectory, LeavesOutTheFolderOfAnEarlierTopicOfThatName) {
   ASSERT_NE(log, nullptr);
 
   EXPECT_TRUE(test::read_stored(*log, {"again", PartitionId(0)}).records.empty());
-  EXPECT_NE(notes_of(*log).find("left out: kafka/again-0"), std::string::npos);
+  EXPECT_NE(notes_of(*log).find("skipped: kafka/again-0"), std::string::npos);
 }
 
 TEST_F(CopiedDirectory, TakesAFolderThatTheMetadataDoesNotKnowForATopic) {

@@ -297,7 +297,7 @@ TEST(PartitionCheck, FindsATransactionIndexOfAnotherProducer) {
   const PartitionCheck result = check(folder.files, folder.path(), {.clean = true});
 
   ASSERT_EQ(result.findings.size(), 1U);
-  EXPECT_EQ(result.findings[0].what, "the marker at 9 is of producer 2, the entry says 7");
+  EXPECT_EQ(result.findings[0].what, "the marker at 9 belongs to producer 2, the entry says 7");
 }
 
 TEST(PartitionCheck, FindsATransactionIndexThatLacksOne) {
@@ -484,7 +484,7 @@ TEST(PartitionCheck, KeepsFindingsBoundedAndCountsTheRest) {
 
   EXPECT_EQ(result.findings.size(), 11U);
   EXPECT_EQ(result.totals.damage, 50U);
-  EXPECT_EQ(result.findings.back().what, "40 more of damage and 2 more notes are left out");
+  EXPECT_EQ(result.findings.back().what, "40 more problems and 2 more notes are not shown");
 }
 
 TEST(PartitionCheck, TakesAnyBytesWithoutHarm) {

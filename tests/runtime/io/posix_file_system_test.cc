@@ -256,6 +256,33 @@ TEST(PosixFileSystem, MapsAFullLengthFileWhereBlocksCannotBeReserved) {
   EXPECT_EQ((*mapping)->data()[9999], '\0');
 }
 
+TEST(PosixFileSystem, ReportsAFullDiskWithoutFallocateInsteadOfMappingASparseFile) {
+  const TemporaryFolder folder;
+  const ScriptedCalls calls({{EOPNOTSUPP, 0}, {0, SIZE_MAX}, {ENOSPC, 0}});
+
+  const auto mapping = posix_file_system().map(folder.path("m"), 10'000, true);
+
+  ASSERT_FALSE(mapping.ok());
+  EXPECT_EQ(mapping.error().code(), Errc::kNoSpace);
+}
+
+TEST(PosixFileSystem, AllocatesByWritingZerosWithoutFallocate) {
+  const TemporaryFolder folder;
+  const auto file = posix_file_system().open(folder.path("f"), OpenMode::kCreateNew).value();
+  ASSERT_TRUE(file->write_at(0, "kept").ok());
+  const ScriptedCalls calls({{EOPNOTSUPP, 0}});
+
+  ASSERT_TRUE(file->allocate(100'004).ok());
+
+  EXPECT_EQ(read_file(posix_file_system(), file->path()).value(), "kept" + std::string(100'000, 0));
+}
+
+TEST(PosixFileSystem, NamesAFileSystemThatCannotSync) {
+  // procfs returns EINVAL from fsync.
+  EXPECT_THAT(posix_file_system().sync_directory("/proc").error().message(),
+              HasSubstr("does not support fsync"));
+}
+
 TEST(PosixFileSystem, RefusesToMapWhenTheDiskIsFull) {
   const TemporaryFolder folder;
   const ScriptedCalls calls({{ENOSPC, 0}});
