@@ -54,6 +54,11 @@ class Reading {
     Result<BatchHeader> read =
         parse_stored_header(buffer_.view().substr(at_), range_.end_position - position);
     if (!read.ok()) {
+      // Only the scanner can tell an old message format from a damaged magic byte.
+      scanner_.seek(position);
+      if (const auto scanned = scanner_.peek(); !scanned.ok()) {
+        read = scanned.error();
+      }
       return read.error().code() == Errc::kUnsupported
                  ? Error(Errc::kUnsupported, fmt::format("{} at position {}: {}", file_.path(),
                                                          position, read.error().message()))

@@ -7,16 +7,21 @@ namespace {
 
 using MaybeFault = std::optional<BatchFault>;
 
-// Whether the following batch starts at or after `low` but before this one ends.
-Result<bool> overlaps_following(BatchScanner& scanner, const BatchHeader& header, Offset low) {
+enum class Following { kFits, kOverlaps, kUnreadable };
+
+// The following batch overlaps if it starts at or after `low` but before this one ends.
+Result<Following> inspect_following(BatchScanner& scanner, const BatchHeader& header, Offset low) {
   const std::uint64_t position = scanner.position();
   scanner.skip(header);
   const Result<std::optional<BatchHeader>> next = scanner.peek();
   scanner.seek(position);
   if (!next.ok()) {
-    return next.error().code() == Errc::kIo ? Result<bool>(next.error()) : Result<bool>(false);
+    return next.error().code() == Errc::kIo ? Result<Following>(next.error())
+                                            : Following::kUnreadable;
   }
-  return *next && (*next)->base_offset >= low && (*next)->base_offset < header.next_offset();
+  const bool overlaps =
+      *next && (*next)->base_offset >= low && (*next)->base_offset < header.next_offset();
+  return overlaps ? Following::kOverlaps : Following::kFits;
 }
 
 Result<MaybeFault> validate_order(BatchScanner& scanner, const BatchHeader& header,
@@ -39,10 +44,11 @@ Result<MaybeFault> validate_order(BatchScanner& scanner, const BatchHeader& head
     return MaybeFault(BatchFault{fmt::format("base offset {} jumps ahead of the expected offset {}",
                                              base, bounds.expected.value())});
   }
-  WEIR_TRY_ASSIGN(const bool overlaps, overlaps_following(scanner, header, bounds.expected));
-  return overlaps ? MaybeFault(BatchFault{
-                        fmt::format("base offset {} jumps ahead of the next batch", base)})
-                  : MaybeFault();
+  WEIR_TRY_ASSIGN(const Following following, inspect_following(scanner, header, bounds.expected));
+  return following == Following::kOverlaps
+             ? MaybeFault(
+                   BatchFault{fmt::format("base offset {} jumps ahead of the next batch", base)})
+             : MaybeFault();
 }
 
 }  // namespace
@@ -60,8 +66,10 @@ Result<MaybeFault> validate_batch(BatchScanner& scanner, const BatchHeader& head
                                   const BatchBounds& bounds, BatchCheck check) {
   bool needs_crc = check == BatchCheck::kCrc || header.records_count < 0;
   if (!needs_crc && check == BatchCheck::kExtent) {
-    // The CRC decides which of two overlapping batches is wrong.
-    WEIR_TRY_ASSIGN(needs_crc, overlaps_following(scanner, header, header.base_offset.next()));
+    // If two batches do not fit together, the CRC decides which of them is wrong.
+    WEIR_TRY_ASSIGN(const Following following,
+                    inspect_following(scanner, header, header.base_offset.next()));
+    needs_crc = following != Following::kFits;
   }
   if (needs_crc) {
     WEIR_TRY_ASSIGN(MaybeFault fault, validate_batch_crc(scanner, header));

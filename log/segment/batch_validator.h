@@ -20,7 +20,7 @@ struct BatchBounds {
 
 enum class BatchCheck {
   kHeader,  // the caller checks the CRC when it decodes the records
-  kExtent,  // also detects a wrong last offset, for callers that skip the batch
+  kExtent,  // also detects a wrong length or last offset, for callers that skip the batch
   kCrc,     // reads the whole batch
 };
 

@@ -83,6 +83,9 @@ bool Segment::must_roll(const BatchHeader& header, const SegmentSettings& settin
   if (header.base_offset > next_offset_) {
     return true;  // lost offsets stay visible, between two files
   }
+  if (damage_ != nullptr && header.base_offset > base_) {
+    return true;  // restoring the file from a backup must not overwrite newer records
+  }
   // Kafka's rule: by the batches' own time, and by the clock only when the first has none.
   const Timestamp first = indexes_->first_timestamp();
   const std::int64_t waited = first > kNoTimestamp       ? header.max_timestamp - first

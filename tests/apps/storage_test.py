@@ -85,7 +85,7 @@ class StorageCase(Case):
 
 class ReaderVerdicts(StorageCase):
     def assert_all_readers_miss(self, first, end):
-        findings = map(json.loads, self.weir("log", "verify", "-o", "json", code=6).splitlines())
+        findings = map(json.loads, self.weir("log", "verify", self.data, "-o", "json", code=6).splitlines())
         self.assertIn(first, [one.get("firstOffset") for one in findings if one.get("severity") == "damage"])
         self.assertEqual(self.replay(code=6), lines([*range(first), *range(end, 30)]))
         self.assertIn(f"offsets {first} to {end - 1} are lost", self.stderr)
