@@ -32,9 +32,9 @@ Result<MaybeFault> validate_order(BatchScanner& scanner, const BatchHeader& head
                                              bounds.expected.value())});
   }
   if (header.last_offset() >= bounds.offset_end) {
-    return MaybeFault(
-        BatchFault{fmt::format("last offset {} reaches into the next segment, which starts at {}",
-                               header.last_offset().value(), bounds.offset_end.value())});
+    return MaybeFault(BatchFault{
+        fmt::format("base offset {} with last offset {} reaches into the next segment at {}", base,
+                    header.last_offset().value(), bounds.offset_end.value())});
   }
   if (header.base_offset == bounds.expected) {
     return MaybeFault();

@@ -81,11 +81,14 @@ TEST(DirectoryLife, AFolderThatCouldNotBeRemovedDoesNotStandInTheWayOfANamesake)
                : Status();
   });
   EXPECT_FALSE(directory.log->delete_topic(kLines.topic).ok());
+  directory.close();
+  directory.open();  // the folder blocks only its own name
+  EXPECT_TRUE(directory.log->create_topic({"other", 1, {}}).ok());
+  EXPECT_FALSE(directory.log->create_topic({kLines.topic, 1, {}}).ok());
   directory.disk.set_fault(nullptr);
   directory.create();
-  EXPECT_FALSE(directory.log->partition(kLines).ok());  // it says whose folder that is
-  directory.log->close().ignore("of a partition that cannot be opened");
-  directory.log.reset();
+  EXPECT_EQ(directory.ranges(), Ranges());
+  directory.close();
   directory.open();
   directory.send(1);
   EXPECT_EQ(directory.ranges(), (Ranges{{0, 0}}));

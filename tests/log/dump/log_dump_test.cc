@@ -320,12 +320,12 @@ TEST(DumpLog, ListsOtherFilesThatCannotBeReadAndGoesOn) {
   EXPECT_EQ(json["segments"][2]["offsetIndex"].size(), 9U);
   ASSERT_EQ(json["damagedFiles"].size(), 4U);
   EXPECT_EQ(json["damagedFiles"][0].dump(),
-            R"({"file":"leader-epoch-checkpoint","reason":"its first line is no version"})");
+            R"({"file":"leader-epoch-checkpoint","reason":"its first line is not a version"})");
   EXPECT_EQ(json["damagedFiles"][1]["reason"], "its version is 1, known is 0");
   EXPECT_EQ(json["damagedFiles"][2]["file"], "00000000000000000068.snapshot");
   EXPECT_EQ(json["damagedFiles"][3].dump(),
             R"({"file":"00000000000000000140.index","reason":)"
-            R"("75 bytes are no multiple of 8: the last 3 are left out"})");
+            R"("75 bytes are not a multiple of 8: the last 3 are left out"})");
   EXPECT_NE(text.find("140.snapshot\nproducerId: "), std::string::npos);
   EXPECT_NE(text.find("68.snapshot\nDamaged: reason: its crc is "), std::string::npos);
   EXPECT_NE(text.find("Damaged: reason: 75 bytes are not a multiple of 8"), std::string::npos);

@@ -106,7 +106,7 @@ TEST(SegmentWalk, SeesThatABaseOffsetLies) {
     const Walked walked = walk(bytes);
 
     SCOPED_TRACE(lie);
-    expect_one_range(walked, kPosition, kEnd, "batch at offset " + std::to_string(lie) + ": ");
+    expect_one_range(walked, kPosition, kEnd, "base offset " + std::to_string(lie) + " ");
     ASSERT_TRUE(walked.damage[0].header.has_value());
     EXPECT_TRUE(walked.damage[0].is_crc_right);
   }

@@ -47,7 +47,9 @@ TEST(LogRepair, RebuildsAMissingOrEmptiedTransactionIndex) {
   Directory directory;
   directory.open();
   directory.create();
-  ASSERT_TRUE(directory.partition().append(producer_batch({.transactional = true}, 2)).ok());
+  ASSERT_TRUE(directory.partition()
+                  .append(producer_batch({.transactional = true}, 2), AppendOrigin::kBuilder)
+                  .ok());
   ASSERT_TRUE(directory.partition()
                   .append(marker(ControlType::kAbort, 1, 0), AppendOrigin::kCoordinator)
                   .ok());

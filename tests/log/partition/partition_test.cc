@@ -157,7 +157,7 @@ TEST_F(PartitionTest, AnswersOffsetsOutsideTheLogWithItsBounds) {
   const Result<FetchResult> read = partition.read(Offset(4), 10);
   ASSERT_FALSE(read.ok());
   EXPECT_EQ(read.error().code(), Errc::kOffsetOutOfRange);
-  EXPECT_NE(read.error().message().find("0 to 3"), std::string::npos);
+  EXPECT_NE(read.error().message().find("0 to 2;"), std::string::npos);
   EXPECT_EQ(partition.read(Offset(-1), 10).error().code(), Errc::kOffsetOutOfRange);
 }
 

@@ -205,7 +205,7 @@ TEST(PartitionCheck, ReportsGapsOfCompactionAsNotes) {
 
   const auto holes = std::count_if(
       result.findings.begin(), result.findings.end(),
-      [](const VerifyFinding& finding) { return finding.what.find("hole") != std::string::npos; });
+      [](const VerifyFinding& finding) { return finding.what.find("gap") != std::string::npos; });
   EXPECT_GT(holes, 0);
   EXPECT_TRUE(result.totals.sound());
 }
