@@ -1,9 +1,7 @@
 #pragma once
 
-#include <weir/runtime/result.h>
-
 #include <cstdint>
-#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -11,56 +9,48 @@
 namespace weir::averages {
 
 struct CsvRecord {
-  std::uint64_t line = 0;  // where it begins, from 1
+  std::uint64_t line = 0;  // first line, from 1
+  std::uint64_t last_line = 0;
   std::vector<std::string> fields;
-  std::string error;  // not empty: the record cannot be read, and why
+  std::string error;  // why the record is malformed; empty if it is not
 };
 
-// Cuts text into records as RFC 4180 says: fields between commas; quoted ones may hold commas, line
-// ends and, doubled, quotes. Beyond it: a line may end in LF alone, blanks around a field do not
-// count, empty lines are no records, a byte-order mark at the very start is left out.
+// What follows the text that has been read so far.
+enum class TextEnd {
+  kOpen,      // more may be appended
+  kComplete,  // nothing
+  kCut,       // nothing, but the last line may be incomplete
+};
+
+// Splits text into RFC 4180 records. In addition, lines may end in LF or CR, and blanks around a
+// field, byte order marks and rows of empty fields are ignored. A malformed record costs only its
+// first line, so an unclosed quotation mark does not swallow the rows after it.
 //
 // Threading: confined to its owner.
-// Bounds:    a record has at most kRecordBytesMax; a longer one is an error, up to its line's end.
+// Bounds:    a record longer than kRecordBytesMax is malformed.
 class CsvReader {
  public:
   static constexpr std::size_t kRecordBytesMax = 64U << 10U;
 
-  // The record is valid during the call. An error of it ends feed() and finish().
-  using Take = std::function<Status(const CsvRecord&)>;
-  explicit CsvReader(Take take) : take_(std::move(take)) {}
+  explicit CsvReader(char separator) : separator_(separator) {}
 
-  Status feed(std::string_view chunk);
-  // The text has ended.
-  Status finish();
+  void append(std::string_view text, TextEnd end);
+  // Returns nullopt when no complete record is left.
+  std::optional<CsvRecord> next();
+  // The line whose open quotation mark holds back later lines. Requires: next() returned nullopt.
+  std::optional<std::uint64_t> blocked_line() const;
 
  private:
-  enum class State {
-    kFieldStart,
-    kPlain,
-    kQuoted,
-    kBehindQuote,  // an end of the field, or the first of a doubled quote
-    kBroken,       // up to the end of the line
-  };
-  Status put(char byte);
-  bool is_mark(char byte);
-  void put_in_quotes(char byte);
-  void put_behind_quote(char byte);
-  void put_plain(char byte);
-  void fail(std::string_view why);
-  void end_field();
-  Status end_record();
+  void skip_line_end();
+  std::optional<CsvRecord> read_record();
 
-  const Take take_;
-  State state_ = State::kFieldStart;
-  CsvRecord record_{.line = 1, .fields = {}, .error = {}};
-  std::string field_;
-  std::size_t field_count_ = 0;  // of record_.fields, whose strings are used again
-  bool quoted_ = false;          // the present field
-  std::size_t bytes_ = 0;        // of the record
+  char separator_;
+  std::string buffer_;
+  std::size_t at_ = 0;
+  TextEnd end_ = TextEnd::kOpen;
   std::uint64_t line_ = 1;
-  std::size_t mark_ = 0;  // bytes of the byte-order mark seen
-  bool at_start_ = true;
+  bool skips_line_ = false;  // at_ is in a line that has been returned
+  bool after_cr_ = false;
 };
 
 }  // namespace weir::averages

@@ -9,10 +9,14 @@
 
 namespace weir::averages {
 
-Topology average_prices(std::string_view input, std::string_view output) {
+Topology average_prices(std::string_view input, std::string_view output,
+                        std::int32_t repartitions) {
   StreamBuilder builder;
-  builder.from(Topic<std::string, Price>::named(input))
-      .group_by_key()
+  const auto quotes = builder.from(Topic<std::string, Price>::named(input));
+  const auto by_symbol = repartitions == 0
+                             ? quotes
+                             : quotes.repartition({.name = "symbols", .partitions = repartitions});
+  by_symbol.group_by_key()
       .aggregate(
           KvStore<std::string, Mean>{"means"}, [] { return Mean{}; },
           [](const Price& price, const Mean& mean) { return add(mean, price); })
@@ -50,7 +54,7 @@ Result<averages::Average> Serde<averages::Average>::read(ByteView bytes) {
       return average;
     }
   }
-  return Error(Errc::kCorrupt, fmt::format("'{}' is no average; it is written as {}12.5{}2}}",
+  return Error(Errc::kCorrupt, fmt::format("'{}' is not an average; expected the form {}12.5{}2}}",
                                            bytes.substr(0, 64), kBegin, kMiddle));
 }
 

@@ -19,7 +19,9 @@ struct Average {
 
 // Quotes of the topic `input` (key: symbol, value: price) to the average price of each symbol,
 // kept in the store "means", to the topic `output`: what the program runs and what bench measures.
-Topology average_prices(std::string_view input, std::string_view output);
+// If `repartitions` is not 0, quotes are first repartitioned by symbol into that many partitions.
+Topology average_prices(std::string_view input, std::string_view output,
+                        std::int32_t repartitions = 0);
 
 }  // namespace weir::averages
 

@@ -60,7 +60,7 @@ Result<std::int64_t> parse_exponent(std::string_view text, std::string_view expo
     return no_price(text, "has an exponent that is too large");
   }
   if (error != std::errc() || stop != end) {
-    return no_price(text, "is no decimal number");
+    return no_price(text, "is not a decimal number");
   }
   return std::int64_t{value};
 }
@@ -100,7 +100,7 @@ Result<Digits> parse_digits(std::string_view text) {
     at = end;
   }
   if (!any || at != end) {
-    return no_price(text, text.empty() ? "is empty" : "is no decimal number");
+    return no_price(text, text.empty() ? "is empty" : "is not a decimal number");
   }
   return result;
 }
@@ -170,26 +170,33 @@ Result<Price> parse_price(std::string_view text) {
     return no_price(text, fmt::format("has more than {} decimals", Price::kDecimals));
   }
   if (parsed.count - parsed.decimals > Price::kIntegerDigits) {
-    return no_price(
-        text, fmt::format("has more than {} digits in front of the point", Price::kIntegerDigits));
+    return no_price(text, fmt::format("has more than {} digits before the decimal point",
+                                      Price::kIntegerDigits));
   }
   const Int128 units =
       parsed.value * kPowersOfTen[static_cast<std::size_t>(Price::kDecimals - parsed.decimals)];
   return Price{parsed.negative ? -units : units};
 }
 
-Mean add(Mean mean, const Price& price) {
-  const auto units = static_cast<Unsigned128>(price.units);
-  const Unsigned128 low = Unsigned128{mean.low} + static_cast<std::uint64_t>(units);
-  const Unsigned128 middle = Unsigned128{mean.middle} + static_cast<std::uint64_t>(units >> kBits) +
-                             static_cast<std::uint64_t>(low >> kBits);
-  const std::uint64_t sign = price.units < 0 ? ~std::uint64_t{0} : 0;
-  mean.high = static_cast<std::int64_t>(static_cast<std::uint64_t>(mean.high) + sign +
+Mean merge(Mean mean, const Mean& other) {
+  const Unsigned128 low = Unsigned128{mean.low} + other.low;
+  const Unsigned128 middle =
+      Unsigned128{mean.middle} + other.middle + static_cast<std::uint64_t>(low >> kBits);
+  mean.high = static_cast<std::int64_t>(static_cast<std::uint64_t>(mean.high) +
+                                        static_cast<std::uint64_t>(other.high) +
                                         static_cast<std::uint64_t>(middle >> kBits));
   mean.middle = static_cast<std::uint64_t>(middle);
   mean.low = static_cast<std::uint64_t>(low);
-  ++mean.count;
+  mean.count += other.count;
   return mean;
+}
+
+Mean add(Mean mean, const Price& price) {
+  const auto units = static_cast<Unsigned128>(price.units);
+  return merge(mean, {.high = price.units < 0 ? -1 : 0,
+                      .middle = static_cast<std::uint64_t>(units >> kBits),
+                      .low = static_cast<std::uint64_t>(units),
+                      .count = 1});
 }
 
 std::string average_text(const Mean& mean) {

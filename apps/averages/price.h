@@ -35,6 +35,7 @@ struct Mean {
   friend bool operator==(const Mean&, const Mean&) = default;
 };
 Mean add(Mean mean, const Price& price);
+Mean merge(Mean mean, const Mean& other);
 
 // The average as a decimal: every digit where it ends within 18 decimals; otherwise rounded half to
 // even to 16 significant digits, or to 16 decimals where that is finer. Requires: count > 0.

@@ -1,200 +1,246 @@
 #include "apps/averages/quote_feeder.h"
 
-#include "apps/averages/price.h"
-#include "apps/cli/iso_time.h"
+#include "apps/averages/ascii.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/output.h"
 
 #include <weir/runtime/clock.h>
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <array>
-#include <charconv>
+#include <filesystem>
 #include <utility>
 
 namespace weir::averages {
 namespace {
 
-constexpr const char* kProgram = "averages";
+constexpr int kPollIntervalMs = 100;
+// Rows that are held back are reported once the input has been idle for this long.
+constexpr int kStalledMs = 3000;
 
-bool equals_ignoring_case(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, [](char x, char y) {
-    const auto lower = [](char c) {
-      return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c;
-    };
-    return lower(x) == lower(y);
-  });
+std::string quantity(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 }  // namespace
 
-QuoteFeeder::QuoteFeeder(Admin& admin, Options options, std::unique_ptr<cli::InputFile> file)
-    : admin_(admin), options_(std::move(options)), file_(std::move(file)) {}
+QuoteFeeder::QuoteFeeder(Backend& log, Options options, std::unique_ptr<cli::InputFile> file)
+    : log_(log), options_(std::move(options)), file_(std::move(file)) {}
 
-Result<std::unique_ptr<cli::Feeder>> QuoteFeeder::open(Admin& admin, const Options& options) {
+Result<std::unique_ptr<cli::Feeder>> QuoteFeeder::open(Backend& log, const Options& options) {
   WEIR_TRY_ASSIGN(std::unique_ptr<cli::InputFile> file,
                   cli::InputFile::open(
-                      options.path, "quotes",
+                      options.path, "price file",
                       options.follow ? cli::InputFile::AtEnd::kWait : cli::InputFile::AtEnd::kEnd));
-  return std::unique_ptr<cli::Feeder>(
-      std::make_unique<QuoteFeeder>(admin, options, std::move(file)));
+  return std::unique_ptr<cli::Feeder>(std::make_unique<QuoteFeeder>(log, options, std::move(file)));
 }
 
 Status QuoteFeeder::run(log::Producer& producer, const std::string& topic) {
   topic_ = topic;
   WEIR_TRY(read_limits());
-  if (options_.bad_lines == BadLines::kStop && file_->can_rewind() && !options_.follow) {
-    WEIR_TRY(read_all());
-    WEIR_TRY(file_->rewind());
-  }
-  producer_ = &producer;
-  const Status read = read_all();
-  Status flushed = producer.flush();
-  if (read.ok() && !file_->at_end() && !options_.follow) {
-    cli::say("{}: stopped behind line {} of {}: what follows was not sent\n", kProgram, line_,
-             file_->name());
+  const Status read = options_.follow && is_named_file() ? follow(producer) : send_once(producer);
+  WEIR_TRY(producer.flush());
+  if (!read.ok()) {
+    const std::string partial = fmt::format(
+        "; already sent: {} up to line {}, which you must omit when you send the input again",
+        quantity(sent_, "quote"), line_);
+    return Error(read.error().code(), fmt::format("{}: {}{}", file_->name(), read.error().message(),
+                                                  sent_ > 0 && !position_ ? partial : ""));
   }
   if (!options_.quiet) {
-    say_totals();
+    cli::say("averages: {} sent to topic {}, {}\n", quantity(sent_, "quote"), topic_,
+             quantity(bad_, "bad line"));
   }
-  return read.ok() ? flushed : read;
+  return {};
 }
 
-Status QuoteFeeder::read_all() {
-  first_ = true;
-  line_ = 0;
-  columns_ = {};
-  sent_ = 0;
-  CsvReader reader([this](const CsvRecord& record) { return take(record); });
-  for (;;) {
-    WEIR_TRY_ASSIGN(const std::string_view chunk, file_->read());
-    if (chunk.empty()) {
-      // What was cut by stop() could be a price without its last digits.
-      return file_->at_end() ? reader.finish() : Status();
-    }
-    WEIR_TRY(reader.feed(chunk));
-  }
+QuoteReader QuoteFeeder::create_reader() {
+  return QuoteReader(options_.csv,
+                     is_named_file() ? std::filesystem::path(options_.path).stem().string() : "",
+                     system_clock().now(),
+                     {.quote = [this](const Quote& quote) { return take(quote); },
+                      .notice = [this](const std::string& text) { notice(text); }});
 }
 
 Status QuoteFeeder::read_limits() {
-  WEIR_TRY_ASSIGN(const std::vector<TopicSetting> settings, admin_.topic_settings(topic_));
+  WEIR_TRY_ASSIGN(const std::vector<TopicSetting> settings, log_.admin().topic_settings(topic_));
   for (const TopicSetting& setting : settings) {
-    std::int64_t* const limit = setting.name == "message.timestamp.before.max.ms"  ? &before_max_ms_
-                                : setting.name == "message.timestamp.after.max.ms" ? &after_max_ms_
-                                                                                   : nullptr;
-    if (limit != nullptr) {
-      std::from_chars(setting.value.data(), setting.value.data() + setting.value.size(), *limit);
+    if (setting.name == "message.timestamp.before.max.ms") {
+      before_max_ms_ = whole_number(setting.value).value_or(INT64_MAX);
+    } else if (setting.name == "message.timestamp.after.max.ms") {
+      after_max_ms_ = whole_number(setting.value).value_or(INT64_MAX);
     }
   }
   return {};
 }
 
-Status QuoteFeeder::take(const CsvRecord& record) {
-  line_ = record.line;
-  if (std::exchange(first_, false) && take_header(record)) {
+Status QuoteFeeder::send_once(log::Producer& producer) {
+  if (file_->can_rewind() && !options_.follow) {
+    WEIR_TRY(read_all().status());
+    WEIR_TRY(file_->rewind());
+  }
+  producer_ = &producer;
+  WEIR_TRY_ASSIGN(const FileMark mark, read_all());
+  if (!file_->at_end() && !options_.follow) {
+    cli::say("averages: stopped after line {} of {}; the rest was not sent\n", line_,
+             file_->name());
+  }
+  if (!is_named_file() || sent_ == 0) {
     return {};
   }
-  Result<Quote> quote = parse(record);
-  if (!quote.ok()) {
-    return refuse(record.line, quote.error().message());
+  // A later run with --follow resumes here.
+  WEIR_TRY_ASSIGN(FilePosition position, FilePosition::open(log_, producer, topic_, options_.path));
+  position.advance(line_);
+  return position.save(mark);
+}
+
+Result<FileMark> QuoteFeeder::read_all() {
+  line_ = 0;
+  QuoteReader reader = create_reader();
+  FileMarker marker;
+  for (;;) {
+    if (file_->is_idle_for(kStalledMs)) {
+      WEIR_TRY(check_stalled(reader));
+    }
+    WEIR_TRY_ASSIGN(const std::string_view chunk, file_->read());
+    if (chunk.empty()) {
+      break;
+    }
+    marker.add(chunk);
+    WEIR_TRY(reader.read(chunk, TextEnd::kOpen));
   }
+  // A line that stop() cut off could end in a price without its last digits.
+  if (file_->at_end()) {
+    WEIR_TRY(reader.read({}, TextEnd::kComplete));
+  }
+  return marker.mark();
+}
+
+Status QuoteFeeder::follow(log::Producer& producer) {
+  producer_ = &producer;
+  WEIR_TRY_ASSIGN(FilePosition position, FilePosition::open(log_, producer, topic_, options_.path));
+  WEIR_TRY(position.restore());
+  position_.emplace(std::move(position));
+  FollowedFile file(options_.path, position_->mark());
+  for (;;) {
+    WEIR_TRY_ASSIGN(const bool is_replaced, follow_until_replaced(file));
+    if (!is_replaced) {
+      return {};
+    }
+    notice("the file was rotated, truncated or rewritten; reading the new file from its start");
+    position_->reset();
+  }
+}
+
+// Returns false after stop().
+Result<bool> QuoteFeeder::follow_until_replaced(FollowedFile& file) {
+  QuoteReader reader = create_reader();
+  for (int idle_ms = 0; !file_->wait_for_stop(idle_ms > 0 ? kPollIntervalMs : 0);) {
+    WEIR_TRY_ASSIGN(const FollowedFile::Event event, file.poll());
+    if (event == FollowedFile::Event::kReplaced) {
+      WEIR_TRY(reader.read({}, TextEnd::kCut));
+      return true;
+    }
+    if (event == FollowedFile::Event::kData) {
+      idle_ms = 0;
+      WEIR_TRY(position_->save(file.mark()));
+      WEIR_TRY(reader.read(file.bytes(), TextEnd::kOpen));
+      WEIR_TRY(position_->save(file.mark()));
+    } else if (idle_ms < kStalledMs) {
+      idle_ms += kPollIntervalMs;
+    } else {
+      WEIR_TRY(check_stalled(reader));
+    }
+  }
+  return false;
+}
+
+Status QuoteFeeder::check_stalled(const QuoteReader& reader) {
+  const std::uint64_t line = reader.blocked_line().value_or(0);
+  if (std::exchange(blocked_line_, line) != line && line != 0) {
+    notice(
+        fmt::format("later rows are waiting for the quotation mark in line {} to be closed", line));
+  }
+  return reader.check_decided();
+}
+
+Status QuoteFeeder::take(const Quote& quote) {
+  if (!position_ || !position_->is_handled(quote.line)) {
+    const std::string problem = quote.error.empty() ? check_time(quote) : quote.error;
+    WEIR_TRY(problem.empty() ? send(quote) : refuse(quote, problem));
+  }
+  line_ = quote.last_line;
+  if (position_) {
+    position_->advance(line_);
+  }
+  return {};
+}
+
+std::string QuoteFeeder::check_time(const Quote& quote) const {
+  const Timestamp age = system_clock().now() - std::max<Timestamp>(quote.time, 0);
+  if (-age > after_max_ms_) {
+    return fmt::format(
+        "the date {} is further in the future than topic {} allows "
+        "(message.timestamp.after.max.ms={})",
+        quote.date, topic_, after_max_ms_);
+  }
+  if (age > before_max_ms_) {
+    return fmt::format(
+        "the date {} is older than topic {} allows (message.timestamp.before.max.ms={})",
+        quote.date, topic_, before_max_ms_);
+  }
+  return {};
+}
+
+Status QuoteFeeder::send(const Quote& quote) {
   if (producer_ == nullptr) {
     return {};
   }
-  log::ProducerRecord out;
-  out.topic = topic_;
-  out.key = quote->symbol;
-  out.value = quote->price;
-  out.timestamp = quote->time;
-  WEIR_TRY(producer_->send(out));
+  Headers headers;
+  if (quote.time < 0) {  // record timestamps cannot be negative
+    headers.add("date", ByteView(quote.date));
+  }
+  if (position_) {
+    headers.add(FilePosition::kHeader, ByteView(position_->header(quote.line)));
+  }
+  WEIR_TRY(producer_->send({.topic = topic_,
+                            .partition = {},
+                            .key = ByteView(quote.symbol),
+                            .value = ByteView(quote.price),
+                            .timestamp = std::max<Timestamp>(quote.time, 0),
+                            .headers = headers.view()}));
   ++sent_;
   return {};
 }
 
-bool QuoteFeeder::take_header(const CsvRecord& record) {
-  constexpr std::array<std::string_view, 3> kNames{"symbol", "date", "price"};
-  Columns columns;
-  const std::array<std::size_t*, 3> places{&columns.symbol, &columns.date, &columns.price};
-  for (std::size_t i = 0; i < kNames.size(); ++i) {
-    const auto found = std::ranges::find_if(record.fields, [&](const std::string& field) {
-      return equals_ignoring_case(field, kNames[i]);
-    });
-    if (found == record.fields.end()) {
-      return false;
-    }
-    *places[i] = static_cast<std::size_t>(found - record.fields.begin());
-  }
-  columns.count = record.fields.size();
-  columns_ = columns;
-  return true;
-}
-
-Result<Timestamp> QuoteFeeder::parse_date(const std::string& text) const {
-  WEIR_TRY_ASSIGN(const Timestamp time, cli::parse_iso_time(text));
-  if (time < 0) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("the date {} is before 1970, where the log's times begin", text));
-  }
-  const Timestamp now = system_clock().now();
-  if (time - now > after_max_ms_) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("the date {} lies further ahead than topic {} allows "
-                             "(message.timestamp.after.max.ms={})",
-                             text, topic_, after_max_ms_));
-  }
-  if (now - time > before_max_ms_) {
-    return Error(Errc::kInvalidArgument, fmt::format("the date {} is older than topic {} allows "
-                                                     "(message.timestamp.before.max.ms={})",
-                                                     text, topic_, before_max_ms_));
-  }
-  return time;
-}
-
-Result<QuoteFeeder::Quote> QuoteFeeder::parse(const CsvRecord& record) const {
-  if (!record.error.empty()) {
-    return Error(Errc::kInvalidArgument, fmt::format("it {}", record.error));
-  }
-  if (record.fields.size() != columns_.count) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("it has {} fields instead of {} (symbol, date, price; a first line "
-                             "with these names may put them in another order)",
-                             record.fields.size(), columns_.count));
-  }
-  Quote quote;
-  quote.symbol = record.fields[columns_.symbol];
-  if (quote.symbol.empty()) {
-    return Error(Errc::kInvalidArgument, "its symbol is empty");
-  }
-  WEIR_TRY_ASSIGN(quote.time, parse_date(record.fields[columns_.date]));
-  quote.price = record.fields[columns_.price];
-  WEIR_TRY(parse_price(quote.price).status());
-  return quote;
-}
-
-Status QuoteFeeder::refuse(std::uint64_t line, const std::string& why) {
-  ++bad_;
+Status QuoteFeeder::refuse(const Quote& quote, const std::string& why) {
+  const std::string message =
+      quote.line == quote.last_line
+          ? fmt::format("line {} is invalid: {}", quote.line, cli::escaped(why))
+          : fmt::format("lines {} to {} are invalid: {}", quote.line, quote.last_line,
+                        cli::escaped(why));
   if (options_.bad_lines == BadLines::kStop) {
-    return Error(
-        Errc::kInvalidRecord,
-        fmt::format("{} line {} is no quote: {}; correct it, or choose another --bad-lines{}",
-                    file_->name(), line, why,
-                    sent_ == 0 ? std::string()
-                               : fmt::format("; the {} quotes before it were sent and count: leave "
-                                             "them out when you send it again",
-                                             sent_)));
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("{} (--bad-lines skip ignores such rows)", message));
   }
-  if (options_.bad_lines == BadLines::kReport && bad_ <= kBadLinesNamed) {
-    cli::say("{}: {} line {} is no quote: {}\n", kProgram, file_->name(), line, why);
-    if (bad_ == kBadLinesNamed) {
-      cli::say("{}: further bad lines are only counted\n", kProgram);
+  if (producer_ == nullptr) {
+    return {};
+  }
+  const bool is_reported = options_.bad_lines == BadLines::kReport && bad_ < kBadLinesNamed;
+  bad_ += quote.last_line - quote.line + 1;
+  if (is_reported) {
+    cli::say("averages: {}: {}\n", file_->name(), message);
+    if (bad_ >= kBadLinesNamed) {
+      cli::say("averages: further bad lines are only counted\n");
     }
   }
   return {};
 }
 
-void QuoteFeeder::say_totals() const {
-  cli::say("{}: {} quotes sent to topic {}, {} bad lines\n", kProgram, sent_, topic_, bad_);
+void QuoteFeeder::notice(const std::string& text) const {
+  if (producer_ != nullptr && !options_.quiet) {
+    cli::say("averages: {}: {}\n", file_->name(), cli::escaped(text));
+  }
 }
 
 }  // namespace weir::averages

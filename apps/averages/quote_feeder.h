@@ -1,6 +1,7 @@
 #pragma once
 
-#include "apps/averages/csv_reader.h"
+#include "apps/averages/file_position.h"
+#include "apps/averages/quote_reader.h"
 #include "apps/cli/input_file.h"
 #include "apps/cli/stream_program.h"
 
@@ -8,24 +9,23 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
-#include <string_view>
 
 namespace weir::averages {
 
-// What becomes of lines that are no quotes. They are counted in any case.
+// What happens to invalid rows. They are always counted.
 enum class BadLines {
-  kReport,  // each is named; the program ends with exit code 1
-  kSkip,    // only their number is said
-  kStop,    // the first one ends the program; nothing of a file is sent then
+  kReport,  // each is reported, and the exit code is 1
+  kSkip,    // only their number is reported
+  kStop,    // the first one ends the program
 };
 
-// Sends quotes "symbol, date, price" of a CSV text to a topic: key symbol, value price as it is
-// written, timestamp date. The first line may be a header that names the three columns, in any
-// order and among others.
+// Sends the rows of a price file to a topic: the symbol as key, the price as value and the date as
+// timestamp. A regular file that is not followed is checked before any of it is sent.
 //
 // Threading: run() on one thread; stop() from any.
-// Bounds:    names at most kBadLinesNamed bad lines, the rest only by number.
+// Bounds:    reports at most kBadLinesNamed invalid rows and only counts the rest.
 class QuoteFeeder : public cli::Feeder {
  public:
   static constexpr std::uint64_t kBadLinesNamed = 20;
@@ -33,53 +33,47 @@ class QuoteFeeder : public cli::Feeder {
   struct Options {
     std::string path;  // or "-"
     BadLines bad_lines = BadLines::kReport;
-    bool follow = false;  // go on with what is appended to the file
+    bool follow = false;  // resume at the saved position and wait for more rows
     bool quiet = false;
+    CsvOptions csv;
   };
-  // `admin` outlives the feeder. Errors: kNotFound, kIo.
-  static Result<std::unique_ptr<cli::Feeder>> open(Admin& admin, const Options& options);
-  QuoteFeeder(Admin& admin, Options options, std::unique_ptr<cli::InputFile> file);
+  // `log` outlives the feeder. Errors: kNotFound, kInvalidArgument, kIo.
+  static Result<std::unique_ptr<cli::Feeder>> open(Backend& log, const Options& options);
+  QuoteFeeder(Backend& log, Options options, std::unique_ptr<cli::InputFile> file);
 
-  // Errors: kInvalidRecord (BadLines::kStop), kIo, the log's.
+  // Errors: kInvalidArgument (the format), kInvalidRecord (BadLines::kStop), kIo, the log's.
   Status run(log::Producer& producer, const std::string& topic) override;
   void stop() override { file_->stop(); }
   bool refused() const override { return bad_ > 0 && options_.bad_lines == BadLines::kReport; }
 
  private:
-  struct Columns {
-    std::size_t symbol = 0;
-    std::size_t date = 1;
-    std::size_t price = 2;
-    std::size_t count = 3;
-  };
-  struct Quote {
-    std::string_view symbol;
-    std::string_view price;
-    Timestamp time = kNoTimestamp;
-  };
-  Status read_all();
+  bool is_named_file() const { return options_.path != "-" && file_->can_rewind(); }
+  QuoteReader create_reader();
   Status read_limits();
-  Status take(const CsvRecord& record);
-  bool take_header(const CsvRecord& record);
-  Result<Quote> parse(const CsvRecord& record) const;
-  Result<Timestamp> parse_date(const std::string& text) const;
-  Status refuse(std::uint64_t line, const std::string& why);
-  void say_totals() const;
+  Status send_once(log::Producer& producer);
+  Result<FileMark> read_all();
+  Status follow(log::Producer& producer);
+  Result<bool> follow_until_replaced(FollowedFile& file);
+  Status check_stalled(const QuoteReader& reader);
+  Status take(const Quote& quote);
+  std::string check_time(const Quote& quote) const;
+  Status send(const Quote& quote);
+  Status refuse(const Quote& quote, const std::string& why);
+  void notice(const std::string& text) const;
 
-  Admin& admin_;
+  Backend& log_;
   const Options options_;
   const std::unique_ptr<cli::InputFile> file_;
-  log::Producer* producer_ = nullptr;  // null: the quotes are only checked
+  log::Producer* producer_ = nullptr;     // null: the quotes are only checked
+  std::optional<FilePosition> position_;  // while a file is followed
   std::string topic_;
-  // message.timestamp.before.max.ms and .after.max.ms of the topic: what the log would refuse is
-  // refused here, by its line.
+  // The topic's message.timestamp.{before,after}.max.ms, checked here to name the line.
   std::int64_t before_max_ms_ = INT64_MAX;
   std::int64_t after_max_ms_ = INT64_MAX;
-  bool first_ = true;
-  Columns columns_;
   std::uint64_t sent_ = 0;
-  std::uint64_t line_ = 0;  // of the last record
+  std::uint64_t line_ = 0;  // of the last row that was handled
   std::uint64_t bad_ = 0;
+  std::uint64_t blocked_line_ = 0;  // the last one reported
 };
 
 }  // namespace weir::averages

@@ -20,7 +20,7 @@ Result<Line> Line::parse(ByteView bytes) {
   Line line;
   const auto [end, error] = std::from_chars(bytes.data(), bytes.data() + bytes.size(), line.number);
   if (error != std::errc() || end == bytes.data() + bytes.size() || *end != '\t') {
-    return Error(Errc::kInvalidRecord, "a line is NUMBER TAB TEXT");
+    return Error(Errc::kInvalidRecord, "expected a number, a tab and text");
   }
   line.text = bytes.substr(static_cast<std::size_t>(end - bytes.data()) + 1);
   return line;

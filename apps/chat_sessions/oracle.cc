@@ -72,7 +72,7 @@ class Judge {
     const bool is_dead = session.dead.contains(number);
     if (is_dead == is_answered) {
       violation(fmt::format("message {} was {}", number,
-                            is_dead ? "answered and is a dead letter too" : "skipped"));
+                            is_dead ? "both answered and dead-lettered" : "skipped"));
     }
     if (is_dead && !is_answered) {
       return {};

@@ -4,6 +4,7 @@
 #include "apps/chat_sessions/chat.h"
 #include "apps/chat_sessions/oracle.h"
 #include "apps/cli/data_directory.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/output.h"
 #include "apps/cli/progress.h"
@@ -43,12 +44,8 @@ class Talk {
 
   Status execute() {
     WEIR_TRY_ASSIGN(log_, cli::open_for_writing(options_.common.data));
-    for (const std::string& topic : {options_.topic, answers_}) {
-      const auto made = log_->admin().create_topic({topic, options_.partitions, {}});
-      if (!made.ok() && made.error().code() != Errc::kTopicExists) {
-        return made.status();
-      }
-    }
+    WEIR_TRY(prepare_topic(options_.topic));
+    WEIR_TRY(prepare_topic(answers_));
     WEIR_TRY(count_sent());
     WEIR_TRY(open_processor());
     WEIR_TRY_ASSIGN(
@@ -85,6 +82,17 @@ class Talk {
   }
 
  private:
+  // Adding partitions would move sessions and lose their order, so the topic is set to refuse it.
+  Status prepare_topic(const std::string& name) {
+    const TopicConfig ordered{{"weir.ordered", "true"}};
+    Admin& admin = log_->admin();
+    const Result<TopicDescription> topic = admin.describe_topic(name);
+    if (!topic.ok()) {
+      return admin.create_topic({name, options_.partitions, ordered}).status();
+    }
+    return topic->config.contains("weir.ordered") ? Status() : admin.alter_topic(name, ordered, {});
+  }
+
   // How far each session of this seed was sent by earlier runs: this one goes on behind it. A crash
   // keeps a prefix of a partition, so also of each session, but not of all together.
   Status count_sent() {
@@ -256,7 +264,7 @@ class Talk {
                           bot_.latencies().milliseconds(0.5), bot_.latencies().milliseconds(0.99),
                           is_interrupted_));
     if (!verdict_.first_violation.empty()) {
-      cli::say("{}: {}\n", kProgram, verdict_.first_violation);
+      cli::say("{}: {}\n", kProgram, cli::escaped(verdict_.first_violation));
     }
   }
 

@@ -28,7 +28,7 @@ Result<std::string> answer(Trip& trip, std::string_view message) {
     const std::string before = std::exchange(trip.city, {});
     return before.empty() ? "nothing to cancel" : fmt::format("cancelled {}", before);
   }
-  return Error(Errc::kInvalidRecord, fmt::format("\"{}\" is no message of a traveller", message));
+  return Error(Errc::kInvalidRecord, fmt::format("\"{}\" is not a recognized request", message));
 }
 
 }  // namespace weir::chat_sessions

@@ -1,5 +1,7 @@
 #include "apps/cli/input_file.h"
 
+#include "apps/cli/escape.h"
+
 #include <fmt/core.h>
 
 #include <cerrno>
@@ -41,18 +43,23 @@ InputFile::InputFile(int descriptor, int stop_event, std::string name, AtEnd at_
 Result<std::unique_ptr<InputFile>> InputFile::open(const std::string& path, std::string_view what,
                                                    AtEnd at_end) {
   const bool standard_input = path == "-";
+  if (struct stat status{};
+      !standard_input && ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("'{}' is a directory; specify a file, or - for stdin", escaped(path)));
+  }
   const int descriptor = standard_input ? STDIN_FILENO : ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (descriptor < 0) {
     return Error(errno == ENOENT ? Errc::kNotFound : Errc::kIo,
-                 fmt::format("cannot read the {} {}: {}; name a readable file, or - for stdin",
-                             what, path, errno_text()));
+                 fmt::format("cannot read the {} {}: {}; specify a readable file, or - for stdin",
+                             what, escaped(path), errno_text()));
   }
   const int stop_event = ::eventfd(0, EFD_CLOEXEC);
   if (stop_event < 0) {
     return Error(Errc::kIo, fmt::format("eventfd: {}", errno_text()));
   }
   return std::unique_ptr<InputFile>(
-      new InputFile(descriptor, stop_event, standard_input ? "stdin" : path, at_end));
+      new InputFile(descriptor, stop_event, standard_input ? "stdin" : escaped(path), at_end));
 }
 
 InputFile::~InputFile() {
@@ -68,11 +75,22 @@ void InputFile::stop() const {
   [[maybe_unused]] const ssize_t written = ::write(stop_event_, &one, sizeof(one));
 }
 
+bool InputFile::wait_for_stop(int timeout_ms) const {
+  pollfd stopped{stop_event_, POLLIN, 0};
+  return ::poll(&stopped, 1, timeout_ms) > 0;
+}
+
+bool InputFile::is_idle_for(int timeout_ms) const {
+  pollfd waits[] = {{stop_event_, POLLIN, 0}, {descriptor_, POLLIN, 0}};
+  return ::poll(waits, 2, timeout_ms) == 0;
+}
+
 Status InputFile::rewind() {
   at_end_ = false;
   return ::lseek(descriptor_, begin_, SEEK_SET) == begin_
              ? Status()
-             : Error(Errc::kIo, fmt::format("{}: go back to its start: {}", name_, errno_text()));
+             : Error(Errc::kIo,
+                     fmt::format("{}: cannot seek to the start: {}", name_, errno_text()));
 }
 
 Result<bool> InputFile::wait(int timeout_ms, bool for_input) const {

@@ -22,7 +22,7 @@ class InputFile {
     kWait,  // for what is appended later, as `tail -f`; a pipe that was closed ends all the same
   };
   // `path`: a file, or "-" for stdin. `what` names it in messages ("text").
-  // Errors: kNotFound, kIo.
+  // Errors: kNotFound, kInvalidArgument (a directory), kIo.
   static Result<std::unique_ptr<InputFile>> open(const std::string& path, std::string_view what,
                                                  AtEnd at_end = AtEnd::kEnd);
   ~InputFile();
@@ -36,11 +36,15 @@ class InputFile {
   // last may be cut anywhere.
   bool at_end() const { return at_end_; }
   void stop() const;
+  // Waits up to `timeout_ms`. Returns whether stop() has been called.
+  bool wait_for_stop(int timeout_ms) const;
+  // Waits up to `timeout_ms`. Returns whether neither input nor stop() arrived.
+  bool is_idle_for(int timeout_ms) const;
   // Whether it can be read twice: a regular file, stdin too.
   bool can_rewind() const { return begin_ >= 0; }
   // Back to the first byte. Requires: can_rewind(). Errors: kIo.
   Status rewind();
-  // "stdin" or the path.
+  // "stdin" or the path, escaped for messages.
   const std::string& name() const { return name_; }
 
  private:

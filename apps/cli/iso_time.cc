@@ -1,5 +1,7 @@
 #include "apps/cli/iso_time.h"
 
+#include "apps/cli/escape.h"
+
 #include <fmt/core.h>
 
 #include <charconv>
@@ -11,8 +13,8 @@ namespace {
 
 Error no_time(std::string_view text) {
   return {Errc::kInvalidArgument,
-          fmt::format("'{}' is no date; write it as 2026-03-01 or 2026-03-01T12:30:15Z",
-                      text.substr(0, 64))};
+          fmt::format("'{}' is not a valid date; write it as 2026-03-01 or 2026-03-01T12:30:15Z",
+                      escaped(text.substr(0, 64)))};
 }
 
 // Reads fields of fixed width from the front of a text.

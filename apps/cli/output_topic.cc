@@ -44,7 +44,7 @@ Status check_output(Admin& admin, const ApplicationFolder& application, const st
                     const std::string& output) {
   if (input == output) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("topic {} is the input, where the results would be read again; choose "
+                 fmt::format("topic {} is the input and cannot also receive the results; choose "
                              "another --output",
                              output));
   }

@@ -71,7 +71,12 @@ Progress::Text counted(std::string_view what, std::function<std::uint64_t()> cou
     }
     const double seconds =
         std::chrono::duration<double>(system_clock().monotonic() - began).count();
-    return fmt::format("{} {}, {:.0f} a second", now, unit, static_cast<double>(now) / seconds);
+    std::string label = unit;
+    const std::string noun = unit.substr(0, unit.find(' '));
+    if (now == 1 && noun.ends_with('s')) {
+      label.erase(noun.size() - 1, 1);
+    }
+    return fmt::format("{} {}, {:.0f} per second", now, label, static_cast<double>(now) / seconds);
   };
 }
 

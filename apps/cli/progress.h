@@ -33,9 +33,9 @@ class Progress {
   std::thread thread_;
 };
 
-// "1200000 records, 350000 a second" as long as the count grows.
+// "1200000 records, 350000 per second" as long as the count grows.
 Progress::Text counted(std::string_view what, std::function<std::uint64_t()> count);
-// "1200 MiB read, 350 a second": of files, by this process; for work that does not count.
+// "1200 MiB read, 350 per second": of files, by this process; for work that does not count.
 Progress::Text counted_reading();
 
 }  // namespace weir::cli

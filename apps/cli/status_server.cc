@@ -13,8 +13,7 @@ namespace weir::cli {
 
 void add_http_option(CLI::App& app, std::string& listen) {
   app.add_option("--http", listen,
-                 "Serve /metrics, /health and what else is to be seen; HOST is 127.0.0.1 if it is "
-                 "not given")
+                 "Serve /metrics, /health and the other status pages; HOST defaults to 127.0.0.1")
       ->type_name("[HOST:]PORT");
 }
 

@@ -1,6 +1,7 @@
 #include "apps/cli/stream_program.h"
 
 #include "apps/cli/data_directory.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/output.h"
 #include "apps/cli/output_topic.h"
@@ -55,6 +56,16 @@ class Bell {
   bool rung_ WEIR_GUARDED_BY(mutex_) = false;
 };
 
+// A value that a source cannot deserialize stops the application.
+Error with_next_step(const Error& error) {
+  std::string message = escaped(error.message());
+  if (error.code() == Errc::kCorrupt && message.find(": value: ") != std::string::npos &&
+      message.find("exception.handler") == std::string::npos) {
+    message += "; to skip such records, use --config deserialization.exception.handler=continue";
+  }
+  return {error.code(), std::move(message)};
+}
+
 class Run {
  public:
   Run(StreamProgram program, const StreamOptions& options)
@@ -106,12 +117,18 @@ class Run {
     WEIR_TRY(check_output(backend.admin(), application, options_.input, options_.output));
     WEIR_TRY(check_input(backend.admin(), application));
     WEIR_TRY(open_feeder());
-    // The table is the last value of each key, however old it is.
+    // Keeps the last value of each key, however old it is.
     WEIR_TRY(make_topic(options_.output, {{"cleanup.policy", "compact"}}));
-    WEIR_TRY_ASSIGN(table_, program_.open_table(*log_));
+    view_.emplace(
+        *log_, StoreReader::Options{app_options.state_dir, options_.application_id, program_.store},
+        *program_.table);
+    if (stdout_is_terminal() && options_.common.format == Format::kText) {
+      WEIR_TRY(view_->follow(options_.output));
+    }
+    WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
 
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
-    App app(std::move(program_.topology), app_options, backend,
+    App app(std::move(topology), app_options, backend,
             {system_clock(), posix_file_system(), *executor});
     WEIR_TRY(app.start());
     WEIR_TRY_ASSIGN(const auto server,
@@ -125,11 +142,11 @@ class Run {
     }
     WEIR_TRY(worked);
     WEIR_TRY(stopped);
-    WEIR_TRY(table_->update_to_end());
+    WEIR_TRY(view_->load());
     if (stdout_is_terminal()) {
       show_picture({});
     }
-    Output().write(table_->text(rows(), options_.common.format));
+    Output().write(program_.table->text(rows(), options_.common.format));
     return {};
   }
 
@@ -144,8 +161,8 @@ class Run {
       WEIR_TRY(admin.describe_topic(options_.input).status());
     }
     if (!known.empty() && !options_.common.quiet) {
-      say("{}: application {} has worked on {} until now, and what comes from {} is added to that; "
-          "for results of its own choose another --application-id and --output\n",
+      say("{}: application {} previously read {}, and records from {} are added to those results; "
+          "for separate results, choose another --application-id and --output\n",
           program_.name, options_.application_id, fmt::join(known, ", "), options_.input);
     }
     return {};
@@ -162,8 +179,8 @@ class Run {
     WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(name));
     if (!options_.common.quiet &&
         options_.partitions.value_or(topic.partitions) != topic.partitions) {
-      say("{}: topic {} is there already and keeps its {} partitions; --partitions is for topics "
-          "that are made, `weir topic alter` adds some\n",
+      say("{}: topic {} already exists and keeps its partition count of {}; --partitions applies "
+          "only to new topics (see `weir topic alter`)\n",
           program_.name, name, topic.partitions);
     }
     return {};
@@ -284,12 +301,9 @@ class Run {
   }
 
   Status show_live() {
-    if (!stdout_is_terminal() || options_.common.format == Format::kJson) {
-      return {};
-    }
-    WEIR_TRY_ASSIGN(const bool changed, table_->update());
+    WEIR_TRY_ASSIGN(const bool changed, view_->update());
     if (changed) {
-      show_picture(table_->text(rows(), Format::kText));
+      show_picture(program_.table->text(rows(), Format::kText));
     }
     return {};
   }
@@ -301,7 +315,7 @@ class Run {
   std::unique_ptr<log::EmbeddedLog> log_;
   std::unique_ptr<Feeder> feeder_;
   std::unique_ptr<log::Producer> producer_;
-  std::unique_ptr<ResultTable> table_;
+  std::optional<ResultView> view_;
   std::map<std::string, std::string> http_settings_;
   Bell bell_;
   std::atomic<bool> stop_{false};
@@ -316,26 +330,26 @@ class Run {
 void add_stream_options(CLI::App& app, StreamOptions& options, const std::string& rows) {
   add_common_options(app, options.common);
   app.add_option("--application-id", options.application_id,
-                 "A new one works on the topic from its start")
+                 "An existing id resumes; a new id reads the input topic from the beginning")
       ->capture_default_str();
-  app.add_option("--input", options.input, "Topic that is read")->capture_default_str();
+  app.add_option("--input", options.input, "Input topic")->capture_default_str();
   app.add_option("--from-dir", options.from_dir,
-                 "Read the input topic from this folder of Kafka's or Weir's log files, which is "
-                 "never written to")
+                 "Read the input topic from a Kafka or Weir log directory, without modifying it")
       ->type_name("FOLDER");
-  app.add_option("--output", options.output, "Topic of results")->capture_default_str();
-  app.add_option("--partitions", options.partitions, "Partitions of topics that are made")
+  app.add_option("--output", options.output, "Output topic")->capture_default_str();
+  app.add_option("--partitions", options.partitions, "Number of partitions for new topics")
       ->default_str("1");
   app.add_option("--threads", options.threads, "Stream threads")->capture_default_str();
   app.add_flag("--until-end", options.until_end,
-               "Stop when all that is in the input now is processed and committed");
+               "Exit once the current input is processed and committed");
   app.add_option("--top", options.top,
-                 fmt::format("Show only so many {} (20 on a terminal)", rows));
+                 fmt::format("Maximum number of {} to show (default: 20 on a terminal)", rows));
   add_http_option(app, options.http);
   app.add_option("--config", options.config,
-                 "Setting of the application by Kafka's name, repeatable")
+                 "Application setting, such as processing.guarantee=exactly_once_v2; repeatable")
       ->type_name("K=V")
       ->expected(1)
+      ->allow_extra_args(false)
       ->take_all();
 }
 
@@ -344,12 +358,11 @@ int run_stream_program(StreamProgram program, const StreamOptions& options) {
   Run run(std::move(program), options);
   const Status done = run.execute();
   if (!run.drained_in_time()) {
-    say("{}: the deadline passed before all was committed; it is processed at the next start\n",
-        name);
+    say("{}: shutdown timed out; uncommitted records are processed at the next start\n", name);
     return kDrainDeadline;
   }
   if (!done.ok()) {
-    return report(name.c_str(), done.error());
+    return report(name.c_str(), with_next_step(done.error()));
   }
   if (run.refused_input()) {
     return kRuntimeFailure;

@@ -1,8 +1,10 @@
 #pragma once
 
 #include "apps/cli/options.h"
+#include "apps/cli/result_view.h"
 
 #include <weir/log/producer.h>
+#include <weir/operators/application_state.h>
 #include <weir/operators/topology.h>
 
 #include <cstdint>
@@ -13,7 +15,7 @@
 #include <vector>
 
 // What programs such as word_count and averages share: an input is fed to a topic, an application
-// works on it, and what it wrote to another topic is shown as a table.
+// works on it, and its store is shown as a table.
 
 namespace weir::cli {
 
@@ -45,24 +47,14 @@ class Feeder {
   virtual bool refused() const { return false; }
 };
 
-// What the output topic says. Threading: confined to its owner.
-class ResultTable {
- public:
-  virtual ~ResultTable() = default;
-  // Takes what is there. True when something changed.
-  virtual Result<bool> update() = 0;
-  // Reads up to the end as of now.
-  virtual Status update_to_end() = 0;
-  // `top`: at most so many lines.
-  virtual std::string text(std::optional<std::size_t> top, Format format) const = 0;
-};
-
 struct StreamProgram {
   std::string name;
-  Topology topology;
+  // Called after the input topic has been created.
+  std::function<Result<Topology>(Admin&, const ApplicationFolder&)> topology;
   // Null: nothing is fed.
   std::function<Result<std::unique_ptr<Feeder>>(log::EmbeddedLog&)> open_feeder;
-  std::function<Result<std::unique_ptr<ResultTable>>(Backend&)> open_table;
+  std::string store;  // the store that the table shows
+  std::unique_ptr<ResultTable> table;
 };
 
 // Runs the program until its end (StreamOptions::until_end), a signal or an error, drains it and

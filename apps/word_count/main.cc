@@ -1,5 +1,5 @@
 // Counts words: a text goes to a topic, is split and counted in a store, and the counts go to a
-// topic from which the table on the screen is made.
+// topic.
 #include "apps/cli/program.h"
 #include "apps/cli/stream_program.h"
 #include "apps/word_count/pipeline.h"
@@ -19,26 +19,34 @@ int run(int argc, char** argv) {
   options.input = "lines";
   options.output = "word-counts";
   std::string text;
-  CLI::App app("Counts the words of a text, or of what a topic holds and gets", kProgram);
+  std::string encoding;
+  CLI::App app("Counts the words in a text file or a topic", kProgram);
   cli::add_stream_options(app, options, "words");
-  app.add_option("--text", text, "File to send to the input topic first, - for stdin")
+  app.set_version_flag("--version", "word_count " WEIR_VERSION);
+  app.add_option("file,--text", text, "File to send to the input topic, or - for stdin")
       ->type_name("FILE|-")
       ->excludes("--from-dir");
+  app.add_option("--encoding", encoding,
+                 "Character encoding, such as windows-1252 (default: UTF-8 or UTF-16)")
+      ->type_name("NAME")
+      ->needs("--text");
   app.footer(
-      "Examples:\n  word_count --text /usr/share/common-licenses/GPL-3 --until-end --top 10\n"
-      "  tail -f access.log | word_count --text -");
+      "Examples:\n  word_count /usr/share/common-licenses/GPL-3 --until-end --top 10\n"
+      "  tail -f access.log | word_count -");
   int code = 0;
   if (!cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
+  const auto topology = [&options](Admin&, const ApplicationFolder&) -> Result<Topology> {
+    return count_words(options.input, options.output);
+  };
   cli::StreamProgram program{.name = kProgram,
-                             .topology = count_words(options.input, options.output),
+                             .topology = topology,
                              .open_feeder = {},
-                             .open_table = [&options](Backend& log) {
-                               return WordTable::open<WordTable>(log, options.output);
-                             }};
+                             .store = "counts",
+                             .table = std::make_unique<WordTable>()};
   if (!text.empty()) {
-    program.open_feeder = [&text](log::EmbeddedLog&) { return TextFeeder::open(text); };
+    program.open_feeder = [&](log::EmbeddedLog&) { return TextFeeder::open(text, encoding); };
   }
   return cli::run_stream_program(std::move(program), options);
 }

@@ -1,6 +1,7 @@
 #include "apps/word_count/text_feeder.h"
 
 #include "apps/cli/output.h"
+#include "apps/cli/text_decoder.h"
 #include "apps/word_count/words.h"
 
 #include <fmt/core.h>
@@ -8,13 +9,14 @@
 namespace weir::word_count {
 namespace {
 
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+constexpr std::size_t kCharacterBytesMax = 4;
 
 }  // namespace
 
-Result<std::unique_ptr<cli::Feeder>> TextFeeder::open(const std::string& path) {
-  WEIR_TRY_ASSIGN(std::unique_ptr<cli::InputFile> file, cli::InputFile::open(path, "text"));
-  return std::unique_ptr<cli::Feeder>(std::make_unique<TextFeeder>(std::move(file)));
+Result<std::unique_ptr<cli::Feeder>> TextFeeder::open(const std::string& path,
+                                                      const std::string& encoding) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<cli::InputFile> file, cli::InputFile::open(path, "text file"));
+  return std::unique_ptr<cli::Feeder>(std::make_unique<TextFeeder>(std::move(file), encoding));
 }
 
 Status TextFeeder::run(log::Producer& producer, const std::string& topic) {
@@ -27,15 +29,15 @@ Status TextFeeder::run(log::Producer& producer, const std::string& topic) {
   const Status read = read_all();
   Status flushed = producer.flush();
   if (read.ok() && !file_->at_end() && (file_->can_rewind() || !line_.empty())) {
-    cli::say("word_count: stopped behind line {} of {}: what follows was not sent\n", lines_,
+    cli::say("word_count: stopped after line {} of {}; the rest was not sent\n", lines_,
              file_->name());
   }
   if (read.ok() || !flushed.ok() || bytes_ == 0) {
     return read.ok() ? flushed : read;
   }
   return Error(read.error().code(),
-               fmt::format("{}; the first {} bytes of the text ({} lines) were sent before and "
-                           "count: leave them out when you send it again",
+               fmt::format("{}; the first {} bytes of the UTF-8 text (through line {}) were "
+                           "already sent; omit them when you send it again",
                            read.error().message(), bytes_, lines_));
 }
 
@@ -44,12 +46,17 @@ Status TextFeeder::read_all() {
   lines_ = 0;
   bytes_ = 0;
   at_start_ = true;
+  cli::TextDecoder decoder(encoding_);
   for (;;) {
     WEIR_TRY_ASSIGN(const std::string_view chunk, file_->read());
+    Result<std::string_view> text = decoder.decode(chunk);
+    if (!text.ok()) {
+      return std::move(text).error().with_context(file_->name());
+    }
+    WEIR_TRY(take(*text));
     if (chunk.empty()) {
       return file_->at_end() && !line_.empty() ? send(line_) : Status();
     }
-    WEIR_TRY(take(chunk));
   }
 }
 
@@ -57,15 +64,15 @@ Status TextFeeder::take(std::string_view chunk) {
   while (!chunk.empty()) {
     const std::size_t end = chunk.find('\n');
     line_.append(chunk.substr(0, end));
-    if (at_start_ && line_.size() < kByteOrderMark.size() && end == std::string_view::npos) {
+    if (at_start_ && line_.size() < cli::kByteOrderMark.size() && end == std::string_view::npos) {
       return {};
     }
-    if (at_start_ && line_.starts_with(kByteOrderMark)) {
-      line_.erase(0, kByteOrderMark.size());
-      bytes_ += kByteOrderMark.size();
+    if (at_start_ && line_.starts_with(cli::kByteOrderMark)) {
+      line_.erase(0, cli::kByteOrderMark.size());
+      bytes_ += cli::kByteOrderMark.size();
     }
     at_start_ = false;
-    while (line_.size() > kLineBytesMax) {
+    while (line_.size() > kLineBytesMax + kCharacterBytesMax) {
       WEIR_TRY(send_long_part());
     }
     if (end == std::string_view::npos) {
@@ -83,7 +90,12 @@ Status TextFeeder::take(std::string_view chunk) {
 // Sends the beginning of a long line, up to the last border between words that fits.
 Status TextFeeder::send_long_part() {
   std::size_t cut = kLineBytesMax;
-  while (cut > 0 && is_word_byte(line_[cut - 1]) && is_word_byte(line_[cut])) {
+  const std::string mask = word_mask(line_);
+  const auto splits_word_or_character = [&](std::size_t at) {
+    return mask[at] != 0 ? mask[at - 1] != 0
+                         : (static_cast<unsigned char>(line_[at]) & 0xC0U) == 0x80U;
+  };
+  while (cut > 0 && splits_word_or_character(cut)) {
     --cut;
   }
   if (cut == 0) {
@@ -97,15 +109,13 @@ Status TextFeeder::send_long_part() {
 
 Status TextFeeder::check_words(std::string_view line) const {
   std::size_t run = 0;
-  for (const char byte : line) {
-    run = is_word_byte(byte) ? run + 1 : 0;
+  for (const char byte : word_mask(line)) {
+    run = byte != 0 ? run + 1 : 0;
     if (run > kWordBytesMax) {
-      return Error(
-          Errc::kRecordTooLarge,
-          fmt::format(
-              "{} has a word of more than {} bytes behind line {}; that is the longest word that "
-              "can be counted, break it up",
-              file_->name(), kWordBytesMax, lines_));
+      return Error(Errc::kRecordTooLarge,
+                   fmt::format("{}: line {} has a word of more than {} bytes, the longest word "
+                               "that can be counted; split or remove it",
+                               file_->name(), lines_ + 1, kWordBytesMax));
     }
   }
   return {};

@@ -24,9 +24,12 @@ class TextFeeder : public cli::Feeder {
   static constexpr std::size_t kLineBytesMax = 512U << 10U;
   static constexpr std::size_t kWordBytesMax = 256U << 10U;
 
-  // `path`: a file, or "-" for stdin. Errors: kNotFound, kIo.
-  static Result<std::unique_ptr<cli::Feeder>> open(const std::string& path);
-  explicit TextFeeder(std::unique_ptr<cli::InputFile> file) : file_(std::move(file)) {}
+  // `path`: a file, or "-" for stdin. `encoding`: see cli::TextDecoder.
+  // Errors: kNotFound, kInvalidArgument, kIo.
+  static Result<std::unique_ptr<cli::Feeder>> open(const std::string& path,
+                                                   const std::string& encoding);
+  TextFeeder(std::unique_ptr<cli::InputFile> file, std::string encoding)
+      : file_(std::move(file)), encoding_(std::move(encoding)) {}
 
   // Errors: kRecordTooLarge (a word of more than kWordBytesMax), kIo, the log's.
   Status run(log::Producer& producer, const std::string& topic) override;
@@ -40,6 +43,7 @@ class TextFeeder : public cli::Feeder {
   Status check_words(std::string_view line) const;
 
   const std::unique_ptr<cli::InputFile> file_;
+  const std::string encoding_;
   log::Producer* producer_ = nullptr;  // null: the text is only checked
   std::string topic_;
   std::string line_;         // begun, not sent

@@ -1,6 +1,9 @@
 #include "apps/word_count/word_table.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
+
+#include <weir/state/serde.h>
 
 #include <fmt/core.h>
 
@@ -9,10 +12,15 @@
 
 namespace weir::word_count {
 
+Status WordTable::update(const std::string& key, ByteView output) {
+  WEIR_TRY_ASSIGN(rows_[key], Serde<std::int64_t>::read(output));
+  return {};
+}
+
 std::string WordTable::text(std::optional<std::size_t> top, cli::Format format) const {
   std::vector<std::pair<std::int64_t, std::string_view>> sorted;
-  sorted.reserve(rows().size());
-  for (const auto& [word, count] : rows()) {
+  sorted.reserve(rows_.size());
+  for (const auto& [word, count] : rows_) {
     sorted.emplace_back(count, word);
   }
   const auto earlier = [](const auto& a, const auto& b) {
@@ -26,7 +34,7 @@ std::string WordTable::text(std::optional<std::size_t> top, cli::Format format) 
     const auto& [count, word] = sorted[i];
     text += format == cli::Format::kJson
                 ? fmt::format("{{\"word\":{},\"count\":{}}}\n", cli::json_bytes(word), count)
-                : fmt::format("{}\t{}\n", count, word);
+                : fmt::format("{}\t{}\n", count, cli::escaped(word));
   }
   return text;
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/cli/latest_table.h"
+#include "apps/cli/result_view.h"
 
 #include <cstdint>
 #include <optional>
@@ -10,12 +10,17 @@
 namespace weir::word_count {
 
 // The latest count of each word.
-class WordTable : public cli::LatestTable<std::unordered_map<std::string, std::int64_t>> {
+class WordTable : public cli::ResultTable {
  public:
-  using LatestTable::LatestTable;
+  void clear() override { rows_.clear(); }
+  Status load(const std::string& key, ByteView stored) override { return update(key, stored); }
+  Status update(const std::string& key, ByteView output) override;
 
   // Count, tab, word; by count descending, then bytes ascending.
   std::string text(std::optional<std::size_t> top, cli::Format format) const override;
+
+ private:
+  std::unordered_map<std::string, std::int64_t> rows_;
 };
 
 }  // namespace weir::word_count

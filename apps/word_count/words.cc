@@ -1,6 +1,12 @@
 #include "apps/word_count/words.h"
 
+#include <weir/runtime/logger.h>
+
+#include <algorithm>
 #include <array>
+#include <clocale>
+#include <cwchar>
+#include <cwctype>
 
 namespace weir::word_count {
 namespace {
@@ -26,22 +32,91 @@ char lower(char byte) {
   return kTable[static_cast<unsigned char>(byte)];
 }
 
-}  // namespace
-
-bool is_word_byte(char byte) {
-  return lower(byte) != 0;
+// The C library's Unicode tables, independent of the user's locale; null if they are missing.
+locale_t unicode_locale() {
+  static auto* const locale = [] {
+    auto* const loaded = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
+    if (loaded == nullptr) {
+      WEIR_WARN("only ASCII characters separate words; install the C.UTF-8 locale");
+    }
+    return loaded;
+  }();
+  return locale;
 }
 
-std::vector<std::string> words(std::string_view line) {
+// Combining marks, joiners and soft hyphens continue a word but do not start one.
+bool extends_word(wint_t character) {
+  static const wctype_t combining = ::wctype_l("combining", unicode_locale());
+  return character == 0xAD || character == 0x200C || character == 0x200D || character == 0x2060 ||
+         std::iswctype(character, combining) != 0;
+}
+
+// Replaces the non-ASCII separators by 0.
+void mask_unicode(std::string& text) {
+  if (unicode_locale() == nullptr) {
+    return;
+  }
+  auto* const previous = ::uselocale(unicode_locale());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (static_cast<unsigned char>(text[at]) < 0xC2U) {
+      continue;
+    }
+    wchar_t wide = 0;
+    std::mbstate_t state{};
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): it is safe with the caller's own state
+    const std::size_t size = std::mbrtowc(&wide, &text[at], text.size() - at, &state);
+    if (size > 4) {
+      continue;
+    }
+    const auto character = static_cast<wint_t>(wide);
+    const bool separates = extends_word(character)
+                               ? at == 0 || text[at - 1] == 0
+                               : std::iswpunct(character) != 0 || std::iswspace(character) != 0 ||
+                                     std::iswcntrl(character) != 0;
+    if (separates) {
+      std::fill_n(&text[at], size, '\0');
+    }
+  }
+  ::uselocale(previous);
+}
+
+struct AsciiPass {
+  std::size_t words = 0;
+  bool is_ascii = true;
+};
+
+// Lowers ASCII letters and replaces the ASCII separators by 0.
+inline AsciiPass mask_ascii(std::string& text) {
   // No branch depends on where a word ends: a processor guesses that wrong every time.
-  std::string lowered(line);
   std::size_t count = 0;
   unsigned was_between = 1;
-  for (char& byte : lowered) {
+  unsigned bits = 0;
+  for (char& byte : text) {
     byte = lower(byte);
+    bits |= static_cast<unsigned char>(byte);
     const unsigned is_between = byte == 0 ? 1 : 0;
     count += was_between & ~is_between;
     was_between = is_between;
+  }
+  return {count, bits < 0x80U};
+}
+
+}  // namespace
+
+std::string word_mask(std::string_view line) {
+  std::string mask(line);
+  if (!mask_ascii(mask).is_ascii) {
+    mask_unicode(mask);
+  }
+  return mask;
+}
+
+std::vector<std::string> words(std::string_view line) {
+  std::string lowered(line);
+  auto [count, is_ascii] = mask_ascii(lowered);
+  if (!is_ascii) {
+    mask_unicode(lowered);
+    count = mask_ascii(lowered).words;
   }
   std::vector<std::string> result;
   result.reserve(count);

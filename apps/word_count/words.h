@@ -6,10 +6,11 @@
 
 namespace weir::word_count {
 
-// Letters, digits, underscore and every byte from 0x80 up, so that any language in UTF-8 counts.
-bool is_word_byte(char byte);
+// Returns the line with every byte that is not part of a word replaced by 0.
+std::string word_mask(std::string_view line);
 
-// The words of a line, ASCII letters in lower case.
+// The words of a UTF-8 line, with ASCII letters in lower case. Spaces, punctuation except '_',
+// symbols and control characters separate words. Bytes that are not valid UTF-8 count as letters.
 std::vector<std::string> words(std::string_view line);
 
 }  // namespace weir::word_count

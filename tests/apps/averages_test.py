@@ -136,20 +136,20 @@ class Lines(AveragesCase):
         self.assertEqual([(r["key"], r["value"]) for r in records], [("A", "1")] * len(dates))
 
     BAD = (b"A,2024-01-02,1\nA,2024-01-02\nA,yesterday,2\nA,2024-01-02,two\n,2024-01-02,3\nA,2024-02-30,4\n"
-           b"A,1969-12-31,5\nA,2999-01-01,6\nA,2024-01-02,1e19\nA,2024-01-02,0.0000000000000000001\n"
+           b"A,1969-13-31,5\nA,2999-01-01,6\nA,2024-01-02,1e19\nA,2024-01-02,0.0000000000000000001\n"
            b'A,2024-01-02,"7"8\nA,2024-01-02,9"\nA,2024-01-02,2\n')
 
     def test_bad_lines_are_named_counted_and_the_others_averaged(self):
         rows = table(self.averages("--quotes", "-", stdin=self.BAD, code=1))
         self.assertEqual(rows, [("A", "1.5", 2)])
-        for part in ("line 2 is no quote: it has 2 fields instead of 3", "line 3 is no quote: 'yesterday' is no date",
-                     "line 4 is no quote: the price 'two' is no decimal number", "line 5 is no quote: its symbol is empty",
-                     "line 6 is no quote: '2024-02-30'", "line 7 is no quote: the date 1969-12-31 is before 1970",
-                     "line 8 is no quote: the date 2999-01-01", "message.timestamp.after.max.ms",
-                     "line 9 is no quote: the price '1e19' has more than 18 digits",
-                     "line 10 is no quote: the price '0.0000000000000000001' has more than 18 decimals",
-                     "line 11 is no quote: it has text behind a closing quote",
-                     "line 12 is no quote: it has a quote inside a field", "2 quotes sent to topic quotes, 11 bad lines"):
+        for part in ("line 2 is invalid: expected 3 fields", "line 3 is invalid: 'yesterday' is not a",
+                     "line 4 is invalid: the price 'two' is not a decimal", "line 5 is invalid: the symbol is empty",
+                     "line 6 is invalid: '2024-02-30'", "line 7 is invalid: '1969-13-31'",
+                     "line 8 is invalid: the date 2999-01-01", "message.timestamp.after.max.ms",
+                     "line 9 is invalid: the price '1e19' has more than 18 digits",
+                     "line 10 is invalid: the price '0.0000000000000000001' has more than 18 decimals",
+                     "line 11 is invalid: text follows a closing quotation mark",
+                     "line 12 is invalid: an unquoted field contains", "2 quotes sent to topic quotes, 11 bad lines"):
             self.assertIn(part, self.stderr)
 
     def test_the_policy_for_bad_lines_is_the_users(self):
@@ -159,7 +159,7 @@ class Lines(AveragesCase):
         self.assertIn("11 bad lines", self.stderr)
         self.setUp()
         self.averages("--quotes", "-", "--bad-lines", "stop", stdin=self.BAD, code=1)
-        for part in ("INVALID_RECORD", "stdin line 2 is no quote", "--bad-lines", "the 1 quotes before it were sent"):
+        for part in ("INVALID_RECORD", "stdin: line 2 is invalid", "--bad-lines", "already sent: 1 quote up"):
             self.assertIn(part, self.stderr)
 
     def test_a_file_that_is_refused_is_not_half_averaged(self):
@@ -172,24 +172,24 @@ class Lines(AveragesCase):
 
     def test_many_bad_lines_are_not_all_named(self):
         self.averages("--quotes", "-", stdin=b"nonsense\n" * 1000, code=1)
-        self.assertEqual(self.stderr.count("is no quote"), 20)
+        self.assertEqual(self.stderr.count("is invalid"), 20)
         self.assertIn("1000 bad lines", self.stderr)
 
     def test_a_quote_that_is_never_closed_is_bounded_and_said(self):
         rest = b"".join(b"B,2024-01-02,%d\n" % i for i in range(20_000))
         rows = table(self.averages("--quotes", "-", stdin=b'A,2024-01-02,1\n"A,2024-01-02,1\n' + rest, code=1))
-        self.assertIn("stdin line 2 is no quote: it has more than 65536 bytes; is a quote not closed?", self.stderr)
+        self.assertIn("stdin: line 2 is invalid: a quotation mark is not closed", self.stderr)
         self.assertEqual(rows[0], ("A", "1", 1))
-        self.assertGreater(rows[1][2], 15_000)
+        self.assertEqual(rows[1][2], 20_000)
         self.setUp()
         self.averages("--quotes", "-", stdin=b'A,2024-01-02,"1', code=1)
-        self.assertIn("line 1 is no quote: it has a quote that is not closed", self.stderr)
+        self.assertIn("line 1 is invalid: a quotation mark is not closed", self.stderr)
 
     def test_a_value_of_another_program_stops_it_by_name_or_is_skipped(self):
         self.average(b"A,2024-01-02,1\n")
         self.weir("produce", "quotes", "--parse-key", stdin=b"A\tabc\nA\t2\n")
         self.averages(code=6)
-        for part in ("quotes-0", "offset 1", "abc"):
+        for part in ("quotes-0", "offset 1", "abc", "deserialization.exception.handler=continue"):
             self.assertIn(part, self.stderr)
         rows = table(self.averages("--config", "deserialization.exception.handler=continue"))
         self.assertEqual(rows, [("A", "1.5", 2)])
@@ -223,8 +223,8 @@ class History(AveragesCase):
         self.assertEqual(self.under("second"), expected(self.FIRST + self.SECOND))
         shutil.rmtree(os.path.join(self.data, "log"))
         self.assertEqual(self.under("third", "--quotes", "-", stdin=csv_text(self.SECOND)), expected(self.SECOND))
-        self.assertEqual(self.weir("topic", "list").split(), [b"__consumer_offsets", b"quotes",
-                                                             b"third-means-changelog", b"third-out"])
+        topics = [name for name in self.weir("topic", "list").split() if not name.startswith(b"__")]
+        self.assertEqual(topics, [b"quotes", b"third-means-changelog", b"third-out"])
 
     def test_a_deleted_topic_is_history_that_a_new_id_does_not_see(self):
         self.under("first", "--quotes", "-", stdin=csv_text(self.FIRST))

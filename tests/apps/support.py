@@ -1,8 +1,13 @@
 """Runs the programs as a user does, in a data directory that goes away."""
+import collections
+import contextlib
 import os
+import pathlib
 import shutil
 import subprocess
 import tempfile
+import time
+import unicodedata
 import unittest
 
 BIN = os.environ["WEIR_BIN_DIR"]
@@ -42,15 +47,32 @@ class Case(unittest.TestCase):
             self.assertIn(part, self.stderr)
 
 
+def wait_until(condition):
+    deadline = time.monotonic() + TIMEOUT
+    while not condition():
+        if time.monotonic() > deadline:
+            raise AssertionError("the condition was never met")
+        time.sleep(0.005)
+
+
+def log_bytes(data, topic):
+    """The size of a topic's segments: a cheap way to see that a running program makes progress."""
+    total = 0
+    for segment in pathlib.Path(data, "log").glob(f"{topic}-[0-9]*/*.log"):
+        with contextlib.suppress(FileNotFoundError):
+            total += segment.stat().st_size
+    return total
+
+
 def oracle(text):
-    """Counts of a text as the shell's own tools see it: {word: count}."""
-    if text.startswith(b"\xef\xbb\xbf"):
-        text = text[3:]
-    pipeline = ("LC_ALL=C tr A-Z a-z | LC_ALL=C tr -cs 'a-z0-9_\\200-\\377' '\\n' | LC_ALL=C grep -a . | "
-                "LC_ALL=C sort | LC_ALL=C uniq -c")
-    done = subprocess.run(["bash", "-c", pipeline], input=text, capture_output=True, check=False)
-    rows = [line.strip().split(b" ", 1) for line in done.stdout.splitlines()]
-    return {word: int(count) for count, word in rows}
+    """The word counts of a text according to Python's Unicode tables: {word: count}."""
+    kept = [" "]
+    for character in text.lower().decode(errors="surrogateescape"):
+        category = unicodedata.category(character)
+        is_letter = category[0] == "L" or category in ("Nd", "Nl", "Cs") or character == "_"
+        extends = category[0] == "M" or character in "\xad\u200c\u200d\u2060"
+        kept.append(character if is_letter or (extends and kept[-1] != " ") else " ")
+    return dict(collections.Counter("".join(kept).encode(errors="surrogateescape").split()))
 
 
 def table(output):

@@ -1,4 +1,4 @@
-"""word_count as a user runs it: counts equal the shell's, restarts count nothing twice."""
+"""word_count as a user runs it: counts equal Python's, restarts count nothing twice."""
 import json
 import os
 import random
@@ -26,18 +26,20 @@ class Counts(Case):
         self.assertEqual(sum(count for count, _ in rows), 5700)
         self.assertEqual(len(rows), 1026)
 
-    def test_any_language_counts_as_the_shell_counts_it(self):
+    def test_any_language_counts_as_python_counts_it(self):
         for name in ("russian.txt", "turkish.txt"):
             with self.subTest(name):
                 self.setUp()
                 text = read(os.path.join(DATA, "texts", name))
                 self.assertEqual(self.count(text), expected_table(text))
 
-    def test_random_bytes_count_as_the_shell_counts_them(self):
-        seed = random.randrange(1 << 32)
-        generator = random.Random(seed)
-        text = bytes(generator.choices(range(256), k=200_000))
-        self.assertEqual(self.count(text), expected_table(text), f"seed {seed}")
+    def test_random_bytes_count_as_python_counts_them(self):
+        # Without characters of two or more bytes, whose class can depend on the Unicode version.
+        text = bytes(random.Random(1).choices([*range(0xC2), *range(0xF8, 0x100)], k=200_000))
+        rows = [json.loads(line) for line in self.word_count("-", "-o", "json", stdin=text).splitlines()]
+        words = [row["word"] for row in rows]
+        words = [word.encode() if isinstance(word, str) else bytes.fromhex(word["hex"]) for word in words]
+        self.assertEqual(dict(zip(words, (row["count"] for row in rows), strict=True)), oracle(text))
 
     def test_partitions_and_threads_change_no_count(self):
         text = read(GPL)
@@ -69,7 +71,7 @@ class Counts(Case):
     def test_what_was_sent_of_stdin_before_a_word_that_is_too_long_is_said(self):
         text = b"\xef\xbb\xbfa b\n" + b"c " * 300_000
         self.run_program("word_count", "--until-end", "--text", "-", stdin=text + b"x" * 600_000, code=1)
-        sent, lines = re.search(r"longest word.*the first (\d+) bytes of the text \((\d+) lines\)", self.stderr).groups()
+        sent, lines = re.search(r"longest word.*the first (\d+) bytes .*through line (\d+)", self.stderr).groups()
         self.assertEqual(lines, "1")
         self.assertEqual(self.count((text + b"d\n")[int(sent):]), [(300_000, b"c"), (1, b"a"), (1, b"b"), (1, b"d")])
 
@@ -172,12 +174,12 @@ class Topics(Case):
         self.word_count("--text", "-", stdin=b"x y\n")
         counted = self.run_program("word_count", "--until-end", "--input", "more", "--text", "-", stdin=b"x z\n")
         self.assertEqual(table(counted), [(2, b"x"), (1, b"y"), (1, b"z")])
-        self.assertIn("application word-count has worked on lines until now", self.stderr)
+        self.assertIn("application word-count previously read lines", self.stderr)
 
     def test_a_topic_that_is_there_keeps_its_partitions_and_says_so(self):
         self.word_count("--text", GPL)
         self.run_program("word_count", "--until-end", "--partitions", "3")
-        self.assertIn("topic word-counts is there already and keeps its 1 partitions", self.stderr)
+        self.assertIn("topic word-counts already exists and keeps its partition count of 1", self.stderr)
         self.run_program("word_count", "--until-end", "--partitions", "1")
         self.assertNotIn("partitions", self.stderr)
 

@@ -1,0 +1,41 @@
+#pragma once
+
+#include "apps/averages/csv_reader.h"
+
+#include <weir/runtime/result.h>
+#include <weir/runtime/types.h>
+
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::averages {
+
+// What the user specified about a price file. Empty values are detected.
+struct CsvOptions {
+  std::string symbol;
+  std::string symbol_column;  // a name, or a number from 1
+  std::string date_column;
+  std::string price_column;
+  std::string date_format;  // see read_date()
+  std::string decimal;      // "point" or "comma"
+  std::string encoding;
+};
+
+// Where the quotes are in a CSV text. The default is "symbol,date,price" without a header.
+struct CsvLayout {
+  char separator = ',';
+  std::optional<std::size_t> symbol = 0;
+  std::size_t date = 1;
+  std::size_t price = 2;
+  std::size_t field_count = 3;
+  std::vector<std::string> header = {};  // without unnamed trailing columns
+  std::uint64_t header_end = 0;          // the last line of titles and headers
+};
+
+// Detects the layout from the start of a text. Returns nullopt if it needs more text.
+// Bounds: decides within 100 rows or 1 MiB. Errors: kInvalidArgument names the option to use.
+Result<std::optional<CsvLayout>> detect_layout(std::string_view head, TextEnd end,
+                                               const CsvOptions& options, Timestamp now);
+
+}  // namespace weir::averages

@@ -1,0 +1,197 @@
+#include "apps/averages/date_text.h"
+
+#include "apps/averages/ascii.h"
+#include "apps/cli/iso_time.h"
+
+#include <array>
+#include <chrono>
+#include <ctime>
+#include <span>
+#include <vector>
+
+namespace weir::averages {
+namespace {
+
+using Time = std::optional<Timestamp>;
+
+constexpr Timestamp kHourMs = 3'600'000;
+constexpr Timestamp kDayMs = 24 * kHourMs;
+constexpr std::int64_t kSpreadsheetDayOf1970 = 25'569;
+constexpr std::array<std::string_view, 12> kMonths{"january",   "february", "march",    "april",
+                                                   "may",       "june",     "july",     "august",
+                                                   "september", "october",  "november", "december"};
+constexpr std::array<std::string_view, 7> kWeekdays{"monday", "tuesday",  "wednesday", "thursday",
+                                                    "friday", "saturday", "sunday"};
+
+// The position, from 1, of the name that `word` abbreviates; 0 if there is none.
+std::int64_t name_number(std::span<const std::string_view> names, std::string_view word) {
+  const auto found =
+      std::ranges::find_if(names, [word](std::string_view name) { return name.starts_with(word); });
+  return word.size() < 3 || found == names.end() ? 0 : found - names.begin() + 1;
+}
+
+Time midnight(std::int64_t year, std::int64_t month, std::int64_t day) {
+  if (year < 0 || year > 9999 || month > 12 || day > 31) {
+    return std::nullopt;
+  }
+  const auto date =
+      std::chrono::year(static_cast<int>(year)) / static_cast<int>(month) / static_cast<int>(day);
+  return date.ok() ? Time(std::chrono::sys_days(date).time_since_epoch().count() * kDayMs)
+                   : std::nullopt;
+}
+
+Time iso_time(std::string_view text) {
+  const Result<Timestamp> time = cli::parse_iso_time(text);
+  return time.ok() ? Time(*time) : std::nullopt;
+}
+
+Time read_with_pattern(const std::string& text, const std::string& pattern) {
+  std::tm parts{};
+  parts.tm_year = 70;
+  parts.tm_mday = 1;
+  const char* const end = ::strptime(text.c_str(), pattern.c_str(), &parts);
+  const Time day = midnight(parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday);
+  if (end != text.c_str() + text.size() || !day) {
+    return std::nullopt;
+  }
+  const Timestamp seconds = (Timestamp{parts.tm_hour} * 60 + parts.tm_min) * 60 + parts.tm_sec;
+  return *day + (seconds - parts.tm_gmtoff) * 1000;
+}
+
+Time read_numeric_date(std::int64_t number, std::size_t digits) {
+  switch (digits) {
+    case 5:
+      return (number - kSpreadsheetDayOf1970) * kDayMs;
+    case 8:
+      return midnight(number / 10'000, number / 100 % 100, number % 100);
+    case 9:
+    case 10:
+      return number * 1000;
+    case 12:
+    case 13:
+      return number;
+    default:
+      return std::nullopt;
+  }
+}
+
+// "9:30", "4:00:00 pm", "16:00 +0100", in lower case, as milliseconds after midnight UTC.
+Time read_clock_time(std::string text) {
+  const auto remove = [&text](std::string_view word) {
+    const std::size_t at = text.find(word);
+    if (at != std::string::npos) {
+      text.erase(at, word.size());
+    }
+    return at != std::string::npos;
+  };
+  std::erase(text, ' ');
+  for (const char* const utc : {"utc", "gmt", "z"}) {
+    remove(utc);
+  }
+  const bool is_pm = remove("pm");
+  const bool has_twelve_hours = is_pm || remove("am");
+  const std::size_t colon = text.find(':');
+  const std::int64_t hour = whole_number(text.substr(0, colon)).value_or(24);
+  const Time rest = iso_time(std::string("1970-01-01T00").append(text, colon));
+  if (!rest || hour > (has_twelve_hours ? 12 : 23)) {
+    return std::nullopt;
+  }
+  return *rest + ((has_twelve_hours ? hour % 12 : hour) + (is_pm ? 12 : 0)) * kHourMs;
+}
+
+// Year, month and day as they are written, without the weekday and ordinal suffixes.
+std::vector<std::string_view> date_parts(std::string_view text) {
+  std::vector<std::string_view> parts;
+  while (!text.empty()) {
+    std::string_view part = text.substr(0, text.find_first_of(" ,./-"));
+    text.remove_prefix(std::min(text.size(), part.size() + 1));
+    if (part.empty() || name_number(kWeekdays, part) != 0) {
+      continue;
+    }
+    if (is_digit(part[0]) && (part.ends_with("st") || part.ends_with("nd") ||
+                              part.ends_with("rd") || part.ends_with("th"))) {
+      part.remove_suffix(2);
+    }
+    parts.push_back(part);
+  }
+  return parts;
+}
+
+Time date_of(std::string_view year_text, std::string_view month, std::string_view day,
+             Timestamp now) {
+  std::int64_t year = whole_number(year_text).value_or(-1);
+  if (year >= 0 && year_text.size() == 2) {
+    year += midnight(2000 + year, 1, 1).value_or(0) <= now + kDayMs ? 2000 : 1900;
+  } else if (year_text.size() != 4) {
+    return std::nullopt;
+  }
+  return midnight(year, whole_number(month).value_or(name_number(kMonths, month)),
+                  whole_number(day).value_or(0));
+}
+
+DateReadings only(Time time) {
+  return {time, time};
+}
+
+DateReadings read_calendar_date(std::string_view text, std::string_view order, Timestamp now) {
+  const std::vector<std::string_view> parts = date_parts(text);
+  if (parts.size() == 1 && text.size() >= 8 && parts[0].size() == 8) {
+    return only(date_of(text.substr(0, 4), text.substr(4, 2), text.substr(6, 2), now));
+  }
+  if (parts.size() == 2 && !is_digit(parts[0][0]) && parts[1].size() == 4) {
+    return only(date_of(parts[1], parts[0], "1", now));
+  }
+  if (parts.size() == 2 && text.size() == 7 && text[4] == '-') {
+    return only(date_of(parts[0], parts[1], "1", now));
+  }
+  if (parts.size() != 3) {
+    return {};
+  }
+  if (order == "ymd" || (parts[0].size() == 4 && is_digit(parts[0][0]))) {
+    return only(date_of(parts[0], parts[1], parts[2], now));
+  }
+  const DateReadings both{date_of(parts[2], parts[0], parts[1], now),
+                          date_of(parts[2], parts[1], parts[0], now)};
+  if (!is_digit(parts[0][0]) || (order == "mdy" && is_digit(parts[1][0]))) {
+    return only(both.month_first);
+  }
+  if (!is_digit(parts[1][0]) || order == "dmy" || text.find('.') != std::string_view::npos) {
+    return only(both.day_first);
+  }
+  return both;
+}
+
+}  // namespace
+
+bool is_date_format(std::string_view format) {
+  return format == "mdy" || format == "dmy" || format == "ymd" ||
+         format.find('%') != std::string_view::npos;
+}
+
+DateReadings read_date(const std::string& text, const std::string& format, Timestamp now) {
+  if (format.find('%') != std::string::npos) {
+    return only(read_with_pattern(text, format));
+  }
+  if (const Time time = text.size() >= 10 && text[4] == '-' ? iso_time(text) : std::nullopt) {
+    return only(time);
+  }
+  if (const std::optional<std::int64_t> number = whole_number(text)) {
+    return only(read_numeric_date(*number, text.size()));
+  }
+  const std::string lower = lower_case(text);
+  const std::size_t colon = lower.find(':');
+  if (colon == std::string::npos) {
+    return read_calendar_date(lower, format, now);
+  }
+  const std::size_t gap = lower.find_last_of(" t", colon);
+  const Time clock =
+      gap == std::string::npos ? std::nullopt : read_clock_time(lower.substr(gap + 1));
+  if (!clock) {
+    return {};
+  }
+  const DateReadings date = read_calendar_date(std::string_view(lower).substr(0, gap), format, now);
+  const auto with_clock = [shift = *clock](Time day) { return day ? Time(*day + shift) : day; };
+  return {with_clock(date.month_first), with_clock(date.day_first)};
+}
+
+}  // namespace weir::averages

@@ -1,0 +1,25 @@
+#pragma once
+
+#include <weir/runtime/types.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::averages {
+
+// The meanings of a date under both conventions. They differ only for dates such as 01/02/2026.
+struct DateReadings {
+  std::optional<Timestamp> month_first;
+  std::optional<Timestamp> day_first;
+
+  bool is_valid() const { return month_first || day_first; }
+};
+
+// Reads the date spellings listed in docs/programs.md. `format` is empty, "mdy", "dmy", "ymd" or a
+// strptime pattern. A two-digit year is the latest such year that is not after the year of `now`.
+DateReadings read_date(const std::string& text, const std::string& format, Timestamp now);
+
+bool is_date_format(std::string_view format);
+
+}  // namespace weir::averages

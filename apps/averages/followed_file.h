@@ -1,0 +1,69 @@
+#pragma once
+
+#include <weir/runtime/result.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+namespace weir::averages {
+
+// Identifies the part of a file that has been read.
+struct FileMark {
+  std::uint64_t size = 0;
+  std::uint32_t checksum = 0;  // of the first and last 4 KiB of that part
+  // These two only help to find the file after it was rotated.
+  std::uint64_t inode = 0;
+  std::int64_t modified_ns = 0;
+};
+
+// Computes the size and checksum of a FileMark. Threading: confined to its owner.
+class FileMarker {
+ public:
+  void add(std::string_view bytes);
+  std::uint64_t size() const { return size_; }
+  FileMark mark() const;
+
+ private:
+  std::uint64_t size_ = 0;
+  std::string head_;
+  std::string tail_;
+};
+
+// Reads a growing file by name, across rotation, truncation and rewriting. A file is the same file
+// as long as it starts with what was read, whatever its inode. Threading: confined to its owner.
+class FollowedFile {
+ public:
+  enum class Event {
+    kData,      // bytes() has the next chunk
+    kIdle,      // poll again after a pause
+    kReplaced,  // the file has ended, and the next chunk is the start of another
+  };
+  // Starts at the first byte of the file that `mark` identifies, even if that has been rotated.
+  FollowedFile(std::string path, const FileMark& mark);
+  ~FollowedFile();
+  FollowedFile(const FollowedFile&) = delete;
+  FollowedFile& operator=(const FollowedFile&) = delete;
+
+  // Never waits. Errors: kIo.
+  Result<Event> poll();
+  std::string_view bytes() const { return chunk_; }
+  const FileMark& mark() const { return mark_; }
+
+ private:
+  class Handle;
+  enum class Rotation { kRenamed, kCopied };
+  std::unique_ptr<Handle> find_rotated(Rotation rotation) const;
+  Result<Event> check_path();
+
+  const std::string path_;
+  FileMark mark_;
+  FileMarker read_;
+  std::unique_ptr<Handle> file_;  // null: no open file matches the mark
+  std::string chunk_;
+  int waits_ = 0;  // for the writer of a replacement
+  std::uint64_t replacement_size_ = 0;
+};
+
+}  // namespace weir::averages

@@ -1,0 +1,51 @@
+#pragma once
+
+#include "apps/cli/output.h"
+#include "apps/cli/topic_reader.h"
+
+#include <weir/operators/store_reader.h>
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace weir::cli {
+
+// A program's results by key. Threading: confined to its owner.
+class ResultTable {
+ public:
+  virtual ~ResultTable() = default;
+  virtual void clear() = 0;
+  // Adds an entry of the store. Entries arrive in key order.
+  virtual Status load(const std::string& key, ByteView stored) = 0;
+  // Applies a record of the output topic.
+  virtual Status update(const std::string& key, ByteView output) = 0;
+  // `top`: the maximum number of rows.
+  virtual std::string text(std::optional<std::size_t> top, Format format) const = 0;
+};
+
+// Keeps a ResultTable equal to an application's store. The output topic only supplies live changes:
+// its older records outlive an application reset, and it can be deleted or shared.
+// Threading: confined to its owner. Ownership: the log and the table outlive it.
+class ResultView {
+ public:
+  ResultView(Backend& log, StoreReader::Options store, ResultTable& table)
+      : log_(log), store_(std::move(store)), table_(table) {}
+
+  // Replaces the table with the committed contents of the store.
+  Status load();
+  // Prepares update(). Requires: the application has not started.
+  Status follow(const std::string& output_topic);
+  // Applies newly committed output. Returns whether the table needs to be redrawn.
+  Result<bool> update();
+
+ private:
+  Backend& log_;
+  const StoreReader::Options store_;
+  ResultTable& table_;
+  std::unique_ptr<TopicReader> output_;
+  bool is_drawn_ = false;
+};
+
+}  // namespace weir::cli

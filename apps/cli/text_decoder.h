@@ -1,0 +1,40 @@
+#pragma once
+
+#include <weir/runtime/result.h>
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir::cli {
+
+inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+
+// Converts chunks of text to UTF-8. A byte order mark is converted like any other character.
+// Invalid sequences become U+FFFD. Threading: confined to its owner.
+class TextDecoder {
+ public:
+  // `encoding`: an iconv name. If it is empty, UTF-16 and UTF-32 are detected and any other input
+  // is passed through unchanged.
+  explicit TextDecoder(std::string encoding) : encoding_(std::move(encoding)) {}
+
+  // An empty chunk ends the input. The result may refer to `chunk` and is valid until the next
+  // call. Errors: kInvalidArgument (unknown encoding; a workbook or compressed file).
+  Result<std::string_view> decode(std::string_view chunk);
+
+ private:
+  struct Close {
+    void operator()(void* converter) const;
+  };
+  Status start();
+  void convert();
+
+  std::string encoding_;
+  std::unique_ptr<void, Close> converter_;  // null: pass through
+  bool started_ = false;
+  std::string pending_;  // an incomplete character, or too few bytes to detect the encoding
+  std::string decoded_;
+};
+
+}  // namespace weir::cli

@@ -1,0 +1,122 @@
+"""averages --follow sends every row exactly once, across restarts, kills and rotation."""
+import pathlib
+import random
+import shutil
+import subprocess
+import time
+
+from support import FULL, TIMEOUT, Case, log_bytes, wait_until
+
+HEADER = "Close;Ticker;Date\r\n"
+
+
+def rows(*prices):
+    return "".join(f"{price};S{price % 7};2024-01-02\r\n" for price in prices)
+
+
+class Follow(Case):
+    def setUp(self):
+        super().setUp()
+        self.path = pathlib.Path(self.folder, "q.csv")
+        self.rotated = pathlib.Path(self.folder, "q.csv.1")
+        self.path.write_text(HEADER + rows(1))
+        self.weir("topic", "create", "quotes", "--partitions", "3", "--config", "retention.ms=-1")
+
+    def append(self, text, encoding="utf-8"):
+        with self.path.open("ab") as file:
+            file.write(text.encode(encoding))
+
+    def start(self, *arguments):
+        self.process = self.enterContext(subprocess.Popen(
+            self.command("averages", self.path, "--follow", *arguments), stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(self.process.kill)
+
+    def sent(self):
+        done = subprocess.run(self.command("weir", "consume", "quotes"), capture_output=True, check=False)
+        return sorted(map(int, done.stdout.split()))
+
+    def expect(self, *prices):
+        wait_until(lambda: self.process.poll() is not None or set(self.sent()) >= set(prices))
+        self.assertEqual(self.sent(), list(prices))
+
+    def stop(self):
+        self.process.terminate()
+        errors = self.process.communicate(timeout=TIMEOUT)[1]
+        self.assertEqual(self.process.returncode, 0, errors)
+        return errors
+
+    def follow(self, *prices):
+        self.start()
+        self.expect(*prices)
+        self.stop()
+        self.assertEqual(self.sent(), list(prices))
+
+    def test_it_resumes_in_the_middle_of_a_utf16_row(self):
+        self.path.write_text(HEADER + rows(1) + "2", encoding="utf-16-le")
+        self.follow(1)
+        self.append(rows(5), "utf-16-le")
+        self.follow(1, 25)
+
+    def test_it_resumes_after_a_run_without_follow(self):
+        self.run_program("averages", self.path, "--until-end")
+        self.append(rows(2))
+        self.follow(1, 2)
+
+    def test_a_recreated_topic_receives_the_whole_file(self):
+        self.follow(1)
+        self.weir("topic", "delete", "quotes")
+        self.follow(1)
+
+    def test_rewriting_truncation_and_rotation(self):
+        self.start()
+        self.expect(1)
+        self.path.write_text(HEADER + rows(2, 3))
+        self.expect(1, 2, 3)
+        self.path.write_text("A,2024-01-02,4\n")
+        self.expect(1, 2, 3, 4)
+        self.append("A,2024-01-02,5\n")
+        self.path.rename(self.rotated)
+        self.path.write_text(HEADER + rows(6))
+        self.expect(1, 2, 3, 4, 5, 6)
+        self.assertEqual(self.stop().count(b"rotated, truncated or rewritten"), 3)
+
+    def test_saving_the_file_again_sends_only_new_rows(self):
+        self.start()
+        self.expect(1)
+        self.path.write_text(HEADER + rows(1, 2))
+        self.expect(1, 2)
+        self.rotated.write_text(HEADER + rows(1, 2, 3))
+        self.rotated.rename(self.path)
+        self.expect(1, 2, 3)
+
+    def test_rotation_while_it_is_stopped(self):
+        for rotate in (shutil.move, shutil.copy):
+            with self.subTest(rotate.__name__):
+                self.setUp()
+                self.follow(1)
+                self.append(rows(2))
+                rotate(self.path, self.rotated)
+                self.path.write_text(HEADER + rows(3))
+                self.follow(1, 2, 3)
+
+    def test_an_ambiguous_row_stops_it_and_is_not_lost(self):
+        self.follow(1)
+        self.append("2;A;01/02/2024\n")
+        self.assert_fails(2, "--date-format", program="averages", arguments=(self.path, "--follow"))
+        self.start("--date-format", "dmy")
+        self.expect(1, 2)
+
+    def test_kills_while_it_sends(self):
+        generator = random.Random(1)
+        end = 2
+        for _ in range(60 if FULL else 8):
+            self.append(rows(*range(end, end + 8000)))
+            end += 8000
+            before = log_bytes(self.data, "quotes")
+            self.start()
+            wait_until(lambda before=before: log_bytes(self.data, "quotes") > before)
+            time.sleep(generator.uniform(0, 0.005))
+            self.process.kill()
+            self.process.communicate()
+        self.append(rows(end))
+        self.follow(*range(1, end + 1))
