@@ -119,7 +119,7 @@ class Tables(TerminalCase):
         self.check_table("--quiet", size=(10, 40))
 
     def test_lines_of_the_log_and_progress_stand_beside_a_live_table(self):
-        self.check_table(size=(20, 300))
+        self.check_table("--verbose", size=(20, 300))
         self.assertIn(b"INFO ", self.shown)
         self.assertIn(b" records processed", self.shown)
 
