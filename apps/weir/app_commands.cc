@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 namespace weir::cli {
 namespace {
@@ -140,7 +141,7 @@ std::map<std::string, std::string> topic_kinds(const ApplicationPlan& plan) {
 Result<Description> read_description(log::EmbeddedLog& log, const std::string& id) {
   const ApplicationFolder folder{log.state_directory(), id};
   Description all;
-  WEIR_TRY_ASSIGN(all.plan, read_application_plan(posix_file_system(), folder));
+  WEIR_TRY_ASSIGN(all.plan, read_application_plan(log, posix_file_system(), folder));
   WEIR_TRY_ASSIGN(all.holder, application_holder(posix_file_system(), folder));
   for (const std::string& group : groups_of(all.plan)) {
     WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(log.admin(), group));
@@ -170,14 +171,14 @@ void print_text(Output& out, const Description& all) {
   }
   Columns stores({"STORE", "KEY", "VALUE", "CHANGELOG"});
   for (const ApplicationPlan::Store& store : all.plan.stores) {
-    stores.add({store.name, store.key_serde, store.value_serde, store.changelog_topic});
+    stores.add({store.name, store.key_layout, store.value_layout, store.changelog_topic});
   }
   stores.print(out);
   if (!all.plan.lanes.empty()) {
     Columns lanes({"LANES", "SUB-TOPOLOGY", "GROUP", "STATE"});
     for (const ApplicationPlan::Lanes& one : all.plan.lanes) {
       lanes.add({one.name, std::to_string(one.sub_topology), one.group,
-                 one.state_serde.empty() ? "-" : one.state_serde});
+                 one.state_serde.empty() ? "-" : one.state_layout});
     }
     lanes.print(out);
   }
@@ -286,7 +287,10 @@ Result<Reset> plan_reset(log::EmbeddedLog& log, const ApplicationPlan& plan,
                          const OffsetTarget& target) {
   Reset reset;
   Admin& admin = log.admin();
-  for (const std::string& topic : plan.internal_topics()) {
+  const std::vector<std::string> internal = plan.internal_topics();
+  std::set<std::string> topics(internal.begin(), internal.end());
+  topics.insert(plan.auxiliary_topics.begin(), plan.auxiliary_topics.end());
+  for (const std::string& topic : topics) {
     const Result<TopicDescription> found = admin.describe_topic(topic);
     if (found.ok()) {
       reset.topics.push_back(topic);
@@ -318,7 +322,10 @@ Status execute_reset(log::EmbeddedLog& log, const ApplicationFolder& folder, con
     }
     WEIR_TRY(log.admin().delete_group_offsets(offsets.group, offsets.forgotten));
   }
-  return remove_application_state(posix_file_system(), folder);
+  FileSystem& files = posix_file_system();
+  WEIR_TRY(forget_application_plan(log, files, folder));
+  const bool has_folder = path_exists(files, join_path(folder.state_dir, folder.application_id));
+  return has_folder ? remove_application_state(files, folder) : Status();
 }
 
 void print_reset(const CommonOptions& common, const AppResetOptions& options,
@@ -364,11 +371,12 @@ Status reset_application(log::EmbeddedLog& log, const CommonOptions& common,
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   const ApplicationFolder folder{log.state_directory(), options.application};
   FileSystem& files = posix_file_system();
-  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(files, folder));
-  WEIR_TRY_ASSIGN(
-      const std::unique_ptr<FileLock> lock,
-      lock_application(files, folder,
-                       fmt::format("weir app reset in process {}", static_cast<long>(::getpid()))));
+  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log, files, folder));
+  const Result<std::unique_ptr<FileLock>> lock =
+      lock_application(files, folder, fmt::format("weir app reset in process {}", ::getpid()));
+  if (!lock.ok() && lock.error().code() != Errc::kNotFound) {  // kNotFound: state was deleted
+    return lock.status();
+  }
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
   if (options.execute) {
     if (Status done = execute_reset(log, folder, reset); !done.ok()) {

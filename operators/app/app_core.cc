@@ -1,11 +1,10 @@
 #include "operators/app/app_core.h"
 
 #include "operators/app/assignor.h"
-#include "operators/app/lanes_setup.h"
-#include "operators/session/dead_letter_writer.h"
+#include "operators/app/internal_topic_manager.h"
+#include "operators/upgrade/input_repartition.h"
 
 #include <weir/runtime/assert.h>
-#include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -24,7 +23,7 @@ constexpr Duration kTopicCheckInterval = std::chrono::milliseconds(100);
 }  // namespace
 
 AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment)
-    : topology_(std::move(topology)),
+    : topology_(repartition_inputs(std::move(topology), options.accepted_changes)),
       options_(std::move(options)),
       backend_(backend),
       environment_(environment) {
@@ -43,11 +42,13 @@ AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Enviro
   }
 }
 
+AppCore::~AppCore() = default;
+
 Status AppCore::open() {
   WEIR_TRY(topology_.status());
+  WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
-  WEIR_TRY_ASSIGN(recorded_, directory_->read_plan());
-  WEIR_TRY_ASSIGN(group_, backend_.make_group(options_.application_id));
+  topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
   {
     const MutexLock lock(mutex_);
     slots_.resize(first_lanes_slot() + lanes_.size());
@@ -60,7 +61,7 @@ Status AppCore::open() {
 }
 
 Status AppCore::close() {
-  group_.reset();
+  topics_.reset();
   if (directory_ == nullptr) {
     return {};
   }
@@ -122,8 +123,8 @@ bool AppCore::settle_state() {
 
 void AppCore::log_state(bool changed) const {
   if (changed) {
-    WEIR_INFO("application state changed application={} state={}", options_.application_id,
-              app_state_name(state()));
+    WEIR_DEBUG("application state changed application={} state={}", options_.application_id,
+               app_state_name(state()));
   }
 }
 
@@ -255,7 +256,7 @@ void AppCore::topic_gone(const std::string& topic) {
   }
   WEIR_WARN(
       "input topic was deleted application={} topic={}: its state is kept, and it is read "
-      "from 0 when it is made again",
+      "from 0 when it is recreated",
       options_.application_id, topic);
   log_state(changed);
 }
@@ -294,7 +295,7 @@ void AppCore::supervise() {
     }
     is_rebalance =
         assigned_generation_ != wanted_generation_ && all_released() && now() >= next_rebalance_;
-    const bool is_check = !missing_.empty() && now() >= next_check_;
+    const bool is_check = now() >= next_check_;
     if (!is_rebalance && !is_check) {
       return;
     }
@@ -305,6 +306,8 @@ void AppCore::supervise() {
     if (Status done = rebalance(); !done.ok()) {
       handle_rebalance_failure(std::move(done).error());
     }
+  } else if (topics_->has_input_grown()) {
+    request_rebalance();
   } else {
     check_missing_topics();
   }
@@ -330,8 +333,8 @@ void AppCore::handle_rebalance_failure(Error error) {
     fail(std::move(error));
     return;
   }
-  WEIR_WARN("tasks could not be assigned and this is tried again application={} error=\"{}\"",
-            options_.application_id, error.to_string());
+  WEIR_WARN("task assignment failed; retrying application={} error=\"{}\"", options_.application_id,
+            error.to_string());
 }
 
 void AppCore::check_missing_topics() {
@@ -339,6 +342,9 @@ void AppCore::check_missing_topics() {
   std::map<std::string, Uuid> known;
   {
     const MutexLock lock(mutex_);
+    if (missing_.empty()) {
+      return;
+    }
     missing = missing_;
     known = known_inputs_;
   }
@@ -353,148 +359,6 @@ void AppCore::check_missing_topics() {
       return;
     }
   }
-}
-
-Result<KnownTopics> AppCore::list_topics() {
-  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, backend_.admin().list_topics());
-  KnownTopics known;
-  for (const TopicDescription& topic : topics) {
-    known.emplace(topic.name, KnownTopic{topic.id, topic.partitions});
-  }
-  return known;
-}
-
-Status AppCore::check_outputs(const KnownTopics& known) const {
-  if (const std::string& topic = options_.dead_letter_topic;
-      !topic.empty() && !known.contains(topic)) {
-    return Error(Errc::kUnknownTopic,
-                 fmt::format("errors.dead.letter.queue.topic.name {} of application {} does not "
-                             "exist; create it and start the application again",
-                             topic, options_.application_id));
-  }
-  for (const SubTopology& sub_topology : plan().sub_topologies) {
-    for (const std::string& topic : sub_topology.source_topics) {
-      if (topic_on_log(plan(), options_.application_id, topic) == options_.dead_letter_topic) {
-        return Error(
-            Errc::kInvalidConfig,
-            fmt::format("errors.dead.letter.queue.topic.name {} is a topic that application "
-                        "{} reads: its dead letters would come back; choose another",
-                        options_.dead_letter_topic, options_.application_id));
-      }
-    }
-    for (const std::string& topic : sub_topology.sink_topics) {
-      const std::string name = topic_on_log(plan(), options_.application_id, topic);
-      if (!repartition_topics_.contains(name) && !known.contains(name)) {
-        return Error(Errc::kUnknownTopic,
-                     fmt::format("output topic {} of application {} does not exist; create it and "
-                                 "start the application again",
-                                 name, options_.application_id));
-      }
-    }
-  }
-  return {};
-}
-
-Status AppCore::make_internal_topics(const TopicPlan& topics) {
-  for (const TopicSpec& spec : topics.internal_topics) {
-    const Result<TopicDescription> made = backend_.admin().create_topic(spec);
-    if (!made.ok() && made.error().code() != Errc::kTopicExists) {
-      return Error(made.error()).with_context("make internal topic " + spec.name);
-    }
-    WEIR_INFO("internal topic made topic={} partitions={}", spec.name, spec.partitions);
-  }
-  return {};
-}
-
-// An input topic that was made anew is read from its start: that offset is committed before the new
-// id is recorded, so that a crash in between repeats this step and no other.
-Status AppCore::notice_new_inputs(const TopicPlan& topics, const KnownTopics& known) {
-  for (std::size_t i = 0; i < topics.inputs.size(); ++i) {
-    std::vector<PartitionOffset> offsets;
-    for (const auto& [name, partitions] : topics.inputs[i]) {
-      const RecordedPlan::SourceTopic* before =
-          recorded_.has_value() ? recorded_->find_source(name) : nullptr;
-      const Uuid id = known.contains(name) ? known.at(name).id : Uuid{};
-      if (before == nullptr || before->id.is_zero() || id.is_zero() || before->id == id) {
-        continue;
-      }
-      WEIR_WARN(
-          "input topic was made anew application={} topic={} old_id={} new_id={}: it is read "
-          "from its start",
-          options_.application_id, name, before->id.to_string(), id.to_string());
-      for (std::int32_t p = 0; p < partitions; ++p) {
-        const TopicPartition partition{name, PartitionId(p)};
-        WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
-        offsets.push_back({partition, {log.log_start, kNoLeaderEpoch, encode_commit_metadata({})}});
-      }
-    }
-    WEIR_TRY(commit_starts(plan().sub_topologies[i], offsets));
-  }
-  return {};
-}
-
-Status AppCore::commit_starts(const SubTopology& reader, std::span<const PartitionOffset> offsets) {
-  if (offsets.empty()) {
-    return {};
-  }
-  if (!reader.lanes.has_value()) {
-    return group_->commit(offsets);
-  }
-  WEIR_TRY_ASSIGN(
-      const std::unique_ptr<Group> group,
-      backend_.make_group(lanes_group(options_.application_id, plan().nodes[*reader.lanes])));
-  return group->commit(offsets);
-}
-
-RecordedPlan AppCore::record_of(const TopicPlan& topics, const KnownTopics& known) const {
-  RecordedPlan record;
-  record.application_id = options_.application_id;
-  const auto on_log = [this](const std::vector<std::string>& names) {
-    std::vector<std::string> out;
-    out.reserve(names.size());
-    for (const std::string& name : names) {
-      out.push_back(topic_on_log(plan(), options_.application_id, name));
-    }
-    return out;
-  };
-  std::set<std::string> sources;
-  for (std::size_t i = 0; i < plan().sub_topologies.size(); ++i) {
-    const SubTopology& sub_topology = plan().sub_topologies[i];
-    record.sub_topologies.push_back({on_log(sub_topology.source_topics),
-                                     on_log(sub_topology.sink_topics), sub_topology.stores,
-                                     topics.tasks[i]});
-    for (const std::string& name : record.sub_topologies.back().source_topics) {
-      if (!repartition_topics_.contains(name)) {
-        sources.insert(name);
-      }
-    }
-  }
-  for (const PlanStore& store : plan().stores) {
-    record.stores.push_back(
-        {store.name, std::string(store.key.serde), std::string(store.value.serde),
-         internal_topic_name(options_.application_id, changelog_name(store.name))});
-  }
-  for (const std::size_t i : lanes_) {
-    const SubTopology& sub_topology = plan().sub_topologies[i];
-    const PlanNode& lanes = plan().nodes[*sub_topology.lanes];
-    const SessionProcessorOptions processor = lanes_options(plan(), sub_topology, options_);
-    const std::string& topic = processor.topics.front();
-    record.lanes.push_back({lanes.name, static_cast<std::uint32_t>(i), processor.group,
-                            std::string(lanes.lanes->state_serde),
-                            processor.has_state ? changelog_of(processor, topic) : std::string(),
-                            dead_letter_topic_of(processor, topic)});
-  }
-  for (const std::string& name : sources) {
-    // A topic that is missing now stays recorded: when it comes back it has another id.
-    const RecordedPlan::SourceTopic* before =
-        recorded_.has_value() ? recorded_->find_source(name) : nullptr;
-    if (const auto found = known.find(name); found != known.end()) {
-      record.source_topics.push_back({name, found->second.id, found->second.partitions});
-    } else if (before != nullptr) {
-      record.source_topics.push_back(*before);
-    }
-  }
-  return record;
 }
 
 // By slot: threads share the tasks, lanes have their own.
@@ -541,25 +405,14 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
     failing_since_.reset();
     changed_.notify_all();
   }
-  WEIR_INFO("tasks assigned application={} generation={} tasks={} threads={} missing_topics={}",
-            options_.application_id, generation, topics.task_ids().size(),
-            options_.num_stream_threads, topics.missing_inputs.size());
+  WEIR_DEBUG("tasks assigned application={} generation={} tasks={} threads={} missing_topics={}",
+             options_.application_id, generation, topics.task_ids().size(),
+             options_.num_stream_threads, topics.missing_inputs.size());
 }
 
 Status AppCore::rebalance() {
-  WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
-  WEIR_TRY(check_outputs(known));
-  WEIR_TRY_ASSIGN(const TopicPlan topics, plan_topics(plan(), options_.application_id, known,
-                                                      options_.internal_durability));
-  WEIR_TRY(make_internal_topics(topics));
-  WEIR_TRY_ASSIGN(known, list_topics());
-  WEIR_TRY(notice_new_inputs(topics, known));
-  RecordedPlan record = record_of(topics, known);
-  if (!recorded_.has_value() || record != *recorded_) {
-    WEIR_TRY(directory_->write_plan(record));
-    recorded_ = std::move(record);
-  }
-  assign(topics, known);
+  WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare());
+  assign(prepared.topics, prepared.known);
   return {};
 }
 

@@ -19,6 +19,8 @@
 
 namespace weir::internal {
 
+class InternalTopicManager;
+
 struct TaskSpec {
   TaskId id;
   std::vector<TopicPartition> inputs;  // on the log
@@ -39,6 +41,9 @@ class AppCore {
  public:
   // Borrows backend and environment.
   AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment);
+  ~AppCore();
+  AppCore(const AppCore&) = delete;
+  AppCore& operator=(const AppCore&) = delete;
 
   const Plan& plan() const { return topology_.plan(); }
   const AppOptions& options() const { return options_; }
@@ -75,7 +80,7 @@ class AppCore {
   // The thread has closed its tasks for good.
   void stopped(std::size_t worker, Status outcome);
 
-  // Looks after topics: input topics that are missing, at most every 100 ms, and the next
+  // Looks after topics: input topics that are missing or grew, at most every 100 ms, and the next
   // assignment once all threads let go. Called by each thread between its steps; one at a time does
   // the work.
   void supervise();
@@ -117,15 +122,9 @@ class AppCore {
   };
 
   Status rebalance();
-  Result<KnownTopics> list_topics();
-  Status check_outputs(const KnownTopics& known) const;
-  Status make_internal_topics(const TopicPlan& topics);
-  Status notice_new_inputs(const TopicPlan& topics, const KnownTopics& known);
-  RecordedPlan record_of(const TopicPlan& topics, const KnownTopics& known) const;
   void assign(const TopicPlan& topics, const KnownTopics& known);
   std::optional<Offset> least(const TopicPartition& partition,
                               const std::map<std::size_t, Offset>& committed) const;
-  Status commit_starts(const SubTopology& reader, std::span<const PartitionOffset> offsets);
   std::vector<std::vector<TaskId>> spread(const std::vector<TaskId>& tasks) const;
   void check_missing_topics();
   void handle_rebalance_failure(Error error);
@@ -145,8 +144,7 @@ class AppCore {
   MetricsRegistry registry_;
 
   // Only of the thread that supervises.
-  std::unique_ptr<Group> group_;
-  std::optional<RecordedPlan> recorded_;
+  std::unique_ptr<InternalTopicManager> topics_;
 
   mutable Mutex mutex_;
   CondVar changed_;

@@ -1,5 +1,7 @@
 #include "operators/app/state_directory.h"
 #include "operators/plan/recorded_plan.h"
+#include "operators/upgrade/plan_registry.h"
+#include "operators/upgrade/state_migrator.h"
 
 #include <weir/operators/application_state.h>
 #include <weir/runtime/settings.h>
@@ -37,24 +39,37 @@ Error no_application(FileSystem& files, const ApplicationFolder& folder) {
                                        folder.application_id, folder.state_dir, there)};
 }
 
+std::string layout_or_serde(const std::string& layout, const std::string& serde) {
+  if (!layout.empty() || serde.empty()) {
+    return layout;
+  }
+  return serde == "aggregate" || serde == "protobuf" ? serde : internal::named_layout(serde);
+}
+
 ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   ApplicationPlan plan;
+  std::set<std::string> auxiliary = internal::lane_map_topics(recorded);
+  auxiliary.merge(recorded.obsolete_topics);
+  plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
   plan.application_id = std::move(recorded.application_id);
   for (auto& from : recorded.sub_topologies) {
     plan.sub_topologies.push_back({std::move(from.source_topics), std::move(from.sink_topics),
                                    std::move(from.stores), from.tasks});
   }
   for (auto& from : recorded.stores) {
-    plan.stores.push_back({std::move(from.name), std::move(from.key_serde),
-                           std::move(from.value_serde), std::move(from.changelog_topic)});
+    plan.stores.push_back({std::move(from.name), from.key_serde, from.value_serde,
+                           std::move(from.changelog_topic),
+                           layout_or_serde(from.key_layout, from.key_serde),
+                           layout_or_serde(from.value_layout, from.value_serde)});
   }
   for (auto& from : recorded.source_topics) {
     plan.input_topics.push_back(std::move(from.name));
   }
   for (auto& from : recorded.lanes) {
     plan.lanes.push_back({std::move(from.name), from.sub_topology, std::move(from.group),
-                          std::move(from.state_serde), std::move(from.changelog_topic),
-                          std::move(from.dead_letter_topic)});
+                          from.state_serde, std::move(from.changelog_topic),
+                          std::move(from.dead_letter_topic),
+                          layout_or_serde(from.state_layout, from.state_serde)});
   }
   return plan;
 }
@@ -127,16 +142,41 @@ Result<std::vector<std::string>> list_applications(FileSystem& files,
 }
 
 Result<ApplicationPlan> read_application_plan(FileSystem& files, const ApplicationFolder& folder) {
-  const std::string path = plan_path(folder);
-  if (folder.application_id.empty() || !path_exists(files, path)) {
+  WEIR_TRY_ASSIGN(auto plan, internal::read_plan_file(files, path_of(folder)));
+  if (folder.application_id.empty() || !plan) {
     return no_application(files, folder);
   }
-  WEIR_TRY_ASSIGN(const std::string bytes, read_file(files, path));
-  Result<internal::RecordedPlan> plan = internal::decode_recorded_plan(bytes);
-  if (!plan.ok()) {
-    return std::move(plan).error().with_context(path);
+  return public_plan(*std::move(plan));
+}
+
+Result<ApplicationPlan> read_application_plan(Backend& log, FileSystem& files,
+                                              const ApplicationFolder& folder) {
+  internal::PlanRegistry registry(log);
+  WEIR_TRY(registry.load());
+  WEIR_TRY_ASSIGN(auto plan, registry.plan(folder.application_id));
+  if (plan) {
+    return public_plan(*std::move(plan));
   }
-  return public_plan(std::move(plan).value());
+  return read_application_plan(files, folder);
+}
+
+Status forget_application_plan(Backend& log, FileSystem& files, const ApplicationFolder& folder) {
+  internal::PlanRegistry registry(log);
+  WEIR_TRY(registry.load());
+  WEIR_TRY_ASSIGN(auto plan, registry.plan(folder.application_id));
+  if (!plan) {
+    WEIR_TRY_ASSIGN(plan, internal::read_plan_file(files, path_of(folder)));
+  }
+  if (!plan) {
+    return {};
+  }
+  for (const internal::RecordedPlan::SourceTopic& input : plan->source_topics) {
+    WEIR_TRY(registry.note_input(input));
+  }
+  for (const internal::RecordedState& state : internal::states_of(*plan)) {
+    WEIR_TRY(registry.end_move(state.changelog));
+  }
+  return registry.erase_plan(folder.application_id);
 }
 
 Result<std::optional<std::string>> application_holder(FileSystem& files,

@@ -6,9 +6,11 @@
 #include <weir/state/checkpoint_store.h>
 #include <weir/state/key_value_store.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::internal {
 
@@ -31,21 +33,36 @@ class StateDirectory {
 
   // nullopt: never recorded. Errors: kCorrupt, kUnsupported, kIo.
   Result<std::optional<RecordedPlan>> read_plan();
+  // The readable plans of all applications in state.dir.
+  std::vector<RecordedPlan> read_all_plans();
   // Durable when ok.
   Status write_plan(const RecordedPlan& plan);
   // Null in mode `memory`.
   state::CheckpointDatabase* database() { return database_.get(); }
+  // The changelog topic id in each checkpoint of a store. Requires: the store is not open.
+  Result<std::vector<Uuid>> checkpointed_changelogs(const std::string& store);
+  // Empties the checkpoints of a store, durably. Requires: the store is not open.
+  Status clear_store(const std::string& store);
   // Closes the database and lets the lock go.
   Status close();
 
  private:
-  StateDirectory(FileSystem& files, std::string path) : files_(files), path_(std::move(path)) {}
+  StateDirectory(FileSystem& files, const AppOptions& options)
+      : files_(files),
+        state_dir_(options.state_dir),
+        path_(path_of(state_dir_, options.application_id)) {}
+  Status for_each_checkpoint(const std::string& store,
+                             const std::function<Status(state::CheckpointStore&)>& visit);
 
   FileSystem& files_;
+  const std::string state_dir_;
   const std::string path_;
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<state::CheckpointDatabase> database_;
 };
+
+// The plan in an application's folder; nullopt if there is none. Errors: kCorrupt, kUnsupported, kIo.
+Result<std::optional<RecordedPlan>> read_plan_file(FileSystem& files, const std::string& folder);
 
 state::StoreMode store_mode_of(const AppOptions& options);
 

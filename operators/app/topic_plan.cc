@@ -1,5 +1,7 @@
 #include "operators/app/topic_plan.h"
 
+#include "operators/upgrade/changelog_editor.h"
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -15,7 +17,7 @@ class Counts {
   Counts(const Plan& plan, const std::string& application_id, const KnownTopics& known)
       : plan_(plan), application_id_(application_id), known_(known) {}
 
-  Status resolve() {
+  void resolve() {
     for (const SubTopology& sub_topology : plan_.sub_topologies) {
       for (const std::string& topic : sub_topology.source_topics) {
         if (const KnownTopic* found = find(topic); found != nullptr) {
@@ -24,34 +26,36 @@ class Counts {
       }
     }
     for (const RepartitionTopic& topic : plan_.repartition_topics) {
-      const auto existing = counts_.find(topic.name);
-      if (existing == counts_.end()) {
-        if (topic.partitions > 0) {
-          counts_[topic.name] = topic.partitions;
-        }
-      } else if (topic.partitions > 0 && topic.partitions != existing->second) {
-        return Error(Errc::kInvalidConfig,
-                     fmt::format("repartition topic {} has {} partitions, the topology asks for "
-                                 "{}: use a new application id, or delete the topic when it is "
-                                 "empty",
-                                 internal_topic_name(application_id_, topic.name), existing->second,
-                                 topic.partitions));
+      if (topic.partitions > 0) {
+        counts_[topic.name] = topic.partitions;
+      } else if (const KnownTopic* changelog = changelog_fed_by(topic.name)) {
+        counts_.emplace(topic.name, changelog->partitions);
       }
     }
     // A repartition topic may be fed by a sub-topology that reads another one, or itself: then what
     // is not known yet is left out, as Kafka does.
     while (step(false) || step(true)) {
     }
-    return {};
   }
 
   std::optional<std::int32_t> of(const std::string& topic) const {
     const auto found = counts_.find(topic);
     return found == counts_.end() ? std::nullopt : std::optional(found->second);
   }
-  bool exists(const std::string& topic) const { return find(topic) != nullptr; }
 
  private:
+  const KnownTopic* changelog_fed_by(const std::string& topic) const {
+    for (const SubTopology& reader : plan_.sub_topologies) {
+      for (const std::string& store : reader.stores) {
+        const auto found = known_.find(internal_topic_name(application_id_, changelog_name(store)));
+        if (found != known_.end() && std::ranges::count(reader.source_topics, topic) > 0) {
+          return &found->second;
+        }
+      }
+    }
+    return nullptr;
+  }
+
   const KnownTopic* find(const std::string& topic) const {
     const auto found = known_.find(topic_on_log(plan_, application_id_, topic));
     return found == known_.end() ? nullptr : &found->second;
@@ -108,15 +112,14 @@ class Planner {
           const std::string& durability)
       : plan_(plan),
         application_id_(application_id),
-        known_(known),
         durability_(durability),
         counts_(plan, application_id, known) {}
 
   Result<TopicPlan> run() {
-    WEIR_TRY(counts_.resolve());
+    counts_.resolve();
     for (const RepartitionTopic& topic : plan_.repartition_topics) {
       const std::optional<std::int32_t> count = counts_.of(topic.name);
-      if (count.has_value() && !counts_.exists(topic.name)) {
+      if (count.has_value()) {
         add_internal(
             topic.name, *count,
             {{"cleanup.policy", "delete"}, {"segment.bytes", "52428800"}, {"retention.ms", "-1"}});
@@ -161,7 +164,11 @@ class Planner {
       WEIR_TRY(check_copartitioned(inputs));
     }
     for (const std::string& store : sub_topology.stores) {
-      WEIR_TRY(add_changelog(store, tasks, inputs));
+      if (tasks > 0) {
+        out_.internal_topics.push_back(
+            changelog_spec(internal_topic_name(application_id_, changelog_name(store)),
+                           ChangelogKind::kStore, tasks, durability_));
+      }
     }
     out_.tasks.push_back(tasks);
     out_.inputs.push_back(std::move(inputs));
@@ -182,31 +189,8 @@ class Planner {
     return {};
   }
 
-  Status add_changelog(const std::string& store, std::int32_t tasks,
-                       const std::map<std::string, std::int32_t>& inputs) {
-    const std::string name = changelog_name(store);
-    const auto existing = known_.find(internal_topic_name(application_id_, name));
-    if (tasks == 0) {
-      return {};
-    }
-    if (existing == known_.end()) {
-      add_internal(name, tasks, {{"cleanup.policy", "compact"}});
-      return {};
-    }
-    if (existing->second.partitions != tasks) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("changelog {} of store {} has {} partitions, but its input {} has "
-                               "{}: a store cannot change its number of partitions; make the "
-                               "input with {} partitions or use a new application id",
-                               existing->first, store, existing->second.partitions,
-                               inputs.begin()->first, tasks, existing->second.partitions));
-    }
-    return {};
-  }
-
   const Plan& plan_;
   const std::string& application_id_;
-  const KnownTopics& known_;
   const std::string& durability_;
   Counts counts_;
   TopicPlan out_;

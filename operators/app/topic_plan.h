@@ -23,7 +23,7 @@ using KnownTopics = std::map<std::string, KnownTopic>;
 // How a plan lies on the topics that there are.
 struct TopicPlan {
   std::vector<std::int32_t> tasks;          // by sub-topology; 0: waits for an input topic
-  std::vector<TopicSpec> internal_topics;   // to be made
+  std::vector<TopicSpec> internal_topics;   // including those that exist
   std::vector<std::string> missing_inputs;  // user topics that do not exist
   // By sub-topology: source topics on the log with their partitions (empty while it waits).
   std::vector<std::map<std::string, std::int32_t>> inputs;
@@ -31,8 +31,8 @@ struct TopicPlan {
   std::vector<TaskId> task_ids() const;
 };
 
-// Partition counts and settings of internal topics; those
-// that exist keep their count. Pure. `durability`: weir.durability of what is made.
+// Partition counts and settings that the internal topics should have. Pure. A repartition topic
+// without an explicit count keeps its own, or takes that of the state that it feeds.
 // Errors: kInvalidConfig: two counts that must be equal are not; names both topics.
 Result<TopicPlan> plan_topics(const Plan& plan, const std::string& application_id,
                               const KnownTopics& known, const std::string& durability);

@@ -30,6 +30,8 @@ void write_store(const RecordedPlan::Store& from, File::Store& to) {
   to.set_name(from.name);
   to.set_key_serde(from.key_serde);
   to.set_value_serde(from.value_serde);
+  to.set_key_layout(from.key_layout);
+  to.set_value_layout(from.value_layout);
   to.set_changelog_topic(from.changelog_topic);
 }
 
@@ -40,6 +42,15 @@ void write_lanes(const RecordedPlan::Lanes& from, File::Lanes& to) {
   to.set_state_serde(from.state_serde);
   to.set_changelog_topic(from.changelog_topic);
   to.set_dead_letter_topic(from.dead_letter_topic);
+  to.set_session_layout(from.session_layout);
+  to.set_state_layout(from.state_layout);
+}
+
+void write_repartition(const RecordedPlan::Repartition& from, File::Repartition& to) {
+  to.set_topic(from.topic);
+  to.set_key_layout(from.key_layout);
+  to.set_value_layout(from.value_layout);
+  to.set_partitions(from.partitions);
 }
 
 void write_source(const RecordedPlan::SourceTopic& from, File::SourceTopic& to) {
@@ -70,6 +81,11 @@ const RecordedPlan::SourceTopic* RecordedPlan::find_source(const std::string& na
   return found == source_topics.end() ? nullptr : &*found;
 }
 
+const RecordedPlan::Repartition* RecordedPlan::find_repartition(const std::string& topic) const {
+  const auto found = std::ranges::find(repartitions, topic, &Repartition::topic);
+  return found == repartitions.end() ? nullptr : &*found;
+}
+
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
   file.set_format(kFormat);
@@ -85,6 +101,17 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
   }
   for (const RecordedPlan::Lanes& lanes : plan.lanes) {
     write_lanes(lanes, *file.add_lanes());
+  }
+  for (const RecordedPlan::Repartition& repartition : plan.repartitions) {
+    write_repartition(repartition, *file.add_repartitions());
+  }
+  for (const std::string& topic : plan.obsolete_topics) {
+    file.add_obsolete_topics(topic);
+  }
+  for (const auto& [changelog, layout] : plan.conversions) {
+    File::Conversion& conversion = *file.add_conversions();
+    conversion.set_changelog_topic(changelog);
+    conversion.set_to_layout(layout);
   }
   return file.SerializeAsString();
 }
@@ -108,8 +135,8 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
                                    strings(sub_topology.stores()), sub_topology.tasks()});
   }
   for (const File::Store& store : file.stores()) {
-    plan.stores.push_back(
-        {store.name(), store.key_serde(), store.value_serde(), store.changelog_topic()});
+    plan.stores.push_back({store.name(), store.key_serde(), store.value_serde(),
+                           store.changelog_topic(), store.key_layout(), store.value_layout()});
   }
   for (const File::SourceTopic& topic : file.source_topics()) {
     WEIR_TRY_ASSIGN(RecordedPlan::SourceTopic source, read_source(topic));
@@ -122,7 +149,16 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
                                lanes.name(), lanes.sub_topology(), plan.sub_topologies.size()));
     }
     plan.lanes.push_back({lanes.name(), lanes.sub_topology(), lanes.group(), lanes.state_serde(),
-                          lanes.changelog_topic(), lanes.dead_letter_topic()});
+                          lanes.changelog_topic(), lanes.dead_letter_topic(),
+                          lanes.session_layout(), lanes.state_layout()});
+  }
+  for (const File::Repartition& one : file.repartitions()) {
+    plan.repartitions.push_back(
+        {one.topic(), one.key_layout(), one.value_layout(), one.partitions()});
+  }
+  plan.obsolete_topics.insert(file.obsolete_topics().begin(), file.obsolete_topics().end());
+  for (const File::Conversion& conversion : file.conversions()) {
+    plan.conversions[conversion.changelog_topic()] = conversion.to_layout();
   }
   return plan;
 }

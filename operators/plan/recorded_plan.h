@@ -5,13 +5,15 @@
 #include <weir/runtime/types.h>
 
 #include <cstdint>
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace weir::internal {
 
-// What an application records of itself in <state.dir>/<application.id>/plan.binpb, so that tools
-// can decode its stores and a restart notices an input topic that was made anew.
+// What an application records about itself, for tools and for the comparison at its next start
+// (docs/formats/recorded_plan.md). Layouts are empty in plans of version 0.1.
 struct RecordedPlan {
   struct SubTopology {
     std::vector<std::string> source_topics;
@@ -25,6 +27,8 @@ struct RecordedPlan {
     std::string key_serde;
     std::string value_serde;
     std::string changelog_topic;
+    std::string key_layout = {};
+    std::string value_layout = {};
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {
@@ -40,16 +44,30 @@ struct RecordedPlan {
     std::string state_serde;  // empty: no state, and no changelog
     std::string changelog_topic;
     std::string dead_letter_topic;
+    std::string session_layout = {};
+    std::string state_layout = {};
     friend bool operator==(const Lanes&, const Lanes&) = default;
+  };
+  struct Repartition {
+    std::string topic;
+    std::string key_layout;
+    std::string value_layout;
+    std::int32_t partitions = 0;  // 0: not known yet
+    friend bool operator==(const Repartition&, const Repartition&) = default;
   };
   std::string application_id;
   std::vector<SubTopology> sub_topologies;
   std::vector<Store> stores;
   std::vector<SourceTopic> source_topics;
   std::vector<Lanes> lanes;
+  std::vector<Repartition> repartitions;
+  // Only during a migration:
+  std::set<std::string> obsolete_topics;           // to be deleted
+  std::map<std::string, std::string> conversions;  // target layout by changelog
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   const SourceTopic* find_source(const std::string& name) const;
+  const Repartition* find_repartition(const std::string& topic) const;
 };
 
 inline constexpr const char* kRecordedPlanFile = "plan.binpb";

@@ -297,7 +297,7 @@ TEST(Lanes, RefuseWhatTheTopologySaysAndWhatCannotBe) {
                 options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
                 b.from(kChat).in_lanes(kBot, options, answer);
               }),
-              HasSubstr("choose at_least_once"));
+              HasSubstr("on the application instead"));
   EXPECT_THAT(mistake_of([](StreamBuilder& b) {
                 b.from(kChat).in_lanes(kBot, answer);
                 b.from(Topic<Text, Text>{"more"}).in_lanes(kBot, answer);

@@ -112,25 +112,22 @@ TEST(TopicPlan, KeepsInternalTopicsThatExistWhileTheInputIsGone) {
   EXPECT_EQ(plan->tasks, (std::vector<std::int32_t>{0, 4}));
 }
 
-TEST(TopicPlan, RefusesAChangelogWithAnotherNumberOfPartitions) {
+TEST(TopicPlan, SizesANewRepartitionTopicLikeTheStateThatItFeeds) {
   const Topology topology = word_count();
 
   const Result<TopicPlan> plan = plan_topics(
       topology.plan(), "wc", {{"lines", {{}, 3}}, {"wc-counts-changelog", {{}, 2}}}, "fsync");
 
-  ASSERT_FALSE(plan.ok());
-  EXPECT_EQ(plan.error().code(), Errc::kInvalidConfig);
-  EXPECT_NE(plan.error().message().find("wc-counts-changelog"), Text::npos);
+  EXPECT_EQ(plan.value().tasks, (std::vector<std::int32_t>{3, 2}));
 }
 
-TEST(TopicPlan, RefusesARepartitionTopicThatExistsWithAnotherExplicitNumber) {
+TEST(TopicPlan, PrefersAnExplicitNumberToThatOfTheExistingTopic) {
   const Topology topology = word_count(7);
 
   const Result<TopicPlan> plan = plan_topics(
       topology.plan(), "wc", {{"lines", {{}, 3}}, {"wc-words-repartition", {{}, 3}}}, "fsync");
 
-  ASSERT_FALSE(plan.ok());
-  EXPECT_EQ(plan.error().code(), Errc::kInvalidConfig);
+  EXPECT_EQ(plan.value().tasks, (std::vector<std::int32_t>{3, 7}));
 }
 
 TEST(TopicPlan, RefusesToAggregateTopicsThatAreNotCopartitioned) {

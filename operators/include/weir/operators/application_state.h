@@ -16,6 +16,8 @@
 
 namespace weir {
 
+class Backend;
+
 // What an application recorded at its last start.
 struct ApplicationPlan {
   struct SubTopology {
@@ -29,6 +31,9 @@ struct ApplicationPlan {
     std::string key_serde;
     std::string value_serde;
     std::string changelog_topic;
+    // For <weir/state/serde_text.h>. The serde's name if version 0.1 recorded the plan.
+    std::string key_layout = {};
+    std::string value_layout = {};
   };
   // Lanes of the topology: a sub-topology that a group of its own reads.
   struct Lanes {
@@ -38,12 +43,15 @@ struct ApplicationPlan {
     std::string state_serde;  // empty: no state, and no changelog
     std::string changelog_topic;
     std::string dead_letter_topic;
+    std::string state_layout = {};
   };
   std::string application_id;
   std::vector<SubTopology> sub_topologies;
   std::vector<Store> stores;
   std::vector<std::string> input_topics;  // that others write
   std::vector<Lanes> lanes;
+  // Internal topics that may or may not exist: lane maps, and leftovers of an interrupted upgrade.
+  std::vector<std::string> auxiliary_topics = {};
 
   // Changelogs and repartition topics, which belong to the application alone; by name.
   std::vector<std::string> internal_topics() const;
@@ -64,6 +72,12 @@ Result<std::vector<std::string>> list_applications(FileSystem& files, const std:
 // Errors: kNotFound (names the applications that there are), kCorrupt and kUnsupported (name the
 // file), kIo.
 Result<ApplicationPlan> read_application_plan(FileSystem& files, const ApplicationFolder& folder);
+
+// The same, but prefers the copy in the log, which outlives the state directory.
+Result<ApplicationPlan> read_application_plan(Backend& log, FileSystem& files,
+                                              const ApplicationFolder& folder);
+// Erases that copy, as part of a reset. Requires: the application is not running.
+Status forget_application_plan(Backend& log, FileSystem& files, const ApplicationFolder& folder);
 
 // Who runs the application, as its lock says ("application words in process 42"); nullopt when
 // nobody does. Errors: kIo.

@@ -1,0 +1,227 @@
+#include "operators/app/internal_topic_manager.h"
+
+#include "operators/app/lanes_setup.h"
+#include "operators/session/dead_letter_writer.h"
+
+#include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+// The parts of the recorded plan that do not depend on the log.
+RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
+  const std::string& id = options.application_id;
+  const auto on_log = [&](std::vector<std::string> names) {
+    for (std::string& name : names) {
+      name = topic_on_log(plan, id, name);
+    }
+    return names;
+  };
+  RecordedPlan record;
+  record.application_id = id;
+  for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
+    const SubTopology& part = plan.sub_topologies[i];
+    record.sub_topologies.push_back(
+        {on_log(part.source_topics), on_log(part.sink_topics), part.stores, 0});
+    if (part.lanes.has_value()) {
+      const PlanNode& node = plan.nodes[*part.lanes];
+      const SessionProcessorOptions processor = lanes_options(plan, part, options);
+      const std::string& topic = processor.topics.front();
+      record.lanes.push_back({node.name, i, processor.group, std::string(node.lanes->state_serde),
+                              processor.has_state ? changelog_of(processor, topic) : std::string(),
+                              dead_letter_topic_of(processor, topic), node.lanes->session_layout,
+                              node.lanes->state_layout});
+    }
+  }
+  for (const PlanStore& store : plan.stores) {
+    record.stores.push_back({store.name, std::string(store.key.serde),
+                             std::string(store.value.serde),
+                             internal_topic_name(id, changelog_name(store.name)), store.layout.key,
+                             store.layout.value});
+  }
+  for (const RepartitionTopic& topic : plan.repartition_topics) {
+    record.repartitions.push_back(
+        {internal_topic_name(id, topic.name), topic.layout.key, topic.layout.value, 0});
+  }
+  return record;
+}
+
+// Covers topics that the recorded plan does not describe correctly.
+Status check_repartition_sizes(const RecordedPlan& next, const KnownTopics& known,
+                               const Migration& migration) {
+  for (const RecordedPlan::Repartition& wanted : next.repartitions) {
+    const auto found = known.find(wanted.topic);
+    if (found != known.end() && found->second.partitions != wanted.partitions &&
+        !migration.dropped_topics.contains(wanted.topic)) {
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("repartition topic {0} has {1} partitions, but the topology asks for {2}: "
+                      "ask for {1}, or run `weir topic delete {0}` once it has no unread records",
+                      wanted.topic, found->second.partitions, wanted.partitions));
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+Status check_internal_topic_names(const Plan& plan, const AppOptions& options) {
+  const RecordedPlan program = describe_program(plan, options);
+  std::set<std::string> names;
+  for (const RecordedState& state : states_of(program)) {
+    names.insert(state.changelog);
+  }
+  for (const RecordedPlan::Repartition& repartition : program.repartitions) {
+    names.insert(repartition.topic);
+  }
+  if (const auto name = std::ranges::find_if_not(names, is_legal_name); name != names.end()) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("internal topic <application.id>{} would have {} characters, and the "
+                             "limit is 249: shorten application.id",
+                             name->substr(options.application_id.size()), name->size()));
+  }
+  return {};
+}
+
+Result<KnownTopics> InternalTopicManager::list_topics() const {
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, log_.admin().list_topics());
+  KnownTopics known;
+  for (const TopicDescription& topic : topics) {
+    known.emplace(topic.name, KnownTopic{topic.id, topic.partitions});
+  }
+  return known;
+}
+
+Status InternalTopicManager::check_outputs(const KnownTopics& known) const {
+  if (const std::string& topic = options_.dead_letter_topic;
+      !topic.empty() && !known.contains(topic)) {
+    return Error(Errc::kUnknownTopic,
+                 fmt::format("errors.dead.letter.queue.topic.name {} of application {} does not "
+                             "exist; create it and start the application again",
+                             topic, options_.application_id));
+  }
+  for (const SubTopology& sub_topology : plan_.sub_topologies) {
+    for (const std::string& topic : sub_topology.source_topics) {
+      if (topic_on_log(plan_, options_.application_id, topic) == options_.dead_letter_topic) {
+        return Error(
+            Errc::kInvalidConfig,
+            fmt::format("errors.dead.letter.queue.topic.name {} is a topic that application "
+                        "{} reads: it would read its own dead-letter records; choose another topic",
+                        options_.dead_letter_topic, options_.application_id));
+      }
+    }
+    for (const std::string& topic : sub_topology.sink_topics) {
+      const std::string name = topic_on_log(plan_, options_.application_id, topic);
+      if (!plan_.is_repartition_topic(topic) && !known.contains(name)) {
+        return Error(Errc::kUnknownTopic,
+                     fmt::format("output topic {} of application {} does not exist; create it and "
+                                 "start the application again",
+                                 name, options_.application_id));
+      }
+    }
+  }
+  return {};
+}
+
+// The offsets are committed before the new topic id is recorded, so a crash repeats only this step.
+Status InternalTopicManager::rewind_recreated_inputs(const TopicPlan& topics,
+                                                     const KnownTopics& known) const {
+  const std::string& application = options_.application_id;
+  for (std::size_t i = 0; i < topics.inputs.size(); ++i) {
+    const std::optional<NodeId> lanes = plan_.sub_topologies[i].lanes;
+    const std::string reader = lanes ? lanes_group(application, plan_.nodes[*lanes]) : application;
+    for (const auto& [name, partitions] : topics.inputs[i]) {
+      const RecordedPlan::SourceTopic* before = migrator_.recorded().find_source(name);
+      const Uuid id = known.contains(name) ? known.at(name).id : Uuid{};
+      if (before == nullptr || before->id.is_zero() || id.is_zero() || before->id == id) {
+        continue;
+      }
+      WEIR_WARN(
+          "input topic was recreated and is read from its start application={} topic={} old_id={} "
+          "new_id={}",
+          application, name, before->id.to_string(), id.to_string());
+      std::vector<PartitionOffset> offsets;
+      for (std::int32_t p = 0; p < partitions; ++p) {
+        const TopicPartition partition{name, PartitionId(p)};
+        WEIR_TRY_ASSIGN(const PartitionOffsets log, log_.admin().offsets(partition));
+        offsets.push_back({partition, {log.log_start, kNoLeaderEpoch, encode_commit_metadata({})}});
+      }
+      WEIR_TRY_ASSIGN(const std::unique_ptr<Group> group, log_.make_group(reader));
+      WEIR_TRY(group->commit(offsets));
+    }
+  }
+  return {};
+}
+
+RecordedPlan InternalTopicManager::record_of(const TopicPlan& topics,
+                                             const KnownTopics& known) const {
+  RecordedPlan record = describe_program(plan_, options_);
+  std::set<std::string> inputs;
+  for (std::size_t i = 0; i < record.sub_topologies.size(); ++i) {
+    RecordedPlan::SubTopology& part = record.sub_topologies[i];
+    part.tasks = topics.tasks[i];
+    inputs.insert(part.source_topics.begin(), part.source_topics.end());
+  }
+  for (RecordedPlan::Repartition& repartition : record.repartitions) {
+    inputs.erase(repartition.topic);
+    const auto spec =
+        std::ranges::find(topics.internal_topics, repartition.topic, &TopicSpec::name);
+    repartition.partitions = spec == topics.internal_topics.end() ? 0 : spec->partitions;
+  }
+  for (const std::string& name : inputs) {
+    if (const auto found = known.find(name); found != known.end()) {
+      record.source_topics.push_back({name, found->second.id, found->second.partitions});
+    } else if (const RecordedPlan::SourceTopic* before = migrator_.recorded().find_source(name)) {
+      record.source_topics.push_back(*before);  // so that a new id is noticed later
+    }
+  }
+  return record;
+}
+
+Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
+  std::vector<TopicSpec> specs = topics.internal_topics;
+  for (const RecordedState& state : states_of(migrator_.recorded())) {
+    if (state.is_lanes && state.tasks > 0) {
+      specs.push_back(changelog_spec(state.changelog, ChangelogKind::kSessions, state.tasks,
+                                     options_.internal_durability));
+    }
+  }
+  WEIR_TRY_ASSIGN(const KnownTopics known, list_topics());
+  for (const TopicSpec& spec : specs) {
+    if (!known.contains(spec.name)) {
+      WEIR_TRY(ensure_topic(log_.admin(), spec));
+    }
+  }
+  return {};
+}
+
+Result<InternalTopicManager::Prepared> InternalTopicManager::prepare() {
+  WEIR_TRY(migrator_.load());
+  WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
+  WEIR_TRY(check_outputs(known));
+  WEIR_TRY_ASSIGN(TopicPlan topics,
+                  plan_topics(plan_, options_.application_id, known, options_.internal_durability));
+  RecordedPlan next = record_of(topics, known);
+  WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
+  WEIR_TRY(check_repartition_sizes(next, known, migration));
+
+  WEIR_TRY(rewind_recreated_inputs(topics, known));
+  WEIR_TRY(migrator_.apply(migration, std::move(next)));
+  WEIR_TRY(create_topics(topics));
+  WEIR_TRY_ASSIGN(known, list_topics());
+  return Prepared{std::move(topics), std::move(known)};
+}
+
+bool InternalTopicManager::has_input_grown() const {
+  return std::ranges::any_of(migrator_.recorded().source_topics, [this](const auto& input) {
+    const Result<TopicDescription> found = log_.admin().describe_topic(input.name);
+    return found.ok() && found->id == input.id && found->partitions > input.partitions;
+  });
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "operators/app/topic_plan.h"
+#include "operators/upgrade/state_migrator.h"
+
+namespace weir::internal {
+
+// Errors: kInvalidTopic if the application id makes the name of an internal topic too long.
+Status check_internal_topic_names(const Plan& plan, const AppOptions& options);
+
+// Makes the topics of a log fit a plan: checks the outputs, has existing state checked and migrated,
+// and creates the internal topics.
+//
+// Threading: confined to one thread at a time. Borrows everything.
+class InternalTopicManager {
+ public:
+  struct Prepared {
+    TopicPlan topics;
+    KnownTopics known;
+  };
+
+  InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,
+                       StateDirectory& directory)
+      : plan_(plan), options_(options), log_(log), migrator_(log, directory, options) {}
+
+  // Requires: no task of the application is open, and none of its transactions.
+  // Errors: kUnknownTopic (an output) and kInvalidConfig, before anything is written; the log's.
+  Result<Prepared> prepare();
+  // Whether partitions were added to an input since prepare().
+  bool has_input_grown() const;
+
+ private:
+  Result<KnownTopics> list_topics() const;
+  Status check_outputs(const KnownTopics& known) const;
+  Status rewind_recreated_inputs(const TopicPlan& topics, const KnownTopics& known) const;
+  RecordedPlan record_of(const TopicPlan& topics, const KnownTopics& known) const;
+  Status create_topics(const TopicPlan& topics) const;
+
+  const Plan& plan_;
+  const AppOptions& options_;
+  Backend& log_;
+  StateMigrator migrator_;
+};
+
+}  // namespace weir::internal

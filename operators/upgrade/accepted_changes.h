@@ -1,0 +1,23 @@
+#pragma once
+
+#include <weir/runtime/result.h>
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+
+namespace weir::internal {
+
+// The entries of weir.upgrade.accept (docs/upgrading.md).
+struct AcceptedChanges {
+  std::set<std::string> discarded;
+  std::set<std::string> kept;
+  std::set<std::string> repartitioned;
+  std::map<std::string, std::string> renamed;  // new name by old name
+
+  // Entries are separated by commas or spaces. Errors: kInvalidConfig.
+  static Result<AcceptedChanges> parse(std::string_view text);
+};
+
+}  // namespace weir::internal

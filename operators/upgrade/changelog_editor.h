@@ -1,0 +1,61 @@
+#pragma once
+
+#include "operators/upgrade/log_scan.h"
+#include "operators/upgrade/plan_registry.h"
+
+#include <weir/operators/internal/plan_builder.h>
+
+#include <string>
+
+namespace weir::internal {
+
+enum class ChangelogKind { kStore, kSessions };
+
+TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
+                         const std::string& durability);
+// Ok if the topic exists.
+Status ensure_topic(Admin& admin, const TopicSpec& spec);
+
+// Rewrites state by appending to its changelog while nothing else writes it. A checkpoint receives
+// the changes with the changelog's tail. Every edit is durable when ok, also on a `memory` topic,
+// and can be repeated after a crash.
+//
+// Threading: confined to one thread.
+class ChangelogEditor {
+ public:
+  ChangelogEditor(Backend& log, std::string topic, ChangelogKind kind)
+      : log_(log), topic_(std::move(topic)), kind_(kind) {}
+
+  // Why the entries cannot be placed by the hash of their keys; empty if they can.
+  // With `hashed_over` > 0 they must be placed that way now, over so many partitions.
+  Result<std::string> placement_obstacle(std::int32_t hashed_over) const;
+  // Converts every value and writes nothing. Errors: kInvalidConfig, naming the key.
+  Status check_conversion(const StateUpgrade& upgrade) const;
+
+  Status convert(const StateUpgrade& upgrade) const;
+  // Into the same partition, or by key if `target` does not have that partition.
+  Status copy_to(const std::string& target) const;
+  // Grows the changelog to `partitions` and moves each entry to the partition of its key.
+  Status redistribute(std::int32_t partitions, PlanRegistry& registry) const;
+
+ private:
+  // The key of the input records that an entry belongs to, and whether the entry is a value rather
+  // than a session's applied offset.
+  struct Owner {
+    NullableBytes key;
+    bool is_value = true;
+  };
+  using Send = std::function<Status(PartitionId, const RecordRef&)>;
+  using Edit = std::function<Status(PartitionId, const RecordView&, const Send&)>;
+
+  Owner owner_of(const RecordView& entry) const;
+  PartitionId home_of(const RecordView& entry, PartitionId current, std::int32_t partitions) const;
+  bool needs_conversion(const RecordView& entry, const StateUpgrade& upgrade) const;
+  Status rewrite(const std::string& target, const Edit& edit) const;
+
+  Backend& log_;
+  std::string topic_;
+  ChangelogKind kind_;
+};
+
+}  // namespace weir::internal

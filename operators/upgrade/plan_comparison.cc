@@ -1,0 +1,307 @@
+#include "operators/upgrade/plan_comparison.h"
+
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <map>
+
+namespace weir::internal {
+namespace {
+
+// A type as a plan describes it.
+struct RecordedType {
+  std::string serde;
+  std::string layout;  // empty in plans of version 0.1
+
+  const std::string& text() const { return layout.empty() ? serde : layout; }
+
+  bool matches(const RecordedType& current) const {
+    if (!layout.empty()) {
+      return layout == current.layout;
+    }
+    // Version 0.1 had no declared versions, and a name like "bool" was a program's own serde.
+    const bool existed = current.layout == named_layout(current.serde) ||
+                         current.layout.starts_with("aggregate<") ||
+                         current.layout.starts_with("protobuf<");
+    return serde.empty() ||
+           (serde == current.serde && existed && current.layout.find('@') == std::string::npos);
+  }
+};
+
+RecordedType key_type_of(const RecordedState& state) {
+  return {state.serdes.key, state.layout.key};
+}
+RecordedType value_type_of(const RecordedState& state) {
+  return {state.serdes.value, state.layout.value};
+}
+
+bool is_generated_name(const std::string& name) {
+  return name.find("STATE-STORE-0000") != std::string::npos ||
+         (name.find("KSTREAM-") != std::string::npos && name.find("-0000") != std::string::npos);
+}
+
+// The input topics whose records reach `topics`.
+std::set<std::string> upstream_inputs(const RecordedPlan& plan, std::vector<std::string> topics) {
+  std::set<std::string> seen;
+  while (!topics.empty()) {
+    const std::string topic = std::move(topics.back());
+    topics.pop_back();
+    if (!seen.insert(topic).second) {
+      continue;
+    }
+    for (const RecordedPlan::SubTopology& writer : plan.sub_topologies) {
+      if (std::ranges::count(writer.sink_topics, topic) > 0) {
+        topics.insert(topics.end(), writer.source_topics.begin(), writer.source_topics.end());
+      }
+    }
+  }
+  std::erase_if(seen,
+                [&](const std::string& topic) { return plan.find_repartition(topic) != nullptr; });
+  return seen;
+}
+
+// If this differs between two plans, a generated name may denote another operator.
+std::map<std::string, std::set<std::string>> generated_names(const RecordedPlan& plan) {
+  std::map<std::string, std::set<std::string>> inputs;
+  for (const RecordedState& state : states_of(plan)) {
+    inputs[state.name] = upstream_inputs(plan, state.sources);
+  }
+  for (const RecordedPlan::Repartition& topic : plan.repartitions) {
+    inputs[topic.topic] = upstream_inputs(plan, {topic.topic});
+  }
+  std::erase_if(inputs, [](const auto& entry) { return !is_generated_name(entry.first); });
+  return inputs;
+}
+
+std::map<std::string, std::set<std::string>> groups_by_topic(const RecordedPlan& plan) {
+  std::map<std::string, std::set<std::string>> groups;
+  for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
+    const auto lanes = std::ranges::find(plan.lanes, i, &RecordedPlan::Lanes::sub_topology);
+    for (const std::string& topic : plan.sub_topologies[i].source_topics) {
+      groups[topic].insert(lanes == plan.lanes.end() ? plan.application_id : lanes->group);
+    }
+  }
+  return groups;
+}
+
+const RecordedState* find_recorded_state(const std::vector<RecordedState>& states,
+                                         const RecordedState& kind, const std::string& name) {
+  const auto found = std::ranges::find_if(states, [&](const RecordedState& state) {
+    return state.is_lanes == kind.is_lanes && state.name == name;
+  });
+  return found == states.end() ? nullptr : &*found;
+}
+
+class PlanComparison {
+ public:
+  PlanComparison(const RecordedPlan& before, const RecordedPlan& after,
+                 std::span<const StateUpgrade> upgrades, const AcceptedChanges& accepted)
+      : before_(before),
+        after_(after),
+        upgrades_(upgrades),
+        accepted_(accepted),
+        old_states_(states_of(before)),
+        new_states_(states_of(after)),
+        have_names_shifted_(generated_names(before) != generated_names(after)) {}
+
+  PlanChanges run() const {
+    PlanChanges changes;
+    for (const RecordedState& state : old_states_) {
+      changes.states.push_back(compare_state(state));
+    }
+    const auto new_groups = groups_by_topic(after_);
+    for (const auto& [topic, groups] : groups_by_topic(before_)) {
+      if (const std::string cause = repartition_change(topic); !cause.empty()) {
+        changes.dropped_repartitions.push_back(
+            {topic, groups,
+             accepted_.discarded.contains(topic)
+                 ? ""
+                 : fmt::format("repartition topic {0} has unread records, but {1}. Run the "
+                               "previous program until `weir app describe {2}` shows no lag, or "
+                               "drop the records with weir.upgrade.accept=discard:{0}",
+                               topic, cause, before_.application_id)});
+      } else if (const auto found = new_groups.find(topic);
+                 found != new_groups.end() && found->second != groups) {
+        changes.handovers.push_back({topic, groups, found->second});
+      }
+    }
+    return changes;
+  }
+
+ private:
+  PlanChanges::State compare_state(const RecordedState& state) const {
+    const RecordedState* next = successor(state);
+    const StateUpgrade* upgrade = next == nullptr ? nullptr : find_upgrade(state, *next);
+    const std::string conflict =
+        next == nullptr ? removal_conflict(state) : state_conflict(state, *next, upgrade);
+    if (conflict.empty()) {
+      return {.before = state, .after = *next, .upgrade = upgrade};
+    }
+    if (accepted_.discarded.contains(state.name)) {
+      return {.before = state};
+    }
+    return {
+        .before = state,
+        .conflict = fmt::format("{}: {}, or delete the state with weir.upgrade.accept=discard:{}",
+                                state.label(), conflict, state.name)};
+  }
+
+  // A rename never overwrites other state, and has no effect once it is recorded.
+  const RecordedState* successor(const RecordedState& state) const {
+    const RecordedState* same = find_recorded_state(new_states_, state, state.name);
+    const auto renamed = accepted_.renamed.find(state.name);
+    if (renamed == accepted_.renamed.end() ||
+        find_recorded_state(old_states_, state, renamed->second) != nullptr) {
+      return same;
+    }
+    const RecordedState* other = find_recorded_state(new_states_, state, renamed->second);
+    return other != nullptr ? other : same;
+  }
+
+  const StateUpgrade* find_upgrade(const RecordedState& state, const RecordedState& next) const {
+    const auto found = std::ranges::find_if(upgrades_, [&](const StateUpgrade& upgrade) {
+      return upgrade.name == next.name && upgrade.is_lanes == next.is_lanes &&
+             value_type_of(state).matches({upgrade.from_serde, upgrade.from_layout});
+    });
+    return found == upgrades_.end() ? nullptr : &*found;
+  }
+
+  std::string removal_conflict(const RecordedState& state) const {
+    std::vector<std::string> added;
+    for (const RecordedState& other : new_states_) {
+      if (other.is_lanes == state.is_lanes &&
+          find_recorded_state(old_states_, other, other.name) == nullptr) {
+        added.push_back(other.name);
+      }
+    }
+    if (added.empty()) {
+      return "the program no longer uses this state. Restore the operator";
+    }
+    return fmt::format(
+        "the program no longer uses this state and adds {}. If it was renamed, set "
+        "weir.upgrade.accept=rename:{}={}",
+        fmt::join(added, ", "), state.name, added.size() == 1 ? added.front() : "NEW");
+  }
+
+  std::string state_conflict(const RecordedState& state, const RecordedState& next,
+                             const StateUpgrade* upgrade) const {
+    if (const auto begun = before_.conversions.find(state.changelog);
+        begun != before_.conversions.end() &&
+        (upgrade == nullptr || upgrade->to_layout != begun->second)) {
+      return fmt::format(
+          "its upgrade to {} was interrupted. Start the program that declares this upgrade",
+          begun->second);
+    }
+    if (accepted_.kept.contains(state.name)) {
+      return {};
+    }
+    if (have_names_shifted_ && state.name == next.name && is_generated_name(state.name)) {
+      return fmt::format(
+          "generated names have shifted, so this one may now denote another operator. Name the "
+          "store and set weir.upgrade.accept=rename:{0}=NEW, confirm that it is the same operator "
+          "with weir.upgrade.accept=keep:{0}",
+          state.name);
+    }
+    if (!key_type_of(state).matches(key_type_of(next))) {
+      return fmt::format("the key type changed from {} to {}. Restore the type",
+                         key_type_of(state).text(), next.layout.key);
+    }
+    if (upgrade == nullptr && !value_type_of(state).matches(value_type_of(next))) {
+      return fmt::format(
+          "the value type changed from {} to {}. Convert the values with "
+          "StreamBuilder::upgrade<OldType>()",
+          value_type_of(state).text(), next.layout.value);
+    }
+    return {};
+  }
+
+  // Version 0.1 recorded no types for repartition topics; those of the reader's state are a proxy.
+  bool has_reader_changed_type(const std::string& topic) const {
+    return std::ranges::any_of(old_states_, [&](const RecordedState& state) {
+      const RecordedState* next = successor(state);
+      return next != nullptr && std::ranges::count(state.sources, topic) > 0 &&
+             (find_upgrade(state, *next) != nullptr ||
+              !key_type_of(state).matches(key_type_of(*next)) ||
+              !value_type_of(state).matches(value_type_of(*next)));
+    });
+  }
+
+  // Why the topic cannot be reused. Empty if it can, or if it is not a repartition topic.
+  std::string repartition_change(const std::string& topic) const {
+    const RecordedPlan::Repartition* old = before_.find_repartition(topic);
+    const RecordedPlan::Repartition* now = after_.find_repartition(topic);
+    if (old == nullptr || after_.find_source(topic) != nullptr) {
+      return {};
+    }
+    if (now == nullptr) {
+      return "the program no longer reads it";
+    }
+    if (old->partitions > 0 && now->partitions > 0 && old->partitions != now->partitions) {
+      return fmt::format("its partition count changed from {} to {}", old->partitions,
+                         now->partitions);
+    }
+    if (accepted_.kept.contains(topic)) {
+      return {};
+    }
+    if (have_names_shifted_ && is_generated_name(topic)) {
+      return "its generated name may now denote another operator";
+    }
+    if (old->key_layout.empty()) {
+      return has_reader_changed_type(topic) ? "the operator that reads it has other types" : "";
+    }
+    if (old->key_layout != now->key_layout || old->value_layout != now->value_layout) {
+      return fmt::format("its types changed from ({}, {}) to ({}, {})", old->key_layout,
+                         old->value_layout, now->key_layout, now->value_layout);
+    }
+    return {};
+  }
+
+  const RecordedPlan& before_;
+  const RecordedPlan& after_;
+  std::span<const StateUpgrade> upgrades_;
+  const AcceptedChanges& accepted_;
+  std::vector<RecordedState> old_states_;
+  std::vector<RecordedState> new_states_;
+  bool have_names_shifted_;
+};
+
+}  // namespace
+
+std::vector<RecordedState> states_of(const RecordedPlan& plan) {
+  std::vector<RecordedState> states;
+  for (const RecordedPlan::Store& store : plan.stores) {
+    for (const RecordedPlan::SubTopology& owner : plan.sub_topologies) {
+      if (std::ranges::count(owner.stores, store.name) > 0) {
+        states.push_back({.name = store.name,
+                          .changelog = store.changelog_topic,
+                          .serdes = {store.key_serde, store.value_serde},
+                          .layout = {store.key_layout, store.value_layout},
+                          .group = plan.application_id,
+                          .sources = owner.source_topics,
+                          .tasks = owner.tasks});
+      }
+    }
+  }
+  for (const RecordedPlan::Lanes& lanes : plan.lanes) {
+    const RecordedPlan::SubTopology& owner = plan.sub_topologies[lanes.sub_topology];
+    if (!lanes.changelog_topic.empty()) {
+      states.push_back({.name = lanes.name,
+                        .is_lanes = true,
+                        .changelog = lanes.changelog_topic,
+                        .serdes = {"", lanes.state_serde},
+                        .layout = {lanes.session_layout, lanes.state_layout},
+                        .group = lanes.group,
+                        .sources = owner.source_topics,
+                        .tasks = owner.tasks});
+    }
+  }
+  return states;
+}
+
+PlanChanges compare_plans(const RecordedPlan& before, const RecordedPlan& after,
+                          std::span<const StateUpgrade> upgrades, const AcceptedChanges& accepted) {
+  return PlanComparison(before, after, upgrades, accepted).run();
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,119 @@
+#include "operators/upgrade/plan_registry.h"
+
+#include "operators/upgrade/log_scan.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+std::string registry_input_key(const std::string& topic, const Uuid& id) {
+  return fmt::format("input/{}/{}", topic, id.to_string());
+}
+
+}  // namespace
+
+Status PlanRegistry::load() {
+  entries_.clear();
+  return scan_live_entries(
+             log_, kPlansTopic,
+             [this](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+               entries_.emplace(record.key.view(), record.value.view());
+               // Another application's unreadable plan is not an error here.
+               if (const Result<RecordedPlan> other = decode_recorded_plan(record.value.view());
+                   other.ok()) {
+                 observe(*other);
+               }
+               return true;
+             })
+      .status();
+}
+
+Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {
+  const auto found = entries_.find(key);
+  if (found == entries_.end() ? !value.has_value() : value == found->second) {
+    return {};
+  }
+  const Result<TopicDescription> created = log_.admin().create_topic(
+      {kPlansTopic, 1, {{"cleanup.policy", "compact"}, {"weir.durability", "fsync"}}});
+  if (!created.ok() && created.error().code() != Errc::kTopicExists) {
+    return Error(created.error()).with_context(fmt::format("create topic {}", kPlansTopic));
+  }
+  WEIR_TRY_ASSIGN(const auto sink, log_.make_sink({}));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
+  const RecordRef record{.key = ByteView(key),
+                         .value = value ? NullableBytes(*value) : NullableBytes(),
+                         .headers = {}};
+  WEIR_TRY(sink->send(topic.handle, PartitionId(0), {&record, 1}));
+  WEIR_TRY(sink->flush().status());
+  if (value) {
+    entries_[key] = *value;
+  } else {
+    entries_.erase(key);
+  }
+  return {};
+}
+
+Result<std::optional<RecordedPlan>> PlanRegistry::plan(const std::string& application_id) const {
+  const auto found = entries_.find("plan/" + application_id);
+  if (found == entries_.end()) {
+    return std::optional<RecordedPlan>();
+  }
+  Result<RecordedPlan> decoded = decode_recorded_plan(found->second);
+  if (!decoded.ok()) {
+    return std::move(decoded).error().with_context(fmt::format(
+        "key {} of topic {} (without this topic, the copy in the state directory is used)",
+        found->first, kPlansTopic));
+  }
+  return std::optional(std::move(decoded).value());
+}
+
+Status PlanRegistry::put_plan(const RecordedPlan& plan) {
+  return put("plan/" + plan.application_id, encode_recorded_plan(plan));
+}
+
+Status PlanRegistry::erase_plan(const std::string& application_id) {
+  return put("plan/" + application_id, std::nullopt);
+}
+
+bool PlanRegistry::has_grown(const TopicDescription& topic) const {
+  const auto found = partitions_min_.find(registry_input_key(topic.name, topic.id));
+  return found != partitions_min_.end() && found->second < topic.partitions;
+}
+
+void PlanRegistry::observe(const RecordedPlan::SourceTopic& topic) {
+  std::int32_t& least =
+      partitions_min_.emplace(registry_input_key(topic.name, topic.id), topic.partitions)
+          .first->second;
+  least = std::min(least, topic.partitions);
+}
+
+void PlanRegistry::observe(const RecordedPlan& plan) {
+  for (const RecordedPlan::SourceTopic& topic : plan.source_topics) {
+    observe(topic);
+  }
+}
+
+Status PlanRegistry::note_input(const RecordedPlan::SourceTopic& topic) {
+  observe(topic);
+  const std::string key = registry_input_key(topic.name, topic.id);
+  RecordedPlan note;
+  note.source_topics.push_back({topic.name, topic.id, partitions_min_.at(key)});
+  return put(key, encode_recorded_plan(note));
+}
+
+bool PlanRegistry::is_moving(const std::string& changelog) const {
+  return entries_.contains("move/" + changelog);
+}
+
+Status PlanRegistry::begin_move(const std::string& changelog) {
+  return put("move/" + changelog, "");
+}
+
+Status PlanRegistry::end_move(const std::string& changelog) {
+  return put("move/" + changelog, std::nullopt);
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,52 @@
+#pragma once
+
+#include "operators/plan/recorded_plan.h"
+
+#include <weir/runtime/backend.h>
+
+#include <map>
+#include <optional>
+#include <string>
+
+namespace weir::internal {
+
+inline constexpr const char* kPlansTopic = "__weir_plans";
+
+// The compacted topic that describes the state in a log, so that the description outlives a state
+// directory (docs/formats/recorded_plan.md). Writes are durable when ok; the first creates the topic.
+//
+// Threading: confined to one thread at a time.
+class PlanRegistry {
+ public:
+  explicit PlanRegistry(Backend& log) : log_(log) {}
+
+  // Reads the topic. Call it before anything else.
+  Status load();
+
+  // Errors: kCorrupt, kUnsupported.
+  Result<std::optional<RecordedPlan>> plan(const std::string& application_id) const;
+  Status put_plan(const RecordedPlan& plan);
+  Status erase_plan(const std::string& application_id);
+
+  // Whether a plan or note_input() saw this topic with fewer partitions.
+  bool has_grown(const TopicDescription& topic) const;
+  // Remembers the partition count after the plan that names it is replaced or erased.
+  Status note_input(const RecordedPlan::SourceTopic& topic);
+  // Like note_input() for every input of a plan, but writes nothing.
+  void observe(const RecordedPlan& plan);
+
+  // Whether entries of the changelog were being moved between partitions when a process ended.
+  bool is_moving(const std::string& changelog) const;
+  Status begin_move(const std::string& changelog);
+  Status end_move(const std::string& changelog);
+
+ private:
+  Status put(const std::string& key, const std::optional<std::string>& value);
+  void observe(const RecordedPlan::SourceTopic& topic);
+
+  Backend& log_;
+  std::map<std::string, std::string> entries_;
+  std::map<std::string, std::int32_t> partitions_min_;  // by input key
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,88 @@
+"""Changed programs and inputs, as a user of the tools and the compiler meets them."""
+import json
+import os
+import pathlib
+import shutil
+import subprocess
+
+import support
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SYMBOLS = "ABCDEFGH"
+
+
+class Upgrade(support.Case):
+    def averages(self, price, *arguments, symbols=SYMBOLS, code=0):
+        rows = "".join(f"{symbol},2026-01-02,{price}\n" for symbol in symbols)
+        return self.run_program("averages", "-q", "--quotes", "-", "--until-end", *arguments,
+                                stdin=rows.encode(), code=code).decode().splitlines()
+
+    def test_state_follows_a_grown_input(self):
+        self.averages(10)
+        self.weir("topic", "alter", "quotes", "--partitions", "3", "--force")
+        self.assertEqual(self.averages(20), [f"{symbol}\t15\t2" for symbol in SYMBOLS])
+        self.assertEqual(len(self.weir("state", "scan", "averages", "means").splitlines()), len(SYMBOLS))
+
+    def test_state_is_decoded_and_escaped(self):
+        self.averages(10, symbols=["A", "B\x1b"])
+        mean = f"[0,0,{10 * 10**18},1]"
+        self.assertEqual(self.weir("state", "scan", "averages", "means").decode(), f"A\t{mean}\nB\\x1b\t{mean}\n")
+        value = json.loads(self.weir("state", "get", "averages", "means", "A", "-o", "json"))["value"]
+        self.assertEqual(value, {"hex": f"01{10 * 10**18:048x}{1:016x}", "decoded": json.loads(mean)})
+
+    def test_the_proposed_reset_works_without_a_state_directory(self):
+        self.word_count("--text", "-", "--application-id", "app", stdin=b"a b a\n")
+        shutil.rmtree(os.path.join(self.data, "state"))
+        described = json.loads(self.weir("app", "describe", "app", "-o", "json"))
+        self.assertEqual({row["lag"] for row in described["committedOffsets"]}, {0})
+        self.averages(10, "--application-id", "app", symbols="", code=2)
+        self.assertIn("store counts: the program no longer uses this state", self.stderr)
+        self.assertIn("`weir app reset app --execute`", self.stderr)
+        self.weir("app", "reset", "app", "--execute")
+        self.assertEqual(self.averages(10, "--application-id", "app", symbols="A"), ["A\t10\t1"])
+
+
+class SerdeCompilation(support.Case):
+    def compile(self, source):
+        compiler = next(filter(shutil.which, (os.environ.get("CXX", "c++"), "g++", "clang++")))
+        includes = [f"-I{ROOT / part / 'include'}" for part in ("runtime", "state", "operators")]
+        return subprocess.run([compiler, "-std=c++20", "-fsyntax-only", *includes, "-xc++", "-"], input=source,
+                              capture_output=True, text=True, check=False, env={**os.environ, "LC_ALL": "C"}).stderr
+
+    def test_each_missing_serde_is_one_error_that_names_the_type(self):
+        types = ["InTopic", "InStore", "InLanes", "InGroup", "InRepartition"]
+        messages = self.compile("".join(f"struct {name} {{}};" for name in types) + """
+            #include <weir/operators/stream_builder.h>
+            weir::Topic<int, InTopic> topic;
+            weir::KvStore<InStore, int> store;
+            weir::Lanes<int, int, InLanes> lanes;
+            void f(weir::Stream<int, InGroup> s) { s.group_by_key(); }
+            void g(weir::Stream<int, InRepartition> s) { s.repartition(); }
+        """)
+        self.assertEqual(sum("error" in line and "Serde<T> is missing" in line for line in messages.splitlines()),
+                         len(types), messages)
+        self.assertLess(len(messages.splitlines()), 25 * len(types), messages)
+        for name in types:
+            self.assertIn(name, messages)
+
+    def test_own_serdes_for_standard_types_take_precedence(self):
+        self.assertEqual(self.compile("""
+            #include <weir/operators/stream_builder.h>
+            #include <weir/state/aggregate_serde.h>
+            template <class T> struct Own {
+              static constexpr std::string_view kName = "own";
+              static void write(const T&, std::string&);
+              static weir::Result<T> read(weir::ByteView);
+            };
+            using Time = std::chrono::system_clock::time_point;
+            struct Early { bool flag; std::vector<int> numbers; };
+            weir::Topic<int, Early> early;
+            template <> struct weir::Serde<bool> : Own<bool> {};
+            template <> struct weir::Serde<Time> : Own<Time> {};
+            template <> struct weir::Serde<std::uint64_t> : Own<std::uint64_t> {};
+            template <class T> struct weir::Serde<std::vector<T>> : Own<std::vector<T>> {};
+            template <class A, class B> struct weir::Serde<std::map<A, B>> : Own<std::map<A, B>> {};
+            template <class A, class B> struct weir::Serde<std::pair<A, B>> : Own<std::pair<A, B>> {};
+            template <class... T> constexpr bool kOwn = ((weir::Serde<T>::kName == "own") && ...);
+            static_assert(kOwn<bool, Time, std::uint64_t, std::vector<int>, std::map<int, int>, std::pair<int, int>>);
+        """), "")
