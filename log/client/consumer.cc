@@ -34,7 +34,7 @@ std::size_t ConsumerRecords::count() const {
 Result<std::unique_ptr<Consumer>> Consumer::open(Backend& backend, ConsumerOptions options) {
   WEIR_TRY_ASSIGN(const OffsetReset reset, OffsetReset::parse(options.auto_offset_reset));
   if (options.poll_records_max == 0) {
-    return Error(Errc::kInvalidConfig, "max.poll.records is 0; a poll gives at least one record");
+    return Error(Errc::kInvalidConfig, "max.poll.records is 0; set it to at least 1");
   }
   SourceOptions source_options;
   source_options.poll_bytes_max = options.poll_bytes_max;
@@ -101,6 +101,16 @@ Status Consumer::assign(const std::vector<TopicPartition>& partitions) {
   return fetches_->assign(partitions);
 }
 
+Status Consumer::assign_topic(const std::string& topic) {
+  WEIR_TRY_ASSIGN(const TopicDescription description, backend_.admin().describe_topic(topic));
+  std::vector<TopicPartition> partitions;
+  partitions.reserve(static_cast<std::size_t>(description.partitions));
+  for (std::int32_t i = 0; i < description.partitions; ++i) {
+    partitions.push_back({topic, PartitionId(i)});
+  }
+  return assign(partitions);
+}
+
 Status Consumer::subscribe(std::vector<std::string> topics, GroupListener* listener) {
   WEIR_TRY(check_group("subscribe"));
   if (topics.empty()) {
@@ -163,7 +173,7 @@ std::vector<TopicPartition> Consumer::assignment() const {
 }
 
 Result<GroupMetadata> Consumer::group_metadata() const {
-  WEIR_TRY(check_group("tell its membership"));
+  WEIR_TRY(check_group("provide group metadata"));
   return group_->metadata();
 }
 
@@ -197,7 +207,7 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
   WEIR_TRY(check_open());
   if (!membership_ && fetches_->all().empty()) {
     return Error(Errc::kInvalidArgument,
-                 "the consumer reads nothing; assign() partitions or subscribe() to topics");
+                 "the consumer has no partitions; assign() partitions or subscribe() to topics");
   }
   if (commits_) {
     commits_->run_callbacks();
@@ -232,6 +242,46 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
       return ConsumerRecords();
     }
   }
+}
+
+Status Consumer::poll_each(
+    Duration timeout, const std::function<Status(const TopicPartition&, const RecordView&)>& take) {
+  WEIR_TRY(take_rejection());
+  WEIR_TRY_ASSIGN(const ConsumerRecords records, poll(timeout));
+  bool took_any = false;
+  for (const ConsumerBatch& batch : records.batches()) {
+    if (rejected_.contains(*batch.partition)) {
+      continue;
+    }
+    for (const RecordView& record : batch.records) {
+      const Status taken = take(*batch.partition, record);
+      if (!taken.ok()) {
+        const std::uint32_t index = *fetches_->find(*batch.partition);
+        WEIR_TRY(fetches_->seek(index, record.offset, batch.leader_epoch));
+        fetches_->at(index).topic_id = batch.block->topic_id;
+        fetches_->at(index).failure =
+            Error(taken.error().code(),
+                  fmt::format("{}; to skip the record, seek to offset {}", taken.error().message(),
+                              record.offset.next().value()));
+        rejected_.insert(*batch.partition);
+        break;
+      }
+      took_any = true;
+    }
+  }
+  return took_any ? Status() : take_rejection();
+}
+
+// poll() repeats a partition's failure only when it has no records, which on a busy topic is never.
+Status Consumer::take_rejection() {
+  while (!rejected_.empty()) {
+    const std::optional<std::uint32_t> index = fetches_->find(*rejected_.begin());
+    rejected_.erase(rejected_.begin());
+    if (index && !fetches_->at(*index).paused) {
+      WEIR_TRY(fetches_->at(*index).failure);
+    }
+  }
+  return {};
 }
 
 Result<bool> Consumer::fetch(Duration timeout) {

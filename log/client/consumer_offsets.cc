@@ -4,6 +4,7 @@
 #include "log/client/offset_reset.h"
 
 #include <weir/log/consumer.h>
+#include <weir/log/lag.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -137,7 +138,8 @@ Result<Offset> Consumer::position(const TopicPartition& partition) {
 Result<std::int64_t> Consumer::current_lag(const TopicPartition& partition) {
   WEIR_TRY_ASSIGN(const Offset at, position(partition));
   WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
-  return std::max<std::int64_t>(0, end_of(log, options_.isolation_level).value() - at.value());
+  return std::max<std::int64_t>(
+      0, end_of(log, options_.isolation_level).value() - std::max(at, log.log_start).value());
 }
 
 Result<std::optional<std::int64_t>> Consumer::committed_lag(const TopicPartition& partition) {
@@ -146,8 +148,9 @@ Result<std::optional<std::int64_t>> Consumer::committed_lag(const TopicPartition
   if (!at) {
     return std::optional<std::int64_t>();
   }
-  return std::optional(std::max<std::int64_t>(
-      0, end_of(log, options_.isolation_level).value() - at->offset.value()));
+  WEIR_TRY_ASSIGN(const std::int64_t lag, lag_between(backend_, partition, at->offset,
+                                                      end_of(log, options_.isolation_level)));
+  return std::optional(lag);
 }
 
 Result<std::map<TopicPartition, Offset>> Consumer::beginning_offsets(
@@ -204,8 +207,8 @@ Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> Consumer::of
   for (const auto& [partition, time] : times) {
     if (time < 0) {
       return Error(Errc::kInvalidArgument,
-                   fmt::format("time {} asked of {} is negative; it is milliseconds since 1970",
-                               time, partition.to_string()));
+                   fmt::format("timestamp {} for {} is negative; use milliseconds since 1970", time,
+                               partition.to_string()));
     }
     WEIR_TRY_ASSIGN(found[partition], offset_for_time(*reader, partition, time));
   }
@@ -220,7 +223,7 @@ Status Consumer::check_topic(const TopicPartition& partition, const Uuid& read_i
   WEIR_TRY_ASSIGN(const TopicDescription now, backend_.admin().describe_topic(partition.topic));
   if (now.id != read_id) {
     return Error(Errc::kUnknownTopic,
-                 fmt::format("topic {} was deleted and made again since {} was read; seek, then "
+                 fmt::format("topic {} was deleted and recreated since {} was read; seek, then "
                              "commit",
                              partition.topic, partition.to_string()));
   }
@@ -276,7 +279,7 @@ void Consumer::auto_commit_if_due() {
         if (result.ok()) {
           note_committed(done);
         } else {
-          WEIR_WARN("automatic commit failed and is tried again group={} error=\"{}\"",
+          WEIR_WARN("automatic commit failed and will be retried group={} error=\"{}\"",
                     options_.group_id, result.error().to_string());
         }
       });

@@ -50,14 +50,14 @@ using P = Property<ConsumerSettings>;
 const std::array kProperties{
     P{.name = "group.id",
       .member = &ConsumerSettings::group_id,
-      .doc = "Group of the committed offsets."},
+      .doc = "Consumer group whose offsets are read and committed."},
     P{.name = "auto.offset.reset",
       .member = &ConsumerSettings::auto_offset_reset,
       .doc = "Where to start without a committed offset: earliest, latest, none, "
              "by_duration:PnDTnHnMn.nS."},
     P{.name = "enable.auto.commit",
       .member = &ConsumerSettings::enable_auto_commit,
-      .doc = "Commit what poll() gave when it is called again, and at close."},
+      .doc = "Commit polled records periodically and on close."},
     P{.name = "auto.commit.interval.ms",
       .member = &ConsumerSettings::auto_commit_interval_ms,
       .min = 0,
@@ -67,7 +67,7 @@ const std::array kProperties{
       .member = &ConsumerSettings::max_poll_records,
       .min = 1,
       .max = INT32_MAX,
-      .doc = "Records that one poll returns at most."},
+      .doc = "Maximum number of records returned by one poll."},
     P{.name = "isolation.level",
       .member = &ConsumerSettings::isolation_level,
       .one_of = "read_uncommitted,read_committed",
@@ -76,35 +76,35 @@ const std::array kProperties{
       .member = &ConsumerSettings::fetch_max_bytes,
       .min = 1,
       .max = INT32_MAX,
-      .doc = "Bytes that one fetch returns at most, about."},
+      .doc = "Approximate maximum size of one fetch."},
     P{.name = "max.partition.fetch.bytes",
       .member = &ConsumerSettings::max_partition_fetch_bytes,
       .min = 1,
       .max = INT32_MAX,
-      .doc = "The same for one partition."},
+      .doc = "Approximate maximum size of one fetch per partition."},
     P{.name = "check.crcs",
       .member = &ConsumerSettings::check_crcs,
       .doc = "Verify batches read from disk."},
     P{.name = "partition.assignment.strategy",
       .member = &ConsumerSettings::assignors,
-      .doc = "How a group shares out partitions, the best first: range, roundrobin, "
+      .doc = "Partition assignors in order of preference: range, roundrobin, "
              "cooperative-sticky."},
     P{.name = "group.instance.id",
       .member = &ConsumerSettings::instance_id,
-      .doc = "Makes it a static member, which keeps its partitions over a restart."},
+      .doc = "Id of a static member, which keeps its partitions across a restart."},
     P{.name = "client.id",
       .member = &ConsumerSettings::client_id,
-      .doc = "Name in the descriptions of groups."},
+      .doc = "Name shown in group descriptions."},
     P{.name = "session.timeout.ms",
       .member = &ConsumerSettings::session_timeout_ms,
       .min = 1,
       .max = INT32_MAX,
-      .doc = "How long a member's place is kept that is not heard of."},
+      .doc = "Time after which an unresponsive member is removed from the group."},
     P{.name = "max.poll.interval.ms",
       .member = &ConsumerSettings::max_poll_interval_ms,
       .min = 1,
       .max = INT32_MAX,
-      .doc = "A member that does not poll for so long loses its partitions."},
+      .doc = "A member that does not poll within this time loses its partitions."},
 };
 
 }  // namespace
@@ -125,10 +125,10 @@ Result<ConsumerOptions> ConsumerOptions::parse(const std::map<std::string, std::
     }
     for (const std::string& name : names) {
       if (!parse_assignment_strategy(name)) {
-        problems.push_back(fmt::format(
-            "partition.assignment.strategy={}: unknown; there are range, roundrobin and "
-            "cooperative-sticky",
-            name));
+        problems.push_back(
+            fmt::format("partition.assignment.strategy={}: unknown; use range, roundrobin or "
+                        "cooperative-sticky",
+                        name));
       }
     }
   }

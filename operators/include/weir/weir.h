@@ -14,3 +14,4 @@
 #include <weir/operators/session.h>
 #include <weir/operators/stream_builder.h>
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/field_codec.h>

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/log/isolation_level.h>
+#include <weir/log/typed_record.h>
 #include <weir/runtime/backend.h>
 
 #include <atomic>
@@ -138,6 +139,11 @@ class Consumer {
   // position and pause. With automatic commit the positions so far are committed first.
   // Errors: kInvalidArgument while subscribed.
   Status assign(const std::vector<TopicPartition>& partitions);
+  // Assigns all current partitions of a Topic<K, V>. Errors also: kUnknownTopic.
+  template <TypedTopic T>
+  Status assign(const T& topic) {
+    return assign_topic(std::string(topic.name));
+  }
   // Joins the group, which shares out every partition of its members' topics, also of topics that
   // are made later; the partitions come with poll(). Who does not poll for max.poll.interval.ms
   // loses them to the others. The listener (null: none) is called from poll(), unsubscribe() and
@@ -149,6 +155,10 @@ class Consumer {
   // session.timeout.ms for its return.
   // Errors: kInvalidArgument (no group.id, or partitions were assigned).
   Status subscribe(std::vector<std::string> topics, GroupListener* listener = nullptr);
+  template <TypedTopic T>
+  Status subscribe(const T& topic, GroupListener* listener = nullptr) {
+    return subscribe(std::vector<std::string>{std::string(topic.name)}, listener);
+  }
   // Ends assign() or subscribe(). With automatic commit the positions are committed first.
   Status unsubscribe();
   std::vector<TopicPartition> assignment() const;
@@ -167,6 +177,20 @@ class Consumer {
   // partition.assignment.strategy in common, session.timeout.ms outside the limits), kLocked
   // (group.max.size), kNoSpace.
   Result<ConsumerRecords> poll(Duration timeout);
+  // poll() that decodes with the serdes of a Topic<K, V>. A record that cannot be decoded is never
+  // skipped or committed: the records before it are returned, the next poll fails, and its
+  // partition stays at that record until seek(). Errors also: those of decode().
+  template <TypedTopic T>
+  Result<std::vector<RecordOf<T>>> poll(const T& topic, Duration timeout) {
+    std::vector<RecordOf<T>> records;
+    const auto take = [&](const TopicPartition& partition, const RecordView& record) -> Status {
+      WEIR_TRY_ASSIGN(RecordOf<T> decoded, log::decode(topic, partition, record));
+      records.push_back(std::move(decoded));
+      return {};
+    };
+    WEIR_TRY(poll_each(timeout, take));
+    return records;
+  }
   // Makes the present or next poll() return at once, with nothing. Thread-safe.
   void wakeup();
 
@@ -183,10 +207,11 @@ class Consumer {
 
   // Errors: kInvalidArgument (not assigned), and as poll() when the position is to be found.
   Result<Offset> position(const TopicPartition& partition);
-  // high watermark - position; never negative (Kafka's currentLag).
+  // All known positions: what commit() would commit. Errors: kUnknownTopic.
+  Result<ConsumerOffsets> positions();
+  // High watermark - position, not counting deleted records (Kafka's currentLag).
   Result<std::int64_t> current_lag(const TopicPartition& partition);
-  // high watermark - committed offset, never negative; nullopt when nothing is committed. What
-  // Kafka's tools call the group's LAG.
+  // The group's lag as defined in <weir/log/lag.h>; nullopt when nothing is committed.
   Result<std::optional<std::int64_t>> committed_lag(const TopicPartition& partition);
 
   // Of any partitions, also unassigned ones. Errors: kUnknownTopic.
@@ -227,6 +252,11 @@ class Consumer {
            std::unique_ptr<RecordSource> source, std::unique_ptr<Group> group);
   Status check_open() const;
   Status check_group(const char* action) const;
+  Status assign_topic(const std::string& topic);
+  // Passes the records of one poll to `take`. A partition stops at the first record it rejects.
+  Status poll_each(Duration timeout,
+                   const std::function<Status(const TopicPartition&, const RecordView&)>& take);
+  Status take_rejection();
   Status poll_group();
   // true: a position was put right, so that another fetch may give records.
   Result<bool> fetch(Duration timeout);
@@ -245,7 +275,6 @@ class Consumer {
                                                             Timestamp time);
 
   Status check_topic(const TopicPartition& partition, const Uuid& read_id);
-  Result<ConsumerOffsets> positions();
   ConsumerOffsets uncommitted();
   void note_committed(const ConsumerOffsets& offsets);
   bool commits_automatically() const;
@@ -264,6 +293,7 @@ class Consumer {
   std::unique_ptr<Fetches> fetches_;
   std::unique_ptr<Membership> membership_;  // null: not subscribed
   std::vector<std::string> topics_;         // subscribed
+  std::set<TopicPartition> rejected_;       // stopped by poll_each() and not yet reported
   MonotonicTime next_auto_commit_{};
   std::atomic<bool> woken_{false};
   bool closed_ = false;

@@ -2,6 +2,7 @@
 
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/backend.h>
+#include <weir/runtime/typed_topic.h>
 
 #include <functional>
 #include <future>
@@ -68,6 +69,35 @@ struct ProducerRecord {
   HeadersView headers;
 };
 
+// The optional parts of a record that is sent to a Topic<K, V>.
+struct SendOptions {
+  std::optional<PartitionId> partition = {};  // nullopt: the partitioner chooses
+  Timestamp timestamp = kNoTimestamp;         // kNoTimestamp: now
+  HeadersView headers = {};
+};
+
+// Serializes typed records. A result borrows from the encoder until its next call.
+class RecordEncoder {
+ public:
+  // `key` is null for a record without a key. Errors: kInvalidRecord (the serde rejects a value).
+  template <TypedTopic T>
+  Result<ProducerRecord> encode(const T& topic, const typename T::Key* key,
+                                const typename T::Value& value, const SendOptions& options) {
+    using weir::internal::FieldCodec;
+    ProducerRecord record{std::string(topic.name), options.partition, {}, {},
+                          options.timestamp,       options.headers};
+    if (key != nullptr) {
+      WEIR_TRY_ASSIGN(record.key, FieldCodec<typename T::Key>::encode(*key, key_));
+    }
+    WEIR_TRY_ASSIGN(record.value, FieldCodec<typename T::Value>::encode(value, value_));
+    return record;
+  }
+
+ private:
+  std::string key_;
+  std::string value_;
+};
+
 // Where a record went.
 struct RecordMetadata {
   TopicPartition partition;
@@ -113,6 +143,33 @@ class Producer {
   Result<Future> send_future(const ProducerRecord& record);
   // Sends its batch at once, without linger.ms, and waits for the answer.
   Result<RecordMetadata> send_sync(const ProducerRecord& record);
+
+  // The same for a Topic<K, V>, whose serdes encode the key and value. An empty std::optional is
+  // sent as null. Errors also: kInvalidRecord (the serde rejects the value).
+  template <TypedTopic T>
+  Status send(const T& topic, const typename T::Key& key, const typename T::Value& value,
+              const SendOptions& options = {}, Callback done = {}) {
+    RecordEncoder encoder;
+    WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
+    return send(record, std::move(done));
+  }
+  template <TypedTopic T>
+  Result<RecordMetadata> send_sync(const T& topic, const typename T::Key& key,
+                                   const typename T::Value& value,
+                                   const SendOptions& options = {}) {
+    RecordEncoder encoder;
+    WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
+    return send_sync(record);
+  }
+  // Sends a record without a key.
+  template <TypedTopic T>
+  Status send_value(const T& topic, const typename T::Value& value, const SendOptions& options = {},
+                    Callback done = {}) {
+    RecordEncoder encoder;
+    WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, nullptr, value, options));
+    return send(record, std::move(done));
+  }
+
   // Waits until everything sent before is answered. Errors: the first of a lost batch since the
   // last flush().
   Status flush();

@@ -51,6 +51,14 @@ class Sender {
   Status send(const ProducerRecord& record, Producer::Callback done = {});
   // The same with a future, which always gets its answer.
   Result<Producer::Future> send_future(const ProducerRecord& record);
+  // send() for a Topic<K, V>, as in Producer.
+  template <TypedTopic T>
+  Status send(const T& topic, const typename T::Key& key, const typename T::Value& value,
+              const SendOptions& options = {}, Producer::Callback done = {}) {
+    RecordEncoder encoder;
+    WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
+    return send(record, std::move(done));
+  }
   // Waits until everything sent before is answered; nothing lingers meanwhile. Errors: the first of
   // a lost record since the last flush().
   Status flush();
