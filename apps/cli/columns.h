@@ -12,8 +12,8 @@ namespace weir::cli {
 class Columns {
  public:
   explicit Columns(std::vector<std::string> heading) { rows_.push_back(std::move(heading)); }
-  // Requires: as many cells as the heading has.
-  void add(std::vector<std::string> row) { rows_.push_back(std::move(row)); }
+  // Escapes control characters. Requires: as many cells as the heading has.
+  void add(std::vector<std::string> row);
   // Nothing when there are no rows.
   void print(Output& out) const;
 

@@ -17,8 +17,8 @@ Result<std::unique_ptr<log::EmbeddedLog>> open_for_reading(const std::string& da
 Result<std::unique_ptr<log::EmbeddedLog>> open_existing(const std::string& data) {
   if (!path_exists(posix_file_system(), join_path(data, "log/meta.properties"))) {
     return Error(Errc::kNotFound,
-                 fmt::format("{} is no Weir data directory (it has no log/meta.properties); name "
-                             "one with --data, or begin one with: weir topic create TOPIC",
+                 fmt::format("{} is not a Weir data directory (it has no log/meta.properties); "
+                             "select one with --data, or create one with: weir topic create TOPIC",
                              data));
   }
   return open_for_writing(data);

@@ -58,4 +58,17 @@ std::string escaped(std::string_view text) {
   return result;
 }
 
+std::string escaped_lines(std::string_view text) {
+  std::string result;
+  for (;;) {
+    const std::size_t end = text.find_first_of("\n\t");
+    result += escaped(text.substr(0, end));
+    if (end == std::string_view::npos) {
+      return result;
+    }
+    result += text[end];
+    text.remove_prefix(end + 1);
+  }
+}
+
 }  // namespace weir::cli

@@ -10,4 +10,7 @@ namespace weir::cli {
 // and invalid UTF-8 become \xNN per byte. Backslashes are kept, so escaping twice changes nothing.
 std::string escaped(std::string_view text);
 
+// The same for a whole message: line feeds and tabs are kept.
+std::string escaped_lines(std::string_view text);
+
 }  // namespace weir::cli

@@ -1,5 +1,6 @@
 #include "apps/cli/exit_codes.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/output.h"
 
 #include <fmt/core.h>
@@ -27,7 +28,11 @@ int exit_code(const Error& error) {
 }
 
 int report(const char* program, const Error& error) {
-  say("{}: {}: {}\n", program, errc_name(error.code()), error.message());
+  // Usage errors list several mistakes, one per line.
+  const bool is_list =
+      error.code() == Errc::kInvalidConfig || error.code() == Errc::kInvalidArgument;
+  say("{}: {}: {}\n", program, errc_name(error.code()),
+      is_list ? error.message() : escaped(error.message()));
   return exit_code(error);
 }
 

@@ -1,5 +1,6 @@
 #include "apps/cli/options.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/unsigned_options.h"
 
@@ -17,25 +18,29 @@
 
 namespace weir::cli {
 
-void add_common_options(CLI::App& app, CommonOptions& options) {
+std::string default_data_directory() {
   const char* from_environment = std::getenv("WEIR_DATA");
-  options.data =
-      from_environment != nullptr && *from_environment != '\0' ? from_environment : "./weir-data";
+  return from_environment != nullptr && *from_environment != '\0' ? from_environment
+                                                                  : "./weir-data";
+}
+
+void add_common_options(CLI::App& app, CommonOptions& options) {
+  options.data = default_data_directory();
   app.add_option("--data", options.data, "Data directory (default $WEIR_DATA, else ./weir-data)")
       ->type_name("DIR")
       ->check(CLI::Validator(
           [](const std::string& folder) {
-            return folder.empty() ? "it is empty; name a folder" : std::string();
+            return folder.empty() ? "the path is empty; specify a directory" : std::string();
           },
           ""));
   app.add_option("-o,--output-format", options.format,
-                 "Output: text, or json with one object a line")
+                 "Output format; json prints one object per line")
       ->type_name("text|json")
       ->transform(CLI::CheckedTransformer(std::map<std::string, Format>{{"text", Format::kText},
                                                                         {"json", Format::kJson}})
                       .description(""));
-  app.add_flag("-v,--verbose", options.verbose, "Say more on stderr");
-  app.add_flag("-q,--quiet", options.quiet, "Only errors on stderr");
+  app.add_flag("-v,--verbose", options.verbose, "Also print informational and debug log messages");
+  app.add_flag("-q,--quiet", options.quiet, "Print only errors on stderr");
   app.fallthrough();
 }
 
@@ -78,9 +83,9 @@ std::string unknown_command_message(CLI::App& app, int argc, char** argv) {
     }
     const std::vector<std::string_view> candidates(names.begin(), names.end());
     const std::string nearest = nearest_name(argument, candidates);
-    return fmt::format("{}: unknown command '{}'{}; see {} --help\n", app.get_name(), argument,
-                       nearest.empty() ? "" : fmt::format(", did you mean {}?", nearest),
-                       full_name(*at));
+    return fmt::format(
+        "{}: unknown command '{}'{}; see {} --help\n", app.get_name(), escaped(argument),
+        nearest.empty() ? "" : fmt::format(", did you mean {}?", nearest), full_name(*at));
   }
   return {};
 }
@@ -91,7 +96,8 @@ std::string failure_message(const CLI::App* app, const CLI::Error& error) {
   while (!at->get_subcommands().empty()) {
     at = at->get_subcommands().front();
   }
-  return fmt::format("{}: {}; see {} --help\n", app->get_name(), error.what(), full_name(*at));
+  return fmt::format("{}: {}; see {} --help\n", app->get_name(), escaped(error.what()),
+                     full_name(*at));
 }
 
 }  // namespace
@@ -115,7 +121,7 @@ bool parse(CLI::App& app, int argc, char** argv, CommonOptions& options, int* ex
   }
   set_log_level(options.verbose ? LogLevel::kDebug
                 : options.quiet ? LogLevel::kError
-                                : LogLevel::kInfo);
+                                : LogLevel::kWarn);
   return true;
 }
 

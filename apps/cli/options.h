@@ -22,6 +22,8 @@ struct CommonOptions {
   bool quiet = false;
 };
 
+// $WEIR_DATA, else ./weir-data.
+std::string default_data_directory();
 // Adds --data, -o, -v and -q.
 void add_common_options(CLI::App& app, CommonOptions& options);
 // Parses; true to go on, else *exit_code is what the program returns (help 0, mistakes 2).

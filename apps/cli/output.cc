@@ -1,9 +1,11 @@
 #include "apps/cli/output.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/program.h"
 #include "apps/cli/terminal.h"
 
 #include <cerrno>
+#include <poll.h>
 #include <unistd.h>
 
 namespace weir::cli {
@@ -21,8 +23,19 @@ bool Output::flush() {
   return !broken_;
 }
 
+void Output::check_reader() {
+  pollfd out{.fd = STDOUT_FILENO, .events = 0, .revents = 0};  // errors are always reported
+  broken_ = broken_ || ::poll(&out, 1, 0) > 0;
+}
+
 void say_text(std::string_view text) {
-  write_above(STDERR_FILENO, text);
+  if (!text.empty()) {
+    write_above(STDERR_FILENO, escaped_lines(text));
+  }
+}
+
+std::string count_with_noun(std::uint64_t count, std::string_view noun) {
+  return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
 }
 
 bool stdout_is_terminal() {

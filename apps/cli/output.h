@@ -2,6 +2,7 @@
 
 #include <fmt/core.h>
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -33,6 +34,8 @@ class Output {
   // wanted, and the program ends quietly, as tools do.
   bool flush();
   bool broken() const { return broken_; }
+  // Detects a closed pipe without writing to it.
+  void check_reader();
 
  private:
   static constexpr std::size_t kBufferBytes = 64U << 10U;
@@ -40,13 +43,16 @@ class Output {
   bool broken_ = false;
 };
 
-// Writes a message to stderr. One that cannot be written is lost: it must not stop the work that it
-// is about. Threading: any thread.
+// Writes a message to stderr, with control characters other than line feed and tab escaped. Write
+// errors are ignored. Threading: any thread.
 void say_text(std::string_view text);
 template <class... Args>
 void say(fmt::format_string<Args...> format, Args&&... args) {
   say_text(fmt::format(format, std::forward<Args>(args)...));
 }
+
+// "1 record", "2 records".
+std::string count_with_noun(std::uint64_t count, std::string_view noun);
 
 bool stdout_is_terminal();
 bool stderr_is_terminal();

@@ -1,8 +1,11 @@
 #include "apps/cli/program.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/output.h"
 #include "apps/cli/terminal.h"
+
+#include <weir/runtime/logger.h>
 
 #include <atomic>
 #include <cerrno>
@@ -27,11 +30,18 @@ void keep_standard_descriptors() {
   }
 }
 
+// Log messages quote keys and group ids.
+void escape_log_messages() {
+  set_log_sink([next = set_log_sink(nullptr)](LogLevel level, std::string_view line) {
+    next(level, escaped_lines(line));
+  });
+}
+
 }  // namespace
 
 void fail_for_stdout(int error) {
   if (!g_stdout_failed.exchange(true)) {
-    say("{}: stdout cannot be written, what was printed is not whole: {}\n", g_program,
+    say("{}: stdout cannot be written, so the output is incomplete: {}\n", g_program,
         std::generic_category().message(error));
   }
 }
@@ -40,6 +50,7 @@ int run_program(const char* name, int argc, char** argv, int (*run)(int, char**)
   g_program = name;
   keep_standard_descriptors();
   put_log_lines_above();
+  escape_log_messages();
   const int code = run(argc, argv);
   if (!std::cout.flush()) {  // where --help goes
     fail_for_stdout(errno);

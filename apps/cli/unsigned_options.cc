@@ -10,7 +10,7 @@ namespace weir::cli {
 void refuse_negatives(CLI::App& app) {
   const CLI::Validator not_negative(
       [](const std::string& text) {
-        return text.starts_with('-') ? fmt::format("{} is negative; give 0 or more", text)
+        return text.starts_with('-') ? fmt::format("{} is negative; use 0 or more", text)
                                      : std::string();
       },
       "");
