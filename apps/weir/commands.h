@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-// One function a command; each returns the exit code. The options are what main.cc parsed.
+// One function a command; each returns the exit code. Flags are defined in define_*.cc.
 
 namespace weir::cli {
 
@@ -20,12 +20,19 @@ struct TopicCreateOptions {
   std::string name;
   std::int32_t partitions = 1;
   std::vector<std::string> config;  // "k=v"
+  bool if_not_exists = false;
 };
 int topic_create(const CommonOptions& common, const TopicCreateOptions& options);
 int topic_list(const CommonOptions& common);
 // Every topic when `name` is empty.
 int topic_describe(const CommonOptions& common, const std::string& name);
-int topic_delete(const CommonOptions& common, const std::string& name);
+
+struct TopicDeleteOptions {
+  std::string name;
+  bool if_exists = false;
+  bool yes = false;
+};
+int topic_delete(const CommonOptions& common, const TopicDeleteOptions& options);
 
 struct TopicAlterOptions {
   std::string name;
@@ -48,13 +55,16 @@ struct ProduceOptions {
   std::string topic;
   bool parse_key = false;
   bool parse_partition = false;
-  std::string key_separator = "\t";
+  std::optional<std::string> key_separator;
   std::optional<std::string> null_marker;
   std::vector<std::string> headers;  // "name=value", of every record
   std::optional<std::int32_t> partition;
   std::optional<std::string> acks;
   std::optional<std::string> compression;
   std::vector<std::string> config;  // producer settings, "k=v"
+  std::string file = "-";
+  std::string input_format = "text";
+  std::optional<std::string> timestamp;
 };
 int produce(const CommonOptions& common, const ProduceOptions& options);
 
@@ -67,8 +77,11 @@ struct ConsumeOptions {
   std::string group;  // empty: none, nothing is committed
   std::optional<std::uint64_t> max_messages;
   bool follow = false;
-  std::string isolation_level = "read_uncommitted";
+  std::optional<std::string> isolation_level;
   RecordFormat format;
+  bool from_beginning = false;
+  std::optional<std::uint64_t> last;
+  std::vector<std::string> config;  // consumer settings, "k=v"
 };
 int consume(const CommonOptions& common, const ConsumeOptions& options);
 
@@ -85,10 +98,10 @@ int replay(const CommonOptions& common, const ReplayOptions& options);
 
 int group_list(const CommonOptions& common);
 struct GroupDescribeOptions {
+  std::string group;
   bool members = false;  // state and members instead of offsets
 };
-int group_describe(const CommonOptions& common, const std::string& group,
-                   const GroupDescribeOptions& options);
+int group_describe(const CommonOptions& common, const GroupDescribeOptions& options);
 int group_delete(const CommonOptions& common, const std::string& group);
 struct GroupResetOptions {
   std::string group;

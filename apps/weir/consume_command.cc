@@ -1,6 +1,7 @@
-#include "apps/cli/iso_time.h"
+#include "apps/cli/exit_codes.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/consume_plan.h"
 #include "apps/weir/group_offsets.h"
 
 #include <weir/log/consumer.h>
@@ -15,178 +16,114 @@
 namespace weir::cli {
 namespace {
 
-constexpr auto kCommitInterval = std::chrono::seconds(5);
+// How often an idle follower checks its topic and its output.
+constexpr Duration kFollowInterval = std::chrono::milliseconds(200);
 
-struct Range {
-  TopicPartition partition;
-  Offset end;  // as of the start
-};
-
-Status check_start(const TopicDescription& topic, const ConsumeOptions& options) {
-  const int starts = (options.offset ? 1 : 0) + (options.time ? 1 : 0) + (options.latest ? 1 : 0);
-  if (starts > 1) {
-    return Error(Errc::kInvalidArgument,
-                 "more than one start is given; choose one of --offset, --time and --latest");
-  }
-  if (options.offset && *options.offset < 0) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("--offset {} is negative; offsets count from 0", *options.offset));
-  }
-  if (options.offset && !options.partition && topic.partitions > 1) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("--offset needs --partition: topic {} has {} partitions", topic.name,
-                             topic.partitions));
-  }
-  return {};
-}
-
-bool reads_committed(const ConsumeOptions& options) {
-  return options.isolation_level == "read_committed";
-}
-
-// What to read, checked: partitions of the topic, positions inside the log. A partition that cannot
-// be opened is left out; `failure` is the first one's. An error when there is no other.
-Result<std::vector<Range>> plan_ranges(Admin& admin, const ConsumeOptions& options,
-                                       Status& failure) {
-  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(options.topic));
-  WEIR_TRY(check_start(topic, options));
-  std::vector<std::int32_t> only;
-  if (options.partition) {
-    only.push_back(*options.partition);
-  }
-  WEIR_TRY_ASSIGN(const std::vector<TopicPartition> partitions,
-                  partitions_of(admin, topic.name, only));
-  std::vector<Range> ranges;
-  for (const TopicPartition& partition : partitions) {
-    const Result<PartitionOffsets> at = admin.offsets(partition);
-    if (!at.ok()) {
-      if (failure.ok()) {
-        failure = at.status();
-      }
-      continue;
-    }
-    if (options.offset &&
-        (*options.offset < at->log_start.value() || *options.offset > at->high_watermark.value())) {
-      return Error(
-          Errc::kOffsetOutOfRange,
-          fmt::format("offset {} is outside {}, which holds {} to {}", *options.offset,
-                      partition.to_string(), at->log_start.value(), at->high_watermark.value()));
-    }
-    ranges.push_back({partition, reads_committed(options) ? at->last_stable : at->high_watermark});
-  }
-  if (ranges.empty() && !failure.ok()) {
-    return failure.error();
-  }
-  return ranges;
-}
-
-class Run {
+// Prints the records of a plan and commits what reached stdout.
+// Threading: confined to its owner; the signal thread only sets stop_.
+class ConsumeRun final : private GroupListener {
  public:
-  Run(const CommonOptions& common, const ConsumeOptions& options)
-      : common_(common), options_(options) {}
+  ConsumeRun(const CommonOptions& common, const ConsumeOptions& options,
+             const log::ConsumerOptions& settings, log::EmbeddedLog& log)
+      : common_(common),
+        options_(options),
+        settings_(settings),
+        log_(log),
+        may_hint_(common.format == Format::kText && !common.quiet) {}
 
-  Status execute(log::EmbeddedLog& log) {
-    WEIR_TRY_ASSIGN(ranges_, plan_ranges(log.admin(), options_, failure_));
-    if (!options_.group.empty()) {
-      WEIR_TRY(check_group_may_move(log, options_.group));
+  Status execute() {
+    WEIR_TRY_ASSIGN(plan_, plan_consume(log_, options_, settings_));
+    note_failure(plan_.failure);
+    if (!settings_.group_id.empty()) {
+      WEIR_TRY(check_group_may_move(log_, settings_.group_id));
     }
-    log::ConsumerOptions consumer_options;
-    consumer_options.auto_offset_reset = "earliest";
-    consumer_options.group_id = options_.group;
-    if (reads_committed(options_)) {
-      consumer_options.isolation_level = log::IsolationLevel::kReadCommitted;
-    }
-    consumer_options.auto_commit = false;  // committed is what was printed
-    WEIR_TRY_ASSIGN(consumer_, log::Consumer::open(log, consumer_options));
-    WEIR_TRY(start());
+    log::ConsumerOptions manual = settings_;
+    manual.auto_commit = false;
+    WEIR_TRY_ASSIGN(consumer_, log::Consumer::open(log_, manual));
     const StopSignal signal([this] {
       stop_ = true;
       consumer_->wakeup();
     });
-    Status read = read_all();
-    Status committed = commit();
-    return read.ok() ? committed : read;
+    WEIR_TRY(start());
+    note_failure(read_all());
+    note_failure(commit());
+    note_failure(consumer_->close());
+    return failure_;
   }
 
  private:
+  bool commits() const { return !settings_.group_id.empty() && settings_.auto_commit; }
+  bool has_enough() const { return options_.max_messages && printed_ >= *options_.max_messages; }
+  void note_failure(const Status& status) {
+    if (failure_.ok()) {
+      failure_ = status;
+    }
+  }
+
   Status start() {
+    if (commits() && !plan_.initial_commit.empty()) {
+      WEIR_TRY(consumer_->commit(plan_.initial_commit));
+    }
+    if (options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok()) {
+      return consumer_->subscribe({options_.topic}, this);
+    }
+    return assign_planned();
+  }
+
+  Status assign_planned() {
     std::vector<TopicPartition> partitions;
-    partitions.reserve(ranges_.size());
-    for (const Range& range : ranges_) {
-      partitions.push_back(range.partition);
+    partitions.reserve(plan_.ranges.size());
+    for (const auto& [partition, range] : plan_.ranges) {
+      partitions.push_back(partition);
     }
     WEIR_TRY(consumer_->assign(partitions));
-    if (options_.offset) {
-      return consumer_->seek(partitions.front(), Offset(*options_.offset));
-    }
-    if (options_.latest) {
-      return consumer_->seek_to_end();
-    }
-    if (options_.time) {
-      WEIR_TRY_ASSIGN(const Timestamp time, parse_time(*options_.time));
-      for (const TopicPartition& partition : partitions) {
-        WEIR_TRY(consumer_->seek_to_time(partition, time));
-      }
-    }
+    on_assigned(partitions);
     return {};
   }
 
-  // Damage ends neither the other partitions nor what stands in front of it: the first error is
-  // told when polls give nothing else any more.
+  void on_assigned(std::span<const TopicPartition> partitions) override {
+    for (const TopicPartition& partition : partitions) {
+      if (const auto offset = std::exchange(plan_.ranges[partition].start, std::nullopt)) {
+        note_failure(consumer_->seek(partition, *offset));
+      }
+      // A failure to find the position is reported by poll().
+      if (const Result<Offset> position = consumer_->position(partition); position.ok()) {
+        settled_.try_emplace(partition, *position);
+      }
+    }
+  }
+  void on_revoked(std::span<const TopicPartition> /*partitions*/) override {}
+  void on_lost(std::span<const TopicPartition> /*partitions*/) override {}
+
+  // Damage in one partition does not stop the others: reading ends when polls only fail.
   Status read_all() {
     std::size_t failed_polls = 0;
-    for (;;) {
-      WEIR_TRY_ASSIGN(const bool done, finished());
+    while (!stop_ && !out_.broken() && !has_enough() && failed_polls <= plan_.ranges.size()) {
+      WEIR_TRY_ASSIGN(const bool done, reached_end());
       if (done) {
-        return failure_;
+        break;
       }
-      const Result<log::ConsumerRecords> records = consumer_->poll(std::chrono::seconds(1));
-      if (!records.ok()) {
-        if (failure_.ok()) {
-          failure_ = records.status();
-        }
-        if (++failed_polls > ranges_.size()) {  // each partition fails once
-          return failure_;
-        }
-        continue;
+      const auto records = consumer_->poll(options_.follow ? kFollowInterval : Duration::zero());
+      if (records.ok()) {
+        failed_polls = 0;
+        WEIR_TRY(print(*records));
+      } else {
+        ++failed_polls;
       }
-      failed_polls = 0;
-      WEIR_TRY(print(*records));
+      if (options_.follow) {
+        WEIR_TRY(follow_topic());
+      }
+      note_failure(records.status());
     }
-  }
-
-  Status print(const log::ConsumerRecords& records) {
-    for (const log::ConsumerBatch& batch : records.batches()) {
-      print_batch(batch);
-    }
-    if (!out_.flush()) {
-      printed_offsets_.clear();  // what the reader has seen of them is unknown
-      stop_ = true;
-      return {};
-    }
-    return system_clock().monotonic() >= next_commit_ ? commit() : Status();
-  }
-
-  // Only of what has gone to stdout.
-  Status commit() {
-    next_commit_ = system_clock().monotonic() + kCommitInterval;
-    if (options_.group.empty() || printed_offsets_.empty()) {
-      return {};
-    }
-    WEIR_TRY(consumer_->commit(printed_offsets_));
-    printed_offsets_.clear();
     return {};
   }
 
-  Result<bool> finished() {
-    if (stop_ || (options_.max_messages && printed_ >= *options_.max_messages)) {
-      return true;
-    }
+  Result<bool> reached_end() {
     if (options_.follow) {
       return false;
     }
-    for (const Range& range : ranges_) {
-      WEIR_TRY_ASSIGN(const Offset position, consumer_->position(range.partition));
+    for (const auto& [partition, range] : plan_.ranges) {
+      WEIR_TRY_ASSIGN(const Offset position, consumer_->position(partition));
       if (position < range.end) {
         return false;
       }
@@ -194,40 +131,111 @@ class Run {
     return true;
   }
 
-  void print_batch(const log::ConsumerBatch& batch) {
-    Offset end(INT64_MAX);
-    for (const Range& range : ranges_) {
-      if (!options_.follow && range.partition == *batch.partition) {
-        end = range.end;
-      }
+  // Fails if the topic is gone, and starts reading partitions that were added.
+  Status follow_topic() {
+    const Result<TopicDescription> now = log_.admin().describe_topic(options_.topic);
+    if (!now.ok() && now.error().code() != Errc::kUnknownTopic) {
+      return now.status();
     }
+    if (!now.ok() || now->id != plan_.topic.id) {
+      return Error(
+          Errc::kUnknownTopic,
+          fmt::format("topic {} was deleted {}", options_.topic,
+                      now.ok() ? "and recreated; run the command again to read the new topic"
+                               : "while it was being read"));
+    }
+    if (options_.partition || now->partitions <= plan_.topic.partitions) {
+      return {};
+    }
+    for (std::int32_t i = plan_.topic.partitions; i < now->partitions; ++i) {
+      plan_.ranges.try_emplace({options_.topic, PartitionId(i)}, ConsumePlan::Range{Offset(0), {}});
+    }
+    plan_.topic = *now;
+    if (!common_.quiet) {
+      say("{}: topic {} now has {} partitions; reading all of them\n", kProgram, options_.topic,
+          now->partitions);
+    }
+    return assign_planned();
+  }
+
+  Status print(const log::ConsumerRecords& records) {
+    for (const log::ConsumerBatch& batch : records.batches()) {
+      print_batch(batch);
+    }
+    out_.flush();
+    if (options_.follow && records.empty()) {
+      out_.check_reader();
+    }
+    return system_clock().monotonic() >= next_commit_ ? commit() : Status();
+  }
+
+  void print_batch(const log::ConsumerBatch& batch) {
+    const Offset end = options_.follow ? Offset(INT64_MAX) : plan_.ranges[*batch.partition].end;
     for (const RecordView& record : batch.records) {
-      if (record.offset >= end || (options_.max_messages && printed_ >= *options_.max_messages)) {
+      if (record.offset >= end || has_enough()) {
+        unprinted_.try_emplace(*batch.partition,
+                               CommittedOffset{record.offset, batch.leader_epoch, {}});
         return;
+      }
+      if (may_hint_) {
+        constexpr std::uint64_t kRecordsInspected = 100;
+        may_hint_ = !hint_if_binary(options_.format, record) && printed_ < kRecordsInspected;
       }
       print_record(out_, common_.format, options_.format, *batch.partition, record);
       ++printed_;
-      printed_offsets_[*batch.partition] = {record.offset.next(), batch.leader_epoch, {}};
     }
+  }
+
+  // Commits positions rather than printed offsets, to move past trailing markers and gaps. After a
+  // broken pipe it is unknown what the reader saw, so nothing more is committed.
+  Status commit() {
+    next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
+    if (!commits() || out_.broken()) {
+      return {};
+    }
+    WEIR_TRY_ASSIGN(log::ConsumerOffsets offsets, consumer_->positions());
+    for (const auto& [partition, first] : unprinted_) {
+      offsets[partition] = first;
+    }
+    std::erase_if(offsets, [this](const auto& entry) {
+      const auto known = settled_.find(entry.first);
+      return known != settled_.end() && known->second == entry.second.offset;
+    });
+    if (!offsets.empty()) {
+      WEIR_TRY(consumer_->commit(offsets));
+    }
+    for (const auto& [partition, committed] : offsets) {
+      settled_[partition] = committed.offset;
+    }
+    return {};
   }
 
   const CommonOptions& common_;
   const ConsumeOptions& options_;
-  std::vector<Range> ranges_;
+  const log::ConsumerOptions& settings_;
+  log::EmbeddedLog& log_;
+  bool may_hint_;
+  ConsumePlan plan_;
   Status failure_;  // the first one
   std::unique_ptr<log::Consumer> consumer_;
   Output out_;
   std::uint64_t printed_ = 0;
-  log::ConsumerOffsets printed_offsets_;  // behind what was printed since the last commit
-  MonotonicTime next_commit_ = system_clock().monotonic() + kCommitInterval;
+  log::ConsumerOffsets unprinted_;            // the first record that was polled but not printed
+  std::map<TopicPartition, Offset> settled_;  // the start position, then the last commit
+  MonotonicTime next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
   std::atomic<bool> stop_{false};
 };
 
 }  // namespace
 
 int consume(const CommonOptions& common, const ConsumeOptions& options) {
-  return with_log(common, options.group.empty() ? Access::kRead : Access::kWrite,
-                  [&](log::EmbeddedLog& log) { return Run(common, options).execute(log); });
+  const Result<log::ConsumerOptions> settings = consumer_options_of(options);
+  if (!settings.ok()) {
+    return report(kProgram, settings.error());
+  }
+  return with_log(
+      common, settings->group_id.empty() ? Access::kRead : Access::kWrite,
+      [&](log::EmbeddedLog& log) { return ConsumeRun(common, options, *settings, log).execute(); });
 }
 
 }  // namespace weir::cli

@@ -1,4 +1,5 @@
 #include "apps/cli/columns.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/weir/commands.h"
@@ -17,7 +18,7 @@ DeadLetterFilter filter_of(const DlqOptions& options) {
 }
 
 std::string printable(std::string_view bytes) {
-  return is_utf8(bytes) ? std::string(bytes) : "0x" + hex_text(bytes);
+  return is_utf8(bytes) ? escaped(bytes) : "0x" + hex_text(bytes);
 }
 
 std::string session_text(const StoredDeadLetter& letter) {
@@ -69,7 +70,7 @@ Status show(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions
   }));
   if (!is_found) {
     return Error(Errc::kNotFound,
-                 fmt::format("{} has no letter {} in partition {}; `weir dlq list {}` has them",
+                 fmt::format("{} has no record at offset {} in partition {}; see weir dlq list {}",
                              options.topic, options.offset, options.partition, options.topic));
   }
   return {};
@@ -101,40 +102,39 @@ Status redrive(log::EmbeddedLog& log, const CommonOptions& common, const DlqOpti
   // Letters that went and are not yet noted as gone would go twice: it comes to its end.
   std::optional<StopSignal> signal;
   if (options.execute) {
-    signal.emplace([] {
-      say("{}: the letters that are left are still sent; another signal ends it at once\n",
-          kProgram);
-    });
+    signal.emplace(
+        [] { say("{}: finishing the redrive; interrupt again to exit immediately\n", kProgram); });
   }
   Output out;
   const RedriveOptions redriving{.topic = options.topic,
                                  .filter = filter_of(options),
                                  .redrives_max = options.redrives_max,
                                  .executes = options.execute};
-  WEIR_TRY_ASSIGN(const RedriveResult result,
-                  redrive_dead_letters(
-                      log, redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
-                        if (!held.empty()) {
-                          say("{}: letter {} of partition {} stays (session {}): {}\n", kProgram,
-                              letter.record.offset.value(), letter.partition.partition.value(),
-                              session_text(letter), held);
-                        }
-                      }));
+  WEIR_TRY_ASSIGN(
+      const RedriveResult result,
+      redrive_dead_letters(
+          log, redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
+            if (!held.empty()) {
+              say("{}: the record at offset {} of partition {} is held back (session {}): {}\n",
+                  kProgram, letter.record.offset.value(), letter.partition.partition.value(),
+                  session_text(letter), held);
+            }
+          }));
   if (common.format == Format::kJson) {
     out.line(fmt::format(R"({{"topic":{},"redriven":{},"already":{},"held":{},"executed":{}}})",
                          json_string(options.topic), result.redriven, result.already, result.held,
                          options.execute));
     return {};
   }
-  out.line(fmt::format("{} {}, {} were before, {} stay", result.redriven,
-                       options.execute ? "letters were sent back" : "letters would be sent back",
-                       result.already, result.held));
+  out.line(fmt::format(
+      "{} {}, {} already redriven, {} held back", count_with_noun(result.redriven, "record"),
+      options.execute ? "redriven" : "would be redriven", result.already, result.held));
   if (!options.execute) {
-    out.line("Nothing was changed; --execute does it.");
+    out.line("Nothing was changed; add --execute to redrive.");
   }
   if (!common.quiet && result.redriven > 0) {
-    say("{}: a letter comes behind records of its session that were handled meanwhile, "
-        "unless the session was in quarantine\n",
+    say("{}: redriven records are processed after any newer records of their session, unless the "
+        "session was quarantined\n",
         kProgram);
   }
   return {};

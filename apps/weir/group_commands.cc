@@ -1,31 +1,67 @@
 #include "apps/cli/columns.h"
 #include "apps/cli/data_directory.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/group_offsets.h"
 #include "apps/weir/offset_moves.h"
 
+#include <weir/log/lag.h>
 #include <weir/operators/application_state.h>
+#include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 
 namespace weir::cli {
+namespace {
 
-std::int64_t GroupLag::lag() const {
-  return std::max<std::int64_t>(0, end.value() - committed.offset.value());
+// Decodes the metadata that pipelines and session processors commit; other text is unchanged.
+std::string metadata_text(const std::string& text) {
+  const Result<CommitMetadata> metadata = decode_commit_metadata(text);
+  if (!metadata.ok()) {
+    return text;
+  }
+  std::vector<std::string> parts;
+  if (metadata->partition_time != kNoTimestamp) {
+    parts.push_back(fmt::format("partition-time={}", metadata->partition_time));
+  }
+  for (const auto& [name, value] : metadata->processors) {
+    parts.push_back(fmt::format("{}={}", name, value));
+  }
+  if (!metadata->lane_map.empty()) {
+    parts.push_back(fmt::format("lane-map-bytes={}", metadata->lane_map.size()));
+  }
+  for (const auto& [offset, count] : metadata->crashes) {
+    parts.push_back(fmt::format("crashes-at-{}={}", offset.value(), count));
+  }
+  return fmt::format("{}", fmt::join(parts, ","));
 }
+
+}  // namespace
 
 Result<std::vector<GroupLag>> group_lags(Admin& admin, const std::string& group) {
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets, admin.group_offsets(group));
   std::vector<GroupLag> lags;
   for (const auto& [partition, committed] : offsets) {
     WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets(partition));
-    lags.push_back({partition, committed, at.high_watermark});
+    lags.push_back(
+        {partition, committed, at.high_watermark,
+         std::max<std::int64_t>(0, at.high_watermark.value() - committed.offset.value())});
+  }
+  return lags;
+}
+
+Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& group) {
+  WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(backend.admin(), group));
+  for (GroupLag& one : lags) {
+    WEIR_TRY_ASSIGN(one.lag,
+                    log::lag_between(backend, one.partition, one.committed.offset, one.end));
   }
   return lags;
 }
@@ -36,7 +72,7 @@ void print_group_lags(Output& out, const std::string& group, const std::vector<G
   for (const GroupLag& one : lags) {
     columns.add({group, one.partition.topic, std::to_string(one.partition.partition.value()),
                  std::to_string(one.committed.offset.value()), std::to_string(one.end.value()),
-                 std::to_string(one.lag()), one.committed.metadata});
+                 std::to_string(one.lag), metadata_text(one.committed.metadata)});
   }
   columns.print(out);
 }
@@ -46,7 +82,7 @@ std::string group_lag_json(const std::string& group, const GroupLag& one) {
       R"({{"group":{},"topic":{},"partition":{},"currentOffset":{},"logEndOffset":{},"lag":{},)"
       R"("leaderEpoch":{},"metadata":{}}})",
       json_string(group), json_string(one.partition.topic), one.partition.partition.value(),
-      one.committed.offset.value(), one.end.value(), one.lag(), one.committed.leader_epoch.value(),
+      one.committed.offset.value(), one.end.value(), one.lag, one.committed.leader_epoch.value(),
       json_string(one.committed.metadata));
 }
 
@@ -61,16 +97,15 @@ Status check_group_may_move(log::EmbeddedLog& log, const std::string& group) {
     for (const ApplicationPlan::Store& store : plan->stores) {
       stores.push_back(store.name);
     }
-    return Error(
-        Errc::kInvalidArgument,
-        fmt::format("group {} belongs to application {}, whose stores ({}) hold what was read so "
-                    "far and would no longer fit its offsets; begin anew with: weir app reset {}",
-                    group, group, fmt::join(stores, ", "), group));
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("group {} belongs to application {}, whose stores ({}) would no "
+                             "longer match its offsets; reset both with: weir app reset {}",
+                             group, group, fmt::join(stores, ", "), group));
   }
   WEIR_TRY_ASSIGN(const std::optional<std::string> holder,
                   application_holder(posix_file_system(), folder));
   if (holder) {
-    return Error(Errc::kLocked, fmt::format("application {} is running ({}) and would commit over "
+    return Error(Errc::kLocked, fmt::format("application {} is running ({}) and would overwrite "
                                             "the new offsets; stop it first",
                                             group, *holder));
   }
@@ -80,16 +115,17 @@ Status check_group_may_move(log::EmbeddedLog& log, const std::string& group) {
 namespace {
 
 Error no_group(Admin& admin, const std::string& group) {
-  std::string there = "nothing was committed by any group yet";
+  std::string there = "no group has committed offsets yet";
   const Result<std::vector<std::string>> groups = admin.list_groups();
   if (groups.ok() && !groups->empty()) {
     const std::vector<std::string_view> names(groups->begin(), groups->end());
     const std::string nearest = nearest_name(group, names);
-    there = nearest.empty() ? fmt::format("there are: {}", fmt::join(*groups, ", "))
+    there = nearest.empty() ? fmt::format("existing groups: {}", fmt::join(*groups, ", "))
                             : fmt::format("did you mean {}?", nearest);
   }
-  return {Errc::kNotFound,
-          fmt::format("group {} has no members and no committed offsets; {}", group, there)};
+  return {
+      Errc::kNotFound,
+      escaped(fmt::format("group {} has no members and no committed offsets; {}", group, there))};
 }
 
 std::string partition_list(const std::vector<TopicPartition>& partitions) {
@@ -143,7 +179,7 @@ Status list(Admin& admin, const CommonOptions& common) {
   Output out;
   for (const std::string& group : groups) {
     if (common.format == Format::kText) {
-      out.line(group);
+      out.line(escaped(group));
       continue;
     }
     WEIR_TRY_ASSIGN(const GroupDescription description, admin.describe_group(group));
@@ -152,9 +188,10 @@ Status list(Admin& admin, const CommonOptions& common) {
   return {};
 }
 
-Status describe(Admin& admin, const CommonOptions& common, const std::string& group,
+Status describe(Backend& backend, const CommonOptions& common, const std::string& group,
                 const GroupDescribeOptions& options) {
-  WEIR_TRY_ASSIGN(const std::vector<GroupLag> lags, group_lags(admin, group));
+  WEIR_TRY_ASSIGN(const std::vector<GroupLag> lags, group_lags(backend, group));
+  Admin& admin = backend.admin();
   Result<GroupDescription> description = admin.describe_group(group);
   const bool unknown = !description.ok() && description.error().code() == Errc::kNotFound;
   if (lags.empty() && (unknown || (description.ok() && description->members.empty()))) {
@@ -212,12 +249,12 @@ Status reset(log::EmbeddedLog& log, const CommonOptions& common, const GroupRese
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   if (!target) {
     return Error(Errc::kInvalidArgument,
-                 "no target is given; choose one of --to-earliest, --to-latest, --to-offset and "
+                 "no target was given; choose one of --to-earliest, --to-latest, --to-offset and "
                  "--to-time");
   }
   if (!options.partitions.empty() && options.topics.size() > 1) {
     return Error(Errc::kInvalidArgument,
-                 "--partition goes with one --topic; reset several topics one after the other");
+                 "--partition requires a single --topic; reset each topic separately");
   }
   std::vector<TopicPartition> partitions;
   for (const std::string& topic : options.topics) {
@@ -244,10 +281,9 @@ int group_list(const CommonOptions& common) {
   return with_log(common, Access::kRead,
                   [&](log::EmbeddedLog& log) { return list(log.admin(), common); });
 }
-int group_describe(const CommonOptions& common, const std::string& group,
-                   const GroupDescribeOptions& options) {
+int group_describe(const CommonOptions& common, const GroupDescribeOptions& options) {
   return with_log(common, Access::kRead, [&](log::EmbeddedLog& log) {
-    return describe(log.admin(), common, group, options);
+    return describe(log, common, options.group, options);
   });
 }
 int group_delete(const CommonOptions& common, const std::string& group) {
@@ -256,7 +292,7 @@ int group_delete(const CommonOptions& common, const std::string& group) {
     WEIR_TRY(remove(log.admin(), group));
     Output out;
     out.line(common.format == Format::kText
-                 ? fmt::format("Deleted group {}.", group)
+                 ? fmt::format("Deleted group {}.", escaped(group))
                  : fmt::format(R"({{"group":{},"deleted":true}})", json_string(group)));
     return {};
   });

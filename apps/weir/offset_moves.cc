@@ -22,17 +22,26 @@ Result<Offset> resolve(Admin& admin, const TopicPartition& partition, const Offs
     case OffsetTarget::Kind::kOffset:
       break;
   }
-  if (target.offset < at.log_start || target.offset > at.high_watermark) {
-    return Error(Errc::kOffsetOutOfRange,
-                 fmt::format("offset {} is outside {}, which holds {} to {}; choose one of these, "
-                             "--to-earliest or --to-latest",
-                             target.offset.value(), partition.to_string(), at.log_start.value(),
-                             at.high_watermark.value()));
-  }
+  WEIR_TRY(check_offset_in_log(partition, at, target.offset));
   return target.offset;
 }
 
 }  // namespace
+
+Status check_offset_in_log(const TopicPartition& partition, const PartitionOffsets& at,
+                           Offset offset) {
+  if (offset >= at.log_start && offset <= at.high_watermark) {
+    return {};
+  }
+  const std::int64_t end = at.high_watermark.value();
+  const std::string contents =
+      at.log_start == at.high_watermark
+          ? "is empty"
+          : fmt::format("holds offsets {} to {}", at.log_start.value(), end - 1);
+  return Error(Errc::kOffsetOutOfRange,
+               fmt::format("offset {} is outside {}, which {}; use {} for the end of the partition",
+                           offset.value(), partition.to_string(), contents, end));
+}
 
 Result<std::optional<OffsetTarget>> parse_offset_target(const OffsetTargetOptions& options) {
   OffsetTarget target;
@@ -61,7 +70,7 @@ Result<std::optional<OffsetTarget>> parse_offset_target(const OffsetTargetOption
   }
   if (given > 1) {
     return Error(Errc::kInvalidArgument,
-                 "more than one target is given; choose one of --to-earliest, --to-latest, "
+                 "more than one target was given; choose one of --to-earliest, --to-latest, "
                  "--to-offset and --to-time");
   }
   return given == 0 ? std::optional<OffsetTarget>() : std::optional(target);

@@ -27,6 +27,10 @@ struct OffsetTarget {
 // nullopt when no target is given. Errors: kInvalidArgument (several, or a bad one).
 Result<std::optional<OffsetTarget>> parse_offset_target(const OffsetTargetOptions& options);
 
+// Errors: kOffsetOutOfRange, which names the valid range.
+Status check_offset_in_log(const TopicPartition& partition, const PartitionOffsets& at,
+                           Offset offset);
+
 struct OffsetMove {
   TopicPartition partition;
   std::optional<Offset> current;

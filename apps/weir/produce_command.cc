@@ -4,13 +4,13 @@
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/line_parser.h"
 
 #include <weir/log/producer.h>
 
 #include <fmt/core.h>
 
 #include <atomic>
-#include <charconv>
 #include <optional>
 #include <unistd.h>
 
@@ -23,34 +23,23 @@ struct Totals {
   std::uint64_t refused = 0;
 };
 
-// A stdin of lines as records, up to its end or a signal.
-class Run {
+// Sends the input's lines until its end or a signal.
+class ProduceRun {
  public:
-  Run(const CommonOptions& common, const ProduceOptions& options, std::int64_t limit)
-      : common_(common), options_(options), limit_(limit) {}
-
-  // Errors: kInvalidArgument.
-  Status read_headers() {
-    for (const std::string& header : options_.headers) {
-      const std::size_t equals = header.find('=');
-      if (equals == std::string::npos) {
-        return Error(Errc::kInvalidArgument,
-                     fmt::format("'{}' is no header; write it as name=value", header));
-      }
-      headers_.add(ByteView(header).substr(0, equals),
-                   value_of(ByteView(header).substr(equals + 1)));
-    }
-    return {};
-  }
+  ProduceRun(const CommonOptions& common, const ProduceOptions& options, LineParser& parser,
+             std::int64_t limit)
+      : common_(common), options_(options), parser_(parser), limit_(limit) {}
 
   Status execute(log::Producer& producer) {
-    WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> input, InputFile::open("-", "lines"));
+    WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> input,
+                    InputFile::open(options_.file, "input"));
     const StopSignal signal([&input] { input->stop(); });
     std::optional<Progress> progress;
-    if (::isatty(STDIN_FILENO) == 0) {  // else it would stand where somebody types
+    if (options_.file != "-" || ::isatty(STDIN_FILENO) == 0) {  // not over typed input
       progress.emplace(common_, counted("records", [this] { return totals_.records.load(); }));
     }
-    LineReader reader(*input, static_cast<std::size_t>(limit_));
+    // JSON needs up to six characters for one byte.
+    LineReader reader(*input, static_cast<std::size_t>(limit_) * (parser_.reads_json() ? 6 : 1));
     for (;;) {
       WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
       if (!line) {
@@ -66,7 +55,7 @@ class Run {
   // A record, or a message that says which line was not written and why.
   Status send(log::Producer& producer, const LineReader::Line& line) {
     if (line.is_cut) {
-      return refuse(line, "the signal to stop came before its end");
+      return refuse(line, "a signal interrupted the input in the middle of the line");
     }
     if (line.too_long) {
       return refuse(
@@ -74,40 +63,16 @@ class Run {
                             "and max.message.bytes of the topic",
                             line.size, limit_));
     }
-    log::ProducerRecord record;
-    record.topic = options_.topic;
-    record.headers = headers_.view();
-    if (options_.partition) {
-      record.partition = PartitionId(*options_.partition);
-    }
-    std::string_view rest = line.text;
-    if (options_.parse_partition) {
-      const std::optional<std::string_view> text = cut(rest);
-      record.partition = text ? parse_partition(*text) : std::nullopt;
-      if (!record.partition) {
-        return refuse(line, fmt::format("it does not begin with a partition number and the "
-                                        "separator '{}'",
-                                        options_.key_separator));
-      }
-    }
-    if (options_.parse_key) {
-      const std::optional<std::string_view> key = cut(rest);
-      if (!key) {
-        return refuse(line, fmt::format("it has no key separator '{}'; name another with "
-                                        "--key-separator, or leave --parse-key out",
-                                        options_.key_separator));
-      }
-      record.key = value_of(*key);
-    }
-    record.value = value_of(rest);
-    return check(line, producer.send(record));
+    const Result<log::ProducerRecord> record = parser_.parse(line.text);
+    return check(line, record.ok() ? producer.send(*record) : record.status());
   }
 
   // Mistakes of the line are said, the others end the run.
   Status check(const LineReader::Line& line, const Status& sent) {
     if (!sent.ok()) {
       const Errc code = sent.error().code();
-      const bool of_the_line = code == Errc::kRecordTooLarge ||
+      const bool of_the_line = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
+                               code == Errc::kInvalidTimestamp ||
                                (code == Errc::kUnknownTopic && options_.parse_partition);
       return of_the_line ? refuse(line, sent.error().message()) : sent;
     }
@@ -122,40 +87,14 @@ class Run {
     return {};
   }
 
-  // What stands in front of the separator, which is taken away too.
-  std::optional<std::string_view> cut(std::string_view& rest) const {
-    const std::size_t at = rest.find(options_.key_separator);
-    if (at == std::string_view::npos) {
-      return std::nullopt;
-    }
-    const std::string_view front = rest.substr(0, at);
-    rest.remove_prefix(at + options_.key_separator.size());
-    return front;
-  }
-
-  static std::optional<PartitionId> parse_partition(std::string_view text) {
-    std::int32_t number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    const bool ok = error == std::errc() && end == text.data() + text.size() && number >= 0;
-    return ok ? std::optional(PartitionId(number)) : std::nullopt;
-  }
-
-  NullableBytes value_of(std::string_view text) const {
-    return options_.null_marker && text == *options_.null_marker ? NullableBytes()
-                                                                 : NullableBytes(text);
-  }
-
   const CommonOptions& common_;
   const ProduceOptions& options_;
+  LineParser& parser_;
   const std::int64_t limit_;
-  Headers headers_;
   Totals totals_;
 };
 
 Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
-  if ((options.parse_key || options.parse_partition) && options.key_separator.empty()) {
-    return Error(Errc::kInvalidArgument, "--key-separator cannot be empty");
-  }
   WEIR_TRY_ASSIGN(auto settings, parse_pairs(options.config));
   settings.try_emplace("batch.size", "65536");
   if (options.acks) {
@@ -168,9 +107,9 @@ Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
 }
 
 Status send_all(log::EmbeddedLog& log, const ProduceOptions& options,
-                const log::ProducerOptions& producer_options, Run& run) {
+                const log::ProducerOptions& producer_options, ProduceRun& run) {
   if (Result<TopicDescription> topic = log.admin().describe_topic(options.topic); !topic.ok()) {
-    return Error(topic.error().code(), fmt::format("{}; make it with: weir topic create {}",
+    return Error(topic.error().code(), fmt::format("{}; create it with: weir topic create {}",
                                                    topic.error().message(), options.topic));
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
@@ -185,10 +124,11 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
   if (!producer_options.ok()) {
     return report(kProgram, producer_options.error());
   }
-  Run run(common, options, producer_options->max_request_size);
-  if (const Status headers = run.read_headers(); !headers.ok()) {
-    return report(kProgram, headers.error());
+  Result<LineParser> parser = LineParser::create(options);
+  if (!parser.ok()) {
+    return report(kProgram, parser.error());
   }
+  ProduceRun run(common, options, *parser, producer_options->max_request_size);
   const int code = with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) {
     return send_all(log, options, *producer_options, run);
   });
@@ -199,8 +139,8 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
                          json_string(options.topic), totals.records.load(), totals.bytes,
                          totals.refused));
   } else if (code == kOk && !common.quiet) {
-    say("{} records, {} bytes acknowledged by topic {}\n", totals.records.load(), totals.bytes,
-        options.topic);
+    say("{}, {} acknowledged by topic {}\n", count_with_noun(totals.records.load(), "record"),
+        count_with_noun(totals.bytes, "byte"), options.topic);
   }
   return code == kOk && totals.refused > 0 ? static_cast<int>(kRuntimeFailure) : code;
 }

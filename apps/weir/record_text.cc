@@ -1,15 +1,53 @@
 #include "apps/weir/record_text.h"
 
+#include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/serde_text.h"
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace weir::cli {
 namespace {
 
-std::string text_of(const NullableBytes& bytes, const std::string& serde) {
-  return bytes.is_null() ? "null" : value_text(serde, bytes.view());
+struct NumberFormat {
+  std::string_view name;
+  std::size_t size;
+};
+constexpr NumberFormat kNumberFormats[] = {
+    {"short", 2}, {"integer", 4}, {"long", 8},   {"float", 4},  {"double", 8}, {"int8", 1},
+    {"bool", 1},  {"uint8", 1},   {"uint16", 2}, {"uint32", 4}, {"uint64", 8}};
+
+std::string field_text(const NullableBytes& bytes, const std::string& format) {
+  if (bytes.is_null()) {
+    return "null";
+  }
+  const bool wrong_size = std::ranges::any_of(kNumberFormats, [&](const NumberFormat& known) {
+    return known.name == format && known.size != bytes.size();
+  });
+  return wrong_size ? fmt::format("<invalid {}: 0x{}>", format, hex_text(bytes.view()))
+                    : value_text(format, bytes.view());
+}
+
+// "key" and "value" always hold the stored bytes, so a decoded field gets its own name.
+void add_decoded_field(std::string& object, std::string_view name, const NullableBytes& bytes,
+                       const std::string& format) {
+  if (format != "string") {
+    object.pop_back();
+    object += fmt::format(R"(,"{}":{}}})", name,
+                          bytes.is_null() ? "null" : value_json(format, bytes.view()));
+  }
+}
+
+bool hint_for_field(std::string_view field, ByteView bytes, const std::string& format) {
+  if (format != "string" || (bytes.find('\0') == ByteView::npos && is_utf8(bytes))) {
+    return false;
+  }
+  const auto* const match = std::ranges::find(kNumberFormats, bytes.size(), &NumberFormat::size);
+  say("weir: this topic has binary {0}s; try --{0}-format {1}\n", field,
+      match == std::end(kNumberFormats) ? "hex" : match->name);
+  return true;
 }
 
 std::string headers_text(const HeadersView& headers) {
@@ -23,12 +61,31 @@ std::string headers_text(const HeadersView& headers) {
 
 }  // namespace
 
+std::vector<std::string> field_formats() {
+  std::vector<std::string> names = {"string", "hex"};
+  for (const NumberFormat& known : kNumberFormats) {
+    names.emplace_back(known.name);
+  }
+  return names;
+}
+
+bool hint_if_binary(const RecordFormat& text, const RecordView& record) {
+  return hint_for_field("value", record.value.view_or_empty(), text.value_format) ||
+         (text.print_key && hint_for_field("key", record.key.view_or_empty(), text.key_format));
+}
+
 void print_record(Output& out, Format format, const RecordFormat& text,
                   const TopicPartition& partition, const RecordView& record) {
   if (format == Format::kJson) {
-    out.line(json_record(partition, record));
+    std::string object = json_record(partition, record);
+    add_decoded_field(object, "decodedKey", record.key, text.key_format);
+    add_decoded_field(object, "decodedValue", record.value, text.value_format);
+    out.line(object);
     return;
   }
+  const auto shown = [&text](std::string field) {
+    return text.escapes ? escaped(field) : std::move(field);
+  };
   if (text.print_timestamp) {
     out.write(fmt::format("CreateTime:{}{}", record.timestamp, text.separator));
   }
@@ -37,12 +94,12 @@ void print_record(Output& out, Format format, const RecordFormat& text,
                           record.offset.value(), text.separator));
   }
   if (text.print_headers) {
-    out.write(headers_text(record.headers) + text.separator);
+    out.write(shown(headers_text(record.headers)) + text.separator);
   }
   if (text.print_key) {
-    out.write(text_of(record.key, text.key_format) + text.separator);
+    out.write(shown(field_text(record.key, text.key_format)) + text.separator);
   }
-  out.line(text_of(record.value, text.value_format));
+  out.line(shown(field_text(record.value, text.value_format)));
 }
 
 }  // namespace weir::cli

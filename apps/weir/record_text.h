@@ -5,6 +5,7 @@
 #include <weir/runtime/record.h>
 
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -17,7 +18,14 @@ struct RecordFormat {
   std::string separator = "\t";
   std::string key_format = "string";  // a serde's name, or hex
   std::string value_format = "string";
+  bool escapes = stdout_is_terminal();  // files and pipes receive the bytes unchanged
 };
+
+// The values of --key-format and --value-format.
+std::vector<std::string> field_formats();
+
+// If the record would be printed as binary data, suggests a format on stderr and returns true.
+bool hint_if_binary(const RecordFormat& text, const RecordView& record);
 
 // One line: as text by `text`, or as JSON.
 void print_record(Output& out, Format format, const RecordFormat& text,

@@ -1,4 +1,5 @@
 #include "apps/cli/columns.h"
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/status_server.h"
 #include "apps/weir/commands.h"
@@ -51,8 +52,7 @@ std::string session_bytes(const std::string& given) {
 Result<Told> parse_told(const std::string& text, std::string from, bool is_live) {
   Told told{Json::parse(text, nullptr, false), std::move(from), is_live};
   if (!told.json.is_object() || !told.json.contains("group") || !told.json.contains("stuck")) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} is not what a session processor says of itself", told.from));
+    return Error(Errc::kCorrupt, fmt::format("{} is not a session status report", told.from));
   }
   return told;
 }
@@ -65,15 +65,15 @@ Result<Told> ask(const std::string& address, const SessionCommandOptions& option
   WEIR_TRY_ASSIGN(const HttpAnswer answer, http_get(address, target, kAnswerTime));
   if (answer.status != 200) {
     return Error(Errc::kNotFound,
-                 fmt::format("http://{} answers {} to {}: {}", address, answer.status, target,
-                             answer.body.substr(0, answer.body.find('\n'))));
+                 fmt::format("http://{} returned status {} for {}: {}", address, answer.status,
+                             target, answer.body.substr(0, answer.body.find('\n'))));
   }
   WEIR_TRY_ASSIGN(Told told, parse_told(answer.body, "http://" + address, true));
   if (!options.group.empty() && told.json["group"] != Json(options.group)) {
-    return Error(Errc::kNotFound,
-                 fmt::format("{} has sessions of group {}, not of {}: name another address, or no "
-                             "group",
-                             told.from, told.json["group"].dump(), options.group));
+    return Error(
+        Errc::kNotFound,
+        fmt::format("{} has sessions of group {}, not of {}; use another address or omit --group",
+                    told.from, told.json["group"].dump(), options.group));
   }
   return told;
 }
@@ -124,7 +124,7 @@ Result<std::vector<Told>> find_all(log::EmbeddedLog& log, const SessionCommandOp
   }
   if (all.empty() && code == kOk && !(options.group.empty() && options.session.empty())) {
     return Error(Errc::kNotFound,
-                 fmt::format("no group{} has left word of its sessions in {}; name the endpoint of "
+                 fmt::format("no group{} has saved a session status in {}; specify the endpoint of "
                              "a running program with --http",
                              options.group.empty() ? "" : " " + options.group, state));
   }
@@ -148,7 +148,7 @@ std::string text_of(const Json& value) {
   if (value.is_object()) {
     return "0x" + value.at("hex").get<std::string>();
   }
-  return value.is_string() ? value.get<std::string>() : value.dump();
+  return value.is_string() ? escaped(value.get<std::string>()) : value.dump();
 }
 
 std::string session_text(const Json& record) {
@@ -191,7 +191,7 @@ void print_text(Output& out, const Told& told, std::int64_t age_ms, const std::s
       text_of(signals.at("lanesRetrying")), text_of(json.at("counts").at("deadLetters")),
       text_of(signals.at("orderViolations"))));
   if (!told.is_live) {
-    out.line(fmt::format("As of {} ago, from {}: no endpoint of the program answers",
+    out.line(fmt::format("As of {} ago, from {}: the program has no reachable HTTP endpoint",
                          duration_text(age_ms), told.from));
   }
   if (!json.at("failure").is_null()) {
@@ -232,9 +232,9 @@ int print_all(const CommonOptions& common, const SessionCommandOptions& options,
         print_text(out, told, age, session);
       }
     } catch (const Json::exception& mismatch) {
-      code = report(kProgram,
-                    {Errc::kCorrupt, fmt::format("{} says something unknown: {} (another version?)",
-                                                 told.from, mismatch.what())});
+      code = report(kProgram, {Errc::kCorrupt,
+                               fmt::format("{} has an unexpected format: {} (another version?)",
+                                           told.from, mismatch.what())});
     }
   }
   return code;

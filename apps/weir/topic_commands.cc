@@ -1,3 +1,4 @@
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
@@ -6,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <atomic>
 #include <future>
 
@@ -26,7 +28,7 @@ std::string config_text(const TopicConfig& config) {
   for (const auto& [key, value] : config) {
     text += fmt::format("{}{}={}", text.empty() ? "" : ",", key, value);
   }
-  return text.empty() ? "-" : text;
+  return text.empty() ? "-" : escaped(text);
 }
 
 std::string topic_json(const TopicDescription& topic, const std::string& partitions) {
@@ -35,11 +37,21 @@ std::string topic_json(const TopicDescription& topic, const std::string& partiti
                      topic.internal, config_json(topic.config));
 }
 
-Status describe_one(Admin& admin, const TopicDescription& topic, Format format, Output& out) {
+// Reports unreadable partitions and describes the others. Returns the exit code.
+int describe_one(Admin& admin, const TopicDescription& topic, Format format, Output& out) {
+  int code = kOk;
   std::string partitions;
   std::string lines;
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
-    WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets({topic.name, PartitionId(i)}));
+    const Result<PartitionOffsets> offsets = admin.offsets({topic.name, PartitionId(i)});
+    if (!offsets.ok()) {
+      code = std::max(code, report(kProgram, offsets.error()));
+      partitions += fmt::format(R"({}{{"partition":{},"error":{}}})", i == 0 ? "" : ",", i,
+                                json_string(offsets.error().to_string()));
+      lines += fmt::format("  Partition: {}\tError: {}\n", i, errc_name(offsets.error().code()));
+      continue;
+    }
+    const PartitionOffsets& at = *offsets;
     partitions += fmt::format(
         R"({}{{"partition":{},"leaderEpoch":{},"logStartOffset":{},"highWatermark":{},"logEndOffset":{}}})",
         i == 0 ? "" : ",", i, at.leader_epoch.value(), at.log_start.value(),
@@ -57,7 +69,7 @@ Status describe_one(Admin& admin, const TopicDescription& topic, Format format, 
                           topic.id.to_string(), topic.partitions, config_text(topic.config),
                           lines));
   }
-  return {};
+  return code;
 }
 
 }  // namespace
@@ -68,11 +80,19 @@ int topic_create(const CommonOptions& common, const TopicCreateOptions& options)
     return report(kProgram, config.error());
   }
   return with_log(common, Access::kCreate, [&](log::EmbeddedLog& log) -> Status {
-    WEIR_TRY_ASSIGN(const TopicDescription made,
-                    log.admin().create_topic({options.name, options.partitions, *config}));
+    const Result<TopicDescription> created =
+        log.admin().create_topic({options.name, options.partitions, *config});
+    const bool existed =
+        options.if_not_exists && !created.ok() && created.error().code() == Errc::kTopicExists;
+    WEIR_TRY_ASSIGN(const TopicDescription topic,
+                    existed ? log.admin().describe_topic(options.name) : created);
     Output out;
-    out.line(common.format == Format::kJson ? topic_json(made, std::to_string(made.partitions))
-                                            : fmt::format("Created topic {}.", made.name));
+    if (common.format == Format::kJson) {
+      out.line(topic_json(topic, std::to_string(topic.partitions)));
+    } else {
+      out.line(existed ? fmt::format("Topic {} already exists.", topic.name)
+                       : fmt::format("Created topic {}.", topic.name));
+    }
     return {};
   });
 }
@@ -90,7 +110,8 @@ int topic_list(const CommonOptions& common) {
 }
 
 int topic_describe(const CommonOptions& common, const std::string& name) {
-  return with_log(common, Access::kRead, [&](log::EmbeddedLog& log) -> Status {
+  int code = kOk;
+  const int opened = with_log(common, Access::kRead, [&](log::EmbeddedLog& log) -> Status {
     Admin& admin = log.admin();
     std::vector<TopicDescription> topics;
     if (name.empty()) {
@@ -101,10 +122,11 @@ int topic_describe(const CommonOptions& common, const std::string& name) {
     }
     Output out;
     for (const TopicDescription& topic : topics) {
-      WEIR_TRY(describe_one(admin, topic, common.format, out));
+      code = std::max(code, describe_one(admin, topic, common.format, out));
     }
     return {};
   });
+  return std::max(opened, code);
 }
 
 int topic_alter(const CommonOptions& common, const TopicAlterOptions& options) {
@@ -114,7 +136,7 @@ int topic_alter(const CommonOptions& common, const TopicAlterOptions& options) {
   }
   if (!options.partitions && config->empty() && options.delete_config.empty()) {
     return report(kProgram, Error(Errc::kInvalidArgument,
-                                  "nothing is to be changed; give --partitions, --config or "
+                                  "nothing to change; specify --partitions, --config or "
                                   "--delete-config"));
   }
   return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
@@ -141,7 +163,7 @@ int topic_delete_records(const CommonOptions& common, const DeleteRecordsOptions
     return report(
         kProgram,
         Error(Errc::kInvalidArgument,
-              fmt::format("--before {} is no offset; give 0 or more, or -1 for everything "
+              fmt::format("--before {} is not a valid offset; use 0 or more, or -1 for everything "
                           "up to the high watermark",
                           options.before)));
   }
@@ -173,8 +195,8 @@ int topic_compact(const CommonOptions& common, const std::string& name) {
       const Progress progress(common, counted_reading());
       const Status compacted = log.compact_topic(name);
       if (!compacted.ok() && compacted.error().code() == Errc::kClosed && is_stopped) {
-        say("{}: stopped before topic {} was compacted whole; run it again to go on\n", kProgram,
-            name);
+        say("{}: stopped before topic {} was fully compacted; run the command again to continue\n",
+            kProgram, name);
         return {};
       }
       WEIR_TRY(compacted);
@@ -185,19 +207,9 @@ int topic_compact(const CommonOptions& common, const std::string& name) {
                  ? fmt::format(R"({{"topic":{},"records":{},"bytesRead":{},"bytesWritten":{}}})",
                                json_string(name), done.records_compacted, done.bytes_read,
                                done.bytes_written)
-                 : fmt::format("Compacted topic {}: {} records removed, {} of {} bytes are left.",
-                               name, done.records_compacted, done.bytes_written, done.bytes_read));
-    return {};
-  });
-}
-
-int topic_delete(const CommonOptions& common, const std::string& name) {
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
-    WEIR_TRY(log.admin().delete_topic(name));
-    Output out;
-    out.line(common.format == Format::kJson
-                 ? fmt::format(R"({{"topic":{},"deleted":true}})", json_string(name))
-                 : fmt::format("Deleted topic {}.", name));
+                 : fmt::format("Compacted topic {}: {} removed, {} of {} bytes are left.", name,
+                               count_with_noun(done.records_compacted, "record"),
+                               done.bytes_written, done.bytes_read));
     return {};
   });
 }

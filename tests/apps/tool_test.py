@@ -91,7 +91,7 @@ VERBS = [
     Verb("config", "list", needs_data=False, wrong=[(("topics",), ("topics", "topic"))]),
     Verb("log", "dump", needs_data=False, without=("path", "--help"), wrong=[
         (("a", "b"), ("b",)), (("a", "--offsets-decoder", "--no-decoder"), ("--offsets-decoder", "--no-decoder"))]),
-    Verb("log", "verify", needs_data=False, without=("path", "--help"), wrong=[(("a", "--nonsense"), ("--nonsense",))]),
+    Verb("log", "verify", needs_data=False, wrong=[(("a", "--nonsense"), ("--nonsense",))]),
     Verb("log", "seal", writes=True, wrong=[(("a", "b"), ("b",))]),
     Verb("log", "recover", writes=True, wrong=[(("a", "b"), ("b",))]),
     Verb("version", needs_data=False, wrong=[(("--nonsense",), ("--nonsense",))]),
@@ -147,7 +147,7 @@ class Help(ToolCase):
             names.update((group, verb) for verb in self.subcommands(group))
             if not self.subcommands(group):
                 names.add((group,))
-        self.assertEqual(names, {verb.words for verb in VERBS})
+        self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)})
 
     def subcommands(self, *words):
         text = self.weir(*words, "--help").decode()
@@ -495,7 +495,7 @@ class Groups(ToolCase):
 
         self.assertEqual(reset("--to-latest"), [(0, 4), (1, 1)])
         self.assertEqual(reset("--partition", "0", "--to-offset", "2"), [(0, 2), (1, 1)])
-        self.assert_fails(1, "OFFSET_OUT_OF_RANGE", "offset 3 is outside t-1, which holds 0 to 1",
+        self.assert_fails(1, "OFFSET_OUT_OF_RANGE", "offset 3 is outside t-1, which holds offsets 0 to 0",
                           arguments=("group", "reset", "new", "--topic", "t", "--to-offset", "3", "--execute"))
         self.assertEqual(self.describe("new")[0][2], 2)
         self.assertEqual(reset("--to-time", "1999-01-01"), [(0, 0), (1, 0)])
@@ -512,7 +512,7 @@ class Groups(ToolCase):
         self.weir("topic", "delete-records", "t", "--partition", "0", "--before", "3")
         self.assertEqual(self.weir("consume", "t", "--partition", "0", "--group", "readers"), b"4\n")
         self.assertIn("t-0", self.stderr)
-        self.assert_fails(1, "3 to 4", arguments=("consume", "t", "--partition", "0", "--offset", "1"))
+        self.assert_fails(1, "3 to 3", arguments=("consume", "t", "--partition", "0", "--offset", "1"))
 
     def test_an_applications_offsets_are_not_moved_from_under_it(self):
         self.prepare()

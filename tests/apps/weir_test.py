@@ -59,7 +59,7 @@ class Records(Case):
         self.weir("produce", "t", stdin=b"".join(b"%d\n" % i for i in range(2000)))
         self.assertEqual(self.weir("consume", "t", "--offset", "1999"), b"1999\n")
         self.assertEqual(self.weir("consume", "t", "--offset", "2000"), b"")
-        self.assert_fails(1, "2001", "0 to 2000", arguments=("consume", "t", "--offset", "2001"))
+        self.assert_fails(1, "2001", "0 to 1999", arguments=("consume", "t", "--offset", "2001"))
         self.assert_fails(2, "-5", arguments=("consume", "t", "--offset", "-5"))
         self.assertEqual(self.weir("consume", "t", "--offset", "5", "--max-messages", "2"), b"5\n6\n")
 

@@ -1,0 +1,65 @@
+#include "apps/weir/command_line.h"
+
+namespace weir::cli {
+namespace {
+
+void define_log_dump(CommandLine& line, CLI::App& parent) {
+  auto [command, options] = line.add(parent,
+                                     {"dump",
+                                      "Print the contents of log files",
+                                      {"weir log dump weir-data/log/lines-0 -o json",
+                                       "weir log dump copy-of-offsets --offsets-decoder"},
+                                      "By default the topic name selects the decoder."},
+                                     log_dump);
+  command
+      .add_option("path", options.path,
+                  "A partition directory, a file in it, or a log directory (for its checkpoints)")
+      ->required();
+  command.add_flag("--skip-records", options.skip_records, "Print batch headers only");
+  command.add_flag("--offsets-decoder", options.offsets_decoder,
+                   "Decode records as __consumer_offsets");
+  command.add_flag("--transaction-log-decoder", options.transaction_log_decoder,
+                   "Decode records as __transaction_state");
+  command.add_flag("--cluster-metadata-decoder", options.cluster_metadata_decoder,
+                   "Decode records as __cluster_metadata");
+  command.add_flag("--no-decoder", options.no_decoder, "Print records as bytes");
+}
+
+int verify_paths_or_data(const CommonOptions& common, const std::vector<std::string>& paths) {
+  return log_verify(common, paths.empty() ? std::vector<std::string>{common.data} : paths);
+}
+
+}  // namespace
+
+void define_log_commands(CommandLine& line) {
+  CLI::App& parent = line.add_group("log", "Inspect, verify and recover log files");
+  define_log_dump(line, parent);
+
+  auto [verify_command, paths] =
+      line.add(parent,
+               {"verify",
+                "Check batches, indexes, snapshots and checkpoints",
+                {"weir log verify", "weir log verify copy/lines-0 copy/lines-1 -o json"},
+                "The exit code is 6 if damage is found."},
+               verify_paths_or_data);
+  verify_command.add_option("path", paths,
+                            "Data, log or partition directories, or .log files (default: --data)");
+
+  auto [seal_command, sealed] =
+      line.add(parent,
+               {"seal",
+                "Recover and close the log so that log/ can be copied without wal/",
+                {"weir log seal weir-data"}},
+               log_seal);
+  seal_command.add_option("dir", sealed, "Data directory (default: --data)");
+
+  auto [recover_command, recovered] =
+      line.add(parent,
+               {"recover",
+                "Recover after a crash, repair what can be rebuilt and report the rest",
+                {"weir log recover weir-data"}},
+               log_recover);
+  recover_command.add_option("dir", recovered, "Data directory (default: --data)");
+}
+
+}  // namespace weir::cli

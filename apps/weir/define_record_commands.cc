@@ -1,0 +1,148 @@
+#include "apps/weir/command_line.h"
+
+namespace weir::cli {
+namespace {
+
+// Shells pass '\t' as two characters.
+std::string separator_bytes(const std::string& text) {
+  return text == "\\t" ? "\t" : text;
+}
+
+void add_record_format(CLI::App& command, RecordFormat& format) {
+  const std::vector<std::string> formats = field_formats();
+  command.add_flag("--print-key", format.print_key, "Print the key before the value");
+  command.add_flag("--print-offset", format.print_offset, "Print the partition and offset");
+  command.add_flag("--print-timestamp", format.print_timestamp, "Print the timestamp");
+  command.add_flag("--print-headers", format.print_headers, "Print the headers as name:value,...");
+  command
+      .add_option("--separator,--key-separator", format.separator,
+                  "Column separator (default: '\\t')")
+      ->transform(separator_bytes);
+  one_of(command.add_option("--key-format", format.key_format, "How to decode keys"), formats);
+  one_of(command.add_option("--value-format", format.value_format, "How to decode values"),
+         formats);
+}
+
+void define_produce(CommandLine& line) {
+  auto [command, options] =
+      line.add(line.root(),
+               {"produce",
+                "Write one record for each line of a file or stdin",
+                {"weir produce lines book.txt", "echo a=1 | weir produce pairs --key-separator =",
+                 "echo a=- | weir produce pairs --key-separator = --null-marker -",
+                 "weir consume orders -o json | weir produce copy --input-format json"}},
+               produce);
+  command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
+  command.add_option("file", options.file, "Input file (default: stdin)")->type_name("FILE");
+  one_of(
+      command.add_option(
+          "--input-format", options.input_format,
+          "With json, each line is an object with value and optionally key, headers and timestamp"),
+      {"text", "json"});
+  command.add_flag("--parse-key", options.parse_key, "Read each line as KEY SEPARATOR VALUE");
+  command
+      .add_option(
+          "--key-separator", options.key_separator,
+          "Field separator (default: '\\t'); implies --parse-key unless --parse-partition is set")
+      ->transform(separator_bytes);
+  command.add_option("--partition", options.partition,
+                     "Partition to write to (default: chosen by the partitioner)");
+  command
+      .add_flag("--parse-partition", options.parse_partition,
+                "Read the partition from each line's first field, or its JSON field partition")
+      ->excludes("--partition");
+  command.add_option("--null-marker", options.null_marker,
+                     "Text that represents a null key, value or header value");
+  repeatable(command.add_option("--header", options.headers, "Header to add to every record"),
+             "K=V");
+  as_time(
+      command.add_option("--timestamp", options.timestamp, "Timestamp for records that have none"));
+  command
+      .add_option(
+          "--acks", options.acks,
+          "Wait until records are durable (all, the default), appended (1), or not at all (0)")
+      ->type_name("all|1|0");
+  command
+      .add_option("--compression,--compression-codec", options.compression,
+                  "Compression codec (default: none)")
+      ->type_name("none|gzip|snappy|lz4|zstd");
+  repeatable(command.add_option("--producer-property,--config", options.config, "Producer setting"),
+             "K=V");
+}
+
+void define_consume(CommandLine& line) {
+  auto [command, options] = line.add(
+      line.root(),
+      {"consume",
+       "Print the records of a topic",
+       {"weir consume orders --last 10 --follow",
+        "weir consume orders --partition 0 --offset 100 --max-messages 5",
+        "weir consume word-counts --print-key --value-format long",
+        "weir consume orders --time 2026-03-01 -o json", "weir consume orders --group audit"},
+       "A group's committed offsets take precedence over --from-beginning and --latest."},
+      consume);
+  command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
+  command.add_option("--partition", options.partition, "Read only this partition");
+  command.add_flag("--from-beginning", options.from_beginning,
+                   "Start at the earliest record (the default)");
+  command.add_flag("--latest", options.latest, "Start at the end of each partition");
+  command.add_option("--last,--tail", options.last,
+                     "Start at the last N records of each partition");
+  command.add_option("--offset", options.offset,
+                     "Start at this offset; requires --partition if the topic has several");
+  as_time(command.add_option("--time", options.time,
+                             "Start at the first record at or after this time"));
+  command
+      .add_option("--group", options.group,
+                  "Resume from this group's offsets and commit the records printed")
+      ->type_name("GROUP");
+  command.add_option("--max-messages", options.max_messages, "Stop after this many records");
+  one_of(command.add_option("--isolation-level", options.isolation_level,
+                            "read_committed skips aborted records and stops at an open transaction "
+                            "(default: read_uncommitted)"),
+         {"read_uncommitted", "read_committed"});
+  command.add_flag("-f,--follow", options.follow, "Wait for new records until interrupted");
+  repeatable(command.add_option("--consumer-property,--config", options.config, "Consumer setting"),
+             "K=V");
+  add_record_format(command, options.format);
+}
+
+void define_replay(CommandLine& line) {
+  auto [command, options] = line.add(
+      line.root(),
+      {"replay",
+       "Print or copy records directly from Kafka or Weir log files",
+       {"weir replay --from-dir /var/lib/kafka/data --topic orders --print-key",
+        "weir replay --from-dir backup/orders-0 -o json",
+        "weir replay --from-dir backup --topic orders --to orders --from-time 2026-03-01"},
+       "Reads every intact record once, in offset order within each partition. Damaged or\n"
+       "missing ranges are skipped and reported, and the exit code is 6.\n"
+       "--to preserves keys, values, headers, timestamps and partition numbers, and assigns\n"
+       "new offsets. A missing topic is created with retention.ms=-1. Repeating the command\n"
+       "appends the records again, so delete the topic first after an interruption."},
+      replay);
+  command
+      .add_option("--from-dir", options.from_dir,
+                  "A log directory or one partition directory; it is never modified")
+      ->type_name("DIR")
+      ->required();
+  command.add_option("--topic", options.topic, "Topic to read; optional if there is only one");
+  command.add_option("--to", options.to, "Append to this topic instead of printing")
+      ->type_name("TOPIC");
+  command.add_option("--partition", options.partition, "Read only this partition");
+  as_time(command.add_option("--from-time", options.from_time,
+                             "Start at the first record at or after this time"));
+  command.add_flag("--uncommitted", options.uncommitted,
+                   "Include records of aborted and open transactions");
+  add_record_format(command, options.format);
+}
+
+}  // namespace
+
+void define_record_commands(CommandLine& line) {
+  define_produce(line);
+  define_consume(line);
+  define_replay(line);
+}
+
+}  // namespace weir::cli

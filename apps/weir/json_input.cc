@@ -1,0 +1,114 @@
+#include "apps/weir/json_input.h"
+
+#include "apps/cli/escape.h"
+#include "apps/cli/iso_time.h"
+#include "apps/weir/serde_text.h"
+
+#include <fmt/core.h>
+#include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <array>
+
+namespace weir::cli {
+namespace {
+
+using InputJson = nlohmann::ordered_json;
+
+Result<InputJson> parse_json_line(std::string_view line) {
+  constexpr int kDepthMax = 100;  // serializing a value recurses
+  bool too_deep = false;
+  InputJson json = InputJson::parse(
+      line,
+      [&](int depth, InputJson::parse_event_t, const InputJson&) {
+        too_deep = too_deep || depth > kDepthMax;
+        return !too_deep;
+      },
+      false);
+  if (too_deep) {
+    return Error(Errc::kInvalidRecord,
+                 "it is nested more than 100 levels deep; pass the value as a string");
+  }
+  if (!json.is_object() || !json.contains("value")) {
+    return Error(Errc::kInvalidRecord, R"(expected a JSON object such as {"key":"k","value":"v"}; )"
+                                       "to store lines as they are, omit --input-format");
+  }
+  return json;
+}
+
+Result<std::optional<std::string>> field_bytes(const InputJson& field) {
+  if (field.is_null()) {
+    return std::optional<std::string>();
+  }
+  if (field.is_object() && field.size() == 1 && field.contains("hex") && field["hex"].is_string()) {
+    const Result<std::string> bytes = value_bytes("hex", field["hex"].get<std::string>());
+    if (!bytes.ok()) {
+      return Error(Errc::kInvalidRecord, "hex must contain pairs of hexadecimal digits");
+    }
+    return std::optional(*bytes);
+  }
+  return std::optional(field.is_string() ? field.get<std::string>() : field.dump());
+}
+
+Status add_json_header(const InputJson& pair, Headers& headers) {
+  if (!pair.is_array() || pair.size() != 2 || pair[0].is_null()) {
+    return Error(Errc::kInvalidRecord,
+                 "headers must be an object or a list of [name, value] pairs");
+  }
+  WEIR_TRY_ASSIGN(const auto name, field_bytes(pair[0]));
+  WEIR_TRY_ASSIGN(const auto value, field_bytes(pair[1]));
+  headers.add(*name, value ? NullableBytes(*value) : NullableBytes());
+  return {};
+}
+
+Result<Timestamp> field_timestamp(const InputJson& field) {
+  if (field.is_null() || field.dump() == "-1") {
+    return kNoTimestamp;
+  }
+  const Result<Timestamp> time =
+      parse_time(field.is_string() ? field.get<std::string>() : field.dump());
+  if (!time.ok()) {
+    return Error(Errc::kInvalidRecord, "timestamp: " + time.error().message());
+  }
+  return *time;
+}
+
+Status read_json_field(const std::string& name, const InputJson& field, JsonInputRecord& record) {
+  constexpr std::array<std::string_view, 4> kIgnored = {"topic", "offset", "decodedKey",
+                                                        "decodedValue"};
+  if (name == "key") {
+    WEIR_TRY_ASSIGN(record.key, field_bytes(field));
+  } else if (name == "value") {
+    WEIR_TRY_ASSIGN(record.value, field_bytes(field));
+  } else if (name == "timestamp") {
+    WEIR_TRY_ASSIGN(record.timestamp, field_timestamp(field));
+  } else if (name == "partition") {
+    if (field.is_number_unsigned() && field.get<std::uint64_t>() <= INT32_MAX) {
+      record.partition = PartitionId(field.get<std::int32_t>());
+    }
+  } else if (name == "headers") {
+    for (const auto& header : field.items()) {
+      WEIR_TRY(add_json_header(
+          field.is_object() ? InputJson::array({header.key(), header.value()}) : header.value(),
+          record.headers));
+    }
+  } else if (std::ranges::find(kIgnored, name) == kIgnored.end()) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("unknown field '{}'; use key, value, headers, timestamp and partition",
+                             escaped(name)));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<JsonInputRecord> parse_json_record(std::string_view line) {
+  WEIR_TRY_ASSIGN(const InputJson json, parse_json_line(line));
+  JsonInputRecord record;
+  for (const auto& field : json.items()) {
+    WEIR_TRY(read_json_field(field.key(), field.value(), record));
+  }
+  return record;
+}
+
+}  // namespace weir::cli
