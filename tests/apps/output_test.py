@@ -128,7 +128,7 @@ class Signals(Case):
         folder = os.path.join(self.data, "log", "t-0")
         process = self.start("weir", "topic", "compact", "t")
         self.wait_until(lambda: any(".cleaned" in name for name in os.listdir(folder)) or process.poll() is not None)
-        self.assertIn("run it again", self.interrupt(process)[1])
+        self.assertIn("run the command again", self.interrupt(process)[1])
         self.weir("topic", "compact", "t")
         last = dict(line.split(b"\t") for line in self.weir("consume", "t", "--print-key").splitlines())
         self.assertEqual(last, dict(line.split(b"\t") for line in lines.splitlines()))
@@ -139,7 +139,7 @@ class Signals(Case):
         process = self.start("weir", "dlq", "redrive", "t", "--execute")
         process.stderr.read(1)  # now it waits for more room in the pipe: it has much to say
         output, errors = self.interrupt(process)
-        self.assertIn("another signal", errors)
+        self.assertIn("interrupt again", errors)
         self.assertEqual(output, b"0 letters were sent back, 0 were before, 2000 stay\n")
 
 
