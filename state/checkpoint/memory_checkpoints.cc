@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -63,12 +64,14 @@ class MemoryStore final : public CheckpointStore {
 
   Result<std::unique_ptr<CheckpointIterator>> scan(ByteView from,
                                                    std::optional<ByteView> to) override {
-    const MutexLock lock(table_->mutex);
-    std::vector<std::pair<std::string, std::string>> rows;
-    for (auto at = table_->values.lower_bound(from);
-         at != table_->values.end() && (!to.has_value() || at->first < *to); ++at) {
-      rows.emplace_back(*at);
-    }
+    return std::unique_ptr<CheckpointIterator>(
+        std::make_unique<MemoryIterator>(copy_rows(from, to)));
+  }
+
+  Result<std::unique_ptr<CheckpointIterator>> scan_reverse(ByteView from,
+                                                           std::optional<ByteView> to) override {
+    auto rows = copy_rows(from, to);
+    std::ranges::reverse(rows);
     return std::unique_ptr<CheckpointIterator>(std::make_unique<MemoryIterator>(std::move(rows)));
   }
 
@@ -115,6 +118,17 @@ class MemoryStore final : public CheckpointStore {
   }
 
  private:
+  std::vector<std::pair<std::string, std::string>> copy_rows(ByteView from,
+                                                             std::optional<ByteView> to) {
+    const MutexLock lock(table_->mutex);
+    std::vector<std::pair<std::string, std::string>> rows;
+    for (auto at = table_->values.lower_bound(from);
+         at != table_->values.end() && (!to.has_value() || at->first < *to); ++at) {
+      rows.emplace_back(*at);
+    }
+    return rows;
+  }
+
   std::optional<std::string> find(ByteView key) const WEIR_REQUIRES(table_->mutex) {
     const auto found = table_->values.find(key);
     return found == table_->values.end() ? std::nullopt : std::optional(found->second);

@@ -40,11 +40,13 @@ rocksdb::Slice slice(ByteView bytes) {
 class RocksDbIterator final : public CheckpointIterator {
  public:
   RocksDbIterator(std::shared_ptr<DatabaseOwner> owner, std::string name, std::uint64_t epoch,
-                  ByteView from, std::optional<ByteView> to)
-      : owner_(std::move(owner)), name_(std::move(name)), epoch_(epoch), from_(stored_key(from)) {
-    if (to.has_value()) {
-      end_ = stored_key(*to);
-    }
+                  const KeyRange& range)
+      : owner_(std::move(owner)),
+        name_(std::move(name)),
+        epoch_(epoch),
+        rest_{.from = stored_key(range.from),
+              .to = range.to.has_value() ? stored_key(*range.to) : std::string(1, kUserPrefix + 1),
+              .reverse = range.reverse} {
     fetch();
   }
 
@@ -55,8 +57,7 @@ class RocksDbIterator final : public CheckpointIterator {
 
   void next() override {
     if (++at_ == rows_.size() && !at_end_) {
-      from_ = std::move(rows_.back().first);
-      from_.push_back('\0');  // the next key in byte order
+      rest_.resume_after(rows_.back().first);
       fetch();
     }
   }
@@ -78,15 +79,21 @@ class RocksDbIterator final : public CheckpointIterator {
   }
 
   Status read_block() {
+    if (rest_.empty()) {
+      return {};
+    }
     WEIR_TRY_ASSIGN(const DatabaseOwner::Use core, owner_->use(name_, epoch_));
     const std::shared_ptr<FamilyHandle> family = core->family(name_);
     rocksdb::ReadOptions options;
-    const rocksdb::Slice end = end_.has_value() ? rocksdb::Slice(*end_) : rocksdb::Slice();
-    options.iterate_upper_bound = end_.has_value() ? &end : nullptr;
+    const rocksdb::Slice lower(rest_.from);
+    const rocksdb::Slice upper(*rest_.to);
+    options.iterate_lower_bound = &lower;
+    options.iterate_upper_bound = &upper;
     const std::unique_ptr<rocksdb::Iterator> rows(core->db().NewIterator(options, family->get()));
     std::size_t bytes = 0;
-    for (rows->Seek(from_); rows->Valid() && rows_.size() < block_rows_ && bytes < kBlockBytes;
-         rows->Next()) {
+    for (rest_.reverse ? rows->SeekToLast() : rows->Seek(lower);
+         rows->Valid() && rows_.size() < block_rows_ && bytes < kBlockBytes;
+         rest_.reverse ? rows->Prev() : rows->Next()) {
       rows_.emplace_back(rows->key().ToString(), rows->value().ToString());
       bytes += rows->key().size() + rows->value().size();
     }
@@ -98,8 +105,7 @@ class RocksDbIterator final : public CheckpointIterator {
   std::shared_ptr<DatabaseOwner> owner_;
   std::string name_;
   std::uint64_t epoch_;
-  std::string from_;
-  std::optional<std::string> end_;
+  KeyRange rest_;  // the stored keys from the current block on
   std::vector<std::pair<std::string, std::string>> rows_;
   std::size_t at_ = 0;
   std::size_t block_rows_ = kFirstRows;
@@ -168,8 +174,18 @@ Result<std::vector<std::optional<std::string>>> RocksDbStore::get_many(
 
 Result<std::unique_ptr<CheckpointIterator>> RocksDbStore::scan(ByteView from,
                                                                std::optional<ByteView> to) {
+  return open_iterator({.from = std::string(from), .to = std::optional<std::string>(to)});
+}
+
+Result<std::unique_ptr<CheckpointIterator>> RocksDbStore::scan_reverse(ByteView from,
+                                                                       std::optional<ByteView> to) {
+  return open_iterator(
+      {.from = std::string(from), .to = std::optional<std::string>(to), .reverse = true});
+}
+
+Result<std::unique_ptr<CheckpointIterator>> RocksDbStore::open_iterator(const KeyRange& range) {
   return guarded(*owner_, doing("scan"), [&]() -> Result<std::unique_ptr<CheckpointIterator>> {
-    auto iterator = std::make_unique<RocksDbIterator>(owner_, name_, epoch_, from, to);
+    auto iterator = std::make_unique<RocksDbIterator>(owner_, name_, epoch_, range);
     WEIR_TRY(iterator->status());
     return std::unique_ptr<CheckpointIterator>(std::move(iterator));
   });

@@ -3,6 +3,7 @@
 #include "state/rocksdb/database_core.h"
 
 #include <weir/state/checkpoint_store.h>
+#include <weir/state/key_range.h>
 
 #include <memory>
 #include <string>
@@ -21,6 +22,8 @@ class RocksDbStore final : public CheckpointStore {
       const std::vector<ByteView>& keys) override;
   Result<std::unique_ptr<CheckpointIterator>> scan(ByteView from,
                                                    std::optional<ByteView> to) override;
+  Result<std::unique_ptr<CheckpointIterator>> scan_reverse(ByteView from,
+                                                           std::optional<ByteView> to) override;
   Status ingest(const std::function<bool(StoreChange&)>& next,
                 const StorePosition& position) override;
   Status write(const std::vector<StoreChange>& changes, const StorePosition& position) override;
@@ -29,6 +32,7 @@ class RocksDbStore final : public CheckpointStore {
   std::uint64_t estimated_keys() override;
 
  private:
+  Result<std::unique_ptr<CheckpointIterator>> open_iterator(const KeyRange& range);
   std::string doing(std::string_view what) const;
   // Runs a write; a failure is remembered, so that the next one opens the database again.
   template <class Call>

@@ -24,7 +24,7 @@ std::optional<std::string> missed_tombstones(const StorePosition& position,
     }
     return fmt::format(
         "tombstones below offset {} may have been cleaned away, the checkpoint "
-        "stands at {}",
+        "is at {}",
         changelog.tombstone_horizon->value(), position.next_offset.value());
   }
   if (position.time == kNoTimestamp) {
@@ -37,7 +37,7 @@ std::optional<std::string> missed_tombstones(const StorePosition& position,
     return std::nullopt;
   }
   return fmt::format(
-      "the checkpoint is {} ms old, delete.retention.ms is {}: tombstones behind it "
+      "the checkpoint is {} ms old, delete.retention.ms is {}: tombstones after it "
       "may have been cleaned away",
       age_ms, changelog.delete_retention_ms);
 }
@@ -55,29 +55,29 @@ CheckpointDecision judge_checkpoint(const std::optional<StorePosition>& position
   }
   const bool knows_ids = !position->changelog_topic_id.is_zero() && !changelog.topic_id.is_zero();
   if (knows_ids && position->changelog_topic_id != changelog.topic_id) {
-    return lost(fmt::format("the changelog was made anew: its topic id was {} and is {}",
+    return lost(fmt::format("the changelog was recreated: its topic id was {} and is {}",
                             position->changelog_topic_id.to_string(),
                             changelog.topic_id.to_string()));
   }
   if (!knows_ids && changelog.readable_end == Offset(0) && next > Offset(0)) {
     return lost(
-        fmt::format("the changelog never held a record, the checkpoint stands at {}: it "
-                    "was made anew",
+        fmt::format("the changelog never held a record, the checkpoint is at {}: it "
+                    "was recreated",
                     next.value()));
   }
   if (position->leader_epoch != kNoLeaderEpoch && changelog.epoch_end.has_value() &&
       *changelog.epoch_end < next) {
     return rebuild(
-        fmt::format("the changelog was cut: leader epoch {} ends at offset {}, the "
-                    "checkpoint stands at {}",
+        fmt::format("the changelog was truncated: leader epoch {} ends at offset {}, the "
+                    "checkpoint is at {}",
                     position->leader_epoch.value(), changelog.epoch_end->value(), next.value()));
   }
   if (next < changelog.log_start) {
-    return rebuild(fmt::format("the changelog starts at offset {}, the checkpoint stands at {}",
+    return rebuild(fmt::format("the changelog starts at offset {}, the checkpoint is at {}",
                                changelog.log_start.value(), next.value()));
   }
   if (next > changelog.readable_end) {
-    return rebuild(fmt::format("the changelog ends at offset {}, the checkpoint stands at {}",
+    return rebuild(fmt::format("the changelog ends at offset {}, the checkpoint is at {}",
                                changelog.readable_end.value(), next.value()));
   }
   if (std::optional<std::string> missed = missed_tombstones(*position, changelog)) {

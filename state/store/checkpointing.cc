@@ -130,7 +130,10 @@ Status KeyValueStore::settle() {
   metrics_.checkpoints.add(1);
   checkpointed_ = job->position();
   checkpoint_time_ = job->position().time;
-  ++checkpoint_version_;
+  {
+    const internal::FairMutex::Lock latch(latch_);
+    ++checkpoint_version_;
+  }
   if (job->has_deletes()) {
     release_deleted(job->entries());
   }
@@ -142,6 +145,7 @@ Status KeyValueStore::settle() {
 
 // Deleted keys whose delete is where it must be are of no use in memory.
 void KeyValueStore::release_deleted(const std::vector<Entry*>& entries) {
+  const internal::FairMutex::Lock latch(latch_);
   bool has_dead = false;
   for (std::size_t i = 0; i < entries.size(); ++i) {
     prefetch_behind(entries, i);

@@ -19,6 +19,7 @@ namespace weir::state {
 namespace {
 
 constexpr std::size_t kChangelogBatch = 512;
+constexpr std::size_t kPromoteSlice = 1024;
 
 }  // namespace
 
@@ -29,21 +30,26 @@ Status KeyValueStore::put(ByteView key, NullableBytes value, Timestamp timestamp
 
 Result<NullableValue> KeyValueStore::get(ByteView key) {
   WEIR_TRY_ASSIGN(const Entry* entry, find_or_load(key, hash(key)));
-  const NullableBytes bytes = value(*entry);
+  return read(*entry, ReadView::kOpenScope);
+}
+
+NullableValue KeyValueStore::read(const Entry& entry, ReadView view) const {
+  const bool through_scope = view == ReadView::kOpenScope || promoting_;
+  const NullableBytes bytes = through_scope ? value(entry) : committed_value(entry);
   if (bytes.is_null()) {
-    return NullableValue();
+    return std::nullopt;
   }
-  return NullableValue(ValueView{bytes.view(), timestamp(*entry)});
+  return ValueView{bytes.view(), through_scope ? timestamp(entry) : committed_timestamp(entry)};
 }
 
 Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
+  const internal::FairMutex::Lock latch(latch_);
   if (const Entry* entry = lookup(key, hash(key)); entry != nullptr) {
-    const NullableBytes bytes = committed_value(*entry);
-    if (bytes.is_null()) {
+    const NullableValue found = read(*entry, ReadView::kCommitted);
+    if (!found.has_value()) {
       return std::optional<OwnedValue>();
     }
-    return std::optional<OwnedValue>(
-        OwnedValue{std::string(bytes.view()), committed_timestamp(*entry)});
+    return std::optional<OwnedValue>(OwnedValue{std::string(found->value), found->timestamp});
   }
   if (!may_be_checkpointed()) {
     return std::optional<OwnedValue>();
@@ -112,6 +118,7 @@ Status KeyValueStore::write_changelog(RecordSink& sink, SinkTopic topic, Partiti
                        .value = view(entry.open, entry.open_size),
                        .timestamp = entry.open.timestamp,
                        .headers = {}};
+    changelog_bytes_ += batch[filled - 1].key.size() + batch[filled - 1].value.size();
     if (filled == batch.size() || i + 1 == scope_.size()) {
       // Before the call: a send that fails may have taken a part.
       changelog_begun_ = true;
@@ -135,28 +142,37 @@ Status KeyValueStore::promote(const StorePosition& after) {
   }
   if (changelog_begun_ && !changelog_current_) {
     return Error(Errc::kInvalidArgument,
-                 fmt::format("store {} changed behind write_changelog(); write it again before "
+                 fmt::format("store {} changed after write_changelog(); write it again before "
                              "promote()",
                              options_.name));
   }
   if (options_.mode == StoreMode::kDirect) {
     return promote_direct(after);
   }
-  bool has_dead = false;
-  for (std::size_t i = 0; i < scope_.size(); ++i) {
-    prefetch_behind(scope_, i);
-    promote_entry(*scope_[i]);
-    has_dead = has_dead || scope_[i]->committed_size == kNull;
-  }
-  if (has_dead && options_.mode == StoreMode::kMemory) {
-    release_deleted(scope_);
-  }
+  promote_entries();
   position_ = after;
   promoted_at_ = clock_.now();
   caught_up_ = true;
   metrics_.promotes.add(1);
   close_scope();
   return {};
+}
+
+// Queries see the whole commit from the first slice on, and wait for one slice at most.
+void KeyValueStore::promote_entries() {
+  bool has_dead = false;
+  for (std::size_t i = 0; i < scope_.size();) {
+    const internal::FairMutex::Lock latch(latch_);
+    for (const std::size_t end = std::min(scope_.size(), i + kPromoteSlice); i < end; ++i) {
+      prefetch_behind(scope_, i);
+      promote_entry(*scope_[i]);
+      has_dead = has_dead || scope_[i]->committed_size == kNull;
+    }
+    promoting_ = i < scope_.size();
+  }
+  if (has_dead && options_.mode == StoreMode::kMemory) {
+    release_deleted(scope_);
+  }
 }
 
 void KeyValueStore::promote_entry(Entry& entry) {
@@ -211,8 +227,17 @@ Status KeyValueStore::drop() {
   if (changelog_begun_) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("store {}: its changelog may hold this scope already; commit again or "
-                             "give the store up, its next owner restores it",
+                             "abort the transaction and call roll_back()",
                              options_.name));
+  }
+  roll_back();
+  return {};
+}
+
+void KeyValueStore::roll_back() {
+  if (changelog_begun_ && caught_up_) {
+    checkpoint_time_ = promoted_at_;  // the changelog may now extend past position_
+    caught_up_ = false;
   }
   forget_pending();
   for (Entry* entry : scope_) {
@@ -220,10 +245,9 @@ Status KeyValueStore::drop() {
     entry->open_size = kNone;
   }
   close_scope();
-  return {};
 }
 
-// Behind promote() or drop(): nothing points to entries any more.
+// After promote() or roll_back(): nothing points to entries any more.
 void KeyValueStore::close_scope() {
   scope_.clear();
   scope_bytes_ = 0;
@@ -232,6 +256,7 @@ void KeyValueStore::close_scope() {
   early_commit_ = false;
   ++scope_epoch_;
   if (options_.mode == StoreMode::kDirect) {
+    const internal::FairMutex::Lock latch(latch_);
     release_all();
     ++checkpoint_version_;
   }

@@ -1,4 +1,3 @@
-#include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
 
 #include <fmt/core.h>
@@ -14,7 +13,6 @@ namespace {
 
 // Rough cost of one allocation besides its bytes.
 constexpr std::size_t kAllocationOverhead = 16;
-constexpr std::size_t kTimestampBytes = 8;
 
 }  // namespace
 
@@ -87,18 +85,6 @@ void KeyValueStore::set_value(Entry::Value& slot, std::uint8_t& size, NullableBy
   std::memcpy(slot.bytes, &heap, sizeof(heap));
   size = kHeap;
   heap_bytes_ += heap_footprint(slot, size);
-}
-
-Status KeyValueStore::load_stored(Entry& entry, const std::optional<std::string>& stored) {
-  if (!stored.has_value()) {
-    return {};
-  }
-  if (stored->size() < kTimestampBytes) {
-    return short_value(stored->size());
-  }
-  set_value(entry.committed, entry.committed_size, ByteView(*stored).substr(kTimestampBytes),
-            load_be<Timestamp>(stored->data()));
-  return {};
 }
 
 void KeyValueStore::join_scope(Entry* entry) {

@@ -61,37 +61,38 @@ void OrderedIndex::settle() {
   ++version_;
 }
 
-void OrderedIndex::Cursor::seek(const OrderedIndex& index, ByteView from, bool inclusive) {
-  const std::uint64_t prefix = key_prefix(from);
-  const auto is_below = [&](const Item& item) {
-    if (item.prefix != prefix) {
-      return item.prefix < prefix;
-    }
-    const int order = KeyValueStore::key(*item.entry).compare(from);
-    return inclusive ? order < 0 : order <= 0;
+void OrderedIndex::Cursor::seek(const OrderedIndex& index, const KeyRange& range) {
+  const auto lower_bound = [](const std::vector<Item>& run, ByteView key) {
+    const std::uint64_t prefix = key_prefix(key);
+    return std::partition_point(run.begin(), run.end(), [&](const Item& item) {
+      return item.prefix != prefix ? item.prefix < prefix : KeyValueStore::key(*item.entry) < key;
+    });
   };
-  positions_.clear();
+  reverse_ = range.reverse;
+  rests_.clear();
   for (const std::vector<Item>& run : index.runs_) {
-    const auto first = std::partition_point(run.begin(), run.end(), is_below);
-    if (first != run.end()) {
-      positions_.push_back({.next = &*first, .end = run.data() + run.size()});
+    const auto first = lower_bound(run, range.from);
+    const auto last = range.to.has_value() ? lower_bound(run, *range.to) : run.end();
+    if (first < last) {
+      rests_.emplace_back(first, last);
     }
   }
   choose();
 }
 
 void OrderedIndex::Cursor::next() {
-  Position& position = positions_[best_];
-  if (++position.next == position.end) {
-    positions_.erase(positions_.begin() + static_cast<std::ptrdiff_t>(best_));
+  std::span<const Item>& rest = rests_[best_];
+  rest = rest.subspan(reverse_ ? 0 : 1, rest.size() - 1);
+  if (rest.empty()) {
+    rests_.erase(rests_.begin() + static_cast<std::ptrdiff_t>(best_));
   }
   choose();
 }
 
 void OrderedIndex::Cursor::choose() {
   best_ = 0;
-  for (std::size_t i = 1; i < positions_.size(); ++i) {
-    if (before(*positions_[i].next, *positions_[best_].next)) {
+  for (std::size_t i = 1; i < rests_.size(); ++i) {
+    if (before(head(i), head(best_)) != reverse_) {
       best_ = i;
     }
   }

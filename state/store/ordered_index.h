@@ -3,7 +3,7 @@
 #include <weir/state/key_value_store.h>
 
 #include <cstdint>
-#include <optional>
+#include <span>
 #include <vector>
 
 namespace weir::state {
@@ -11,7 +11,7 @@ namespace weir::state {
 // The resident entries in key order: sorted runs of geometrically falling length, so that a scan
 // after n new keys costs O(n log n) for those alone, and a key is merged O(log n) times in all.
 //
-// Threading: confined to the store's thread. Bounds: 16 bytes an entry.
+// Threading: guarded by the store's latch. Bounds: 16 bytes an entry.
 class OrderedIndex {
  public:
   using Entry = KeyValueStore::Entry;
@@ -32,11 +32,9 @@ class OrderedIndex {
   // Walks all runs at once. Invalid after a change of version().
   class Cursor {
    public:
-    // At the first entry whose key is >= `from` (`inclusive`) or > `from`.
-    void seek(const OrderedIndex& index, ByteView from, bool inclusive);
-    Entry* entry() const {
-      return best_ < positions_.size() ? positions_[best_].next->entry : nullptr;
-    }
+    // Moves to the first entry of `range` in its direction.
+    void seek(const OrderedIndex& index, const KeyRange& range);
+    Entry* entry() const { return best_ < rests_.size() ? head(best_).entry : nullptr; }
     void next();
 
    private:
@@ -45,12 +43,12 @@ class OrderedIndex {
       std::uint64_t prefix = 0;  // first 8 bytes of the key, big-endian
       Entry* entry = nullptr;
     };
-    struct Position {
-      const Item* next = nullptr;
-      const Item* end = nullptr;
-    };
+    const Item& head(std::size_t run) const {
+      return reverse_ ? rests_[run].back() : rests_[run].front();
+    }
     void choose();
-    std::vector<Position> positions_;  // none is at its end
+    std::vector<std::span<const Item>> rests_;  // the unvisited items of each run; none is empty
+    bool reverse_ = false;
     std::size_t best_ = 0;
   };
 

@@ -39,35 +39,37 @@ Error KeyValueStore::short_value(std::size_t size) const {
 }
 
 Status KeyValueStore::warm() {
-  if (options_.mode != StoreMode::kHot || complete_) {
+  return warm_some(SIZE_MAX);
+}
+
+// The checkpoint has the committed value of every key that is not resident. Each slice opens a new
+// scan, because rows that were read ahead would be stale after the next commit.
+Status KeyValueStore::warm_some(std::size_t keys_max) {
+  if (!is_warming()) {
     return {};
   }
   const std::size_t stop_above = options_.hot_bytes_max - options_.hot_bytes_max / 8;
-  WEIR_TRY_ASSIGN(std::unique_ptr<CheckpointIterator> all,
-                  checkpoints_->scan(ByteView(), std::nullopt));
-  for (; all->valid(); all->next()) {
-    if (bytes_used() > stop_above) {
-      WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
-                bytes_used(), options_.hot_bytes_max);
-      return {};
+  WEIR_TRY_ASSIGN(const std::unique_ptr<CheckpointIterator> rows,
+                  checkpoints_->scan(*warm_from_, std::nullopt));
+  for (; rows->valid() && keys_max > 0 && bytes_used() <= stop_above; rows->next(), --keys_max) {
+    const std::uint64_t key_hash = hash(rows->key());
+    if (lookup(rows->key(), key_hash) == nullptr) {
+      WEIR_TRY_ASSIGN(Entry * entry, insert_stored(rows->key(), key_hash, rows->value()));
+      --entry->touched;  // the open scope does not use it
     }
-    const ByteView key = all->key();
-    const std::uint64_t key_hash = hash(key);
-    if (find(key, key_hash) != nullptr) {
-      continue;  // restored already, and newer
-    }
-    const ByteView stored = all->value();
-    if (stored.size() < sizeof(Timestamp)) {
-      return short_value(stored.size());
-    }
-    WEIR_TRY_ASSIGN(Entry * entry, insert(key, key_hash));
-    set_value(entry->committed, entry->committed_size, stored.substr(sizeof(Timestamp)),
-              load_be<Timestamp>(stored.data()));
   }
-  WEIR_TRY(all->status());
-  complete_ = true;
-  ++scope_epoch_;
+  WEIR_TRY(rows->status());
   publish_metrics();
+  warm_from_.reset();
+  if (!rows->valid()) {
+    const internal::FairMutex::Lock latch(latch_);
+    complete_ = true;
+  } else if (keys_max == 0) {
+    warm_from_ = rows->key();
+  } else {
+    WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
+              bytes_used(), options_.hot_bytes_max);
+  }
   return {};
 }
 
@@ -216,6 +218,7 @@ Status KeyValueStore::clear() {
   frozen_bytes_ = 0;
   position_.reset();
   checkpointed_.reset();
+  warm_from_.reset();
   complete_ = true;
   checkpoint_time_ = kNoTimestamp;
   caught_up_ = false;

@@ -14,30 +14,25 @@ namespace weir::state {
 // step, so that nothing that happens to the store between two steps can hurt.
 class MergingIterator final : public StoreIterator {
  public:
-  MergingIterator(KeyValueStore& store, ByteView from, std::optional<ByteView> to, ReadView view)
-      : store_(store), key_(from), to_(to), view_(view) {
+  MergingIterator(KeyValueStore& store, KeyRange range, ReadView view)
+      : store_(store), range_(std::move(range)), view_(view) {
     store_.metrics_.open_iterators.fetch_add(1, std::memory_order_relaxed);
   }
   ~MergingIterator() override {
     store_.metrics_.open_iterators.fetch_sub(1, std::memory_order_relaxed);
   }
 
-  Status start() {
-    advance(true);
-    return status_;
-  }
-
   bool valid() const override { return valid_; }
   ByteView key() const override { return key_; }
   ByteView value() const override { return value_; }
   Timestamp timestamp() const override { return timestamp_; }
-  void next() override { advance(false); }
   Status status() const override { return status_; }
 
- private:
-  void advance(bool inclusive) {
+  // The first call moves to the first key.
+  void next() override {
+    const internal::FairMutex::Lock latch(store_.latch_);
     valid_ = false;
-    catch_up(inclusive);
+    catch_up();
     while (status_.ok() && step()) {
       if (valid_) {
         return;
@@ -45,46 +40,43 @@ class MergingIterator final : public StoreIterator {
     }
   }
 
-  // Finds the places behind key_ again after the store's layout changed.
-  void catch_up(bool inclusive) {
-    if (!seeked_ || index_version_ != store_.index_->version()) {
-      index_version_ = store_.index_->version();
-      if (store_.index_->active()) {
-        hot_.seek(*store_.index_, key_, inclusive);
-      } else {
-        hot_ = {};  // emptied by a promote (kDirect) or clear()
-      }
+ private:
+  // Seeks past key_ again if the store's layout has changed.
+  void catch_up() {
+    const bool is_cold_stale = !seeked_ || checkpoint_version_ != store_.checkpoint_version_;
+    if (!is_cold_stale && index_version_ == store_.index_->version()) {
+      return;
     }
-    if (!seeked_ || checkpoint_version_ != store_.checkpoint_version_) {
+    if (std::exchange(seeked_, true)) {
+      range_.resume_after(key_);
+    }
+    if (is_cold_stale) {
+      store_.update_index();  // keys may have been loaded since the scan began
       checkpoint_version_ = store_.checkpoint_version_;
-      seek_checkpoint(inclusive);
+      seek_checkpoint();
     }
-    seeked_ = true;
+    index_version_ = store_.index_->version();
+    hot_.seek(*store_.index_, range_);
   }
 
-  void seek_checkpoint(bool inclusive) {
+  void seek_checkpoint() {
     cold_.reset();
     if (!store_.may_be_checkpointed()) {
       return;
     }
-    auto opened =
-        store_.checkpoints_->scan(key_, to_ ? std::optional<ByteView>(*to_) : std::nullopt);
+    const std::optional<ByteView> to(range_.to);
+    auto opened = range_.reverse ? store_.checkpoints_->scan_reverse(range_.from, to)
+                                 : store_.checkpoints_->scan(range_.from, to);
     if (!opened.ok()) {
       status_ = Error(opened.error()).with_context("scan store " + store_.options_.name);
       return;
     }
     cold_ = std::move(opened).value();
-    if (!inclusive && cold_->valid() && cold_->key() == key_) {
-      cold_->next();
-    }
   }
 
   // Goes over one key; false at the end. valid_ tells whether it has a value.
   bool step() {
     KeyValueStore::Entry* hot = hot_.entry();
-    if (hot != nullptr && to_.has_value() && KeyValueStore::key(*hot) >= *to_) {
-      hot = nullptr;
-    }
     const bool has_cold = cold_ != nullptr && cold_->valid();
     if (cold_ != nullptr && !has_cold) {
       status_ = cold_->status();
@@ -95,15 +87,14 @@ class MergingIterator final : public StoreIterator {
     if (hot == nullptr && !has_cold) {
       return false;
     }
-    const int order = hot == nullptr ? 1
-                      : !has_cold    ? -1
-                                     : KeyValueStore::key(*hot).compare(cold_->key());
-    if (order > 0) {
+    const bool is_in_both = hot != nullptr && has_cold && KeyValueStore::key(*hot) == cold_->key();
+    if (hot == nullptr ||
+        (has_cold && !is_in_both && (cold_->key() < KeyValueStore::key(*hot)) != range_.reverse)) {
       return take_cold();
     }
     take_hot(*hot);
     hot_.next();
-    if (order == 0) {
+    if (is_in_both) {
       cold_->next();
     }
     return true;
@@ -111,13 +102,9 @@ class MergingIterator final : public StoreIterator {
 
   void take_hot(const KeyValueStore::Entry& entry) {
     key_ = KeyValueStore::key(entry);
-    const bool committed = view_ == ReadView::kCommitted;
-    const NullableBytes value =
-        committed ? KeyValueStore::committed_value(entry) : KeyValueStore::value(entry);
-    if (!value.is_null()) {
-      value_ = value.view();
-      timestamp_ =
-          committed ? KeyValueStore::committed_timestamp(entry) : KeyValueStore::timestamp(entry);
+    if (const NullableValue found = store_.read(entry, view_); found.has_value()) {
+      value_ = found->value;
+      timestamp_ = found->timestamp;
       valid_ = true;
     }
   }
@@ -137,8 +124,8 @@ class MergingIterator final : public StoreIterator {
   }
 
   KeyValueStore& store_;
-  std::string key_;  // the present key; before start() the first
-  std::optional<std::string> to_;
+  KeyRange range_;
+  std::string key_;
   ReadView view_;
   OrderedIndex::Cursor hot_;
   std::unique_ptr<CheckpointIterator> cold_;  // null: nothing there that is not resident
@@ -151,34 +138,34 @@ class MergingIterator final : public StoreIterator {
   Status status_;
 };
 
-Result<std::unique_ptr<StoreIterator>> KeyValueStore::scan(ByteView from,
-                                                           std::optional<ByteView> to,
-                                                           ReadView view) {
+// Requires: the latch.
+void KeyValueStore::update_index() {
   if (!index_->active()) {
     index_->activate();
-    for (std::uint32_t i = 0; i < next_index_; ++i) {
-      if (Entry* entry = entry_at(i); (entry->flags & kLive) != 0) {
-        index_->add(entry);
+    for (std::size_t i = 0; i <= slot_mask_; ++i) {
+      if (slots_[i].entry != 0) {
+        index_->add(entry_at(slots_[i].entry - 1));
       }
     }
   }
   index_->settle();
-  auto iterator = std::make_unique<MergingIterator>(*this, from, to, view);
-  WEIR_TRY(iterator->start());
+}
+
+Result<std::unique_ptr<StoreIterator>> KeyValueStore::scan_range(KeyRange range, ReadView view) {
+  auto iterator = std::make_unique<MergingIterator>(*this, std::move(range), view);
+  iterator->next();
+  WEIR_TRY(iterator->status());
   return std::unique_ptr<StoreIterator>(std::move(iterator));
 }
 
+Result<std::unique_ptr<StoreIterator>> KeyValueStore::scan(ByteView from,
+                                                           std::optional<ByteView> to,
+                                                           ReadView view) {
+  return scan_range({.from = std::string(from), .to = std::optional<std::string>(to)}, view);
+}
+
 Result<std::unique_ptr<StoreIterator>> KeyValueStore::scan_prefix(ByteView prefix, ReadView view) {
-  // The first string above all with the prefix: the prefix without trailing 0xff, plus one.
-  std::string end(prefix);
-  while (!end.empty() && end.back() == '\xff') {
-    end.pop_back();
-  }
-  if (end.empty()) {
-    return scan(prefix, std::nullopt, view);
-  }
-  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1U);
-  return scan(prefix, ByteView(end), view);
+  return scan_range(KeyRange::with_prefix(prefix), view);
 }
 
 }  // namespace weir::state

@@ -1,6 +1,7 @@
 #include "state/store/checkpoint_job.h"
 #include "state/store/ordered_index.h"
 
+#include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
 
 #include <fmt/core.h>
@@ -14,6 +15,10 @@ namespace weir::state {
 namespace {
 
 constexpr std::size_t kSlotsMin = 64;
+
+NullableBytes stored_view(const std::optional<std::string>& stored) {
+  return stored.has_value() ? NullableBytes(*stored) : NullableBytes();
+}
 
 }  // namespace
 
@@ -49,6 +54,9 @@ Result<std::unique_ptr<KeyValueStore>> KeyValueStore::open(const StoreOptions& o
   store->complete_ = !store->checkpointed_.has_value();
   if (store->checkpointed_.has_value()) {
     store->checkpoint_time_ = store->checkpointed_->time;
+    if (options.mode == StoreMode::kHot) {
+      store->warm_from_.emplace();
+    }
   }
   return store;
 }
@@ -97,15 +105,28 @@ Status KeyValueStore::check_room() {
 Result<KeyValueStore::Entry*> KeyValueStore::load(ByteView key, std::uint64_t hash) {
   WEIR_TRY(check_room());
   if (!may_be_checkpointed()) {
-    return insert(key, hash);
+    return insert_stored(key, hash, {});
   }
   metrics_.loads.add(1);
   Result<std::optional<std::string>> stored = checkpoints_->get(key);
   if (!stored.ok()) {
     return Error(stored.error()).with_context("load from store " + options_.name);
   }
+  return insert_stored(key, hash, stored_view(*stored));
+}
+
+// `stored` is the key's row in the checkpoint, or null. Requires: the key is not resident.
+Result<KeyValueStore::Entry*> KeyValueStore::insert_stored(ByteView key, std::uint64_t hash,
+                                                           NullableBytes stored) {
+  if (!stored.is_null() && stored.size() < sizeof(Timestamp)) {
+    return short_value(stored.size());
+  }
+  const internal::FairMutex::Lock latch(latch_);
   WEIR_TRY_ASSIGN(Entry * entry, insert(key, hash));
-  WEIR_TRY(load_stored(*entry, *stored));
+  if (!stored.is_null()) {
+    set_value(entry->committed, entry->committed_size, stored.view().substr(sizeof(Timestamp)),
+              load_be<Timestamp>(stored.view().data()));
+  }
   return entry;
 }
 
@@ -130,8 +151,7 @@ Status KeyValueStore::load_many(std::span<const ByteView> keys) {
       continue;  // asked for twice
     }
     WEIR_TRY(check_room());
-    WEIR_TRY_ASSIGN(Entry * entry, insert(misses[i], key_hash));
-    WEIR_TRY(load_stored(*entry, (*stored)[i]));
+    WEIR_TRY(insert_stored(misses[i], key_hash, stored_view((*stored)[i])));
   }
   return {};
 }
@@ -287,6 +307,7 @@ void KeyValueStore::evict() {
   if (job_ != nullptr) {
     return;
   }
+  const internal::FairMutex::Lock latch(latch_);
   const std::size_t target = options_.hot_bytes_max - options_.hot_bytes_max / 8;
   std::size_t evicted = 0;
   for (std::uint64_t steps = 0; steps < 2ULL * next_index_ && bytes_used() > target; ++steps) {
@@ -305,6 +326,7 @@ void KeyValueStore::evict() {
     ++evicted;
   }
   if (evicted > 0) {
+    warm_from_.reset();
     metrics_.evictions.add(evicted);
     ++checkpoint_version_;
     index_->purge();

@@ -46,13 +46,13 @@ const Case kCases[] = {
     {"ChangelogIsGone", [](StorePosition&, ChangelogFacts& f) { f.exists = false; },
      CheckpointVerdict::kChangelogLost, "gone"},
     {"AnotherTopicId", [](StorePosition&, ChangelogFacts& f) { f.topic_id = id(2); },
-     CheckpointVerdict::kChangelogLost, "made anew"},
+     CheckpointVerdict::kChangelogLost, "recreated"},
     {"AnotherTopicIdOutweighsItsOffsets",
      [](StorePosition&, ChangelogFacts& f) {
        f.topic_id = id(2);
        f.log_start = f.readable_end = Offset(0);
      },
-     CheckpointVerdict::kChangelogLost, "made anew"},
+     CheckpointVerdict::kChangelogLost, "recreated"},
     {"BackendWithoutTopicIds", [](StorePosition&, ChangelogFacts& f) { f.topic_id = {}; },
      CheckpointVerdict::kValid, ""},
     {"PositionWithoutTopicId", [](StorePosition& p, ChangelogFacts&) { p.changelog_topic_id = {}; },

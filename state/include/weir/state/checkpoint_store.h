@@ -61,6 +61,11 @@ class CheckpointStore {
   // [from, to) in byte order; no `to`: to the end.
   virtual Result<std::unique_ptr<CheckpointIterator>> scan(ByteView from,
                                                            std::optional<ByteView> to) = 0;
+  // The same rows in descending order.
+  virtual Result<std::unique_ptr<CheckpointIterator>> scan_reverse(ByteView /*from*/,
+                                                                   std::optional<ByteView> /*to*/) {
+    return Error(Errc::kUnsupported, "this checkpoint store does not implement scan_reverse()");
+  }
   // Builds SST files from strictly ascending keys and ingests them with the position. `next`
   // returns false at the end. Durable when ok. For checkpoints.
   virtual Status ingest(const std::function<bool(StoreChange&)>& next,

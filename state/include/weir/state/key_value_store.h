@@ -4,6 +4,8 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/executor.h>
 #include <weir/state/checkpoint_store.h>
+#include <weir/state/fair_mutex.h>
+#include <weir/state/key_range.h>
 #include <weir/state/store_iterator.h>
 #include <weir/state/store_metrics.h>
 #include <weir/state/table_memory.h>
@@ -55,7 +57,7 @@ class OrderedIndex;
 //
 // Writes go through the commit scope (one per commit interval). Life of a scope:
 //   put(...)*  ->  write_changelog(sink)  ->  [sink flushed, offsets committed]  ->  promote()
-// or drop() when nothing of it was appended. Attempt scopes (one per attempt of a lane) collect
+// or roll_back() if the commit is aborted. Attempt scopes (one per attempt of a lane) collect
 // writes of their own and are promoted into the commit scope or discarded.
 //
 // Hot path: nothing is virtual and nothing is allocated for keys of at most 16 bytes and values of
@@ -64,7 +66,9 @@ class OrderedIndex;
 //                      WEIR_TRY_ASSIGN(Entry* entry, store.find_or_load(key[i], hash[i]));
 //                      store.put(entry, value, timestamp);
 //
-// Threading: confined to its task's thread; checkpoints are built on the executor's.
+// Threading: confined to its task's thread; checkpoints are built on the executor's. Any thread
+//            may call get_committed() and scan with ReadView::kCommitted, except during restore()
+//            and clear().
 // Ownership: borrows checkpoints, executor and clock; they outlive it. The destructor waits for a
 //            checkpoint that runs and takes no other: destroying is a crash as far as data goes.
 //            For a clean close call begin_checkpoint() and wait_checkpoint() behind the last
@@ -150,6 +154,9 @@ class KeyValueStore {
                                               ReadView view = ReadView::kOpenScope);
   Result<std::unique_ptr<StoreIterator>> scan_prefix(ByteView prefix,
                                                      ReadView view = ReadView::kOpenScope);
+  // A range in byte order, in either direction.
+  Result<std::unique_ptr<StoreIterator>> scan_range(KeyRange range,
+                                                    ReadView view = ReadView::kOpenScope);
 
   // --- emission (record cache) -------------------------
 
@@ -169,6 +176,8 @@ class KeyValueStore {
   // tombstone) with its timestamp. May be called again: the commit is tried again.
   // Errors: those of RecordSink::send(). The scope may be in the log then and cannot be dropped.
   Status write_changelog(RecordSink& sink, SinkTopic topic, PartitionId partition);
+  // Bytes of the keys and values that write_changelog() has sent.
+  std::uint64_t changelog_bytes() const { return changelog_bytes_; }
   // Has the keys of which `is_last` is true follow all others in the next write_changelog(): a
   // crash may keep a prefix of it.
   void order_changelog(const std::function<bool(ByteView key)>& is_last);
@@ -180,6 +189,9 @@ class KeyValueStore {
   // Errors: kInvalidArgument when write_changelog() was called for it: at least once, such a scope
   //         is promoted or the store is given up.
   Status drop();
+  // Discards the scope, also after write_changelog(). Unless those records were aborted, restore
+  // the changelog from position() before using the store again.
+  void roll_back();
   // Bytes of entries that are not checkpointed, the commit scope's included.
   std::size_t dirty_bytes() const { return dirty_bytes_ + frozen_bytes_ + scope_bytes_; }
   // Bytes of everything in memory.
@@ -215,6 +227,9 @@ class KeyValueStore {
   // Loads the checkpoint into the hot tier in key order while it fits. Once everything is resident
   // a miss asks nobody. kDirect, kMemory: does nothing.
   Status warm();
+  // One slice of warm(), so that records can be processed in between.
+  Status warm_some(std::size_t keys_max);
+  bool is_warming() const { return warm_from_.has_value(); }
   // Applies changelog records, in order, to the committed state; `after` is the position behind
   // them. Requires: an empty commit scope. When the hot tier is full it checkpoints at `after`.
   // Errors: kInvalidArgument (a record without key), those of the checkpoint; kMemory: kNoSpace.
@@ -280,6 +295,7 @@ class KeyValueStore {
 
   // table.cc
   Result<Entry*> load(ByteView key, std::uint64_t hash);
+  Result<Entry*> insert_stored(ByteView key, std::uint64_t hash, NullableBytes stored);
   Result<Entry*> insert(ByteView key, std::uint64_t hash);
   bool may_be_checkpointed() const;
   std::size_t refuse_above() const;
@@ -301,7 +317,6 @@ class KeyValueStore {
   void set_key(Entry& entry, ByteView key);
   void set_value(Entry::Value& slot, std::uint8_t& size, NullableBytes value, Timestamp timestamp);
   void free_value(Entry::Value& slot, std::uint8_t& size);
-  Status load_stored(Entry& entry, const std::optional<std::string>& stored);
   void join_scope(Entry* entry);
   Status put_slow(Entry* entry, NullableBytes value, Timestamp timestamp);
   Status room_for(std::size_t bytes);
@@ -310,7 +325,12 @@ class KeyValueStore {
   static std::size_t key_footprint(const Entry& entry);
   static std::size_t footprint(const Entry& entry);  // key and committed value
 
+  // scan.cc
+  void update_index();
+
   // commit.cc
+  NullableValue read(const Entry& entry, ReadView view) const;
+  void promote_entries();
   Status promote_direct(const StorePosition& after);
   void promote_entry(Entry& entry);
   void close_scope();
@@ -343,6 +363,11 @@ class KeyValueStore {
   Executor* background_;
   const Clock& clock_;
 
+  // Held by queries, and by the store's thread while it changes what they read: the set of
+  // resident keys, committed values, the index. Updates of resident keys do not take it.
+  internal::FairMutex latch_;
+  bool promoting_ = false;  // the values of the commit scope are committed already
+
   // The table: open addressing with linear probing over 8-byte slots, entries in pages.
   internal::TableArray<Slot> slots_;
   std::size_t slot_mask_ = 0;
@@ -355,10 +380,12 @@ class KeyValueStore {
   std::size_t heap_bytes_ = 0;
   bool complete_ = true;  // no key is in the checkpoint alone
   std::uint32_t clock_hand_ = 0;
+  std::optional<std::string> warm_from_;  // the next key to load; nullopt: not warming
 
   // The commit scope.
   std::vector<Entry*> scope_;  // in order of first change
   std::size_t scope_bytes_ = 0;
+  std::uint64_t changelog_bytes_ = 0;
   std::uint8_t scope_epoch_ = 1;
   bool changelog_begun_ = false;    // something of the scope may be in the log
   bool changelog_current_ = false;  // all of it is

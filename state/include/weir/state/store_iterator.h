@@ -14,11 +14,12 @@ enum class ReadView {
 
 // Keys of one store in byte order, each once.
 //
-// The iterator holds no lock and blocks neither writes, promotes, checkpoints nor eviction. It is
+// The iterator holds no lock between calls, so it does not block the store. It is
 // weakly consistent: a key that is there during the whole scan is seen with a value that it had at
 // some moment of the scan; keys that come or go meanwhile may be seen or not.
 //
-// Threading: confined to the store's thread. Ownership: must not outlive its store.
+// Threading: confined to one thread, which for kOpenScope is the store's.
+// Ownership: must not outlive its store.
 class StoreIterator {
  public:
   virtual ~StoreIterator() = default;
