@@ -69,19 +69,16 @@ Topology count_only() {
 class CountStage {
  public:
   Status open() {
-    auto store = std::make_unique<internal::TaskStore>();
-    store->name = "counts";
-    WEIR_TRY_ASSIGN(store->store, state::KeyValueStore::open(
-                                      {.name = "counts", .mode = state::StoreMode::kMemory},
-                                      nullptr, nullptr, system_clock()));
-    WEIR_TRY_ASSIGN(store->changelog_topic, sink_.open_topic("changelog"));
+    WEIR_TRY_ASSIGN(
+        store_, state::KeyValueStore::open({.name = "counts", .mode = state::StoreMode::kMemory},
+                                           nullptr, nullptr, system_clock()));
+    WEIR_TRY(sink_.open_topic("changelog"));
     internal::TaskParts parts{.plan = &topology_.plan(),
                               .id = {0, PartitionId(0)},
                               .application_id = "bench",
                               .sink = &sink_,
                               .cache_budget = &cache_,
-                              .stores = {}};
-    parts.stores.push_back(std::move(store));
+                              .stores = {store_.get()}};
     WEIR_TRY_ASSIGN(task_, internal::Task::make(std::move(parts)));
     task_->add_input({"words", PartitionId(0)}, kNoTimestamp);
     return {};
@@ -111,7 +108,7 @@ class CountStage {
     return {};
   }
 
-  state::KeyValueStore& store() { return *task_->stores().front()->store; }
+  state::KeyValueStore& store() { return *store_; }
   std::int64_t commits() const { return commits_; }
   std::uint64_t sent() const { return sink_.sent(); }
 
@@ -119,6 +116,7 @@ class CountStage {
   Topology topology_ = count_only();
   NullSink sink_;
   internal::CacheBudget cache_{.bytes_max = kCacheBytes};
+  std::unique_ptr<state::KeyValueStore> store_;
   std::unique_ptr<internal::Task> task_;
   std::int64_t commits_ = 0;
 };

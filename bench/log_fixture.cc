@@ -49,9 +49,10 @@ Status read_records(RecordSource& source, std::uint64_t records,
     }
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(block.status);
-      WEIR_TRY(expect(block.records.front().offset == next, "offsets have a gap"));
+      WEIR_TRY(expect(block.records.empty() || block.records.front().offset == next,
+                      "offsets have a gap"));
       next = block.next_offset;
-      seen += block.records.size();
+      seen += std::max<std::size_t>(block.records.size(), 1);  // or a transaction marker
       take(block);
     }
   }

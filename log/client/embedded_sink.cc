@@ -43,7 +43,7 @@ Result<EmbeddedSink::Target*> EmbeddedSink::target(Topic& topic, PartitionId par
     WEIR_TRY_ASSIGN(std::shared_ptr<Partition> log, directory_.partition_for_append(name));
     if (log->options().topic_id != topic.description.id) {
       return Error(Errc::kUnknownTopic,
-                   fmt::format("topic {} was deleted and made again; open it anew", name.topic));
+                   fmt::format("topic {} was deleted and recreated; open it again", name.topic));
     }
     const PartitionSettings settings = log->settings();
     slot = std::make_unique<Target>(Target{std::move(log), settings, make_builder(settings),

@@ -58,7 +58,7 @@ Result<std::unique_ptr<TransactionSession>> TransactionSession::open(
 
 void TransactionSession::fence(Error error) {
   fenced_ = std::move(error).with_context(
-      fmt::format("producer of transactional id {} cannot go on, close it", id_));
+      fmt::format("producer of transactional id {} cannot continue; close it", id_));
   open_ = false;
 }
 

@@ -408,8 +408,8 @@ void GroupService::tell(const GroupNote& note) {
                  note.generation, note.members, note.detail);
       return;
     case GroupNote::Kind::kStable:
-      WEIR_INFO("group is stable group={} generation={} members={}", note.group, note.generation,
-                note.members);
+      WEIR_DEBUG("group is stable group={} generation={} members={}", note.group, note.generation,
+                 note.members);
       return;
     case GroupNote::Kind::kEmpty:
       WEIR_DEBUG("group is empty group={} generation={}", note.group, note.generation);

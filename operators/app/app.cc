@@ -1,6 +1,8 @@
 #include "operators/app/app_core.h"
 #include "operators/app/drain_watch.h"
+#include "operators/app/guarantee.h"
 #include "operators/app/lanes_runner.h"
+#include "operators/app/repartition_purger.h"
 #include "operators/app/worker.h"
 
 #include <weir/operators/app.h>
@@ -19,7 +21,10 @@ namespace weir {
 class App::Impl {
  public:
   Impl(Topology topology, AppOptions options, Backend& backend, Environment environment)
-      : core_(std::move(topology), std::move(options), backend, environment) {}
+      : core_(std::move(topology), std::move(options), backend, environment),
+        registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
+                                                            core_.plan().stores)),
+        purger_(core_) {}
   ~Impl() { leave(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -28,14 +33,19 @@ class App::Impl {
   Status run_once(Duration timeout);
   Status stop(Duration deadline);
   internal::AppCore& core() { return core_; }
+  const std::shared_ptr<internal::StoreRegistry>& registry() const { return registry_; }
 
  private:
   void leave();
   Status check_options() const;
+  Status open();
+  void step(internal::Runner& runner, Duration timeout);
   void run_thread(internal::Runner& runner);
   void join();
 
   internal::AppCore core_;
+  std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
+  internal::RepartitionPurger purger_;                 // stepped with the first runner
   std::vector<std::unique_ptr<internal::Runner>> runners_;
   std::vector<std::thread> threads_;
 };
@@ -59,27 +69,34 @@ Status App::Impl::check_options() const {
   return {};
 }
 
+Status App::Impl::open() {
+  WEIR_TRY(check_options());
+  WEIR_TRY(core_.open());
+  WEIR_TRY(internal::fence_earlier_runs(core_.backend(), core_.options().application_id));
+  const auto count = static_cast<std::size_t>(core_.options().num_stream_threads);
+  for (std::size_t i = 0; i < count; ++i) {
+    auto worker = std::make_unique<internal::Worker>(core_, *registry_, i);
+    WEIR_TRY(worker->open());
+    runners_.push_back(std::move(worker));
+  }
+  for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
+    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, count + i));
+  }
+  return {};
+}
+
 Status App::Impl::start() {
   if (core_.state() != AppState::kCreated) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("application {} was started already", core_.options().application_id));
   }
-  Status opened = check_options();
-  if (opened.ok()) {
-    opened = core_.open();
-  }
-  if (!opened.ok()) {
+  if (Status opened = open(); !opened.ok()) {
+    runners_.clear();
     core_.set_state(AppState::kNotRunning);
     core_.close().ignore("the first error is reported");
     return opened;
   }
-  const auto count = static_cast<std::size_t>(core_.options().num_stream_threads);
-  for (std::size_t i = 0; i < count; ++i) {
-    runners_.push_back(std::make_unique<internal::Worker>(core_, i));
-  }
-  for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
-    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, count + i));
-  }
+  registry_->open();
   if (!core_.options().manual_stepping) {
     for (const std::unique_ptr<internal::Runner>& runner : runners_) {
       threads_.emplace_back([this, &runner = *runner] { run_thread(runner); });
@@ -88,17 +105,27 @@ Status App::Impl::start() {
   return {};
 }
 
+void App::Impl::step(internal::Runner& runner, Duration timeout) {
+  runner.step(timeout);
+  if (runner.is_stopped()) {
+    registry_->close(core_.error());
+  } else if (&runner == runners_.front().get()) {
+    purger_.step();
+  }
+}
+
 void App::Impl::run_thread(internal::Runner& runner) {
   const auto timeout = std::chrono::milliseconds(core_.options().poll_ms);
+  internal::StoreRegistry::mark_stream_thread();
   while (!runner.is_stopped()) {
-    runner.step(timeout);
+    step(runner, timeout);
   }
 }
 
 Status App::Impl::run_once(Duration timeout) {
   WEIR_ASSERT(core_.options().manual_stepping);
   for (const std::unique_ptr<internal::Runner>& runner : runners_) {
-    runner->step(timeout);
+    step(*runner, timeout);
   }
   return core_.error();
 }
@@ -112,7 +139,7 @@ Status App::Impl::stop(Duration deadline) {
   core_.request_stop(false, until);
   if (core_.options().manual_stepping) {
     for (const std::unique_ptr<internal::Runner>& runner : runners_) {
-      runner->step(Duration(0));
+      step(*runner, Duration(0));
     }
   } else {
     for (const std::unique_ptr<internal::Runner>& runner : runners_) {
@@ -130,6 +157,9 @@ Status App::Impl::stop(Duration deadline) {
     join();
   }
   Status outcome = core_.stop_outcome();
+  if (outcome.ok()) {
+    purger_.finish();
+  }
   runners_.clear();
   Status closed = core_.close();
   core_.set_state(AppState::kNotRunning);
@@ -144,6 +174,7 @@ void App::Impl::join() {
 }
 
 void App::Impl::leave() {
+  registry_->close({});
   core_.request_stop(true, core_.now());
   for (const std::unique_ptr<internal::Runner>& runner : runners_) {
     runner->wake();
@@ -183,6 +214,16 @@ Result<std::unique_ptr<DrainWatch>> App::watch_drain() {
 
 std::map<TopicPartition, Offset> App::committed_offsets() const {
   return impl_->core().committed_offsets();
+}
+
+ReadOnlyByteStore App::store_bytes(std::string_view name, Duration timeout) const {
+  // With manual stepping, the waiting thread is the one that would have to restore the store.
+  return {impl_->registry(), name,
+          impl_->core().options().manual_stepping ? Duration::zero() : timeout};
+}
+
+std::vector<StoreDescription> App::stores() const {
+  return impl_->registry()->describe();
 }
 
 MetricsRegistry& App::metrics() {

@@ -210,6 +210,11 @@ void AppCore::request_stop(bool abort, MonotonicTime deadline) {
   changed_.notify_all();
 }
 
+bool AppCore::all_running() const {
+  const MutexLock lock(mutex_);
+  return std::ranges::count(slots_, wanted_generation_, &Slot::running) == std::ssize(slots_);
+}
+
 bool AppCore::all_stopped() const {
   const MutexLock lock(mutex_);
   return std::all_of(slots_.begin(), slots_.end(), [](const Slot& slot) { return slot.stopped; });

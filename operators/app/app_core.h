@@ -105,6 +105,8 @@ class AppCore {
   Status error() const;
   void set_state(AppState state);
   void request_stop(bool abort, MonotonicTime deadline);
+  // Every thread has started the tasks of the current generation.
+  bool all_running() const;
   bool all_stopped() const;
   // Of the threads' closing commits.
   Status stop_outcome() const;

@@ -1,3 +1,5 @@
+#include "operators/query/store_pages.h"
+
 #include <weir/operators/app.h>
 #include <weir/operators/status_pages.h>
 
@@ -12,7 +14,7 @@ std::vector<std::string> problems_of(const App& app) {
     case AppState::kRunning:
       return {};
     case AppState::kRebalancing:
-      return {"the application restores its stores, or waits for an input topic to be made"};
+      return {"the application is restoring its stores or waiting for an input topic"};
     default:
       return {"the application is " + std::string(app_state_name(app.state()))};
   }
@@ -35,8 +37,11 @@ HttpAnswer metrics_answer(const MetricsRegistry& registry) {
 }
 
 HttpPages app_pages(App& app) {
-  return {{"/metrics", [&app](const HttpRequest&) { return metrics_answer(app.metrics()); }},
-          {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
+  HttpPages pages{
+      {"/metrics", [&app](const HttpRequest&) { return metrics_answer(app.metrics()); }},
+      {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
+  pages.merge(internal::store_pages(app));
+  return pages;
 }
 
 }  // namespace weir

@@ -1,5 +1,7 @@
 #include "operators/app/drain_watch.h"
 
+#include "operators/app/guarantee.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -31,7 +33,10 @@ std::vector<std::set<std::string>> drain_stages(const Plan& plan) {
           std::any_of(sub_topology.source_topics.begin(), sub_topology.source_topics.end(),
                       [&](const std::string& topic) { return stage.contains(topic); });
       for (const std::string& topic : sub_topology.sink_topics) {
-        if (reads_stage && read.contains(topic) && !seen.contains(topic)) {
+        // Paths of different lengths may lead to a repartition topic.
+        if (reads_stage && read.contains(topic) &&
+            (!seen.contains(topic) ||
+             (plan.is_repartition_topic(topic) && stages.size() < read.size()))) {
           next.insert(topic);
         }
       }
@@ -53,8 +58,10 @@ Result<std::unique_ptr<StagedDrainWatch>> StagedDrainWatch::make(AppCore& core) 
 // Called without the lock: the object is new, or the caller moved on to another stage.
 Status StagedDrainWatch::capture() {
   std::set<std::string> topics;
+  bool is_stable_only = false;  // another producer's open transaction may never end
   {
     const MutexLock lock(mutex_);
+    is_stable_only = stage_ == 0 && reads_committed(core_.options());
     ends_.clear();
     if (stage_ < stages_.size()) {
       topics = stages_[stage_];
@@ -73,8 +80,9 @@ Status StagedDrainWatch::capture() {
     for (std::int32_t p = 0; p < description->partitions; ++p) {
       const TopicPartition partition{name, PartitionId(p)};
       WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(partition));
-      if (offsets.high_watermark > offsets.log_start) {
-        ends.emplace(partition, offsets.high_watermark);
+      const Offset end = is_stable_only ? offsets.last_stable : offsets.high_watermark;
+      if (end > offsets.log_start) {
+        ends.emplace(partition, end);
       }
     }
   }

@@ -96,7 +96,6 @@ Status LanesRunner::open() {
       });
   published_.clear();
   published_commits_ = 0;
-  last_purge_ = core_.now();
   const MutexLock lock(wake_mutex_);
   wake_processor_ = processor_.get();
   return {};
@@ -109,7 +108,6 @@ Status LanesRunner::run(Duration timeout) {
   }
   WEIR_TRY(processor_->run_once(timeout));
   WEIR_TRY(publish());
-  purge();
   if (failing_since_.has_value() && has_caught_up()) {
     failing_since_.reset();
   }
@@ -158,28 +156,6 @@ bool LanesRunner::has_caught_up() const {
            const Result<PartitionOffsets> log = core_.backend().admin().offsets(entry.first);
            return log.ok() && entry.second >= log->high_watermark;
          });
-}
-
-// As tasks do: what all have read of a repartition topic is of no use.
-void LanesRunner::purge() {
-  const auto interval = std::chrono::milliseconds(core_.options().repartition_purge_interval_ms);
-  if (!core_.is_repartition(inputs_.front().topic) || core_.now() - last_purge_ < interval) {
-    return;
-  }
-  last_purge_ = core_.now();
-  for (const TopicPartition& partition : inputs_) {
-    const Offset end = core_.committed_by_all(partition).value_or(Offset(0));
-    if (end <= purged_[partition]) {
-      continue;
-    }
-    const Status purged = core_.backend().admin().delete_records(partition, end);
-    if (purged.ok()) {
-      purged_[partition] = end;
-    } else if (purged.error().code() != Errc::kUnsupported) {
-      WEIR_WARN("repartition topic was not emptied partition={} error=\"{}\"",
-                partition.to_string(), purged.error().to_string());
-    }
-  }
 }
 
 void LanesRunner::handle(Error error) {

@@ -44,7 +44,6 @@ class LanesRunner final : public Runner {
   void follow_topics();
   Status publish();
   bool has_caught_up() const;
-  void purge();
 
   AppCore& core_;
   const std::size_t slot_;
@@ -57,8 +56,6 @@ class LanesRunner final : public Runner {
   MetricsRegistry::Handle session_metrics_;  // of processor_
   std::map<TopicPartition, Offset> published_;
   std::uint64_t published_commits_ = 0;
-  MonotonicTime last_purge_{};
-  std::map<TopicPartition, Offset> purged_;
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};
   bool is_stopped_ = false;

@@ -1,5 +1,7 @@
 #include "operators/app/lanes_setup.h"
 
+#include "operators/app/guarantee.h"
+
 #include <chrono>
 #include <utility>
 
@@ -43,6 +45,14 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   options.topics = {topic_on_log(plan, application_id, source)};
   for (const std::string& topic : sub_topology.sink_topics) {  // one at most
     options.outputs.push_back(topic_on_log(plan, application_id, topic));
+    options.has_transactional_outputs = plan.is_repartition_topic(topic);
+  }
+  if (is_exactly_once(app)) {
+    options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
+    options.transaction = SessionTransaction::kBulk;  // a slow key delays no other key
+  }
+  if (reads_committed(app) || plan.is_repartition_topic(source)) {
+    options.isolation_level = "read_committed";
   }
   options.has_state = !lanes.lanes->state_serde.empty();
   options.lanes.has_threads = !app.manual_stepping;

@@ -18,7 +18,7 @@ class Runner {
   virtual bool is_stopped() const = 0;
 };
 
-// What no repetition mends.
+// Whether the error is non-retriable.
 bool is_fatal(Errc code);
 
 }  // namespace weir::internal

@@ -1,5 +1,7 @@
 #include "operators/app/worker.h"
 
+#include "operators/app/guarantee.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -35,62 +37,45 @@ bool is_fatal(Errc code) {
   }
 }
 
-Worker::Worker(AppCore& core, std::size_t index) : core_(core), index_(index) {
-  const auto threads = static_cast<std::size_t>(core.options().num_stream_threads);
-  cache_budget_.bytes_max =
-      static_cast<std::size_t>(core.options().statestore_cache_max_bytes) / threads;
+Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
+    : core_(core),
+      index_(index),
+      tasks_(core, registry),
+      inputs_(core),
+      pacer_(std::chrono::milliseconds(core.options().commit_interval_ms),
+             std::chrono::milliseconds(core.options().transaction_timeout_ms)) {
   const std::string labels = fmt::format("thread=\"{}\"", index);
-  MetricsRegistry& registry = core.metrics_registry();
   const auto add = [&](const char* name, const Counter& counter, std::string_view help) {
-    metric_handles_.push_back(registry.add(name, labels, counter, help));
+    metric_handles_.push_back(core.metrics_registry().add(name, labels, counter, help));
   };
-  add("weir_app_commits_total", metrics_.commits, "Commits of a stream thread.");
-  add("weir_app_commit_failures_total", metrics_.commit_failures, "Commits that failed.");
-  add("weir_app_restored_records_total", metrics_.restored_records,
-      "Records of changelogs that were read back into stores.");
-  add("weir_app_revivals_total", metrics_.revivals, "Tasks that were made anew after an error.");
+  add("weir_app_commits_total", commits_, "Commits of a stream thread.");
+  add("weir_app_commit_failures_total", commit_failures_, "Commits that failed.");
+  add("weir_app_restored_records_total", restored_records_,
+      "Changelog records restored into stores.");
+  add("weir_app_revivals_total", revivals_, "Times that tasks were recreated after an error.");
 }
 
-Worker::~Worker() {
-  close_tasks();
-}
-
-void Worker::wake() {
-  const MutexLock lock(wake_mutex_);
-  if (wake_source_ != nullptr) {
-    wake_source_->wakeup();
-  }
+Status Worker::open() {
+  WEIR_TRY_ASSIGN(group_, core_.backend().make_group(core_.options().application_id));
+  WEIR_TRY_ASSIGN(committer_,
+                  Committer::open(core_.backend(), *group_,
+                                  committer_options(core_.plan(), core_.options(), index_)));
+  return {};
 }
 
 void Worker::step(Duration timeout) {
-  if (phase_ == Phase::kStopped) {
+  if (is_stopped()) {
     return;
   }
   core_.supervise();
-  follow(core_.directive(index_, generation_), timeout);
-}
-
-void Worker::follow(AppCore::Directive directive, Duration timeout) {
+  AppCore::Directive directive = core_.directive(index_, assignment_.generation);
   if (directive.stop) {
-    deadline_ = directive.deadline;
-    if (directive.abort) {
-      close_tasks();
-      core_.stopped(index_, {});
-    } else {
-      close_cleanly();
-    }
-    phase_ = Phase::kStopped;
+    stop(directive);
     return;
   }
-  if (directive.generation != generation_) {
-    if (phase_ == Phase::kRunning) {
-      // What was processed is committed before others may own it.
-      if (Status committed = commit(); !committed.ok()) {
-        WEIR_WARN(
-            "last commit before a new assignment failed: its records are processed again "
-            "error=\"{}\"",
-            committed.error().to_string());
-      }
+  if (directive.generation != assignment_.generation) {
+    if (Status committed = commit_last(); !committed.ok()) {
+      handle(std::move(committed).error());
     }
     close_tasks();
     if (!directive.assignment.has_value()) {
@@ -98,130 +83,190 @@ void Worker::follow(AppCore::Directive directive, Duration timeout) {
       core_.wait_for_news(timeout);
       return;
     }
-    adopt(std::move(*directive.assignment));
+    assignment_ = std::move(*directive.assignment);
   }
   if (core_.now() < retry_at_) {
-    wait_until_retry(timeout);
-    return;
-  }
-  if (Status done = run(timeout); !done.ok()) {
+    core_.wait_for_news(std::min(timeout, Duration(retry_at_ - core_.now())));
+  } else if (Status done = run(timeout); !done.ok()) {
     handle(std::move(done).error());
   }
 }
 
-void Worker::wait_until_retry(Duration timeout) {
-  core_.wait_for_news(std::min(timeout, Duration(retry_at_ - core_.now())));
-}
-
-void Worker::adopt(Assignment assignment) {
-  assignment_ = std::move(assignment);
-  generation_ = assignment_.generation;
-  phase_ = Phase::kMaking;
-}
-
 Status Worker::run(Duration timeout) {
-  switch (phase_) {
-    case Phase::kMaking:
-      WEIR_TRY(make_tasks());
-      phase_ = Phase::kRestoring;
-      return {};
-    case Phase::kRestoring:
-      return restore(timeout);
-    case Phase::kRunning:
-      return process(timeout);
-    case Phase::kIdle:
-    case Phase::kStopped:
-      return {};
+  if (phase_ == Phase::kCreating) {
+    // If the transaction did commit, the restore reads it from the changelogs.
+    WEIR_TRY(committer_->settle());
+    WEIR_TRY(tasks_.create(assignment_.tasks, *committer_));
+    phase_ = Phase::kRestoring;
+    return {};
   }
+  return phase_ == Phase::kRestoring ? restore(timeout) : process(timeout);
+}
+
+Status Worker::restore(Duration timeout) {
+  WEIR_TRY_ASSIGN(const std::optional<std::uint64_t> restored, tasks_.restore(timeout));
+  if (!restored.has_value()) {
+    return {};
+  }
+  if (*restored != 0) {
+    restored_records_.add(*restored);
+    WEIR_INFO("stores restored thread={} records={}", index_, *restored);
+  }
+  pacer_.begin_interval(core_.now());
+  busy_since_ = core_.environment().clock.now();
+  WEIR_TRY(inputs_.open(*group_, assignment_.tasks, tasks_.tasks()));
+  WEIR_TRY(committer_->commit({}, inputs_.uncommitted()));  // offsets that were reset
+  inputs_.committed();
+  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+    WEIR_TRY(task->init());
+  }
+  phase_ = Phase::kRunning;
+  core_.running(index_, assignment_.generation);
   return {};
 }
 
-// ---- errors and ends -------------------------------------------------------------------------
+bool Worker::has_uncommitted() const {
+  return std::ranges::any_of(tasks_.tasks(), &Task::has_work) || inputs_.has_uncommitted();
+}
+
+Duration Worker::poll_timeout(Duration timeout) const {
+  if (tasks_.is_warming()) {
+    return Duration::zero();
+  }
+  const Timestamp now = core_.environment().clock.now();
+  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+    const Timestamp left = task->next_wall_clock_punctuation() - now;
+    if (left < std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count()) {
+      timeout = std::chrono::milliseconds(std::max<Timestamp>(0, left));
+    }
+  }
+  return has_uncommitted() ? std::min(timeout, pacer_.until_due(core_.now())) : timeout;
+}
+
+Status Worker::process(Duration timeout) {
+  if (assignment_.tasks.empty()) {
+    core_.wait_for_news(timeout);
+    return {};
+  }
+  WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
+  const MonotonicTime began = core_.now();
+  if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {
+    pacer_.idle(began);
+    busy_since_ = core_.environment().clock.now();
+  }
+  WEIR_TRY(tasks_.process(pacer_));
+  const MonotonicTime now = core_.now();
+  if (tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted())) {
+    WEIR_TRY(commit());
+  }
+  // A store that is still loading may fail again at the same key.
+  if (failing_since_.has_value() && !has_uncommitted() && !tasks_.is_warming()) {
+    failing_since_.reset();
+  }
+  // After a restart, loading the stores gets as much time as processing.
+  return tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now())));
+}
+
+Status Worker::commit() {
+  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+    WEIR_TRY(task->flush_results());
+  }
+  if (Status done = committer_->commit(tasks_.stores(), inputs_.uncommitted()); !done.ok()) {
+    commit_failures_.add(1);
+    return done;
+  }
+  std::ranges::for_each(tasks_.tasks(), &Task::committed);
+  commits_.add(1);
+  inputs_.committed();
+  pacer_.committed(core_.now());
+  return {};
+}
+
+Status Worker::commit_last() {
+  if (phase_ != Phase::kRunning) {
+    return {};
+  }
+  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+    WEIR_TRY(task->close());
+  }
+  return commit();
+}
+
+// The log reports a timed-out transaction and a newer instance with the same errors.
+Error Worker::explain_fence(Error error) const {
+  if (!is_fence(error.code())) {
+    return error;
+  }
+  if (!committer_->is_fenced() &&
+      core_.environment().clock.now() - busy_since_ >= core_.options().transaction_timeout_ms) {
+    return {Errc::kTimedOut,
+            fmt::format(
+                "a transaction exceeded transaction.timeout.ms={}; raise it if this repeats: {}",
+                core_.options().transaction_timeout_ms, error.message())};
+  }
+  return {Errc::kFenced, fmt::format("application {} was fenced by another instance or a consumer "
+                                     "in its group; run one instance per application.id: {}",
+                                     core_.options().application_id, error.message())};
+}
 
 void Worker::handle(Error error) {
-  const bool is_record = std::any_of(tasks_.begin(), tasks_.end(),
-                                     [](const auto& task) { return task->failed_on_record(); });
-  // A start offset that auto.offset.reset=none refuses is not found by trying again.
-  if (is_record || start_refused_ || is_fatal(error.code())) {
-    if (is_record) {
-      flush_dead_letters();
-    }
-    core_.fail(std::move(error));
-    return;
+  const Result<bool> settled = committer_->settle();  // on failure, run() retries it
+  const bool is_record = std::ranges::any_of(tasks_.tasks(), &Task::failed_on_record);
+  if (!is_record) {
+    error = explain_fence(std::move(error));
   }
   const MonotonicTime now = core_.now();
-  if (!failing_since_.has_value()) {
-    failing_since_ = now;
-  }
-  const auto timeout = std::chrono::milliseconds(core_.options().task_timeout_ms);
-  if (now - *failing_since_ >= timeout) {
-    core_.fail(std::move(error).with_context(
-        fmt::format("tried again for task.timeout.ms={}", core_.options().task_timeout_ms)));
+  failing_since_ = failing_since_.value_or(now);
+  const std::int64_t timeout_ms = core_.options().task_timeout_ms;
+  const bool is_final = is_record || inputs_.is_start_refused() || is_fatal(error.code());
+  if (is_final || now - *failing_since_ >= std::chrono::milliseconds(timeout_ms)) {
+    close_tasks();
+    core_.fail(is_final ? std::move(error)
+                        : std::move(error).with_context(
+                              fmt::format("retried for task.timeout.ms={}", timeout_ms)));
     return;
   }
+  WEIR_WARN("tasks resume from their last commit thread={} error=\"{}\"", index_,
+            error.to_string());
+  revivals_.add(1);
   retry_at_ = now + kRetryInterval;
-  if (commit_pending_ && is_retriable(error.code()) && !has_failed_task()) {
-    metrics_.commit_failures.add(1);
-    WEIR_WARN("commit failed and is tried again thread={} error=\"{}\"", index_, error.to_string());
-    return;
+  if (error.code() == Errc::kTimedOut) {
+    pacer_.timed_out();
   }
-  WEIR_WARN("tasks are given up and restored thread={} error=\"{}\"", index_, error.to_string());
-  metrics_.revivals.add(1);
   if (error.code() == Errc::kUnknownTopic) {
-    // An internal topic was deleted. The state as of the last commit must outlive its changelog.
-    checkpoint_all().ignore("then the changelog's rest is all there is");
+    // An internal topic was deleted. The committed state must outlive its changelog.
+    tasks_.checkpoint(MonotonicTime::max()).ignore("the previous checkpoint remains");
     core_.request_rebalance();
   }
-  give_up();
-}
-
-// Dead letters were handed to the sink before the task failed. Results of the failed interval may
-// arrive with them; their offsets are not committed.
-void Worker::flush_dead_letters() {
-  if (core_.options().dead_letter_topic.empty() || sink_ == nullptr) {
-    return;
+  // Any other error may come from the stores themselves, so they are reopened.
+  if (phase_ == Phase::kRunning && settled.ok() && is_retriable(error.code()) &&
+      store_mode_of(core_.options()) != state::StoreMode::kDirect) {
+    inputs_.close();
+    tasks_.roll_back();
+    phase_ = Phase::kCreating;
+  } else {
+    close_tasks();
   }
-  if (const Result<std::vector<FlushedPartition>> flushed = sink_->flush(); !flushed.ok()) {
-    WEIR_WARN("dead letters may be missing thread={} error=\"{}\"", index_,
-              flushed.error().to_string());
-  }
-}
-
-bool Worker::has_failed_task() const {
-  return std::any_of(tasks_.begin(), tasks_.end(),
-                     [](const auto& task) { return !task->status().ok(); });
-}
-
-void Worker::give_up() {
-  close_tasks();
-  phase_ = Phase::kMaking;
 }
 
 void Worker::close_tasks() {
-  {
-    const MutexLock lock(wake_mutex_);
-    wake_source_ = nullptr;
-  }
-  task_metric_handles_.clear();
-  restorer_.reset();
-  inputs_.clear();
-  tasks_.clear();
-  source_.reset();
-  sink_.reset();
-  group_.reset();
-  commit_pending_ = false;
-  phase_ = Phase::kIdle;
+  inputs_.close();
+  tasks_.close();
+  phase_ = Phase::kCreating;
 }
 
-void Worker::close_cleanly() {
+void Worker::stop(const AppCore::Directive& directive) {
   Status outcome;
-  if (phase_ == Phase::kRunning && !has_failed_task()) {
-    outcome = commit();
+  if (!directive.abort && phase_ == Phase::kRunning) {
+    outcome = commit_last();
     if (outcome.ok()) {
-      outcome = checkpoint_all();
+      outcome = tasks_.checkpoint(directive.deadline);
     }
   }
   close_tasks();
+  committer_.reset();
+  group_.reset();
+  phase_ = Phase::kStopped;
   core_.stopped(index_, std::move(outcome));
 }
 

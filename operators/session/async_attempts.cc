@@ -152,7 +152,7 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
     ++wait_;
   }
   Status end_wait() override {
-    return is_dropped_ ? Status(Error(Errc::kClosed, "a wait was given up: nobody will end it"))
+    return is_dropped_ ? Status(Error(Errc::kClosed, "a wait was abandoned before it completed"))
                        : Status();
   }
   void begin_sleep(Duration delay) override {

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/app/start_offset.h"
+#include "operators/commit/start_offset.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>

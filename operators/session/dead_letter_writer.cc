@@ -138,7 +138,7 @@ std::size_t DeadLetterWriter::write(std::span<const DeadLetter> letters, const A
     const Errc code = sent.error().code();
     if (code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord) {
       WEIR_ERROR(
-          "a dead letter is refused and its session waits topic={} error=\"{}\"",
+          "a dead-letter record was refused and its session waits topic={} error=\"{}\"",
           dead_letter_topic_of(options_, partitions_.get(letters[i].partition)->source.topic),
           sent.error().to_string());  // nothing of it was appended
     } else if (status.ok()) {
@@ -150,8 +150,8 @@ std::size_t DeadLetterWriter::write(std::span<const DeadLetter> letters, const A
   const bool is_durable = flushed.ok() && status.ok();
   if (!is_durable) {
     const Error& error = flushed.ok() ? status.error() : flushed.error();
-    WEIR_WARN("dead letters were not written and are tried again letters={} error=\"{}\"",
-              letters.size(), error.to_string());
+    WEIR_WARN("cannot write dead-letter records; retrying records={} error=\"{}\"", letters.size(),
+              error.to_string());
     topics_.clear();  // one may have been deleted: opened again
   }
   for (std::size_t i = 0; i < letters.size(); ++i) {

@@ -65,7 +65,7 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
     return Error(
         Errc::kCorrupt,
         fmt::format("the lane map of {} at offset {} is not in {}: records above the offset that "
-                    "are finished would be handled twice. To accept that, set the offset by hand "
+                    "are finished would be handled twice. To accept that, reset the offset "
                     "(weir group)",
                     partition.to_string(), committed.offset.value(), maps.to_string()));
   }

@@ -110,7 +110,7 @@ class Redrive {
       return fmt::format("{} does not exist", letter.source->to_string());
     }
     return held_sessions_.contains(session_of(letter))
-               ? std::string("an earlier letter of its session is held")
+               ? std::string("an earlier dead-letter record of its session is held")
                : std::string();
   }
 

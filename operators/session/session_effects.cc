@@ -14,27 +14,13 @@ namespace weir::internal {
 
 namespace {
 
-// Kinds of a session's keys in its partition's store (docs/formats/session-state.md):
+// Kinds of a session's keys in its partition's store (docs/formats/session_state.md):
 // uvarint session length + 1 (0: null) | session | kind | name.
 constexpr char kValueKind = 'v';
 constexpr char kAppliedKind = 'a';  // value: source topic id, big-endian int64 offset
 constexpr std::size_t kAppliedSize = 24;
 // Of a name with its value: a changelog takes records of a MiB (max.message.bytes).
 constexpr std::size_t kStateBytesMax = 1'000'000;
-
-bool is_applied_key(ByteView key) {
-  std::uint64_t size = 0;
-  std::size_t at = 0;
-  for (unsigned shift = 0; at < key.size(); shift += 7) {
-    const auto byte = static_cast<unsigned char>(key[at++]);
-    size |= std::uint64_t{byte & 0x7fU} << shift;
-    if (byte < 0x80U) {
-      break;
-    }
-  }
-  at += size > 0 ? size - 1 : 0;
-  return at < key.size() && key[at] == kAppliedKind;
-}
 
 std::string applied_value(const Uuid& topic, Offset offset) {
   std::string value(reinterpret_cast<const char*>(topic.bytes.data()), topic.bytes.size());
@@ -51,8 +37,8 @@ SessionEffects::Scope::Scope(const SessionEffects* effects,
       partition_(std::move(partition)),
       record_(attempt.record),
       session_(attempt.session) {
-  if (partition_->state.store != nullptr) {
-    state_.emplace(partition_->state.store->open_attempt());
+  if (partition_->state != nullptr) {
+    state_.emplace(partition_->state->store().open_attempt());
   }
 }
 
@@ -96,14 +82,14 @@ Status SessionEffects::Scope::put(ByteView name, NullableBytes value) {
 Status SessionEffects::Scope::write(ByteView key, NullableBytes value) {
   WEIR_TRY(state_->put(key, value, record_->timestamp));
   std::erase_if(refused_, [&](const RefusedWrite& earlier) { return earlier.key == key; });
-  Status taken = effects_->check_state(
-      *partition_, {.key = key, .value = value, .timestamp = record_->timestamp, .headers = {}});
+  Status taken = effects_->topics_->check(
+      partition_->changelog,
+      {.key = key, .value = value, .timestamp = record_->timestamp, .headers = {}});
   if (!taken.ok()) {
     refused_.push_back({std::string(key), std::move(taken)});
   }
-  if (effects_->topics_ != nullptr) {
-    writes_.push_back({std::string(key), value.to_owned(), record_->timestamp});
-  }
+  std::erase_if(writes_, [&](const StateWrite& earlier) { return earlier.key == key; });
+  writes_.push_back({std::string(key), value.to_owned(), record_->timestamp});
   return {};
 }
 
@@ -139,9 +125,9 @@ Result<bool> SessionEffects::Scope::is_applied() {
   }
   if (found->value.size() != kAppliedSize) {
     return Error(Errc::kCorrupt,
-                 fmt::format("the state of a session in {} says of {} bytes how "
-                             "far it is: it is not of this format",
-                             partition_->state.changelog.to_string(), found->value.size()));
+                 fmt::format("the state of a session in {} has a position mark of {} bytes, which "
+                             "is not a known format",
+                             partition_->state->changelog().to_string(), found->value.size()));
   }
   const Uuid& id = partition_->source_id;
   const ByteView topic(reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size());
@@ -156,20 +142,13 @@ Status SessionEffects::Scope::mark_applied() {
                ByteView(applied_value(partition_->source_id, record_->offset)));
 }
 
-SessionEffects::SessionEffects(std::unique_ptr<RecordSink> sink, std::vector<SinkTopicInfo> outputs,
-                               const SessionPartitions& partitions, const Clock& clock,
-                               bool skips_applied)
-    : sink_(std::move(sink)),
-      outputs_(std::move(outputs)),
-      partitions_(partitions),
-      clock_(clock),
-      skips_applied_(skips_applied) {}
-
-SessionEffects::SessionEffects(SessionTopics& topics, std::vector<SinkTopicInfo> outputs,
+SessionEffects::SessionEffects(std::unique_ptr<RecordSink> sink, SessionTopics& topics,
+                               std::vector<SinkTopicInfo> outputs,
                                const SessionPartitions& partitions, const Clock& clock,
                                const SessionProcessorOptions& options)
-    : topics_(&topics),
-      may_skip_gaps_(options.lanes.gap_timeout > Duration::zero()),
+    : sink_(std::move(sink)),
+      topics_(&topics),
+      may_skip_gaps_(is_exactly_once(options) && options.lanes.gap_timeout > Duration::zero()),
       outputs_(std::move(outputs)),
       partitions_(partitions),
       clock_(clock),
@@ -227,7 +206,7 @@ Status SessionEffects::promote(Scope scope) {
   if (may_skip_gaps_ && !scope.partition_->pending.end(scope.record_->offset)) {
     return Error(Errc::kFenced,
                  fmt::format("offset {} of {} was skipped (gap.timeout.ms) while its handler ran: "
-                             "its dead letter counts, not its effects",
+                             "it was dead-lettered and its effects are discarded",
                              scope.record_->offset.value(), scope.partition_->source.to_string()));
   }
   if (scope.partition_->is_retired.load(std::memory_order_acquire)) {
@@ -252,44 +231,27 @@ Status SessionEffects::promote(Scope scope) {
     WEIR_TRY(scope.state_->reserve());
   }
   // Outputs first: state that is promoted and then handled again would count twice.
-  if (topics_ != nullptr) {
-    keep(scope);
-  } else {
+  if (sink_ != nullptr) {
     WEIR_TRY(send_outputs(scope));
+    scope.outputs_.clear();
   }
+  keep(scope);
   return scope.state_.has_value() ? scope.state_->promote() : Status();
-}
-
-Status SessionEffects::check(SinkTopic topic, PartitionId partition,
-                             const RecordRef& record) const {
-  return topics_ != nullptr ? topics_->check(topic, record)
-                            : sink_->check(topic, partition, record);
 }
 
 Status SessionEffects::check_outputs(const Scope& scope) const {
   for (const OutputRecord& output : scope.outputs_) {
-    WEIR_TRY(check(outputs_[output.topic].handle, output.partition, output.ref()));
+    const SinkTopic topic = outputs_[output.topic].handle;
+    WEIR_TRY(sink_ != nullptr ? sink_->check(topic, output.partition, output.ref())
+                              : topics_->check(topic, output.ref()));
   }
   return {};
-}
-
-Status SessionEffects::open_changelog(SessionPartition& partition) const {
-  if (!partition.has_changelog_handle) {
-    const std::string& topic = partition.state.changelog.topic;
-    WEIR_TRY_ASSIGN(partition.state.changelog_topic,
-                    topics_ != nullptr ? topics_->open(topic) : sink_->open_topic(topic));
-    partition.has_changelog_handle = true;
-  }
-  return {};
-}
-
-// A changelog that was made by hand may take less than ours do.
-Status SessionEffects::check_state(SessionPartition& partition, const RecordRef& record) const {
-  WEIR_TRY(open_changelog(partition));
-  return check(partition.state.changelog_topic.handle, partition.state.changelog.partition, record);
 }
 
 void SessionEffects::keep(Scope& scope) {
+  if (scope.outputs_.empty() && scope.writes_.empty()) {
+    return;
+  }
   for (OutputRecord& output : scope.outputs_) {
     output.topic = outputs_[output.topic].handle;
   }
@@ -320,70 +282,11 @@ bool SessionEffects::add_letter(const DeadLetter& letter, std::vector<OutputReco
   return true;
 }
 
-Status SessionEffects::write_changelogs() {
-  for (const std::shared_ptr<SessionPartition>& entry : cached_) {
-    if (entry == nullptr || entry->state.store == nullptr) {
-      continue;
-    }
-    TaskStore& state = entry->state;
-    entry->in_flush =
-        !entry->is_retired.load(std::memory_order_acquire) && !state.store->scope_empty();
-    if (!entry->in_flush) {
-      continue;
-    }
-    WEIR_TRY(open_changelog(*entry));
-    // A crash may keep a prefix: what says that a record is applied comes behind what it wrote.
-    if (skips_applied_) {
-      state.store->order_changelog(is_applied_key);
-    }
-    WEIR_TRY(state.store->write_changelog(*sink_, state.changelog_topic.handle,
-                                          state.changelog.partition));
-  }
-  return {};
-}
-
-Status SessionEffects::promote_stores(const std::vector<FlushedPartition>& flushed) {
-  for (const std::shared_ptr<SessionPartition>& entry : cached_) {
-    if (entry == nullptr || !std::exchange(entry->in_flush, false)) {
-      continue;
-    }
-    TaskStore& state = entry->state;
-    const auto end = std::find_if(flushed.begin(), flushed.end(), [&](const auto& partition) {
-      return partition.topic == state.changelog_topic.handle &&
-             partition.partition == state.changelog.partition;
-    });
-    if (end == flushed.end()) {
-      return Error(Errc::kInternal,
-                   "the log did not report the end of " + state.changelog.to_string());
-    }
-    WEIR_TRY(state.store->promote(
-        {state.changelog_topic.id, end->end_offset, end->leader_epoch, clock_.now()}));
-  }
-  return {};
-}
-
-Status SessionEffects::flush_all() {
-  // What is in a changelog makes a record count as applied, so its outputs are durable before it.
-  if (skips_applied_ && std::exchange(has_outputs_, false)) {
-    WEIR_TRY(sink_->flush().status());
-  }
-  WEIR_TRY(write_changelogs());
-  const bool has_state = std::any_of(cached_.begin(), cached_.end(), [](const auto& entry) {
-    return entry != nullptr && entry->in_flush;
-  });
-  if (!has_state && !std::exchange(has_outputs_, false)) {
-    return {};
-  }
-  has_outputs_ = false;
-  WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> flushed, sink_->flush());
-  return promote_stores(flushed);
-}
-
 // What sessions read of their own is in memory alone: the changelog follows with the transactions.
 Status SessionEffects::promote_ahead() {
   for (const std::shared_ptr<SessionPartition>& entry : cached_) {
-    if (entry != nullptr && entry->state.store != nullptr && !entry->state.store->scope_empty()) {
-      WEIR_TRY(entry->state.store->promote({{}, Offset(0), kNoLeaderEpoch, clock_.now()}));
+    if (entry != nullptr && entry->state != nullptr && !entry->state->store().scope_empty()) {
+      WEIR_TRY(entry->state->store().promote({{}, Offset(0), kNoLeaderEpoch, clock_.now()}));
     }
   }
   return {};
@@ -401,7 +304,10 @@ void SessionEffects::forget_retired() {
 Status SessionEffects::flush() {
   forget_retired();
   if (failed_.ok()) {
-    failed_ = topics_ != nullptr ? promote_ahead() : flush_all();
+    failed_ = promote_ahead();
+  }
+  if (failed_.ok() && std::exchange(has_outputs_, false)) {
+    failed_ = sink_->flush().status();
   }
   return failed_;
 }

@@ -15,11 +15,9 @@
 
 namespace weir::internal {
 
-// Effects of a worker's attempts (the port EffectScope): state in the partition's store, outputs in
-// a sink. flush() makes durable what was promoted: outputs, then changelogs.
-//
-// Exactly once they are kept with the partition until SessionTransactions has committed them. The
-// store is ahead of its changelog then; a restart restores it from there.
+// Effects of a worker's attempts (the port EffectScope). State goes into the partition's store at
+// once and stays pending until SessionTransactions has committed it, so the store is ahead of its
+// changelog. Outputs are pending too if they are transactional; otherwise they go to a sink.
 //
 // Threading: confined to the worker's.
 // Bounds:    outputs wait in the sink's buffer; a full one blocks, then the attempt is tried again.
@@ -53,21 +51,18 @@ class SessionEffects {
     NullableBytes session_;
     std::optional<state::AttemptScope> state_;
     std::vector<OutputRecord> outputs_;
-    std::vector<StateWrite> writes_;     // exactly once
+    std::vector<StateWrite> writes_;
     std::vector<RefusedWrite> refused_;  // by key, save those that a later write replaced
     std::string key_;                    // session's part first; reused
     std::size_t prefix_ = 0;
     bool is_applied_ = false;  // the mark is not set back
   };
 
-  // At least once. `partitions` outlives it. `outputs` are topics of `sink`, which judges no
-  // timestamps (SinkOptions): that is done here.
-  SessionEffects(std::unique_ptr<RecordSink> sink, std::vector<SinkTopicInfo> outputs,
-                 const SessionPartitions& partitions, const Clock& clock, bool skips_applied);
-  // Exactly once. `topics` outlives it; `outputs` are of it.
-  SessionEffects(SessionTopics& topics, std::vector<SinkTopicInfo> outputs,
-                 const SessionPartitions& partitions, const Clock& clock,
-                 const SessionProcessorOptions& options);
+  // `outputs` are topics of `sink`, or of `topics` if `sink` is null and outputs are transactional.
+  // `topics` and `partitions` outlive it.
+  SessionEffects(std::unique_ptr<RecordSink> sink, SessionTopics& topics,
+                 std::vector<SinkTopicInfo> outputs, const SessionPartitions& partitions,
+                 const Clock& clock, const SessionProcessorOptions& options);
 
   Scope begin_attempt(const Attempt& attempt);
   // Errors: those of the store, then nothing was written; kRecordTooLarge, kTimedOut, others of the
@@ -86,21 +81,14 @@ class SessionEffects {
  private:
   const std::shared_ptr<SessionPartition>& partition(std::uint32_t number);
   void forget_retired();
-  // Whether a record may be sent later, however much later: SessionTopics::check(), or the sink's.
-  Status check(SinkTopic topic, PartitionId partition, const RecordRef& record) const;
   Status check_outputs(const Scope& scope) const;
-  Status check_state(SessionPartition& partition, const RecordRef& record) const;
-  Status open_changelog(SessionPartition& partition) const;
   void keep(Scope& scope);
   Status promote_ahead();
   Status send_outputs(const Scope& scope);
-  Status flush_all();
-  Status write_changelogs();
-  Status promote_stores(const std::vector<FlushedPartition>& flushed);
 
-  std::unique_ptr<RecordSink> sink_;  // null exactly once
-  SessionTopics* topics_ = nullptr;   // null at least once
-  bool may_skip_gaps_ = false;        // exactly once
+  std::unique_ptr<RecordSink> sink_;
+  SessionTopics* topics_;
+  bool may_skip_gaps_;  // exactly once
   std::vector<SinkTopicInfo> outputs_;
   const SessionPartitions& partitions_;
   const Clock& clock_;

@@ -59,13 +59,14 @@ std::vector<std::string> session_problems(const SessionStatus& status) {
   for (const PartitionSignals& one : report.partitions) {
     const Duration letter = one.oldest[static_cast<std::size_t>(RecordState::kDeadLetter)];
     if (letter > kStuckMax) {
-      problems.push_back(fmt::format(
-          "a dead letter of {} is refused for {} s, and its session waits (weir session list)",
-          one.partition.to_string(), in_seconds(letter)));
+      problems.push_back(
+          fmt::format("a dead-letter record of {} has been refused for {} s, and its session waits "
+                      "(weir session list)",
+                      one.partition.to_string(), in_seconds(letter)));
     }
     if (is_paused_by(one, PauseReason::kWindow) && one.gap_age > kStuckMax) {
       problems.push_back(fmt::format(
-          "{} is paused: record {} is not finished for {} s and {} are waiting behind it "
+          "{} is paused: record {} has been unfinished for {} s and {} later records are waiting "
           "(weir session list)",
           one.partition.to_string(), one.position.value(), in_seconds(one.gap_age),
           std::max<std::int64_t>(0, one.lag - 1 - static_cast<std::int64_t>(one.finished_ahead))));

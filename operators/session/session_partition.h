@@ -1,7 +1,7 @@
 #pragma once
 
+#include "operators/commit/store_lifecycle.h"
 #include "operators/session/pending_effects.h"
-#include "operators/task/task.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -22,6 +22,10 @@ inline std::string changelog_of(const SessionProcessorOptions& options, const st
   return options.group + "-" + topic + "-session-changelog";
 }
 
+inline bool is_exactly_once(const SessionProcessorOptions& options) {
+  return options.processing_guarantee == ProcessingGuarantee::kExactlyOnceV2;
+}
+
 // What a worker needs of a partition between its assignment and its release.
 //
 // Threading: made and restored on the polling thread, then its worker's (SessionDispatch::kLocal);
@@ -29,11 +33,9 @@ inline std::string changelog_of(const SessionProcessorOptions& options, const st
 struct SessionPartition {
   TopicPartition source;
   Uuid source_id;
-  TaskStore state;  // no store: has_state is false
-  // state.changelog_topic is of the worker's sink; exactly once, of SessionTopics.
-  bool has_changelog_handle = false;
-  bool in_flush = false;
-  PendingEffects pending;  // exactly once
+  std::unique_ptr<StoreLifecycle> state;  // null without has_state
+  SinkTopic changelog = 0;                // in SessionTopics
+  PendingEffects pending;
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};
 };

@@ -1,8 +1,9 @@
-#include "operators/app/restorer.h"
+#include "operators/commit/restorer.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/lane_map_topic.h"
 #include "operators/session/session_transactions.h"
 #include "operators/session/session_worker.h"
+#include "operators/session/state_topics.h"
 #include "operators/session/status_file.h"
 
 #include <weir/operators/session.h>
@@ -12,6 +13,7 @@
 
 #include <fmt/core.h>
 
+#include <array>
 #include <utility>
 
 namespace weir {
@@ -32,12 +34,12 @@ class SessionProcessorImpl final : public SessionProcessor {
       shared_.options.classify = retry_thrown;
     }
     shared_.clock = &clock;
-    if (is_exactly_once()) {
-      SessionOptions& lanes = shared_.options.lanes;
+    SessionOptions& lanes = shared_.options.lanes;
+    if (has_transactions()) {
       lanes.writes_lane_map = true;  // what is committed ahead must be named until it is passed
-      lanes.commit_interval = lanes.commit_interval == SessionOptions().commit_interval
-                                  ? kTransactionInterval
-                                  : lanes.commit_interval;
+    }
+    if (is_exactly_once() && lanes.commit_interval == SessionOptions().commit_interval) {
+      lanes.commit_interval = kTransactionInterval;
     }
   }
   // Handlers that still run are waited for.
@@ -83,26 +85,27 @@ class SessionProcessorImpl final : public SessionProcessor {
 
  private:
   const SessionProcessorOptions& options() const { return shared_.options; }
-  bool is_exactly_once() const {
-    return options().processing_guarantee == ProcessingGuarantee::kExactlyOnceV2;
+  bool is_exactly_once() const { return internal::is_exactly_once(options()); }
+  bool has_transactional_outputs() const {
+    return is_exactly_once() || options().has_transactional_outputs;
+  }
+  bool has_transactions() const { return options().has_state || has_transactional_outputs(); }
+  bool reads_committed() const {
+    return is_exactly_once() || options().isolation_level == "read_committed";
   }
   Status check_options() const;
   // Makes dead-letter topics and changelogs that are missing; changelogs grow with their topic.
   Status make_topics();
-  Status make_topic(const std::string& name, std::int32_t partitions, TopicConfig config);
-  // Compacted, with the partitions of `topic`; grows with it.
-  Status make_beside(const std::string& name, std::int32_t partitions);
+  Status make_state_topics(const TopicDescription& input);
   Status make_group();
   Result<std::unique_ptr<SessionWorker>> make_worker();
-  Result<std::unique_ptr<SessionWorker>> make_transactional_worker();
   Status open_partition(std::uint32_t number, const TopicPartition& partition);
   Status restore(SessionPartition& partition);
 
   Backend& backend_;
   SessionShared shared_;
-  std::unique_ptr<RecordSink> restore_sink_;
-  SessionTopics topics_;                         // exactly once
-  SessionTransactions* transactions_ = nullptr;  // exactly once; group_ has it
+  SessionTopics topics_;
+  SessionTransactions* transactions_ = nullptr;  // owned by group_; null without transactions
   std::unique_ptr<CheckedGroup> group_;
   std::unique_ptr<RecordSource> source_;
   std::unique_ptr<RecordSource> spill_source_;        // only with session.hot=spill
@@ -143,10 +146,15 @@ Status SessionProcessorImpl::check_options() const {
         Errc::kInvalidConfig,
         fmt::format("auto.offset.reset is \"{}\": earliest, latest and none are possible", reset));
   }
+  if (given.isolation_level != "read_uncommitted" && given.isolation_level != "read_committed") {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("isolation.level is \"{}\"; use read_uncommitted or read_committed",
+                             given.isolation_level));
+  }
   for (const std::string& topic : given.topics) {
     if (dead_letter_topic_of(given, topic) == topic) {
       return Error(Errc::kInvalidConfig,
-                   fmt::format("{} is both read and the topic of dead letters: choose another "
+                   fmt::format("{} is both an input and the dead-letter topic: choose another "
                                "errors.dead.letter.queue.topic.name",
                                topic));
     }
@@ -154,65 +162,39 @@ Status SessionProcessorImpl::check_options() const {
   return {};
 }
 
-Status SessionProcessorImpl::make_topic(const std::string& name, std::int32_t partitions,
-                                        TopicConfig config) {
-  config.emplace("weir.durability", options().internal_durability);
-  const Result<TopicDescription> made =
-      backend_.admin().create_topic({name, partitions, std::move(config)});
-  return made.ok() || made.error().code() == Errc::kTopicExists ? Status() : made.status();
-}
-
-Status SessionProcessorImpl::make_beside(const std::string& name, std::int32_t partitions) {
-  const Result<TopicDescription> found = backend_.admin().describe_topic(name);
-  if (!found.ok()) {
-    if (found.error().code() != Errc::kUnknownTopic) {
-      return found.status();
-    }
-    // State has the times of its records, whatever their topic takes.
-    return make_topic(name, partitions,
-                      {{"cleanup.policy", "compact"},
-                       {"message.timestamp.type", "CreateTime"},
-                       {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)}});
-  }
-  return found->partitions < partitions ? backend_.admin().grow_topic(name, partitions) : Status();
-}
-
 Status SessionProcessorImpl::make_topics() {
   for (const std::string& topic : options().topics) {
     WEIR_TRY_ASSIGN(const TopicDescription input, backend_.admin().describe_topic(topic));
     if ((options().skips_applied || is_exactly_once()) && may_lose_records(input)) {
       return Error(Errc::kInvalidConfig,
-                   fmt::format("{} takes offsets of {} for what they are for ever, and a power cut "
-                               "gives them to other records: the topic needs weir.durability=fsync",
+                   fmt::format("{} relies on stable offsets of {}, but a power cut "
+                               "can reassign them: the topic needs weir.durability=fsync",
                                is_exactly_once() ? "exactly_once_v2" : "skips_applied", topic));
     }
-    WEIR_TRY(make_topic(dead_letter_topic_of(options(), topic), input.partitions,
-                        {{"retention.ms", "-1"}}));
-    if (options().has_state) {
-      WEIR_TRY(make_beside(changelog_of(options(), topic), input.partitions));
-    }
-    if (is_exactly_once()) {
-      WEIR_TRY(make_beside(lane_map_topic_of(options().group, topic), input.partitions));
-    }
+    WEIR_TRY(create_if_missing(
+        backend_.admin(),
+        {dead_letter_topic_of(options(), topic),
+         input.partitions,
+         {{"retention.ms", "-1"}, {"weir.durability", options().internal_durability}}}));
+    WEIR_TRY(make_state_topics(input));
   }
   return {};
 }
 
-// Before the membership: it fences a former owner and ends what that left open.
-Status SessionProcessorImpl::make_group() {
-  std::unique_ptr<RecordSink> sink;
-  if (is_exactly_once()) {
-    const std::string& id = options().transactional_id;
-    WEIR_TRY_ASSIGN(
-        sink,
-        backend_.make_sink({.client_id = options().group,
-                            .checks_timestamps = false,  // SessionTopics has, when handlers ended
-                            .transactional_id = id.empty() ? options().group + "-sessions" : id}));
+Status SessionProcessorImpl::make_state_topics(const TopicDescription& input) {
+  if (options().has_state) {
+    WEIR_TRY(ensure_state_topic(backend_.admin(), changelog_of(options(), input.name),
+                                input.partitions, options().internal_durability));
   }
+  return is_exactly_once() ? ensure_lane_map_topic(backend_.admin(), options().group, input.name)
+                           : Status();
+}
+
+Status SessionProcessorImpl::make_group() {
   WEIR_TRY_ASSIGN(std::unique_ptr<Group> group, backend_.make_group(options().group));
-  if (is_exactly_once()) {
-    auto transactions = std::make_unique<SessionTransactions>(backend_, topics_, options(),
-                                                              std::move(group), std::move(sink));
+  if (has_transactions()) {
+    auto transactions =
+        std::make_unique<SessionTransactions>(backend_, topics_, options(), std::move(group));
     transactions_ = transactions.get();
     group = std::move(transactions);
   }
@@ -220,59 +202,56 @@ Status SessionProcessorImpl::make_group() {
   return {};
 }
 
-Result<std::unique_ptr<SessionWorker>> SessionProcessorImpl::make_transactional_worker() {
-  std::vector<SinkTopicInfo> outputs;
-  for (const std::string& topic : options().outputs) {
-    WEIR_TRY_ASSIGN(const SinkTopicInfo output, topics_.open(topic));
-    outputs.push_back(output);
-  }
-  auto letters = std::make_unique<LetterSink>(topics_);
-  LetterSink* const sink = letters.get();
-  return std::make_unique<SessionWorker>(
-      shared_,
-      SessionEffects(topics_, std::move(outputs), shared_.partitions, *shared_.clock, options()),
-      DeadLetterWriter(std::move(letters), options(), shared_.partitions, *shared_.clock), sink);
-}
-
 Result<std::unique_ptr<SessionWorker>> SessionProcessorImpl::make_worker() {
-  if (is_exactly_once()) {
-    return make_transactional_worker();
-  }
   SinkOptions sink_options{.client_id = options().group, .transactional_id = {}};
-  WEIR_TRY_ASSIGN(std::unique_ptr<RecordSink> letters, backend_.make_sink(sink_options));
-  sink_options.checks_timestamps = false;  // SessionEffects does
-  WEIR_TRY_ASSIGN(std::unique_ptr<RecordSink> sink, backend_.make_sink(sink_options));
+  std::unique_ptr<RecordSink> letters;
+  LetterSink* pending_letters = nullptr;
+  if (is_exactly_once()) {
+    auto pending = std::make_unique<LetterSink>(topics_);
+    pending_letters = pending.get();
+    letters = std::move(pending);
+  } else {
+    WEIR_TRY_ASSIGN(letters, backend_.make_sink(sink_options));
+  }
+  std::unique_ptr<RecordSink> sink;
+  if (!has_transactional_outputs()) {
+    sink_options.checks_timestamps = false;  // SessionEffects does
+    WEIR_TRY_ASSIGN(sink, backend_.make_sink(sink_options));
+  }
   std::vector<SinkTopicInfo> outputs;
   for (const std::string& topic : options().outputs) {
-    WEIR_TRY_ASSIGN(const SinkTopicInfo output, sink->open_topic(topic));
+    WEIR_TRY_ASSIGN(const SinkTopicInfo output,
+                    sink != nullptr ? sink->open_topic(topic) : topics_.open(topic));
     outputs.push_back(output);
   }
   return std::make_unique<SessionWorker>(
       shared_,
-      SessionEffects(std::move(sink), std::move(outputs), shared_.partitions, *shared_.clock,
-                     options().skips_applied),
-      DeadLetterWriter(std::move(letters), options(), shared_.partitions, *shared_.clock));
+      SessionEffects(std::move(sink), topics_, std::move(outputs), shared_.partitions,
+                     *shared_.clock, options()),
+      DeadLetterWriter(std::move(letters), options(), shared_.partitions, *shared_.clock),
+      pending_letters);
 }
 
 Status SessionProcessorImpl::restore(SessionPartition& partition) {
-  TaskStore& state = partition.state;
-  state.name = fmt::format("{}-{}", options().group, partition.source.topic);
-  state.changelog = {changelog_of(options(), partition.source.topic), partition.source.partition};
-  WEIR_TRY_ASSIGN(state.store,
-                  state::KeyValueStore::open({.name = state.name,
-                                              .mode = state::StoreMode::kMemory,
-                                              .hot_bytes_max = options().state_bytes_max},
-                                             nullptr, nullptr, *shared_.clock));
-  Restorer restorer(backend_, *restore_sink_, *shared_.clock);
-  WEIR_TRY(restorer.prepare(state));
-  WEIR_TRY(restorer.begin({.read_committed = true}));
+  const TopicPartition changelog{changelog_of(options(), partition.source.topic),
+                                 partition.source.partition};
+  const state::StoreOptions store{
+      .name = fmt::format("{}-{}", options().group, partition.source.topic),
+      .mode = state::StoreMode::kMemory,
+      .hot_bytes_max = options().state_bytes_max};
+  WEIR_TRY_ASSIGN(partition.state,
+                  StoreLifecycle::open({.store = store, .changelog = changelog}, *shared_.clock));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topics_.open(changelog.topic));
+  partition.changelog = topic.handle;
+  Restorer restorer;
+  WEIR_TRY(restorer.begin(backend_, std::array{partition.state.get()}));
   const MonotonicTime deadline = shared_.clock->monotonic() + kRestoreMax;
   for (bool is_done = false; !is_done;) {
     WEIR_TRY_ASSIGN(is_done, restorer.step(kRestorePoll));
     if (!is_done && shared_.clock->monotonic() >= deadline) {
       return Error(Errc::kTimedOut,
                    fmt::format("the state of {} was not read from {} in time",
-                               partition.source.to_string(), state.changelog.to_string()));
+                               partition.source.to_string(), changelog.to_string()));
     }
   }
   restored_ += restorer.restored_records();
@@ -285,11 +264,8 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
   opened->source = partition;
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(partition.topic));
   opened->source_id = topic.id;
-  if (is_exactly_once()) {
-    WEIR_TRY(make_beside(lane_map_topic_of(options().group, partition.topic), topic.partitions));
-  }
+  WEIR_TRY(make_state_topics(topic));
   if (options().has_state) {
-    WEIR_TRY(make_beside(changelog_of(options(), partition.topic), topic.partitions));
     WEIR_TRY(restore(*opened));
   }
   if (transactions_ != nullptr) {
@@ -302,10 +278,8 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
 Status SessionProcessorImpl::start() {
   WEIR_TRY(check_options());
   WEIR_TRY(make_topics());
-  WEIR_TRY_ASSIGN(restore_sink_,
-                  backend_.make_sink({.client_id = options().group, .transactional_id = {}}));
   WEIR_TRY(make_group());
-  WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = is_exactly_once()}));
+  WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = reads_committed()}));
   for (std::uint32_t i = 0; i < options().lanes.workers; ++i) {
     WEIR_TRY_ASSIGN(std::unique_ptr<SessionWorker> worker, make_worker());
     made_.push_back(std::move(worker));
@@ -327,7 +301,7 @@ Status SessionProcessorImpl::start() {
     // Of what it reads only one session's records are taken: small pieces.
     WEIR_TRY_ASSIGN(spill_source_, backend_.make_source({.poll_bytes_max = kSpillPollBytes,
                                                          .partition_bytes_max = kSpillPollBytes,
-                                                         .read_committed = is_exactly_once()}));
+                                                         .read_committed = reads_committed()}));
     parts.spill_source = spill_source_.get();
     parts.log_start = parts.start_offset;
   }
@@ -350,7 +324,7 @@ Status SessionProcessorImpl::start() {
     parts.running_records =
         join_path(join_path(options().state_dir, state_folder_of(options().group)), "running");
   }
-  if (is_exactly_once()) {
+  if (has_transactions()) {
     parts.is_full = [this](std::uint32_t number) {
       return shared_.partitions.get(number)->pending.bytes() >= options().pending_bytes_max;
     };

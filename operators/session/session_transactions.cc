@@ -1,6 +1,7 @@
 #include "operators/session/session_transactions.h"
 
 #include "operators/session/lane_map_topic.h"
+#include "operators/session/state_topics.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>
@@ -27,6 +28,10 @@ Offset reach_of(const LaneMap& map) {
   return map.last >= map.base ? map.last : kNoOffset;
 }
 
+std::string exactly_once_id(const SessionProcessorOptions& options) {
+  return options.transactional_id.empty() ? options.group + "-sessions" : options.transactional_id;
+}
+
 Error fenced() {
   return {Errc::kFenced,
           "another processor has its transactional id now (transactional_id: each that runs at the "
@@ -39,27 +44,58 @@ Error took_too_long() {
           "its effects"};
 }
 
-// Of a member, of a newer owner, or of a transaction that took too long: its producer has a new
-// epoch then.
-bool is_fence(Errc code) {
-  return code == Errc::kFenced || code == Errc::kInvalidProducerEpoch;
-}
-
 }  // namespace
 
 SessionTransactions::SessionTransactions(Backend& log, SessionTopics& topics,
                                          const SessionProcessorOptions& options,
-                                         std::unique_ptr<Group> group,
-                                         std::unique_ptr<RecordSink> sink)
-    : log_(log),
-      topics_(topics),
-      options_(options),
-      group_(std::move(group)),
-      sink_(std::move(sink)) {}
+                                         std::unique_ptr<Group> group)
+    : log_(log), topics_(topics), options_(options), group_(std::move(group)) {}
 
 Status SessionTransactions::join(std::vector<std::string> topics, std::string user_data,
                                  GroupListener& listener) {
+  if (is_exactly_once(options_)) {
+    WEIR_TRY(open_committer(exactly_once_id(options_)));
+  }
   return group_->join(std::move(topics), std::move(user_data), listener);
+}
+
+Status SessionTransactions::open_committer(const std::string& transactional_id) {
+  if (transactional_id == transactional_id_) {
+    return {};
+  }
+  const SinkOptions producer{.client_id = options_.group,
+                             .checks_timestamps = false,  // SessionTopics has checked them
+                             .transactional_id = transactional_id};
+  WEIR_TRY_ASSIGN(
+      committer_,
+      Committer::open(log_, *group_,
+                      {.producer = producer, .requires_transactions = is_exactly_once(options_)}));
+  transactional_id_ = transactional_id;
+  handles_.clear();
+  return {};
+}
+
+// Aborts the transactions that departed members left open, instead of waiting for their timeout.
+Status SessionTransactions::take_over() {
+  const std::string prefix = options_.group + "/member/";
+  if (!is_exactly_once(options_)) {
+    WEIR_TRY(open_committer(prefix + group_->metadata().member_id));
+  }
+  return fence_producers(log_, [&](const TransactionListing& producer) -> Result<bool> {
+    const bool is_of_other_guarantee =
+        !is_exactly_once(options_) && producer.transactional_id == exactly_once_id(options_);
+    if (!producer.is_open ||
+        (!is_of_other_guarantee && !producer.transactional_id.starts_with(prefix))) {
+      return false;
+    }
+    WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(options_.group));
+    if (is_of_other_guarantee) {
+      return group.members.size() == 1;
+    }
+    return std::ranges::none_of(group.members, [&](const GroupMemberDescription& member) {
+      return prefix + member.member_id == producer.transactional_id;
+    });
+  });
 }
 
 void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
@@ -81,11 +117,13 @@ Status SessionTransactions::check_lane_map(const TopicPartition& partition,
     owned.ahead = reach_of(map);
     if (map.form == LaneMap::Form::kSessions && map.extractor != extractor &&
         owned.ahead != kNoOffset) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("the lane map of {} is of sessions that were made in another way "
-                               "(extractor_id, session.null.session), and without it finished "
-                               "records would be handled twice: first let the former way finish",
-                               partition.to_string()));
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format(
+              "the lane map of {} was written with another definition of sessions "
+              "(extractor_id, session.null.session), and without it finished "
+              "records would be handled twice: drain the input with the previous definition first",
+              partition.to_string()));
     }
   }
   // What an assignment that failed has left is out of date.
@@ -98,6 +136,7 @@ Status SessionTransactions::check_lane_map(const TopicPartition& partition,
 Result<std::vector<std::optional<CommittedOffset>>> SessionTransactions::committed(
     std::span<const TopicPartition> partitions) {
   WEIR_TRY(settle());
+  WEIR_TRY(take_over());
   const Clock& clock = system_clock();  // a wait is real time, whatever the records' clock says
   const MonotonicTime deadline = clock.monotonic() + kStableMax;
   auto found = group_->committed_stable(partitions);
@@ -138,7 +177,7 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
   WEIR_TRY_ASSIGN(CommitMetadata metadata, decode_commit_metadata(offset.second.metadata));
   if (!metadata.lane_map.empty()) {
     WEIR_TRY_ASSIGN(LaneMap map, decode_lane_map(metadata.lane_map));
-    if (options_.transaction == SessionTransaction::kPrefix) {
+    if (is_exactly_once(options_) && options_.transaction == SessionTransaction::kPrefix) {
       cut_above(map, owned.ahead);
       metadata.lane_map = encode_lane_map({&map, 1}, kLaneMapBytesMax);
     }
@@ -147,8 +186,10 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
       reach.ahead.emplace(std::move(map));
     }
   }
-  part.lane_map = take_lane_map(metadata);
-  part.offset.metadata = encode_commit_metadata(metadata);
+  if (is_exactly_once(options_) || part.offset.metadata.size() > kCommitMetadataBytesMax) {
+    part.lane_map = take_lane_map(metadata);
+    part.offset.metadata = encode_commit_metadata(metadata);
+  }
   part.records = owned.partition->pending.take(reach);
   if (part.records.empty() && part.offset == owned.committed) {
     return std::optional<Part>();
@@ -161,7 +202,7 @@ Result<SinkTopic> SessionTransactions::handle(SinkTopic topic, PartitionId parti
     handles_.resize(topic + 1);
   }
   if (partition.value() >= handles_[topic].partitions) {
-    WEIR_TRY_ASSIGN(handles_[topic], sink_->open_topic(topics_.name(topic)));
+    WEIR_TRY_ASSIGN(handles_[topic], committer_->open_topic(topics_.name(topic)));
   }
   return handles_[topic].handle;
 }
@@ -176,7 +217,7 @@ Status SessionTransactions::send_outputs(const Part& part) {
     for (const OutputRecord& output : effects.outputs) {
       WEIR_TRY_ASSIGN(const SinkTopic topic, handle(output.topic, output.partition));
       const RecordRef record = output.ref();
-      WEIR_TRY(sink_->send(topic, output.partition, {&record, 1}));
+      WEIR_TRY(committer_->send(topic, output.partition, {&record, 1}));
     }
   }
   return {};
@@ -197,20 +238,25 @@ Status SessionTransactions::send_state(const Part& part) {
   if (changes.empty()) {
     return {};
   }
-  const TopicPartition& changelog = part.partition->state.changelog;
+  // On a log without transactions, the mark of skips_applied must follow the values it covers.
+  std::ranges::reverse(changes);
+  const TopicPartition& changelog = part.partition->state->changelog();
   WEIR_TRY_ASSIGN(const SinkTopic topic, handle(changelog));
-  return sink_->send(topic, changelog.partition, changes);
+  return committer_->send(topic, changelog.partition, changes);
 }
 
 Status SessionTransactions::send_lane_map(const Part& part) {
   if (part.lane_map.empty()) {
     return {};
   }
+  if (!is_exactly_once(options_)) {
+    WEIR_TRY(ensure_lane_map_topic(log_.admin(), options_.group, part.source.topic));
+  }
   const TopicPartition maps{lane_map_topic_of(options_.group, part.source.topic),
                             part.source.partition};
   WEIR_TRY_ASSIGN(const SinkTopic topic, handle(maps));
   const RecordRef record{.key = kLaneMapKey, .value = ByteView(part.lane_map), .headers = {}};
-  return sink_->send(topic, maps.partition, {&record, 1});
+  return committer_->send(topic, maps.partition, {&record, 1});
 }
 
 Status SessionTransactions::send_effects(const Part& part) {
@@ -226,18 +272,17 @@ Status SessionTransactions::send_offsets(const std::vector<Part>& parts,
   for (const Part& part : parts) {
     offsets.emplace_back(part.source, part.offset);
   }
-  return sink_->send_offsets(offsets, member);
+  return committer_->send_offsets(offsets, member);
 }
 
 Status SessionTransactions::write(std::vector<Part>& parts) {
-  if (Status begun = sink_->begin(); !begun.ok()) {
+  if (Status begun = committer_->begin(); !begun.ok()) {
     return is_retriable(begun.error().code()) ? std::move(begun) : fail(std::move(begun).error());
   }
-  is_open_ = true;
   for (const Part& part : parts) {
     if (Status sent = send_effects(part); !sent.ok()) {
       // Else the processor ends, and whoever has its transactional id next aborts it.
-      const bool is_aborted = abort().ok();
+      const bool is_aborted = abort().ok() || (committer_->is_fenced() && failure_.ok());
       return is_aborted && is_fence(sent.error().code()) ? sent : fail(std::move(sent).error());
     }
   }
@@ -256,8 +301,7 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
 // Who is not a member any more gets its partitions anew; whose transactional id has another owner
 // must end. Offsets that come from no member are refused for the second reason alone.
 Status SessionTransactions::judge_fence(const std::vector<Part>& parts, Status refused) {
-  WEIR_TRY(sink_->begin());
-  is_open_ = true;
+  WEIR_TRY(committer_->begin());
   const Status sent = send_offsets(parts, {.group_id = options_.group, .member_id = {}});
   WEIR_TRY(abort());
   if (!sent.ok() && sent.error().code() == Errc::kFenced) {
@@ -267,66 +311,55 @@ Status SessionTransactions::judge_fence(const std::vector<Part>& parts, Status r
 }
 
 Status SessionTransactions::end(std::vector<Part>& parts) {
-  const Result<TransactionOutcome> outcome = sink_->end(true);
-  if (!outcome.ok()) {
-    WEIR_TRY(abort());
-    const Errc code = outcome.error().code();
-    return code == Errc::kConcurrentTransactions || is_fence(code) ? outcome.status()
-                                                                   : fail(outcome.error());
+  Status ended = committer_->end(true).status();
+  if (ended.ok()) {
+    mark_committed(parts);
+    return {};
   }
-  if (*outcome == TransactionOutcome::kUnknown) {
+  if (committer_->is_undecided()) {
     undecided_ = std::exchange(parts, {});
-    return Error(Errc::kTimedOut, "how a transaction ended is not known yet");
+    return ended;
   }
-  return conclude(*outcome, parts);
+  WEIR_TRY(abort());
+  const Errc code = ended.error().code();
+  const bool may_pass = is_exactly_once(options_)
+                            ? code == Errc::kConcurrentTransactions || code == Errc::kTimedOut
+                            : is_retriable(code);
+  return may_pass || is_fence(code) ? ended : fail(ended.error());
 }
 
-Status SessionTransactions::conclude(TransactionOutcome outcome, std::vector<Part>& parts) {
-  switch (outcome) {
-    case TransactionOutcome::kCommitted:
-      is_open_ = false;
-      for (Part& part : std::exchange(parts, {})) {
-        part.partition->pending.settle(part.records);
-        if (const auto at = owned_.find(part.source);
-            at != owned_.end() && at->second.partition == part.partition) {
-          at->second.committed = std::move(part.offset);
-          at->second.ahead = part.ahead;
-        }
-      }
-      return {};
-    case TransactionOutcome::kAborted:
-      is_open_ = false;
-      return took_too_long();
-    case TransactionOutcome::kFenced:
-    case TransactionOutcome::kUnknown:
-      break;
+void SessionTransactions::mark_committed(std::vector<Part>& parts) {
+  for (Part& part : std::exchange(parts, {})) {
+    part.partition->pending.settle(part.records);
+    if (const auto at = owned_.find(part.source);
+        at != owned_.end() && at->second.partition == part.partition) {
+      at->second.committed = std::move(part.offset);
+      at->second.ahead = part.ahead;
+    }
   }
-  return fail(fenced());
 }
 
 Status SessionTransactions::abort() {
-  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, sink_->end(false));
-  if (outcome == TransactionOutcome::kFenced) {
-    return fail(fenced());
-  }
-  is_open_ = false;  // also when nobody knows: begin() finds out, and nothing of it can count
-  return {};
+  Status aborted = committer_->settle().status();
+  return committer_->is_fenced() && is_exactly_once(options_) ? fail(fenced()) : aborted;
 }
 
 Status SessionTransactions::settle() {
   WEIR_TRY(Status(failure_));
-  if (!undecided_.empty()) {
-    const Result<TransactionOutcome> outcome = sink_->end(true);
-    if (!outcome.ok() || *outcome == TransactionOutcome::kUnknown) {
-      return fail(outcome.ok() ? Error(Errc::kTimedOut, "how the last one ended is still unknown")
-                               : outcome.error());
-    }
-    std::vector<Part> parts = std::exchange(undecided_, {});
-    conclude(*outcome, parts).ignore("what was aborted is in the next transaction");
-    put_back(parts);
-    WEIR_TRY(Status(failure_));
+  if (committer_ == nullptr || committer_->is_fenced()) {
+    undecided_.clear();
+    transactional_id_.clear();  // the next assignment creates a producer
+    return {};
   }
-  return is_open_ ? abort() : Status();
+  if (undecided_.empty()) {
+    return abort();
+  }
+  const Result<bool> is_committed = committer_->settle();
+  if (!is_committed.ok()) {
+    return is_exactly_once(options_) ? fail(is_committed.error()) : is_committed.status();
+  }
+  *is_committed ? mark_committed(undecided_) : put_back(undecided_);
+  return {};
 }
 
 void SessionTransactions::put_back(std::vector<Part>& parts) {
@@ -341,9 +374,8 @@ Status SessionTransactions::fail(Error error) {
     const Errc code = error.code();
     const bool is_mendable = is_retriable(code) || code == Errc::kInvalidArgument;
     failure_ = Error(is_mendable ? Errc::kIo : code,
-                     fmt::format("the transactions of group {} cannot go on, and nothing counts "
-                                 "that was not committed; close the session processor and open it "
-                                 "anew: {}",
+                     fmt::format("the transactions of group {} cannot continue and uncommitted "
+                                 "work is discarded; close and reopen the session processor: {}",
                                  options_.group, error.to_string()));
   }
   return failure_;
@@ -366,14 +398,17 @@ Status SessionTransactions::commit(std::span<const PartitionOffset> offsets) {
     return {};
   }
   const auto is_fenced = [this](const Status& status) {
-    return !status.ok() && is_fence(status.error().code()) && failure_.ok();
+    return !status.ok() && is_fence(status.error().code()) && failure_.ok() &&
+           !committer_->is_fenced();
   };
   Status done = write(parts);
   if (is_fenced(done)) {
     done = write(parts);  // it took too long, perhaps
   }
-  if (is_fenced(done)) {
+  if (is_fenced(done) && is_exactly_once(options_)) {
     done = judge_fence(parts, std::move(done));
+  } else if (!done.ok() && failure_.ok() && is_fence(done.error().code())) {
+    done = Error(Errc::kFenced, done.error().message());  // the engine rejoins the group
   }
   put_back(parts);
   return done;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/commit/committer.h"
 #include "operators/session/session_partition.h"
 #include "operators/session/session_topics.h"
 
@@ -26,15 +27,17 @@ namespace weir::internal {
 // Kinds:     SessionTransaction::kPrefix passes what is below the offset, kBulk also what the lane
 //            map names. A lane map that was committed goes on to be committed until the offset has
 //            passed all it names: what is finished is never done twice.
+// Ids:       exactly-once uses the configured transactional id. At-least-once needs no setting:
+//            its id is "<group>/member/<member id>", and the group's generation fences zombies.
 // Errors:    of commit(): what was not committed stays pending. A produce error, a newer owner of
 //            the transactional id and an end whose outcome cannot be found out are final:
 //            failure() keeps them, and the processor is opened anew.
 // Threading: confined to the polling thread.
 class SessionTransactions final : public Group {
  public:
-  // All but `group` and `sink` outlive it. `sink` has the transactional id.
+  // All but `group` outlive it.
   SessionTransactions(Backend& log, SessionTopics& topics, const SessionProcessorOptions& options,
-                      std::unique_ptr<Group> group, std::unique_ptr<RecordSink> sink);
+                      std::unique_ptr<Group> group);
 
   // Between its assignment and its release.
   void own(std::shared_ptr<SessionPartition> partition);
@@ -69,6 +72,8 @@ class SessionTransactions final : public Group {
     PendingEffects::Records records;
   };
 
+  Status open_committer(const std::string& transactional_id);
+  Status take_over();
   Status check_lane_map(const TopicPartition& partition, const CommittedOffset& committed);
   // Nothing: it is committed already.
   Result<std::optional<Part>> make_part(const PartitionOffset& offset);
@@ -82,7 +87,7 @@ class SessionTransactions final : public Group {
   Status send_offsets(const std::vector<Part>& parts, const GroupMetadata& member);
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
-  Status conclude(TransactionOutcome outcome, std::vector<Part>& parts);
+  void mark_committed(std::vector<Part>& parts);
   Status judge_fence(const std::vector<Part>& parts, Status refused);
   Status abort();
   // What an earlier transaction left open.
@@ -94,10 +99,10 @@ class SessionTransactions final : public Group {
   SessionTopics& topics_;
   const SessionProcessorOptions& options_;
   std::unique_ptr<Group> group_;
-  std::unique_ptr<RecordSink> sink_;
+  std::unique_ptr<Committer> committer_;  // under at-least-once, null until the first assignment
+  std::string transactional_id_;
   std::map<TopicPartition, Owned> owned_;
   std::vector<SinkTopicInfo> handles_;  // the sink's, by those of topics_; no partitions: none yet
-  bool is_open_ = false;                // a transaction that is to be aborted
   std::vector<Part> undecided_;         // of a commit whose outcome is unknown
   Status failure_;
 };

@@ -70,7 +70,7 @@ std::optional<Outcome> SessionWorker::begin(const Attempt& attempt, SessionEffec
   if (scope.partition()->is_retired.load(std::memory_order_acquire)) {
     // Its lanes have yet to hear of it, and its state is gone.
     return refused(Error(Errc::kFenced, scope.partition()->source.to_string() +
-                                            " was given up: the next owner handles the record"));
+                                            " was revoked: the next owner handles the record"));
   }
   const Result<bool> is_applied = scope.is_applied();
   if (!is_applied.ok()) {

@@ -53,6 +53,9 @@ class PartitionGroup {
   bool empty() const;
   // Something waits, and no empty FIFO is awaited.
   bool is_ready() const;
+  bool is_waiting_for(std::size_t partition) const {
+    return fifos_[partition].awaited && fifos_[partition].blocks.empty();
+  }
   // A FIFO is empty: what comes of it later may be late.
   bool lacks_input() const;
   // What to commit: the head's offset, or the position behind everything that was read (F 2.17).

@@ -63,10 +63,9 @@ state::KeyValueStore* ProcessorCore::find_store(std::string_view name, const Sto
 std::optional<std::size_t> ProcessorCore::find_child(std::string_view name) {
   const auto found = std::find(child_names_.begin(), child_names_.end(), name);
   if (found == child_names_.end()) {
-    fail(Error(
-        Errc::kInvalidArgument,
-        fmt::format("operator '{}' forwards to '{}', which is not behind it; behind it are: {}",
-                    site_.name, name, fmt::join(child_names_, ", "))));
+    fail(Error(Errc::kInvalidArgument,
+               fmt::format("operator '{}' forwards to '{}', which is not one of its children: {}",
+                           site_.name, name, fmt::join(child_names_, ", "))));
     return std::nullopt;
   }
   return static_cast<std::size_t>(found - child_names_.begin());

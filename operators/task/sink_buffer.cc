@@ -106,8 +106,12 @@ void SinkBuffer::send(std::uint32_t partition, std::span<const RecordRef> record
   if (task_.failed()) {
     return;
   }
-  Status sent =
-      sink_.send(info_.handle, PartitionId(static_cast<std::int32_t>(partition)), records);
+  // A record that may be skipped is checked first, because a failed send aborts the transaction.
+  const PartitionId to(static_cast<std::int32_t>(partition));
+  Status sent = flow != nullptr ? sink_.check(info_.handle, to, records.front()) : Status();
+  if (sent.ok()) {
+    sent = sink_.send(info_.handle, to, records);
+  }
   if (sent.ok()) {
     return;
   }
@@ -118,7 +122,8 @@ void SinkBuffer::send(std::uint32_t partition, std::span<const RecordRef> record
   const bool is_dead_letter = task_.writes_dead_letters_to(*this);
   Error error = std::move(sent).error().with_context(fmt::format(
       "{} topic '{}'",
-      is_record && is_dead_letter ? "dead letter, which would be lost, to" : "output", topic_));
+      is_record && is_dead_letter ? "dead-letter record, which would be lost, to" : "output",
+      topic_));
   if (is_record && flow != nullptr && !is_dead_letter) {
     task_.reject(ErrorStage::kProduction, std::move(error), *flow);
   } else {

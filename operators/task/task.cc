@@ -25,9 +25,10 @@ class Task::Builder final : public Wiring {
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
   StoreCache& store(std::string_view name) override {
-    TaskStore* store = task_.find_store(name);
-    WEIR_ASSERT(store != nullptr);
-    return *store->cache;
+    const auto found = std::ranges::find_if(
+        task_.caches_, [&](const auto& cache) { return cache->store().options().name == name; });
+    WEIR_ASSERT(found != task_.caches_.end());
+    return **found;
   }
   StoreTypes store_types(std::string_view name) const override {
     const PlanStore& store = task_.parts_.plan->store(name);
@@ -57,7 +58,7 @@ bool Task::run_users_code(F&& function) {
   } catch (const std::exception& exception) {
     what = exception.what();
   } catch (...) {
-    what = "something that is no std::exception";
+    what = "an exception that is not a std::exception";
   }
   if (!context_.failed()) {
     context_.fail(
@@ -71,7 +72,14 @@ bool Task::run_users_code(F&& function) {
 
 Task::Task(TaskParts parts) : parts_(std::move(parts)), task_id_(parts_.id.to_string()) {}
 
-Task::~Task() = default;
+Task::~Task() {
+  context_.fail(Error(Errc::kClosed, "the task is closed"));  // its sinks send nothing more
+  for (const std::unique_ptr<Node>& node : nodes_) {
+    if (node->is_open()) {
+      run_users_code([&] { node->close(); });
+    }
+  }
+}
 
 Result<std::unique_ptr<Task>> Task::make(TaskParts parts) {
   std::unique_ptr<Task> task(new Task(std::move(parts)));
@@ -102,8 +110,8 @@ Status Task::build() {
     WEIR_TRY_ASSIGN(dead_letters_, make_sink(topic));
   }
   context_.set_error_policies(parts_.errors, dead_letters_.get());
-  for (std::unique_ptr<TaskStore>& store : parts_.stores) {
-    store->cache = std::make_unique<StoreCache>(*store->store, context_, *parts_.cache_budget);
+  for (state::KeyValueStore* store : parts_.stores) {
+    caches_.push_back(std::make_unique<StoreCache>(*store, context_, *parts_.cache_budget));
   }
   run_users_code([&] { make_nodes(); });
   return context_.status();
@@ -138,16 +146,40 @@ void Task::make_nodes() {
     if (std::unique_ptr<Node> made = node.factory->make(slot, builder); made != nullptr) {
       nodes_.push_back(std::move(made));
     }
+    // Not the order of the stores: an upstream processor may share the store of a table.
+    for (const std::string& name : node.stores) {
+      if (StoreCache* cache = &builder.store(name);
+          cache->has_emission() && std::ranges::count(flush_order_, cache) == 0) {
+        flush_order_.push_back(cache);
+      }
+    }
   }
 }
 
-TaskStore* Task::find_store(std::string_view name) {
-  for (const std::unique_ptr<TaskStore>& store : parts_.stores) {
-    if (store->name == name) {
-      return store.get();
+Status Task::close() {
+  run_users_code([&] {
+    for (const std::unique_ptr<Node>& node : nodes_) {
+      if (node->is_open()) {
+        flush_caches(true);  // a processor receives all its input before it is closed
+        node->close();
+      }
     }
+  });
+  if (context_.failed()) {
+    return Error(context_.status().error()).with_context("close task " + task_id_);
   }
-  return nullptr;
+  return {};
+}
+
+bool Task::wants_commit() const {
+  return wants_commit_ ||
+         std::ranges::any_of(parts_.stores, &state::KeyValueStore::needs_early_commit);
+}
+
+void Task::committed() {
+  has_work_ = false;
+  wants_commit_ = false;
+  std::ranges::for_each(caches_, &StoreCache::committed);
 }
 
 std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition_time) {
@@ -294,14 +326,15 @@ Status Task::flush_sinks() {
   return {};
 }
 
+// `early`: more results may follow before the commit.
+void Task::flush_caches(bool early) {
+  for (StoreCache* cache : flush_order_) {
+    cache->flush(fifos_.stream_time(), early);
+  }
+}
+
 Status Task::flush_results() {
-  // Nodes were made parents first, so a store's results reach the stores behind it in time. The
-  // plan lists stores in the order of their nodes.
-  run_users_code([&] {
-    for (const std::unique_ptr<TaskStore>& store : parts_.stores) {
-      store->cache->flush(fifos_.stream_time());
-    }
-  });
+  run_users_code([&] { flush_caches(false); });
   if (context_.failed()) {
     return Error(context_.status().error())
         .with_context(fmt::format("task {} while results left its stores", parts_.id.to_string()));

@@ -20,19 +20,6 @@
 
 namespace weir::internal {
 
-// One partition of one store, with the partition of its changelog.
-struct TaskStore {
-  std::string name;
-  std::unique_ptr<state::CheckpointStore> checkpoint;  // null in mode `memory`
-  std::unique_ptr<state::KeyValueStore> store;
-  TopicPartition changelog;
-  SinkTopicInfo changelog_topic;
-  std::unique_ptr<StoreCache> cache;  // goes before the store
-  std::uint64_t changelog_bytes = 0;  // since the last checkpoint
-  MonotonicTime last_checkpoint{};
-  bool in_commit = false;  // its scope was written by the commit that is under way
-};
-
 // What a task is made of. All borrowed things outlive it.
 struct TaskParts {
   const Plan* plan = nullptr;
@@ -42,7 +29,7 @@ struct TaskParts {
   CacheBudget* cache_budget = nullptr;
   const Clock* clock = nullptr;
   ErrorPolicies errors;
-  std::vector<std::unique_ptr<TaskStore>> stores;  // as many as the sub-topology has
+  std::vector<state::KeyValueStore*> stores;  // in the order of the sub-topology
   std::size_t sink_records_max = SinkBuffer::kRecordsMax;
 };
 
@@ -67,6 +54,9 @@ class Task final : private ProcessorHost {
   // Calls the processors' init(). Once, behind add_input() and when the stores are restored.
   // Errors: what stopped the task.
   Status init();
+  // Calls the processors' close() before the last commit, which includes what they write.
+  // Otherwise the destructor calls it and discards their output.
+  Status close();
   const std::vector<TopicPartition>& inputs() const { return inputs_; }
   // Takes a block of input `index`.
   void add(std::size_t index, RecordBlock block);
@@ -80,8 +70,8 @@ class Task final : private ProcessorHost {
   Status punctuate_wall_clock();
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
-  // A processor asked for a commit.
-  bool wants_commit() const { return wants_commit_; }
+  // A processor or a full store needs a commit.
+  bool wants_commit() const;
   // Empties the record caches, upstream stores first, and hands all output to the sink.
   Status flush_results();
 
@@ -92,20 +82,16 @@ class Task final : private ProcessorHost {
   bool failed_on_record() const {
     return context_.failed() && context_.failure_kind() == FailureKind::kRecord;
   }
-  std::vector<std::unique_ptr<TaskStore>>& stores() { return parts_.stores; }
-  const std::vector<std::unique_ptr<TaskStore>>& stores() const { return parts_.stores; }
-  TaskStore* find_store(std::string_view name);
+  const std::vector<state::KeyValueStore*>& stores() const { return parts_.stores; }
   std::uint64_t processed() const { return processed_.value(); }
   const Counter& processed_counter() const { return processed_; }
   const Counter& dropped_counter() const { return context_.dropped_counter(); }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
-  // Records or results since the last call of clear_work().
+  // There are records or results since the last commit.
   bool has_work() const { return has_work_; }
-  void clear_work() {
-    has_work_ = false;
-    wants_commit_ = false;
-  }
+  // Call after each commit.
+  void committed();
 
  private:
   class Builder;
@@ -136,6 +122,7 @@ class Task final : private ProcessorHost {
   // As many records of the run as may be processed before a stream-time punctuator is due.
   std::size_t records_until_punctuation(std::span<const RecordView> records) const;
   Status punctuate(PunctuationQueue& queue, Timestamp now);
+  void flush_caches(bool early);
   Status flush_sinks();
   Result<std::size_t> process_run(const PartitionGroup::Run& run);
   // Leaves the position at the record that failed and says where that is.
@@ -156,7 +143,9 @@ class Task final : private ProcessorHost {
   PunctuationQueue stream_punctuations_;
   PunctuationQueue wall_clock_punctuations_;
   std::uint64_t next_punctuation_ = 1;
-  std::vector<std::unique_ptr<Node>> nodes_;  // parents first; go before what they use
+  std::vector<std::unique_ptr<StoreCache>> caches_;  // by store
+  std::vector<StoreCache*> flush_order_;             // upstream tables first
+  std::vector<std::unique_ptr<Node>> nodes_;         // parents first; go before what they use
   bool has_work_ = false;
   bool wants_commit_ = false;
 };

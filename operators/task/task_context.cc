@@ -53,7 +53,7 @@ Thrown describe_exception() {
     return {status == 0 ? name.get() : typeid(exception).name(),
             Error(Errc::kHandlerThrew, exception.what())};
   } catch (...) {
-    return {"(unknown)", Error(Errc::kHandlerThrew, "something that is no std::exception")};
+    return {"(unknown)", Error(Errc::kHandlerThrew, "an exception that is not a std::exception")};
   }
 }
 
@@ -142,7 +142,7 @@ void TaskContext::follow_policy(ErrorStage stage, Error error, const Flow& flow)
     return;
   }
   if (!warned_[static_cast<std::size_t>(DropReason::kError)]) {
-    WEIR_WARN("record cannot go on stage={} error=\"{}\"", stage_text(stage), error.to_string());
+    WEIR_WARN("record skipped stage={} error=\"{}\"", stage_text(stage), error.to_string());
   }
   drop(DropReason::kError, flow);
 }

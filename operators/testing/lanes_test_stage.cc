@@ -87,7 +87,7 @@ Status LanesTestStage::process(const RawTestRecord& record) {
     }
   }
   return Error(Errc::kTimedOut,
-               fmt::format("a handler of the lanes {} refuses a record for ever", group_));
+               fmt::format("a handler of the lanes {} keeps failing on a record", group_));
 }
 
 Status LanesTestStage::pass_on() {

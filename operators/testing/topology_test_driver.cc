@@ -1,3 +1,4 @@
+#include "operators/commit/committer.h"
 #include "operators/plan/plan.h"
 #include "operators/task/task.h"
 #include "operators/testing/lanes_test_stage.h"
@@ -77,8 +78,12 @@ struct OwnedInput {
 }  // namespace
 
 struct TopologyTestDriver::State {
-  State(Topology given, Options given_options)
-      : topology(std::move(given)), options(std::move(given_options)), clock(options.now) {}
+  State(Topology given, Options given_options, std::unique_ptr<CapturingSink> log)
+      : topology(std::move(given)),
+        options(std::move(given_options)),
+        clock(options.now),
+        sink(*log),
+        committer(std::move(log)) {}
 
   struct Input {
     internal::Task* task = nullptr;
@@ -97,7 +102,9 @@ struct TopologyTestDriver::State {
   Topology topology;
   Options options;
   ManualClock clock;
-  CapturingSink sink;
+  CapturingSink& sink;  // owned by the committer
+  internal::Committer committer;
+  std::map<std::string, std::unique_ptr<internal::StoreLifecycle>, std::less<>> stores;
   internal::CacheBudget budget;
   std::vector<std::unique_ptr<internal::Task>> tasks;
   std::vector<std::unique_ptr<LanesTestStage>> lanes;
@@ -139,23 +146,23 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
   internal::TaskParts parts{.plan = &plan,
                             .id = {sub_topology, PartitionId(0)},
                             .application_id = options.application_id,
-                            .sink = &sink,
+                            .sink = &committer,
                             .cache_budget = &budget,
                             .clock = &clock,
                             .errors = options.errors,
                             .stores = {},
                             .sink_records_max = 1};  // the order over all topics stays visible
   for (const std::string& name : plan.sub_topologies[sub_topology].stores) {
-    auto store = std::make_unique<internal::TaskStore>();
-    store->name = name;
-    store->store = state::KeyValueStore::open({.name = name, .mode = state::StoreMode::kMemory},
-                                              nullptr, nullptr, clock)
-                       .value();
-    store->changelog = {
-        internal::internal_topic_name(options.application_id, internal::changelog_name(name)),
-        PartitionId(0)};
-    store->changelog_topic = sink.open_topic(store->changelog.topic).value();
-    parts.stores.push_back(std::move(store));
+    const std::string changelog =
+        internal::internal_topic_name(options.application_id, internal::changelog_name(name));
+    std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
+    store =
+        internal::StoreLifecycle::open({.store = {.name = name, .mode = state::StoreMode::kMemory},
+                                        .changelog = {changelog, PartitionId(0)}},
+                                       clock)
+            .value();
+    WEIR_ASSERT(store->attach(committer).ok());
+    parts.stores.push_back(&store->store());
   }
   std::unique_ptr<internal::Task> task = internal::Task::make(std::move(parts)).value();
   for (const std::string& topic : plan.sub_topologies[sub_topology].source_topics) {
@@ -220,24 +227,18 @@ Status TopologyTestDriver::State::process_in_task(RawTestRecord record) {
 
 Status TopologyTestDriver::State::commit(internal::Task& task) {
   WEIR_TRY(task.flush_results());
-  for (const std::unique_ptr<internal::TaskStore>& store : task.stores()) {
-    if (store->store->scope_empty()) {
-      continue;
-    }
-    WEIR_TRY(store->store->write_changelog(sink, store->changelog_topic.handle, PartitionId(0)));
-    WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> flushed, sink.flush());
-    for (const FlushedPartition& end : flushed) {
-      if (end.topic == store->changelog_topic.handle) {
-        WEIR_TRY(store->store->promote({{}, end.end_offset, end.leader_epoch, clock.now()}));
-      }
-    }
-    store->cache->committed();
+  std::vector<internal::StoreLifecycle*> of_task;
+  for (const state::KeyValueStore* store : task.stores()) {
+    of_task.push_back(stores.at(store->options().name).get());
   }
+  WEIR_TRY(committer.commit(of_task, {}));
+  task.committed();
   return {};
 }
 
 TopologyTestDriver::TopologyTestDriver(Topology topology, Options options)
-    : state_(std::make_unique<State>(std::move(topology), std::move(options))) {
+    : state_(std::make_unique<State>(std::move(topology), std::move(options),
+                                     std::make_unique<CapturingSink>())) {
   state_->build();
 }
 
@@ -276,15 +277,12 @@ std::vector<RawTestRecord> TopologyTestDriver::take_written() {
 
 std::optional<std::pair<std::string, Timestamp>> TopologyTestDriver::get_bytes(
     std::string_view store, ByteView key) {
-  internal::TaskStore* found = nullptr;
-  for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
-    found = found == nullptr ? task->find_store(store) : found;
-  }
-  if (found == nullptr) {
+  const auto found = state_->stores.find(store);
+  if (found == state_->stores.end()) {
     WEIR_ERROR("the topology has no store name={}", store);
   }
-  WEIR_ASSERT(found != nullptr);
-  const auto value = found->store->get(key).value();
+  WEIR_ASSERT(found != state_->stores.end());
+  const auto value = found->second->store().get(key).value();
   if (!value.has_value()) {
     return std::nullopt;
   }
@@ -293,12 +291,9 @@ std::optional<std::pair<std::string, Timestamp>> TopologyTestDriver::get_bytes(
 
 std::vector<TopologyTestDriver::StoreRow> TopologyTestDriver::rows(std::string_view store) {
   std::vector<StoreRow> rows;
-  for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
-    internal::TaskStore* found = task->find_store(store);
-    if (found == nullptr) {
-      continue;
-    }
-    const std::unique_ptr<state::StoreIterator> entries = found->store->scan({}, {}).value();
+  if (const auto found = state_->stores.find(store); found != state_->stores.end()) {
+    const std::unique_ptr<state::StoreIterator> entries =
+        found->second->store().scan({}, {}).value();
     for (; entries->valid(); entries->next()) {
       rows.push_back(
           {std::string(entries->key()), std::string(entries->value()), entries->timestamp()});

@@ -270,7 +270,9 @@ bool Dispatcher::is_commit_due(MonotonicTime now) const {
     // After a crash what is under way is repeated anyhow: a commit for less is not worth its cost.
     const std::uint64_t enough =
         std::max<std::uint64_t>(options_.commit_records, partition.tracker->unfinished());
-    return is_time || partition.drops_map || (may_be_early && partition.newly_terminal >= enough);
+    const bool frees_memory = partition.is_held && partition.newly_terminal > 0;
+    return is_time || frees_memory || partition.drops_map ||
+           (may_be_early && partition.newly_terminal >= enough);
   });
 }
 

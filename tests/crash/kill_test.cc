@@ -299,14 +299,12 @@ void Killing::print() const {
     at_points += hits_[i];
   }
   fmt::print("kills by time             {}\n", by_time_);
-  fmt::print(
-      "kills={} during_start={} read_beside={} acknowledged={} lines={} commits={} repeated={} "
-      "repeated_max={}\n",
-      at_points + by_time_, early_, beside_, ledger_.acknowledged_lines(), ledger_.lines(),
-      commits_, ledger_.repeated(), ledger_.allowed());
+  fmt::print("kills={} during_start={} read_beside={} acknowledged={} lines={} commits={}\n",
+             at_points + by_time_, early_, beside_, ledger_.acknowledged_lines(), ledger_.lines(),
+             commits_);
 }
 
-TEST(CrashKill, LosesNothingAcknowledgedAndRepeatsOnlyWhatIsBehindTheLastCommit) {
+TEST(CrashKill, LosesNothingAcknowledgedAndCountsNothingTwice) {
   const std::uint64_t seed = weir::testing::seed_of_run();
   SCOPED_TRACE(fmt::format("WEIR_TEST_SEED={}", seed));
   fmt::print("seed={}\n", seed);

@@ -76,6 +76,7 @@ class Machine {
     options.wal_bytes_max = 256U << 10U;
     options.disk_reserve_bytes = 64U << 10U;
     options.offsets_partitions = 2;
+    options.transaction_partitions = 2;
     return options;
   }
   Status open_log() {
@@ -213,8 +214,6 @@ void Machine::finish(bool again) {
 struct Tally {
   int cuts = 0;    // cases in which the power went where it was planned
   int second = 0;  // further cuts while recovering
-  std::int64_t repeated = 0;
-  std::int64_t allowed = 0;
   std::size_t acknowledged = 0;
 };
 
@@ -239,8 +238,6 @@ bool cut_once(std::uint64_t seed, std::uint64_t operation, Tally& tally) {
   }
   machine.finish(rng.chance(1, 4));
   ++tally.cuts;
-  tally.repeated += machine.ledger().repeated();
-  tally.allowed += machine.ledger().allowed();
   tally.acknowledged += machine.ledger().acknowledged_lines();
   return true;
 }
@@ -278,10 +275,8 @@ TEST_P(CrashPowerCut, LosesNothingAcknowledgedWhereverItComes) {
       return;
     }
   }
-  fmt::print(
-      "power_cuts={} while_recovering={} operations_of_a_life={} acknowledged={} repeated={} "
-      "repeated_max={}\n",
-      tally.cuts, tally.second, operations, tally.acknowledged, tally.repeated, tally.allowed);
+  fmt::print("power_cuts={} while_recovering={} operations_of_a_life={} acknowledged={}\n",
+             tally.cuts, tally.second, operations, tally.acknowledged);
 }
 
 INSTANTIATE_TEST_SUITE_P(Shard, CrashPowerCut, ::testing::Range(0, kShards));

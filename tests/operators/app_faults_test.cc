@@ -8,8 +8,7 @@
 #include <string>
 #include <vector>
 
-// At least once: whatever fails and wherever the process dies, no count is ever too low, and what
-// is too high was repeated behind the last commit.
+// Whatever fails and wherever the process dies, counts are exact.
 
 namespace weir::test::app_faults_test {
 namespace {
@@ -22,17 +21,6 @@ std::vector<std::string> text(int lines) {
     made.push_back("w" + std::to_string(i % 5) + " common w" + std::to_string(i % 11));
   }
   return made;
-}
-
-void expect_never_too_low(const Counts& counted, const Counts& truth, const std::string& where) {
-  for (const auto& [word, count] : truth) {
-    const auto found = counted.find(word);
-    ASSERT_NE(found, counted.end()) << where << " lost " << word;
-    EXPECT_GE(found->second, count) << where << " " << word;
-  }
-  for (const auto& [word, count] : counted) {
-    EXPECT_TRUE(truth.contains(word)) << where << " invented " << word;
-  }
 }
 
 AppOptions small_commits(const World& world, const std::string& mode) {
@@ -51,7 +39,7 @@ struct Fault {
 class AppWithAFault : public ::testing::TestWithParam<Fault> {};
 
 // The application heals itself without being started again.
-TEST_P(AppWithAFault, NeverCountsTooLittle) {
+TEST_P(AppWithAFault, CountsExactly) {
   World world;
   world.make_topic("lines", 2);
   world.make_topic("word-counts", 1);
@@ -68,8 +56,8 @@ TEST_P(AppWithAFault, NeverCountsTooLittle) {
     ASSERT_TRUE(drained.ok()) << drained.error().to_string();
   }
 
-  expect_never_too_low(world.last_counts("word-counts"), count_words(all), "word-counts");
-  expect_never_too_low(world.last_counts("wc-counts-changelog"), count_words(all), "changelog");
+  EXPECT_EQ(world.last_counts("word-counts"), count_words(all));
+  EXPECT_EQ(world.last_counts("wc-counts-changelog"), count_words(all));
 }
 
 using Point = testing::MemoryBackend::FaultPoint;
@@ -81,7 +69,7 @@ INSTANTIATE_TEST_SUITE_P(
                       Fault{Point::kPoll, Errc::kIo}));
 
 // A commit that fails in a way that passes is tried again and repeats nothing.
-TEST(AppCommit, IsTriedAgainWithoutProcessingAnythingTwice) {
+TEST(AppCommit, IsRepeatedWithoutCountingAnythingTwice) {
   World world;
   world.make_topic("lines", 1);
   world.make_topic("word-counts", 1);
@@ -100,9 +88,8 @@ TEST(AppCommit, IsTriedAgainWithoutProcessingAnythingTwice) {
 // and flush, between flush and offsets, behind the offsets.
 class AppThatDies : public ::testing::TestWithParam<const char*> {};
 
-TEST_P(AppThatDies, NeverCountsTooLittleWhateverTheLastCallWas) {
+TEST_P(AppThatDies, CountsExactlyWhateverTheLastCallWas) {
   std::uint64_t deaths = 0;
-  std::uint64_t repeated = 0;
   for (std::uint64_t call = 0;; ++call) {
     World world;
     world.make_topic("lines", 2);
@@ -133,21 +120,18 @@ TEST_P(AppThatDies, NeverCountsTooLittleWhateverTheLastCallWas) {
     ASSERT_TRUE(drained.ok()) << "call " << call << " " << drained.error().to_string();
     const Counts truth = count_words(all);
     const Counts counted = world.last_counts("word-counts");
-    expect_never_too_low(counted, truth, "call " + std::to_string(call));
-    repeated += counted != truth ? 1U : 0U;
+    EXPECT_EQ(counted, truth) << "call " << call;
     if (!died) {
-      EXPECT_EQ(counted, truth);
       break;
     }
   }
   EXPECT_GT(deaths, 10U);
-  EXPECT_GT(repeated, 0U) << "no death fell between changelog and offsets: the test is blind";
 }
 
 INSTANTIATE_TEST_SUITE_P(Modes, AppThatDies, ::testing::Values("hot", "memory", "direct"));
 
 // A seeded life: records, crashes, clean stops and faults in any order.
-TEST(AppRandomLife, NeverCountsTooLittle) {
+TEST(AppRandomLife, CountsExactly) {
   const std::uint64_t seed = 20260801;
   std::cout << "seed " << seed << "\n";
   Rng rng(seed);
@@ -183,7 +167,7 @@ TEST(AppRandomLife, NeverCountsTooLittle) {
   const Status drained = drain(world, *app);
   ASSERT_TRUE(drained.ok()) << drained.error().to_string();
 
-  expect_never_too_low(world.last_counts("word-counts"), count_words(all), "word-counts");
+  EXPECT_EQ(world.last_counts("word-counts"), count_words(all));
 }
 
 }  // namespace

@@ -361,7 +361,7 @@ TEST(App, MakesALostChangelogAgainFromTheCheckpoint) {
     ASSERT_TRUE(drain(world, *app).ok());
   }  // a crash: without stop()
 
-  EXPECT_THAT(lines.text(), HasSubstr("changelog is made again from the checkpoint"));
+  EXPECT_THAT(lines.text(), HasSubstr("changelog is rebuilt from the checkpoint"));
   std::vector<std::string> all = kText;
   all.emplace_back("a");
   EXPECT_EQ(world.last_counts("word-counts"), count_words(all));
@@ -512,13 +512,16 @@ TEST(App, CommitsWhatItProcessedWhenItIsStopped) {
   const std::unique_ptr<App> app = world.make_app(word_count(), options);
   ASSERT_TRUE(app->start().ok());
   world.produce_lines({"a", "b"});
-  ASSERT_TRUE(step_until(world, *app, [&] {
-                return !world.memory.records({"wc-counts-repartition", PartitionId(0)}).empty();
-              }).ok());
   ASSERT_EQ(step_until(world, *app, [] { return false; }, 5).error().code(), Errc::kTimedOut);
+  EXPECT_TRUE(world.memory.records({"wc-counts-repartition", PartitionId(0)}).empty());
+  ASSERT_TRUE(app->stop(Clock(1000)).ok());
+  // The second stage reads the repartition topic only after that commit.
+  const std::unique_ptr<App> next = world.make_app(word_count(), options);
+  ASSERT_TRUE(next->start().ok());
+  ASSERT_EQ(step_until(world, *next, [] { return false; }, 5).error().code(), Errc::kTimedOut);
   EXPECT_TRUE(world.last_counts("word-counts").empty());
 
-  ASSERT_TRUE(app->stop(Clock(1000)).ok());
+  ASSERT_TRUE(next->stop(Clock(1000)).ok());
 
   const Counts expected = {{"a", 1}, {"b", 1}};
   EXPECT_EQ(world.last_counts("word-counts"), expected);

@@ -289,7 +289,7 @@ TEST_P(EachStage, ADeadLetterThatIsTooLargeStopsTheApplicationAndLosesNothing) {
     const std::unique_ptr<App> app = world.started(numbers());
     EXPECT_EQ(run_to_error(world, *app).error().code(), Errc::kRecordTooLarge);
     EXPECT_EQ(app->state(), AppState::kError);
-    EXPECT_THAT(app->error().error().message(), HasSubstr("dead letter"));
+    EXPECT_THAT(app->error().error().message(), HasSubstr("dead-letter record"));
     EXPECT_LE(world.committed(*app), Offset(2));
   }
   ASSERT_TRUE(world.memory.admin().alter_topic("dead", {{"max.message.bytes", "9000"}}, {}).ok());
@@ -309,7 +309,7 @@ TEST_P(EachStage, FailNamesTheFirstCauseWhenTheDeadLetterIsRefusedToo) {
   EXPECT_EQ(run_to_error(world, *app).error().code(), stage().code);
 
   EXPECT_THAT(app->error().error().message(), HasSubstr(stage().message));
-  EXPECT_THAT(app->error().error().message(), HasSubstr("dead letter, which would be lost"));
+  EXPECT_THAT(app->error().error().message(), HasSubstr("dead-letter record, which would be lost"));
   EXPECT_THAT(app->error().error().message(), HasSubstr("offset 2"));
   EXPECT_EQ(world.committed(*app), Offset(0));
 }

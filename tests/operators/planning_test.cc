@@ -1,7 +1,7 @@
 #include "operators/app/assignor.h"
 #include "operators/app/drain_watch.h"
-#include "operators/app/start_offset.h"
 #include "operators/app/topic_plan.h"
+#include "operators/commit/start_offset.h"
 #include "operators/plan/recorded_plan.h"
 
 #include <weir/operators/stream_builder.h>

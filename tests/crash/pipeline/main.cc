@@ -101,6 +101,7 @@ class Pipeline {
     options.num_stream_threads = 2;
     options.commit_interval_ms = 10;
     options.checkpoint_interval_ms = 20;
+    options.repartition_purge_interval_ms = 1'000'000'000;  // the ledger reads the topic
     return options;
   }
 

@@ -17,25 +17,6 @@ std::int64_t at(const Counts& counts, const std::string& word) {
   return found == counts.end() ? 0 : found->second;
 }
 
-Counts sum(const Counts& a, const Counts& b) {
-  Counts result = a;
-  for (const auto& [word, count] : b) {
-    result[word] += count;
-  }
-  return result;
-}
-
-// For each word: low <= counts <= high.
-void expect_between(const Counts& low, const Counts& counts, const Counts& high,
-                    const std::string& what) {
-  for (const auto& [word, least] : low) {
-    EXPECT_GE(at(counts, word), least) << what << " is too low for " << word;
-  }
-  for (const auto& [word, count] : counts) {
-    EXPECT_LE(count, at(high, word)) << what << " is too high for " << word;
-  }
-}
-
 TopicPartition name(const char* topic, std::int32_t partition) {
   return {topic, PartitionId(partition)};
 }
@@ -67,18 +48,18 @@ std::vector<Ledger::Read> Ledger::read(Backend& log, const TopicPartition& parti
   std::vector<Read> records;
   const Result<PartitionOffsets> offsets = log.admin().offsets(partition);
   EXPECT_TRUE(offsets.ok()) << (offsets.ok() ? "" : offsets.error().to_string());
-  if (!offsets.ok() || from >= offsets->high_watermark) {
+  if (!offsets.ok() || from >= offsets->last_stable) {
     return records;
   }
-  auto source = log.make_source({}).value();
+  auto source = log.make_source({.read_committed = true}).value();
   EXPECT_TRUE(source->assign({partition}).ok());
   EXPECT_TRUE(source->seek(0, from).ok());
-  while (source->position(0) < offsets->high_watermark) {
+  while (source->position(0) < offsets->last_stable) {
     const auto blocks = source->poll(Duration::zero());
     if (!blocks.ok() || blocks->empty()) {
       ADD_FAILURE() << "cannot read " << partition.to_string() << " at offset "
-                    << source->position(0).value() << " of " << offsets->high_watermark.value()
-                    << ": " << (blocks.ok() ? "no records" : blocks.error().to_string());
+                    << source->position(0).value() << " of " << offsets->last_stable.value() << ": "
+                    << (blocks.ok() ? "no records" : blocks.error().to_string());
       return records;
     }
     for (const RecordBlock& block : *blocks) {
@@ -157,20 +138,14 @@ void Ledger::check_lines(Backend& log, bool whole) {
 }
 
 void Ledger::check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets) {
+  Counts unread;
   for (std::int32_t p = 0; p < kPartitions; ++p) {
     const auto index = static_cast<std::size_t>(p);
     const TopicPartition partition = name(kRepartitionTopic, p);
-    std::vector<std::string>& words = repartitioned_[index];
-    for (const Read& record :
-         read(log, partition, Offset(static_cast<std::int64_t>(words.size())))) {
-      ASSERT_EQ(static_cast<std::size_t>(record.offset.value()), words.size());
-      words.push_back(record.key);
-      ++repartition_sent_[record.key];
-    }
-    const auto end = static_cast<std::size_t>(offsets.at(partition).value());
-    ASSERT_LE(end, words.size()) << "committed beyond the end of " << partition.to_string();
-    for (std::size_t& i = words_settled_[index]; i < end; ++i) {
-      ++repartition_settled_[words[i]];
+    const Offset end = offsets.at(partition);
+    ASSERT_LE(end, log.admin().offsets(partition).value().last_stable) << partition.to_string();
+    for (const Read& record : read(log, partition, std::exchange(words_settled_[index], end))) {
+      ++(record.offset < end ? repartition_settled_ : unread)[record.key];
     }
     const auto lines_end = static_cast<std::size_t>(offsets.at(name(kLinesTopic, p)).value());
     ASSERT_LE(lines_end, lines_[index].size()) << "committed beyond the end of the input";
@@ -180,24 +155,10 @@ void Ledger::check_repartition(Backend& log, const std::map<TopicPartition, Offs
       }
     }
   }
-  expect_between(committed_line_counts_, repartition_sent_, sum(true_counts_, resent_),
-                 "the repartition topic");
-}
-
-void Ledger::allow_repetition(Backend& log, const std::map<TopicPartition, Offset>& offsets) {
-  for (const auto& [partition, offset] : offsets) {
-    const bool is_input = partition.topic == kLinesTopic;
-    for (const Read& record : read(log, partition, offset)) {
-      if (!is_input) {
-        ++counted_twice_[record.key];
-        ++allowance_[record.key];
-        continue;
-      }
-      for (const std::string& word : words_of(record.value)) {
-        ++resent_[word];
-        ++allowance_[word];
-      }
-    }
+  // Not equal: an open transaction of one thread hides later records of the other.
+  for (const auto& [word, count] : true_counts_) {
+    EXPECT_LE(at(repartition_settled_, word) + at(unread, word), at(committed_line_counts_, word))
+        << word;
   }
 }
 
@@ -218,12 +179,10 @@ void Ledger::check_after_crash(Backend& log, FileSystem& files, bool whole) {
     if (path_exists(files,
                     join_path(join_path(options_.state_dir, kApplicationId), "plan.binpb"))) {
       Counts store = read_store(log, files, options_.state_dir);
-      expect_between(repartition_settled_, store, sum(repartition_sent_, counted_twice_),
-                     "the store");
+      EXPECT_EQ(store, repartition_settled_);
       last_store_ = std::move(store);
     }
   }
-  allow_repetition(log, offsets);
 }
 
 void Ledger::check_beside(Backend& log, FileSystem& files) {
@@ -243,21 +202,13 @@ void Ledger::check_drained(Backend& log, FileSystem& files) {
     EXPECT_EQ(offset, ends->high_watermark) << partition.to_string() << " is not drained";
   }
   const Counts store = read_store(log, files, options_.state_dir);
-  expect_between(true_counts_, store, sum(true_counts_, allowance_), "the drained store");
+  EXPECT_EQ(store, true_counts_);
   Counts output;
   for (const Read& record : read(log, name(kCountsTopic, 0), Offset(0))) {
     ASSERT_EQ(record.value.size(), sizeof(std::int64_t));
     output[record.key] = load_be<std::int64_t>(record.value.data());
   }
   EXPECT_EQ(output, store) << "the last results differ from the store";
-  repeated_ = 0;
-  for (const auto& [word, count] : store) {
-    repeated_ += count - at(true_counts_, word);
-  }
-  allowed_ = 0;
-  for (const auto& [word, count] : allowance_) {
-    allowed_ += count;
-  }
 }
 
 Counts Ledger::read_store(Backend& log, FileSystem& files, const std::string& state_dir) {

@@ -17,10 +17,8 @@ namespace weir::crash {
 // What the pipeline promised, kept outside of it, and the comparison of a recovered log and store
 // with it. A difference fails the running test.
 //
-// Bounds on counts. Once committed offsets are C, lines and repartition records below C are never
-// processed again; what stands at or above C when the process dies may be processed once more. So
-// after any number of crashes, for each word:
-//     true count <= count <= true count + sum over crashes of its occurrences at or above C.
+// After any number of crashes, the store counts exactly the committed repartition records below the
+// committed offsets, and in the end exactly the words of the input.
 //
 // Threading: confined to one thread.
 class Ledger {
@@ -50,9 +48,6 @@ class Ledger {
 
   std::size_t acknowledged_lines() const { return acknowledged_lines_; }
   std::size_t lines() const { return lines_[0].size() + lines_[1].size(); }
-  // Of check_drained(): how much too high all counts are together, and how much was allowed.
-  std::int64_t repeated() const { return repeated_; }
-  std::int64_t allowed() const { return allowed_; }
 
  private:
   struct Read {
@@ -66,7 +61,6 @@ class Ledger {
   void check_lines(Backend& log, bool whole);
   void take_line(std::size_t partition, const Read& record);
   void check_repartition(Backend& log, const std::map<TopicPartition, Offset>& offsets);
-  void allow_repetition(Backend& log, const std::map<TopicPartition, Offset>& offsets);
 
   const Options options_;
   std::size_t acknowledged_lines_ = 0;
@@ -77,18 +71,9 @@ class Ledger {
   Counts true_counts_;
   Counts committed_line_counts_;  // of the lines below `lines_settled_`
   std::array<std::size_t, kPartitions> lines_settled_{};
-  std::array<std::vector<std::string>, kPartitions> repartitioned_;  // words by offset
-  Counts repartition_sent_;                                          // in the topic
   Counts repartition_settled_;  // of the words below `words_settled_`
-  std::array<std::size_t, kPartitions> words_settled_{};
-  // Per word: how often it may have been repeated, in all; sent to the repartition topic again;
-  // counted again.
-  Counts allowance_;
-  Counts resent_;
-  Counts counted_twice_;
+  std::array<Offset, kPartitions> words_settled_{Offset(0), Offset(0)};
   Counts last_store_;  // as of the last crash
-  std::int64_t repeated_ = 0;
-  std::int64_t allowed_ = 0;
 };
 
 }  // namespace weir::crash

@@ -133,7 +133,7 @@ TEST_F(Redrives, ALetterThatStaysHoldsBackItsSession) {
   const RedriveResult result = execute();
   EXPECT_EQ(result.redriven, 1U);
   EXPECT_EQ(result.held, 3U);
-  EXPECT_NE(held[1].find("later: an earlier letter"), std::string::npos);
+  EXPECT_NE(held[1].find("later: an earlier dead-letter record"), std::string::npos);
   EXPECT_EQ(execute({.session = {}, .reason = "exhausted"}).redriven, 0U);
 }
 

@@ -92,10 +92,11 @@ TEST(SessionBugs, R4_NoHandlerBeginsInAPartitionThatWasGivenUp) {
   };
   shared.partitions.set(0, std::make_shared<SessionPartition>());
   shared.partitions.retire(0);
+  internal::SessionTopics topics(world.backend.admin(), world.clock);
   internal::SessionWorker worker(
       shared,
-      internal::SessionEffects(std::move(world.backend.make_sink({})).value(), {},
-                               shared.partitions, world.clock, false),
+      internal::SessionEffects(std::move(world.backend.make_sink({})).value(), topics, {},
+                               shared.partitions, world.clock, shared.options),
       internal::DeadLetterWriter(std::move(world.backend.make_sink({})).value(), shared.options,
                                  shared.partitions, world.clock));
   const RecordView record{.key = ByteView("s"), .value = {}, .offset = Offset(0), .headers = {}};
@@ -112,7 +113,7 @@ TEST(SessionBugs, ADeadLetterOfALostEpochIsNotInTheNextOne) {
   SessionWorld world;
   internal::SessionTopics topics(world.backend.admin(), world.clock);
   internal::SessionPartitions partitions;
-  internal::SessionEffects effects(topics, {}, partitions, world.clock, world.options);
+  internal::SessionEffects effects(nullptr, topics, {}, partitions, world.clock, world.options);
   const RecordView record{.key = ByteView("s"), .value = {}, .offset = Offset(0), .headers = {}};
   const DeadLetter letter{.id = {}, .record = &record, .session = record.key, .cause = {}};
   const auto lost = std::make_shared<SessionPartition>();
@@ -243,9 +244,8 @@ TEST_F(ExactlyOnceBugs, WhatAnAssignmentThatFailedHasReadIsReadAnew) {
   const TopicPartition chat{"chat", PartitionId(0)};
   send_to(log, chat, "s", "a");
   internal::SessionTopics topics(log.admin(), world.clock);
-  internal::SessionTransactions transactions(
-      log, topics, world.options, std::move(log.make_group("bots")).value(),
-      std::move(log.make_sink({.client_id = "bots", .transactional_id = "bots"})).value());
+  internal::SessionTransactions transactions(log, topics, world.options,
+                                             std::move(log.make_group("bots")).value());
   ASSERT_TRUE(transactions.committed({&chat, 1}).ok());
   const PartitionOffset later{chat, {Offset(1), kNoLeaderEpoch, encode_commit_metadata({})}};
   ASSERT_TRUE(std::move(log.make_group("bots")).value()->commit({&later, 1}).ok());

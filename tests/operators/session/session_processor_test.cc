@@ -92,7 +92,7 @@ TEST(SessionProcessor, C7_ACrashBeforeAnyCommitRepeatsAndSkipsNothing) {
   EXPECT_EQ(seen, (std::vector<std::string>{"a", "b", "a", "b"}));
 }
 
-// The crash is between the changelog and the commit of the offsets: state counts nothing twice.
+// A failed commit repeats nothing in the state. Rewound offsets do, unless skips_applied is set.
 TEST(SessionProcessor, T47_SkipsWhatItsStateHasWhenOffsetsWereNotCommitted) {
   for (const bool skips_applied : {true, false}) {
     SessionWorld world;
@@ -109,9 +109,17 @@ TEST(SessionProcessor, T47_SkipsWhatItsStateHasWhenOffsetsWereNotCommitted) {
     world.open(append);
     world.send("s", "c");
     world.run_ok();
-    EXPECT_EQ(world.values("replies").back(), skips_applied ? "abc" : "ababc");
-    EXPECT_EQ(world.processor->counts().skipped_applied, skips_applied ? 2U : 0U);
-    EXPECT_EQ(world.processor->counts().attempts, skips_applied ? 1U : 3U);  // handler's calls
+    EXPECT_EQ(world.values("replies").back(), "abc");
+    world.close();
+
+    const TopicPartition chat{"chat", PartitionId(0)};
+    ASSERT_TRUE(world.backend.admin().delete_group_offsets("bots", {&chat, 1}).ok());
+    world.open(append);
+    world.send("s", "d");
+    world.run_ok();
+    EXPECT_EQ(world.values("replies").back(), skips_applied ? "abcd" : "abcabcd");
+    EXPECT_EQ(world.processor->counts().skipped_applied, skips_applied ? 3U : 0U);
+    EXPECT_EQ(world.processor->counts().attempts, skips_applied ? 1U : 4U);  // handler's calls
   }
 }
 
@@ -200,7 +208,7 @@ TEST(SessionProcessor, RefusesWhatCannotWork) {
   EXPECT_NE(open_error(spread).find("session.dispatch=local"), std::string::npos);
   SessionProcessorOptions itself = world.options;
   itself.dead_letter_topic = "chat";
-  EXPECT_NE(open_error(itself).find("dead letters"), std::string::npos);
+  EXPECT_NE(open_error(itself).find("dead-letter topic"), std::string::npos);
   SessionProcessorOptions unknown = world.options;
   unknown.topics = {"nobody"};
   EXPECT_NE(open_error(unknown).find("nobody"), std::string::npos);
@@ -359,14 +367,15 @@ TEST(SessionProcessor, T47_WhatMarksARecordAsAppliedIsWrittenBehindWhatItWrote) 
   }
   world.run_ok(2);
   world.run_ok();
-  bool is_behind = false;
+  std::map<std::string, bool> is_marked;  // by session
   std::size_t marks = 0;
   const auto changelog = world.backend.records({"bots-chat-session-changelog", PartitionId(0)});
   for (const auto& record : changelog) {
     const std::size_t kind = 1 + (static_cast<unsigned char>((*record.key)[0]) - 1U);
     const bool is_mark = (*record.key)[kind] == 'a';
+    bool& is_behind = is_marked[record.key->substr(0, kind)];
     marks += is_mark ? 1 : 0;
-    EXPECT_TRUE(is_mark || !is_behind) << "a value stands behind a mark of its flush";
+    EXPECT_TRUE(is_mark || !is_behind) << "a value follows the mark of its session";
     is_behind = is_behind || is_mark;
   }
   EXPECT_EQ(marks, 2U);

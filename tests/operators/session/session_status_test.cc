@@ -71,7 +71,7 @@ TEST(SessionStatus, S2_15_LagIsRightWhileAPartitionIsPaused) {
   world.clock.advance(std::chrono::minutes(1));
   const std::vector<std::string> problems = session_problems(look(world));
   ASSERT_EQ(problems.size(), 1U);
-  EXPECT_TRUE(problems[0].ends_with(" and 11 are waiting behind it (weir session list)"))
+  EXPECT_TRUE(problems[0].ends_with(" and 11 later records are waiting (weir session list)"))
       << problems[0];
 
   const std::string text = metrics_of(now);
@@ -150,7 +150,7 @@ TEST(SessionStatus, HealthSaysWhySomebodyShouldLook) {
   world.clock.advance(std::chrono::seconds(61));
   std::vector<std::string> problems = session_problems(look(world));
   ASSERT_EQ(problems.size(), 1U);
-  EXPECT_NE(problems[0].find("chat-0 is paused: record 0 is not finished for 61 s"),
+  EXPECT_NE(problems[0].find("chat-0 is paused: record 0 has been unfinished for 61 s"),
             std::string::npos)
       << problems[0];
   EXPECT_EQ(health_answer(problems).status, 503);

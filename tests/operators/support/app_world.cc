@@ -32,7 +32,10 @@ class DyingSink final : public RecordSink {
                       const GroupMetadata& group) override {
     return inner_->send_offsets(offsets, group);
   }
-  Result<TransactionOutcome> end(bool commit) override { return inner_->end(commit); }
+  Result<TransactionOutcome> end(bool commit) override {
+    WEIR_TRY(backend_.count_call());
+    return inner_->end(commit);
+  }
 
  private:
   DyingBackend& backend_;

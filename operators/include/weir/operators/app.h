@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/read_only_store.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
@@ -16,6 +17,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir {
 
@@ -53,6 +55,11 @@ struct AppOptions {
   bool manual_stepping = false;
   // weir.upgrade.accept: changes to the program that may discard state (docs/upgrading.md).
   std::string accepted_changes = {};
+  // processing.guarantee: at_least_once or exactly_once_v2 (docs/guarantees.md).
+  std::string processing_guarantee = "at_least_once";
+  // isolation.level of the input topics; exactly_once_v2 always uses read_committed.
+  std::string isolation_level = "read_uncommitted";
+  std::int64_t transaction_timeout_ms = 60'000;
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -89,12 +96,9 @@ class DrainWatch {
 
 // A running application: the topology's tasks, spread over threads, on a log.
 //
-// Guarantee: at least once. Results, changelogs and offsets are written in this order at each
-//            commit (docs/operators.md, "Commit"), so after a crash the records behind the last
-//            commit are processed again: counts of streams are never too low, and can be too high
-//            by what was repeated (re-grouped tables: docs/operators.md, "Commit").
-// Errors:    a function that throws, bytes that are no value (unless ErrorPolicies say otherwise),
-// or
+// Guarantee: state is exact after any crash. Records in output topics may repeat unless
+//            processing.guarantee is exactly_once_v2 (docs/guarantees.md).
+// Errors:    a function that throws, undecodable bytes (unless ErrorPolicies say otherwise), or
 //            a log that fails for longer than task.timeout.ms put the application into kError:
 //            error() names topic, partition and offset, nothing of the failed interval is
 //            committed, the process goes on.
@@ -131,6 +135,17 @@ class App {
   // Committed results reached this far: for each input partition the next offset. For tests, tools.
   std::map<TopicPartition, Offset> committed_offsets() const;
   MetricsRegistry& metrics();
+
+  // Queries on the committed contents of a store, from any thread (docs/queries.md). A query waits
+  // up to `timeout` for a store that is being restored.
+  template <class K, class V>
+  ReadOnlyStore<K, V> store(KvStore<K, V> handle,
+                            Duration timeout = std::chrono::seconds(30)) const {
+    return ReadOnlyStore<K, V>(store_bytes(handle.name, timeout));
+  }
+  // The same on serialized keys and values.
+  ReadOnlyByteStore store_bytes(std::string_view name, Duration timeout) const;
+  std::vector<StoreDescription> stores() const;
 
  private:
   class Impl;

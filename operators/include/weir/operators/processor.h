@@ -195,6 +195,9 @@ class Processor {
   // long as the processor.
   virtual void init(Context& /*context*/) {}
   virtual void process(const Record<K, V>& record) = 0;
+  // Called once after the last record if init() returned, upstream processors first. On a clean
+  // stop, what it writes and forwards is part of the last commit; after an error it is discarded.
+  virtual void close() {}
 };
 
 // A processor that keeps the key, so that nothing behind it needs a repartition.
@@ -208,6 +211,7 @@ class FixedKeyProcessor {
   virtual ~FixedKeyProcessor() = default;
   virtual void init(Context& /*context*/) {}
   virtual void process(const FixedKeyRecord<K, V>& record) = 0;
+  virtual void close() {}
 };
 
 namespace internal {
@@ -229,6 +233,16 @@ concept FixedKeyProcessorSupplier = requires(const F& supply) {
                              FixedKeyProcessor<K, V, typename SuppliedProcessor<F>::ValueOut>>;
 };
 
+// Calls through the base class, because a subclass may hide close() or make it private.
+template <class... Types>
+void close_processor(Processor<Types...>& processor) {
+  processor.close();
+}
+template <class... Types>
+void close_processor(FixedKeyProcessor<Types...>& processor) {
+  processor.close();
+}
+
 // Made: a Processor or a FixedKeyProcessor.
 template <class K, class V, class KOut, class Made>
 class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public Receiver<K, V> {
@@ -238,7 +252,13 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
 
   bool init() override {
     core_.run_init([&] { processor_->init(context_); });
+    is_open_ = true;
     return true;
+  }
+  bool is_open() const override { return is_open_; }
+  void close() override {
+    is_open_ = false;
+    core_.run_init([&] { close_processor(*processor_); });
   }
 
   void receive(const K* key, const V& value, Flow& flow) override {
@@ -256,6 +276,7 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
   ProcessorCore core_;
   typename Made::Context context_;
   std::unique_ptr<Made> processor_;
+  bool is_open_ = false;
 };
 
 template <class NodeType, class K, class V, class F>

@@ -114,9 +114,8 @@ struct SessionProcessorOptions {
   bool has_state = true;
   std::size_t state_bytes_max = 1ULL << 30;   // a partition's; then put() says kNoSpace
   std::string internal_durability = "fsync";  // weir.durability of topics that are made
-  // A record whose effects are in the changelog already is finished without its handler: after a
-  // crash no state counts a record twice (outputs may be repeated). Offsets that are set back by
-  // hand then have no effect on sessions that were ahead. A topic that is made anew starts anew.
+  // Skips records whose effects are in the state already, so that rewinding the offsets has no
+  // effect on sessions that were ahead. A recreated topic is handled from its start.
   bool skips_applied = false;
 
   // Exactly once outputs, state, dead letters and offsets count together or not at all, and are
@@ -151,6 +150,12 @@ struct SessionProcessorOptions {
   // files. EmbeddedLog::state_directory() is a good one.
   std::string state_dir;
   FileSystem* files = nullptr;  // of state_dir; null: the machine's
+
+  // isolation.level: read_uncommitted or read_committed. Exactly-once always uses read_committed.
+  std::string isolation_level = "read_uncommitted";
+  // Outputs join the transaction of state and offsets under at-least-once too. For topics that
+  // feed other state, such as the repartition topic after in_lanes().
+  bool has_transactional_outputs = false;
 };
 
 struct SessionCounts {
@@ -176,10 +181,9 @@ struct SessionStatus {
 
 // Runs a handler over the sessions of some topics.
 //
-// Guarantee: per session in order, at least once: outputs and changelog are durable before the
-//            offsets are committed, so that a crash repeats at most what was not committed, and
-//            skips nothing. Repeats are in order too. Exactly once:
-//            SessionProcessorOptions::processing_guarantee (2.12).
+// Guarantee: records of a session are handled in order, and none is skipped. State and offsets
+//            commit atomically. After a crash uncommitted records are handled again, so outputs
+//            may repeat unless processing_guarantee is kExactlyOnceV2 (docs/guarantees.md).
 // Errors:    a log that refuses outputs, changelog or offsets, or a handler's stop, ends run_once()
 //            with the error; nothing behind the last commit is lost. Then close() and open anew.
 // Threading: one thread at a time; counts(), status(), metrics() and wake() any.

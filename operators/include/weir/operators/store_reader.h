@@ -13,7 +13,7 @@
 namespace weir {
 
 // Reads a store of an application from outside, beside a running owner too: the last whole
-// checkpoint of each partition plus the changelog's tail up to the high watermark as of open().
+// checkpoint of each partition plus the changelog records that were committed at open().
 //
 // Threading: confined to one thread at a time.
 // Cost:      open() is cheap; get() and scan() read the tail of the changelog once and keep its
@@ -44,6 +44,9 @@ class StoreReader {
   // [from, to) in order of the key's bytes, all partitions merged; `row` returns false to stop.
   Status scan(ByteView from, std::optional<ByteView> to,
               const std::function<bool(const Row&)>& row);
+  // The same in the order of the key type: numeric keys are ordered by value.
+  Status range(ByteView from, std::optional<ByteView> to,
+               const std::function<bool(const Row&)>& row);
 
  private:
   class Impl;

@@ -79,7 +79,7 @@ class KeyValueStoreView {
 
   // Calls function(key, value, timestamp) for the entries in byte order of their keys: all, those
   // of [from, to], or those whose key's bytes start with `prefix`. What the function writes to the
-  // store meanwhile is seen or not.
+  // store meanwhile is seen or not. for_each_in() orders numeric keys by value.
   template <class F>
   void for_each(F&& function) {
     if (usable()) {
@@ -91,10 +91,12 @@ class KeyValueStoreView {
     if (!usable()) {
       return;
     }
-    const std::string first(bytes_of(from));
-    std::string last(bytes_of(to));
-    last.push_back('\0');  // the key behind `to`
-    visit(store_->scan(first, ByteView(last)), function);
+    const state::KeyRange range{.from = std::string(bytes_of(from)),
+                                .to = state::KeyRange::after(bytes_of(to))};
+    for (const state::KeyRange& part :
+         state::to_byte_ranges(range, state::key_order_of(Serde<K>::kName))) {
+      visit(store_->scan_range(part), function);
+    }
   }
   template <class F>
   void for_each_with_prefix(ByteView prefix, F&& function) {

@@ -215,6 +215,9 @@ class Node {
   // Once, before the first record: all nodes are joined, the stores restored. True when a user's
   // function ran.
   virtual bool init() { return false; }
+  // True for a processor between init() and close().
+  virtual bool is_open() const { return false; }
+  virtual void close() {}
 };
 
 // The untyped half of a source: gets runs of records of one partition.

@@ -71,7 +71,7 @@ class ProcessorCore {
     site_.task.fail(std::move(error), kind);
   }
 
-  // A processor's init(): no record, wall-clock time. What it throws goes to the task, whatever the
+  // init() or close(): no record, wall-clock time. What it throws goes to the task, whatever the
   // error policies say.
   template <class Body>
   void run_init(Body&& body) {

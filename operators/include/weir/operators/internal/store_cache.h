@@ -49,6 +49,7 @@ class StoreCache {
     can_delete_ = can_delete;
     sends_old_values_ = sends_old_values;
   }
+  bool has_emission() const { return emission_ != nullptr; }
   bool sends_old_values() const { return sends_old_values_; }
   // Whether updated() wants to know what was stored before.
   bool wants_old_value() const { return sends_old_values_ && budget_.bytes_max == 0; }

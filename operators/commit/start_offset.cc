@@ -1,4 +1,4 @@
-#include "operators/app/start_offset.h"
+#include "operators/commit/start_offset.h"
 
 #include <fmt/core.h>
 
@@ -9,7 +9,8 @@ namespace {
 Error no_valid_offset(const TopicPartition& partition, const std::string& what,
                       const StartFacts& facts) {
   return {Errc::kOffsetOutOfRange,
-          fmt::format("{} of {}, the log holds {} to {}, and auto.offset.reset is none: choose "
+          fmt::format("{} of {}, the log start offset is {}, its end offset is {}, and "
+                      "auto.offset.reset is none: choose "
                       "earliest or latest, or move the offset with `app reset`",
                       what, partition.to_string(), facts.log.log_start.value(),
                       facts.log.high_watermark.value())};

@@ -1,9 +1,9 @@
 #include "operators/app/state_directory.h"
 #include "operators/plan/recorded_plan.h"
+#include "operators/query/partitioned_rows.h"
 
 #include <weir/operators/store_reader.h>
 #include <weir/runtime/endian.h>
-#include <weir/runtime/murmur2.h>
 #include <weir/state/checkpoint_store.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -19,7 +19,7 @@ namespace weir {
 
 namespace {
 
-using Row = StoreReader::Row;
+using Row = internal::PartitionedRows::Row;
 
 Result<std::pair<std::string, Timestamp>> split_stored(ByteView stored, const std::string& name) {
   if (stored.size() < sizeof(Timestamp)) {
@@ -47,7 +47,7 @@ class Part {
       }
     }
     WEIR_TRY_ASSIGN(const state::ChangelogFacts facts,
-                    state::changelog_facts(admin, changelog_, position, false, now));
+                    state::changelog_facts(admin, changelog_, position, true, now));
     const auto verdict = state::judge_checkpoint(position, facts).verdict;
     start_ = facts.log_start;
     end_ = facts.exists ? facts.readable_end : facts.log_start;
@@ -65,7 +65,8 @@ class Part {
       is_loaded_ = true;
       return {};
     }
-    WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source, log.make_source({}));
+    WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source,
+                    log.make_source({.read_committed = true}));
     WEIR_TRY(source->assign({changelog_}));
     WEIR_TRY(source->seek(0, start_));
     while (source->position(0) < end_) {
@@ -97,41 +98,46 @@ class Part {
     return std::optional<Row>(Row{std::string(key), std::move(split.first), split.second});
   }
 
-  Status begin_scan(ByteView from, std::optional<ByteView> to) {
-    entries_.reset();
+  Result<std::vector<Row>> read_page(const state::KeyRange& range, std::size_t limit) {
+    const auto first = tail_.lower_bound(range.from);
+    const auto last = range.to.has_value() ? tail_.lower_bound(*range.to) : tail_.end();
+    std::unique_ptr<state::CheckpointIterator> stored;
     if (checkpoint_ != nullptr) {
-      WEIR_TRY_ASSIGN(entries_, checkpoint_->scan(from, to));
+      const std::optional<ByteView> to(range.to);
+      WEIR_TRY_ASSIGN(stored, range.reverse ? checkpoint_->scan_reverse(range.from, to)
+                                            : checkpoint_->scan(range.from, to));
     }
-    tail_at_ = tail_.lower_bound(from);
-    tail_end_ = to.has_value() ? tail_.lower_bound(*to) : tail_.end();
-    return advance();
-  }
-  // The row that the scan is at; null at its end.
-  const Row* current() const { return current_.has_value() ? &*current_ : nullptr; }
-  // Moves to the next row: that of the tail hides the checkpoint's, a delete hides both.
-  Status advance() {
-    current_.reset();
-    while (!current_.has_value()) {
-      const bool has_entry = entries_ != nullptr && entries_->valid();
-      const bool has_tail = tail_at_ != tail_end_;
-      if (!has_entry && !has_tail) {
-        return entries_ == nullptr ? Status() : entries_->status();
-      }
-      if (has_tail && (!has_entry || tail_at_->first <= entries_->key())) {
-        if (has_entry && entries_->key() == tail_at_->first) {
-          entries_->next();
-        }
-        current_ = (tail_at_++)->second;
-        continue;
-      }
-      WEIR_TRY_ASSIGN(auto split, split_stored(entries_->value(), name_));
-      current_ = Row{std::string(entries_->key()), std::move(split.first), split.second};
-      entries_->next();
-    }
-    return {};
+    return range.reverse ? overlay(std::reverse_iterator(last), std::reverse_iterator(first),
+                                   stored.get(), std::greater<>(), limit)
+                         : overlay(first, last, stored.get(), std::less<>(), limit);
   }
 
  private:
+  // A row or a tombstone in the tail hides the row of the checkpoint.
+  template <class Iterator, class Before>
+  Result<std::vector<Row>> overlay(Iterator tail, Iterator end, state::CheckpointIterator* stored,
+                                   Before before, std::size_t limit) const {
+    std::vector<Row> page;
+    const auto has_stored = [&] { return stored != nullptr && stored->valid(); };
+    while (page.size() < limit && (tail != end || has_stored())) {
+      if (tail == end || (has_stored() && before(stored->key(), tail->first))) {
+        WEIR_TRY_ASSIGN(auto split, split_stored(stored->value(), name_));
+        page.push_back({std::string(stored->key()), std::move(split.first), split.second});
+        stored->next();
+        continue;
+      }
+      if (has_stored() && stored->key() == tail->first) {
+        stored->next();
+      }
+      if (tail->second.has_value()) {
+        page.push_back(*tail->second);
+      }
+      ++tail;
+    }
+    WEIR_TRY(stored == nullptr ? Status() : stored->status());
+    return page;
+  }
+
   Status apply(const RecordBlock& block) {
     WEIR_TRY(block.status);
     for (const RecordView& record : block.records) {
@@ -156,10 +162,6 @@ class Part {
   Offset end_;
   bool is_loaded_ = false;
   Tail tail_;
-  std::unique_ptr<state::CheckpointIterator> entries_;
-  Tail::const_iterator tail_at_;
-  Tail::const_iterator tail_end_;
-  std::optional<Row> current_;
 };
 
 Error no_application(FileSystem& files, const StoreReader::Options& options) {
@@ -193,7 +195,7 @@ Result<internal::RecordedPlan::Store> find_store(const internal::RecordedPlan& p
 
 }  // namespace
 
-class StoreReader::Impl {
+class StoreReader::Impl final : public internal::PartitionedRows {
  public:
   explicit Impl(Backend& log) : log_(log) {}
 
@@ -217,38 +219,28 @@ class StoreReader::Impl {
 
   const internal::RecordedPlan::Store& store() const { return store_; }
 
-  Result<std::optional<Row>> get(ByteView key) {
-    if (parts_.empty()) {
-      return std::optional<Row>();
-    }
-    const PartitionId partition = partition_for_key(key, static_cast<std::int32_t>(parts_.size()));
-    Part& part = parts_[static_cast<std::size_t>(partition.value())];
-    WEIR_TRY(part.load_tail(log_));
-    return part.get(key);
-  }
-
-  Status scan(ByteView from, std::optional<ByteView> to,
-              const std::function<bool(const Row&)>& row) {
-    for (Part& part : parts_) {
-      WEIR_TRY(part.load_tail(log_));
-      WEIR_TRY(part.begin_scan(from, to));
-    }
-    while (true) {
-      Part* first = nullptr;
-      for (Part& part : parts_) {
-        if (part.current() != nullptr &&
-            (first == nullptr || part.current()->key < first->current()->key)) {
-          first = &part;
-        }
-      }
-      if (first == nullptr || !row(*first->current())) {
-        return {};
-      }
-      WEIR_TRY(first->advance());
-    }
+  Status visit(ByteView from, std::optional<ByteView> to, state::KeyOrder order,
+               const std::function<bool(const StoreReader::Row&)>& function) {
+    return scan({.from = std::string(from), .to = std::optional<std::string>(to)}, order,
+                [&](Row& row) {
+                  return function({std::move(row.key), std::move(row.value), row.timestamp});
+                });
   }
 
  private:
+  Result<std::int32_t> partitions() override { return static_cast<std::int32_t>(parts_.size()); }
+  Result<std::optional<Row>> get_in(std::int32_t partition, ByteView key) override {
+    Part& part = parts_[static_cast<std::size_t>(partition)];
+    WEIR_TRY(part.load_tail(log_));
+    return part.get(key);
+  }
+  Result<std::vector<Row>> read_page(std::int32_t partition, const state::KeyRange& range,
+                                     std::size_t limit) override {
+    Part& part = parts_[static_cast<std::size_t>(partition)];
+    WEIR_TRY(part.load_tail(log_));
+    return part.read_page(range, limit);
+  }
+
   Status open_parts() {
     const Result<TopicDescription> changelog = log_.admin().describe_topic(store_.changelog_topic);
     std::int32_t partitions = 0;
@@ -295,11 +287,19 @@ const std::string& StoreReader::value_serde() const {
   return impl_->store().value_serde;
 }
 Result<std::optional<StoreReader::Row>> StoreReader::get(ByteView key) {
-  return impl_->get(key);
+  WEIR_TRY_ASSIGN(auto row, impl_->get(key));
+  if (!row.has_value()) {
+    return std::optional<Row>();
+  }
+  return std::optional(Row{std::move(row->key), std::move(row->value), row->timestamp});
 }
 Status StoreReader::scan(ByteView from, std::optional<ByteView> to,
                          const std::function<bool(const Row&)>& row) {
-  return impl_->scan(from, to, row);
+  return impl_->visit(from, to, state::KeyOrder::kBytes, row);
+}
+Status StoreReader::range(ByteView from, std::optional<ByteView> to,
+                          const std::function<bool(const Row&)>& row) {
+  return impl_->visit(from, to, state::key_order_of(key_serde()), row);
 }
 
 }  // namespace weir

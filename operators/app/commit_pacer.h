@@ -1,0 +1,79 @@
+#pragma once
+
+#include <weir/runtime/clock.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+
+namespace weir::internal {
+
+// The number of records that a task processes between two readings of the clock: large for fast
+// functions, one for blocking functions.
+class SliceSize {
+ public:
+  static constexpr std::size_t kRecordsMax = 2048;
+  static constexpr Duration kSlow = std::chrono::milliseconds(20);
+
+  std::size_t records() const { return records_; }
+  void observe(std::size_t processed, Duration elapsed) {
+    if (elapsed > kSlow) {
+      records_ = 1;
+    } else if (processed == records_) {
+      records_ = std::min(records_ * 4, kRecordsMax);
+    }
+  }
+
+ private:
+  std::size_t records_ = 1;
+};
+
+// Decides when a stream thread commits, so that transactions end before their timeout even if user
+// functions block. Pure: the caller supplies the time.
+class CommitPacer {
+ public:
+  CommitPacer(Duration interval, Duration transaction_timeout)
+      : interval_(std::min(interval, transaction_timeout / 2)), timeout_(transaction_timeout) {}
+
+  void begin_interval(MonotonicTime now) {
+    began_ = now;
+    busy_since_ = now;
+    records_ = 0;
+  }
+  // Nothing has been processed in this interval yet, so no transaction is open.
+  void idle(MonotonicTime now) { busy_since_ = now; }
+  void processed(std::size_t records) { records_ += records; }
+  // How many more records fit into this commit.
+  std::size_t room() const { return records_max_ - std::min(records_, records_max_); }
+  Duration until_due(MonotonicTime now) const {
+    return room() == 0 ? Duration::zero()
+                       : std::max(Duration(began_ + interval_ - now), Duration::zero());
+  }
+  // Whether a task must yield after `records` since `began`. It gets one full slice even if a
+  // commit is due, so that a short interval does not commit record by record.
+  bool ends_turn(std::size_t records, MonotonicTime began, MonotonicTime now) const {
+    return room() == 0 || (until_due(now) == Duration::zero() &&
+                           (records >= SliceSize::kRecordsMax || now - began > SliceSize::kSlow));
+  }
+
+  // The time that a commit spends on cached results cannot be known in advance. After a timeout,
+  // commits therefore start at one record and double while they are quick.
+  void timed_out() { records_max_ = 1; }
+  void committed(MonotonicTime now) {
+    if (room() == 0 && now - busy_since_ < timeout_ / 4) {
+      records_max_ *= 2;
+    }
+    begin_interval(now);
+  }
+
+ private:
+  const Duration interval_;
+  const Duration timeout_;
+  MonotonicTime began_{};
+  MonotonicTime busy_since_{};
+  std::size_t records_ = 0;
+  std::size_t records_max_ = SIZE_MAX;
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,235 @@
+#include "operators/app/task_inputs.h"
+
+#include "operators/app/guarantee.h"
+#include "operators/commit/start_offset.h"
+
+#include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/logger.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+Status TaskInputs::open(Group& group, std::span<const TaskSpec> specs,
+                        std::span<const std::unique_ptr<Task>> tasks) {
+  std::vector<TopicPartition> partitions;
+  for (const TaskSpec& spec : specs) {
+    partitions.insert(partitions.end(), spec.inputs.begin(), spec.inputs.end());
+  }
+  SourceOptions reading{.read_committed = reads_committed(core_.options())};
+  for (const RepartitionTopic& topic : core_.plan().repartition_topics) {
+    reading.read_committed_topics.push_back(
+        internal_topic_name(core_.options().application_id, topic.name));
+  }
+  WEIR_TRY_ASSIGN(const auto offsets, group.committed_stable(partitions));
+  WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source, core_.backend().make_source(reading));
+  WEIR_TRY(source->assign(partitions));
+  {
+    const MutexLock lock(source_mutex_);
+    source_ = std::move(source);
+  }
+  for (std::size_t t = 0; t < tasks.size(); ++t) {
+    for (const TopicPartition& partition : specs[t].inputs) {
+      WEIR_TRY(add(*tasks[t], partition, offsets[inputs_.size()]));
+    }
+  }
+  return {};
+}
+
+Status TaskInputs::add(Task& task, const TopicPartition& partition,
+                       const std::optional<CommittedOffset>& committed) {
+  const CommittedOffset last = committed.value_or(CommittedOffset{kNoOffset, kNoLeaderEpoch, {}});
+  // The metadata of another program says nothing about time.
+  const Result<CommitMetadata> metadata = decode_commit_metadata(last.metadata);
+  WEIR_TRY_ASSIGN(const PartitionOffsets log, core_.backend().admin().offsets(partition));
+  WEIR_TRY_ASSIGN(const Offset start, start_of(partition, committed, log));
+  const std::size_t fifo =
+      task.add_input(partition, metadata.ok() ? metadata->partition_time : kNoTimestamp);
+  task.fifos().set_position(fifo, start, start > last.offset ? kNoLeaderEpoch : last.leader_epoch);
+  WEIR_TRY(source_->seek(static_cast<std::uint32_t>(inputs_.size()), start));
+  // A reset to the latest offset must be committed: repeating it after a crash would skip records.
+  const bool commits_start =
+      offset_reset_of(core_.options().auto_offset_reset) == OffsetReset::kLatest;
+  inputs_.push_back({.task = &task,
+                     .fifo = fifo,
+                     .partition = partition,
+                     .committed = commits_start ? last.offset : start,
+                     .end_at_start = log.high_watermark});
+  return {};
+}
+
+Result<Offset> TaskInputs::start_of(const TopicPartition& partition,
+                                    const std::optional<CommittedOffset>& committed,
+                                    const PartitionOffsets& log) {
+  StartFacts facts{.committed = committed, .log = log, .epoch_end = {}};
+  if (reads_committed(core_.options())) {
+    facts.log.high_watermark = log.last_stable;  // "latest" is never inside a transaction
+  }
+  if (committed.has_value() && committed->leader_epoch != kNoLeaderEpoch) {
+    WEIR_TRY_ASSIGN(facts.epoch_end,
+                    core_.backend().admin().epoch_end_offset(partition, committed->leader_epoch));
+  }
+  // All records of an internal topic belong to this application.
+  const OffsetReset reset = core_.is_repartition(partition.topic)
+                                ? OffsetReset::kEarliest
+                                : offset_reset_of(core_.options().auto_offset_reset);
+  Result<StartDecision> start = decide_start(partition, facts, reset);
+  if (!start.ok()) {
+    is_start_refused_ = true;
+    return std::move(start).error();
+  }
+  if (!start->warning.empty()) {
+    WEIR_WARN("{} application={}", start->warning, core_.options().application_id);
+  }
+  return start->offset;
+}
+
+void TaskInputs::close() {
+  inputs_.clear();
+  const MutexLock lock(source_mutex_);
+  source_.reset();
+}
+
+void TaskInputs::wake() {
+  const MutexLock lock(source_mutex_);
+  if (source_ != nullptr) {
+    source_->wakeup();
+  }
+}
+
+// A task with buffered records waits only for inputs that are idle within max.task.idle.ms.
+Duration TaskInputs::poll_timeout(Duration timeout) const {
+  const MonotonicTime expired =
+      core_.now() - std::chrono::milliseconds(core_.options().max_task_idle_ms);
+  for (const Input& input : inputs_) {
+    const PartitionGroup& fifos = input.task->fifos();
+    if (fifos.is_ready()) {
+      return Duration::zero();
+    }
+    if (!fifos.empty() && fifos.is_waiting_for(input.fifo)) {
+      timeout = std::min(timeout, Duration(input.idle_since.value_or(expired) - expired));
+    }
+  }
+  return std::max(timeout, Duration::zero());
+}
+
+void TaskInputs::update_pauses() {
+  const auto limit = static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    const bool is_full = inputs_[i].task->fifos().buffered(inputs_[i].fifo) > limit;
+    if (std::exchange(inputs_[i].paused, is_full) != is_full) {
+      is_full ? source_->pause(i) : source_->resume(i);
+    }
+  }
+}
+
+Status TaskInputs::poll(Duration timeout) {
+  update_pauses();
+  WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
+  for (RecordBlock& block : blocks) {
+    if (const Input& input = inputs_[block.assignment]; block.status.ok()) {
+      input.task->add(input.fifo, std::move(block));
+    } else {
+      WEIR_TRY(handle_bad_block(block));
+    }
+  }
+  // Merging inputs by timestamp needs a record of each, or the certainty that there is none.
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (PartitionGroup& fifos = inputs_[i].task->fifos(); fifos.size() > 1) {
+      fifos.set_awaited(inputs_[i].fifo, is_awaited(i));
+    }
+  }
+  return {};
+}
+
+bool TaskInputs::is_awaited(std::uint32_t index) {
+  Input& input = inputs_[index];
+  const auto idle = std::chrono::milliseconds(core_.options().max_task_idle_ms);
+  if (idle.count() < 0 || input.gone) {
+    return false;
+  }
+  // A paused partition may have received records since it was last polled.
+  const bool may_have_more = input.paused || !source_->at_end(index);
+  if (input.task->fifos().buffered(input.fifo) != 0) {
+    input.idle_since.reset();
+    return may_have_more || idle.count() != 0;  // applies once these are processed
+  }
+  if (may_have_more || idle.count() == 0) {
+    return may_have_more;
+  }
+  input.idle_since = input.idle_since.value_or(core_.now());
+  return core_.now() - *input.idle_since < idle;
+}
+
+void TaskInputs::mark_gone(Input& input) {
+  input.gone = true;
+  input.task->fifos().reset(input.fifo);
+  core_.topic_gone(input.partition.topic);
+}
+
+Status TaskInputs::handle_bad_block(const RecordBlock& block) {
+  Input& input = inputs_[block.assignment];
+  const Errc code = block.status.error().code();
+  if (code == Errc::kUnknownTopic && !core_.is_repartition(input.partition.topic)) {
+    mark_gone(input);
+    return {};
+  }
+  if (code == Errc::kOffsetOutOfRange) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets log, core_.backend().admin().offsets(input.partition));
+    WEIR_TRY_ASSIGN(
+        const Offset start,
+        start_of(input.partition, CommittedOffset{input.position(), kNoLeaderEpoch, {}}, log));
+    input.task->fifos().set_position(input.fifo, start, kNoLeaderEpoch);
+    return source_->seek(block.assignment, start);
+  }
+  return Error(block.status.error()).with_context("read " + input.partition.to_string());
+}
+
+bool TaskInputs::has_uncommitted() const {
+  return std::ranges::any_of(inputs_, &Input::has_moved);
+}
+
+std::vector<PartitionOffset> TaskInputs::uncommitted() {
+  std::vector<PartitionOffset> offsets;
+  for (Input& input : inputs_) {
+    if (!input.has_moved()) {
+      continue;
+    }
+    // The offset of a deleted topic would abort the transaction, and its records cannot be reread.
+    if (!core_.is_repartition(input.partition.topic)) {
+      const Result<TopicDescription> topic =
+          core_.backend().admin().describe_topic(input.partition.topic);
+      if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
+        mark_gone(input);
+        continue;
+      }
+    }
+    const PartitionGroup& fifos = input.task->fifos();
+    offsets.push_back({input.partition,
+                       {input.position(), fifos.leader_epoch(input.fifo),
+                        encode_commit_metadata({.partition_time = fifos.partition_time(input.fifo),
+                                                .processors = {}})}});
+  }
+  return offsets;
+}
+
+void TaskInputs::committed() {
+  for (const Input& input : inputs_) {
+    input.task->set_catching_up(false);
+  }
+  std::vector<std::pair<TopicPartition, Offset>> published;
+  for (Input& input : inputs_) {
+    if (input.gone) {
+      continue;
+    }
+    input.committed = input.position();
+    published.emplace_back(input.partition, input.committed);
+    if (input.committed < input.end_at_start) {
+      input.task->set_catching_up(true);
+    }
+  }
+  core_.publish_commit(published);
+}
+
+}  // namespace weir::internal

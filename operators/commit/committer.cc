@@ -1,0 +1,215 @@
+#include "operators/commit/committer.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& group,
+                                                   Options options) {
+  auto committer = std::make_unique<Committer>(nullptr);
+  committer->group_ = &group;
+  if (!options.producer.transactional_id.empty()) {
+    WEIR_TRY(committer->open_transactional(backend, options));
+  }
+  committer->transactional_id_ = std::exchange(options.producer.transactional_id, {});
+  committer->joins_ = std::move(options.joins);
+  if (committer->transactional_ == nullptr || committer->joins_) {
+    WEIR_TRY_ASSIGN(committer->plain_, backend.make_sink(options.producer));
+  }
+  return committer;
+}
+
+Status Committer::open_transactional(Backend& backend, const Options& options) {
+  const auto create = [&]() -> Status {
+    WEIR_TRY_ASSIGN(transactional_, backend.make_sink(options.producer));
+    if (!options.requires_transactions) {
+      WEIR_TRY(transactional_->begin());  // an empty transaction writes nothing
+      WEIR_TRY(transactional_->end(false));
+    }
+    return {};
+  };
+  Status created = create();
+  if (created.ok() || options.requires_transactions ||
+      created.error().code() != Errc::kUnsupported) {
+    return created;
+  }
+  WEIR_WARN(
+      "this log has no transactions, so state can count a record twice after a crash client={}",
+      options.producer.client_id);
+  transactional_.reset();
+  return {};
+}
+
+Committer::~Committer() {
+  if (state_ == State::kOpen) {
+    end_transaction(false).status().ignore("the next producer or the timeout aborts it");
+  }
+}
+
+Result<SinkTopicInfo> Committer::open_topic(const std::string& name) {
+  RecordSink* const producer =
+      transactional_ != nullptr && (!joins_ || joins_(name)) ? transactional_.get() : plain_.get();
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, producer->open_topic(name));
+  // Tasks share a handle, and thus batches, until the topic is recreated or grows.
+  const auto [handle, is_new] = handles_.try_emplace(name);
+  if (is_new || routes_[handle->second].topic.id != topic.id ||
+      routes_[handle->second].topic.partitions != topic.partitions) {
+    handle->second = static_cast<SinkTopic>(routes_.size());
+    routes_.push_back({producer, topic});
+  }
+  return SinkTopicInfo{handle->second, topic.partitions, topic.id};
+}
+
+Status Committer::check(SinkTopic topic, PartitionId partition, const RecordRef& record) {
+  return routes_[topic].producer->check(routes_[topic].topic.handle, partition, record);
+}
+
+Status Committer::send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) {
+  const Route& route = routes_[topic];
+  if (route.producer == plain_.get()) {
+    has_plain_records_ = true;
+  } else {
+    WEIR_TRY(begin());
+  }
+  return route.producer->send(route.topic.handle, partition, records);
+}
+
+Status Committer::flush_producer(RecordSink& producer, std::vector<FlushedPartition>& flushed) {
+  WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> ends, producer.flush());
+  for (SinkTopic handle = 0; handle < routes_.size(); ++handle) {
+    for (const FlushedPartition& end : ends) {
+      if (routes_[handle].producer == &producer && routes_[handle].topic.handle == end.topic) {
+        flushed.push_back({handle, end.partition, end.end_offset, end.leader_epoch});
+      }
+    }
+  }
+  return {};
+}
+
+Status Committer::flush_plain(std::vector<FlushedPartition>& flushed) {
+  return std::exchange(has_plain_records_, false) ? flush_producer(*plain_, flushed) : Status();
+}
+
+Result<std::vector<FlushedPartition>> Committer::flush() {
+  std::vector<FlushedPartition> flushed;
+  WEIR_TRY(flush_plain(flushed));
+  if (state_ == State::kOpen) {
+    WEIR_TRY(flush_producer(*transactional_, flushed));
+  }
+  return flushed;
+}
+
+Status Committer::begin() {
+  WEIR_ASSERT(!is_undecided());
+  if (is_fenced()) {
+    return fenced_error();
+  }
+  if (transactional_ != nullptr && state_ == State::kIdle) {
+    WEIR_TRY(transactional_->begin());
+    state_ = State::kOpen;
+  }
+  return {};
+}
+
+Status Committer::send_offsets(std::span<const PartitionOffset> offsets,
+                               const GroupMetadata& member) {
+  std::vector<FlushedPartition> flushed;
+  WEIR_TRY(flush_plain(flushed));
+  if (offsets.empty()) {
+    return {};
+  }
+  if (transactional_ == nullptr) {
+    return group_->commit(offsets);
+  }
+  WEIR_TRY(begin());
+  return transactional_->send_offsets(offsets, member);
+}
+
+Error Committer::fenced_error() const {
+  return {Errc::kFenced,
+          fmt::format("a newer producer has taken over transactional id {}", transactional_id_)};
+}
+
+// Returns kCommitted or kAborted.
+Result<TransactionOutcome> Committer::end_transaction(bool commit) {
+  if (is_fenced()) {
+    return fenced_error();
+  }
+  if (state_ == State::kIdle) {
+    return commit ? TransactionOutcome::kCommitted : TransactionOutcome::kAborted;
+  }
+  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, transactional_->end(commit));
+  if (outcome == TransactionOutcome::kFenced) {
+    state_ = State::kFenced;
+    return fenced_error();
+  }
+  if (outcome == TransactionOutcome::kUnknown) {
+    state_ = commit ? State::kUndecided : State::kOpen;
+    return Error(
+        Errc::kTimedOut,
+        fmt::format("the outcome of the transaction of {} is still unknown", transactional_id_));
+  }
+  state_ = State::kIdle;
+  return outcome;
+}
+
+Result<TransactionOutcome> Committer::end(bool commit) {
+  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end_transaction(commit));
+  if (commit && outcome == TransactionOutcome::kAborted) {
+    return Error(
+        Errc::kTimedOut,
+        fmt::format("the transaction of {} took longer than transaction.timeout.ms and was aborted",
+                    transactional_id_));
+  }
+  return outcome;
+}
+
+Status Committer::commit(std::span<StoreLifecycle* const> stores,
+                         std::span<const PartitionOffset> offsets) {
+  bool has_changes = false;
+  for (StoreLifecycle* store : stores) {
+    has_changes = has_changes || !store->store().scope_empty();
+    WEIR_TRY(store->write_changelog());
+  }
+  std::vector<FlushedPartition> flushed;
+  if (has_changes) {
+    WEIR_TRY_ASSIGN(flushed, flush());  // stores need the end offsets of their changelogs
+  }
+  WEIR_TRY(send_offsets(offsets, group_ != nullptr ? group_->metadata() : GroupMetadata()));
+  WEIR_TRY(end(true));
+  for (StoreLifecycle* store : stores) {
+    WEIR_TRY(store->promote(flushed));
+  }
+  return {};
+}
+
+Result<bool> Committer::settle() {
+  // Delivers the dead-letter record of a failed task, and clears the producer's error.
+  std::vector<FlushedPartition> flushed;
+  flush_plain(flushed).ignore("the input records are not committed and are reprocessed");
+  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end_transaction(is_undecided()));
+  return outcome == TransactionOutcome::kCommitted;
+}
+
+Status fence_producers(Backend& backend,
+                       const std::function<Result<bool>(const TransactionListing&)>& is_stale) {
+  WEIR_TRY_ASSIGN(const std::vector<TransactionListing> producers,
+                  backend.admin().list_transactions());
+  for (const TransactionListing& producer : producers) {
+    WEIR_TRY_ASSIGN(const bool fences, is_stale(producer));
+    if (fences) {
+      // The shortest timeout is within any transaction.max.timeout.ms.
+      WEIR_TRY(backend.make_sink({.client_id = {},
+                                  .transactional_id = producer.transactional_id,
+                                  .transaction_timeout = std::chrono::milliseconds(1)}));
+    }
+  }
+  return {};
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,101 @@
+#pragma once
+
+#include "operators/commit/store_lifecycle.h"
+
+#include <weir/runtime/backend.h>
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// Whether the error says that a newer producer, a newer group generation or the transaction
+// timeout has invalidated the writer.
+inline bool is_fence(Errc code) {
+  return code == Errc::kFenced || code == Errc::kInvalidProducerEpoch;
+}
+
+// The commit protocol of tasks, sessions and the test driver (docs/guarantees.md).
+//
+// It is the sink for everything its owner writes. Topics that join the transaction go to a
+// transactional producer, the others to a plain one that is flushed before the offsets commit. A
+// transaction begins with its first record or offset, so an idle owner writes nothing. Without a
+// transactional producer, offsets are committed through the group.
+//
+// Errors:    after any error, call settle() until it succeeds before sending anything else.
+// Threading: confined to one thread at a time.
+class Committer final : public RecordSink {
+ public:
+  using TopicFilter = std::function<bool(const std::string& topic)>;
+  struct Options {
+    SinkOptions producer;    // no transactional id: no transactions
+    TopicFilter joins = {};  // the topics that join the transaction; empty: all
+    // If false, a backend that does not implement transactions is used without them.
+    bool requires_transactions = true;
+  };
+
+  // Fences the previous user of the transactional id and aborts its open transaction. `group`
+  // outlives the committer.
+  static Result<std::unique_ptr<Committer>> open(Backend& backend, Group& group, Options options);
+  // Without transactions and offsets.
+  explicit Committer(std::unique_ptr<RecordSink> plain) : plain_(std::move(plain)) {}
+  // Aborts an open transaction, so that readers do not wait for its timeout.
+  ~Committer() override;
+  Committer(const Committer&) = delete;
+  Committer& operator=(const Committer&) = delete;
+
+  // Commits the records sent so far, the changes of `stores` and `offsets` together, then promotes
+  // the stores. Requires: the stores are attached to this sink.
+  // Errors: kTimedOut if the log aborted the transaction or its outcome is unknown; the log's.
+  Status commit(std::span<StoreLifecycle* const> stores, std::span<const PartitionOffset> offsets);
+  // Ends the transaction that an error left open: resolves a commit with an unknown outcome, and
+  // aborts otherwise. Returns whether it committed. Errors: kFenced (final), the log's.
+  Result<bool> settle();
+  bool is_undecided() const { return state_ == State::kUndecided; }
+  // A newer producer has the transactional id.
+  bool is_fenced() const { return state_ == State::kFenced; }
+
+  Result<SinkTopicInfo> open_topic(const std::string& name) override;
+  Status check(SinkTopic topic, PartitionId partition, const RecordRef& record) override;
+  Status send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) override;
+  Result<std::vector<FlushedPartition>> flush() override;
+  // The steps of commit(), for owners that handle their errors separately. begin() is optional.
+  Status begin() override;
+  Status send_offsets(std::span<const PartitionOffset> offsets,
+                      const GroupMetadata& member) override;
+  // Returns the requested outcome or an error as commit() does.
+  Result<TransactionOutcome> end(bool commit) override;
+
+ private:
+  enum class State { kIdle, kOpen, kUndecided, kFenced };
+  struct Route {
+    RecordSink* producer = nullptr;
+    SinkTopicInfo topic;
+  };
+
+  Status open_transactional(Backend& backend, const Options& options);
+  Status flush_plain(std::vector<FlushedPartition>& flushed);
+  Status flush_producer(RecordSink& producer, std::vector<FlushedPartition>& flushed);
+  Result<TransactionOutcome> end_transaction(bool commit);
+  Error fenced_error() const;
+
+  std::unique_ptr<RecordSink> plain_;
+  std::unique_ptr<RecordSink> transactional_;
+  Group* group_ = nullptr;
+  std::string transactional_id_;
+  TopicFilter joins_;
+  std::vector<Route> routes_;  // by handle
+  std::map<std::string, SinkTopic> handles_;
+  State state_ = State::kIdle;
+  bool has_plain_records_ = false;  // since the last flush
+};
+
+// Fences every transactional id that `is_stale` selects, which aborts its open transaction.
+Status fence_producers(Backend& backend,
+                       const std::function<Result<bool>(const TransactionListing&)>& is_stale);
+
+}  // namespace weir::internal

@@ -1,0 +1,121 @@
+#include "operators/commit/store_lifecycle.h"
+
+#include <weir/runtime/logger.h>
+#include <weir/state/checkpoint_validity.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+StoreLifecycle::StoreLifecycle(Options options, const Clock& clock)
+    : options_(std::move(options)), clock_(clock), last_checkpoint_(clock.monotonic()) {}
+
+Result<std::unique_ptr<StoreLifecycle>> StoreLifecycle::open(Options options, const Clock& clock) {
+  std::unique_ptr<StoreLifecycle> opened(new StoreLifecycle(std::move(options), clock));
+  const Options& given = opened->options_;
+  if (given.database != nullptr) {
+    WEIR_TRY_ASSIGN(opened->checkpoint_,
+                    given.database->open_store(
+                        fmt::format("{}-{}", given.store.name, given.changelog.partition.value())));
+  }
+  WEIR_TRY_ASSIGN(opened->store_, state::KeyValueStore::open(given.store, opened->checkpoint_.get(),
+                                                             given.executor, clock));
+  return opened;
+}
+
+// The tail ends at the high watermark, not at the last stable offset: a restore must wait for the
+// outcome of a transaction that a previous owner left open.
+Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
+  const std::optional<state::StorePosition> position = store_->position();
+  WEIR_TRY_ASSIGN(
+      const state::ChangelogFacts facts,
+      state::changelog_facts(backend.admin(), changelog(), position, false, clock_.now()));
+  const state::CheckpointDecision decision = state::judge_checkpoint(position, facts);
+  Tail tail{.start = {facts.topic_id, facts.log_start, kNoLeaderEpoch, clock_.now()},
+            .end = facts.readable_end};
+  switch (decision.verdict) {
+    case state::CheckpointVerdict::kValid:
+      tail.start.next_offset = position->next_offset;
+      tail.start.leader_epoch = position->leader_epoch;
+      break;
+    case state::CheckpointVerdict::kNoCheckpoint:
+      break;
+    case state::CheckpointVerdict::kRebuild:
+      WEIR_WARN("store is rebuilt from its changelog store={} partition={} reason=\"{}\"", name(),
+                changelog().partition.value(), decision.reason);
+      WEIR_TRY(store_->clear());
+      break;
+    case state::CheckpointVerdict::kChangelogLost:
+      WEIR_WARN("changelog is rebuilt from the checkpoint store={} partition={} reason=\"{}\"",
+                name(), changelog().partition.value(), decision.reason);
+      return rewrite_changelog(backend);
+  }
+  return tail;
+}
+
+// Needs no transaction: after a crash it is repeated with the same records.
+Result<StoreLifecycle::Tail> StoreLifecycle::rewrite_changelog(Backend& backend) {
+  WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, backend.make_sink({}));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(changelog().topic));
+  WEIR_TRY(store_->rewrite_changelog(*sink, topic.handle, changelog().partition));
+  WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> flushed, sink->flush());
+  state::StorePosition position{topic.id, Offset(0), kNoLeaderEpoch, clock_.now()};
+  if (!flushed.empty()) {
+    position.next_offset = flushed.front().end_offset;
+    position.leader_epoch = flushed.front().leader_epoch;
+  }
+  WEIR_TRY(store_->finish_restore(position));
+  // Otherwise a later crash would write the old checkpoint over newer changelog records.
+  WEIR_TRY(checkpoint());
+  return Tail{position, position.next_offset};
+}
+
+Status StoreLifecycle::attach(RecordSink& sink) {
+  WEIR_TRY_ASSIGN(topic_, sink.open_topic(changelog().topic));
+  sink_ = &sink;
+  return {};
+}
+
+Status StoreLifecycle::write_changelog() {
+  return store_->write_changelog(*sink_, topic_.handle, changelog().partition);
+}
+
+Status StoreLifecycle::promote(std::span<const FlushedPartition> flushed) {
+  if (store_->scope_empty()) {
+    return store_->drop();  // keys that were only read become evictable
+  }
+  const auto end = std::ranges::find_if(flushed, [&](const FlushedPartition& partition) {
+    return partition.topic == topic_.handle && partition.partition == changelog().partition;
+  });
+  if (end == flushed.end()) {
+    return Error(Errc::kInternal, "the log did not report the end of " + changelog().to_string());
+  }
+  return store_->promote({topic_.id, end->end_offset, end->leader_epoch, clock_.now()});
+}
+
+Status StoreLifecycle::maybe_checkpoint() {
+  if (const Status polled = store_->poll_checkpoint(); !polled.ok()) {
+    WEIR_WARN("checkpoint failed store={} partition={} error=\"{}\"", name(),
+              changelog().partition.value(), polled.error().to_string());
+  }
+  const MonotonicTime now = clock_.monotonic();
+  const bool is_due = now - last_checkpoint_ >= options_.checkpoint_interval ||
+                      store_->changelog_bytes() - checkpointed_bytes_ >= options_.checkpoint_bytes;
+  if (!is_due || store_->checkpoint_running()) {
+    return {};
+  }
+  last_checkpoint_ = now;
+  checkpointed_bytes_ = store_->changelog_bytes();
+  return store_->begin_checkpoint();
+}
+
+Status StoreLifecycle::checkpoint() {
+  store_->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");
+  WEIR_TRY(store_->begin_checkpoint());
+  return store_->wait_checkpoint();
+}
+
+}  // namespace weir::internal

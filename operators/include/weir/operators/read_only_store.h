@@ -1,0 +1,165 @@
+#pragma once
+
+#include <weir/operators/internal/flow.h>
+#include <weir/operators/topic.h>
+#include <weir/runtime/clock.h>
+#include <weir/runtime/result.h>
+#include <weir/state/key_range.h>
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+// Queries on the stores of a running application (docs/queries.md).
+
+namespace weir {
+
+namespace internal {
+class StoreRegistry;
+}
+
+template <class K, class V>
+struct StoreRow {
+  K key;
+  V value;
+  Timestamp timestamp = kNoTimestamp;
+};
+
+struct StoreDescription {
+  std::string name;
+  std::string key_type;
+  std::string value_type;
+  std::int32_t partitions = 0;  // 0 until the first one is restored
+  bool is_ready = false;        // all partitions serve queries
+};
+
+// The committed rows of a store, serialized, across all its partitions.
+//
+// Errors:    kNotFound (no such store), kTimedOut (not restored yet; retry), kClosed (the
+//            application is not running), kIo, kCorrupt.
+// Threading: thread-safe. May outlive the App.
+class ReadOnlyByteStore {
+ public:
+  using Row = StoreRow<std::string, std::string>;
+  // Returns false to end the scan. Runs without locks, so it may block or query.
+  using Visitor = std::function<bool(Row&)>;
+
+  ReadOnlyByteStore(std::shared_ptr<internal::StoreRegistry> registry, std::string_view name,
+                    Duration timeout)
+      : registry_(std::move(registry)), name_(name), timeout_(timeout) {}
+
+  const std::string& name() const { return name_; }
+  // Errors: kInvalidArgument if the store has other types.
+  Status check_types(const internal::StoreTypes& types) const;
+  Result<std::optional<Row>> get(ByteView key) const;
+  // Visits `range` in the order of the key type: numbers by value, other types by their bytes.
+  Status scan(const state::KeyRange& range, const Visitor& visit) const;
+  // Visits `range` in byte order.
+  Status scan_bytes(const state::KeyRange& range, const Visitor& visit) const;
+
+ private:
+  std::shared_ptr<internal::StoreRegistry> registry_;
+  std::string name_;
+  Duration timeout_;
+};
+
+// Typed queries on the committed rows of a store; created by App::store(). Ranges include both
+// bounds and are empty if from > to. A scan is not a snapshot: each row has a committed value.
+//
+// Errors:    as ReadOnlyByteStore; kInvalidArgument if the store has other types.
+// Threading: thread-safe. May outlive the App.
+template <class K, class V>
+class ReadOnlyStore {
+ public:
+  using Row = StoreRow<K, V>;
+  using Rows = std::vector<Row>;
+
+  explicit ReadOnlyStore(ReadOnlyByteStore bytes)
+      : bytes_(std::move(bytes)),
+        usable_(bytes_.check_types({internal::type_info<K>(), internal::type_info<V>()})) {}
+
+  Result<std::optional<V>> get(const K& key) const {
+    WEIR_TRY(Status(usable_));
+    WEIR_TRY_ASSIGN(const auto row, bytes_.get(encode(key)));
+    if (!row.has_value()) {
+      return std::optional<V>();
+    }
+    WEIR_TRY_ASSIGN(V value, decode<V>(row->value));
+    return std::optional<V>(std::move(value));
+  }
+
+  // These return at most `limit` rows.
+  Result<Rows> range(const K& from, const K& to, std::size_t limit = SIZE_MAX) const {
+    return collect(&ReadOnlyByteStore::scan,
+                   {.from = encode(from), .to = state::KeyRange::after(encode(to))}, limit);
+  }
+  // The same rows as range(), from `to` down to `from`.
+  Result<Rows> reverse_range(const K& from, const K& to, std::size_t limit = SIZE_MAX) const {
+    return collect(
+        &ReadOnlyByteStore::scan,
+        {.from = encode(from), .to = state::KeyRange::after(encode(to)), .reverse = true}, limit);
+  }
+  // The keys whose serialized form starts with `bytes`.
+  Result<Rows> prefix(ByteView bytes, std::size_t limit = SIZE_MAX) const {
+    return collect(&ReadOnlyByteStore::scan_bytes, state::KeyRange::with_prefix(bytes), limit);
+  }
+  Result<Rows> all(std::size_t limit = SIZE_MAX) const {
+    return collect(&ReadOnlyByteStore::scan, {}, limit);
+  }
+  Result<Rows> reverse_all(std::size_t limit = SIZE_MAX) const {
+    return collect(&ReadOnlyByteStore::scan, {.reverse = true}, limit);
+  }
+  // Visits all rows in order, in bounded memory, until `function` returns false.
+  Status for_each(const std::function<bool(Row)>& function) const {
+    return visit(&ReadOnlyByteStore::scan, {}, function);
+  }
+
+ private:
+  using Scan = decltype(&ReadOnlyByteStore::scan);
+
+  static std::string encode(const K& key) {
+    std::string bytes;
+    Serde<K>::write(key, bytes);
+    return bytes;
+  }
+  template <class T>
+  Result<T> decode(ByteView bytes) const {
+    Result<T> decoded = Serde<T>::read(bytes);
+    if (!decoded.ok()) {
+      return std::move(decoded).error().with_context("query store " + bytes_.name());
+    }
+    return decoded;
+  }
+  Status visit(Scan scan, const state::KeyRange& keys,
+               const std::function<bool(Row)>& function) const {
+    WEIR_TRY(Status(usable_));
+    Status decoded;
+    WEIR_TRY((bytes_.*scan)(keys, [&](const ReadOnlyByteStore::Row& row) {
+      Result<K> key = decode<K>(row.key);
+      Result<V> value = decode<V>(row.value);
+      decoded = key.ok() ? value.status() : key.status();
+      return decoded.ok() && function({*std::move(key), *std::move(value), row.timestamp});
+    }));
+    return decoded;
+  }
+  Result<Rows> collect(Scan scan, const state::KeyRange& keys, std::size_t limit) const {
+    Rows rows;
+    WEIR_TRY(visit(scan, keys, [&](Row row) {
+      if (rows.size() < limit) {
+        rows.push_back(std::move(row));
+      }
+      return rows.size() < limit;
+    }));
+    return rows;
+  }
+
+  ReadOnlyByteStore bytes_;
+  Status usable_;
+};
+
+}  // namespace weir

@@ -1,0 +1,11 @@
+#pragma once
+
+#include <weir/operators/app.h>
+#include <weir/runtime/http_endpoint.h>
+
+namespace weir::internal {
+
+// /stores and /stores/<name> (docs/queries.md). `app` outlives the pages.
+HttpPages store_pages(const App& app);
+
+}  // namespace weir::internal

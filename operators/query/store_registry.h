@@ -1,0 +1,66 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+#include <weir/operators/read_only_store.h>
+#include <weir/runtime/thread_annotations.h>
+#include <weir/state/key_value_store.h>
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// The store partitions of an application that currently serve queries.
+//
+// Threading: thread-safe. Stream threads publish and withdraw; any thread reads.
+class StoreRegistry {
+ public:
+  StoreRegistry(std::string application_id, const std::vector<PlanStore>& stores);
+
+  // Queries fail with kClosed before open() and after close(). `cause` is the application's error.
+  void open();
+  void close(const Status& cause);
+
+  // Queries of the calling thread no longer wait for a withdrawn partition, which may return only
+  // after this thread has released its own tasks.
+  static void mark_stream_thread();
+  void publish(state::KeyValueStore& store, PartitionId partition, std::int32_t partitions);
+  // Waits for reads in progress. Does nothing if the partition is not published.
+  void withdraw(const std::string& name, PartitionId partition);
+
+  std::vector<StoreDescription> describe() const;
+  // Errors: kNotFound.
+  Result<StoreTypes> types(const std::string& name) const;
+  // Waits up to `timeout` until the count is known. Errors: kNotFound, kClosed, kTimedOut.
+  Result<std::int32_t> partitions(const std::string& name, Duration timeout);
+  // Calls `reader` while the partition cannot be withdrawn. Requires: partitions() includes it.
+  Status read(const std::string& name, std::int32_t partition, Duration timeout,
+              const std::function<Status(state::KeyValueStore&)>& reader);
+
+ private:
+  struct Slot {
+    state::KeyValueStore* store = nullptr;
+    int readers = 0;
+    bool was_withdrawn = false;
+  };
+  struct Entry {
+    StoreTypes types;
+    RecordLayout layout;
+    std::int32_t partitions = 0;
+    std::map<std::int32_t, Slot> slots = {};
+  };
+
+  Status await(const std::string& name, Duration timeout, const std::function<bool()>& is_ready)
+      WEIR_REQUIRES(mutex_);
+
+  const std::string application_id_;
+  mutable Mutex mutex_;
+  CondVar changed_;
+  std::map<std::string, Entry> stores_ WEIR_GUARDED_BY(mutex_);
+  std::string closed_because_ WEIR_GUARDED_BY(mutex_) = "has not been started; call start() first";
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,35 @@
+#include "operators/session/state_topics.h"
+
+#include "operators/session/lane_map_topic.h"
+
+namespace weir::internal {
+
+Status create_if_missing(Admin& admin, const TopicSpec& spec) {
+  const Result<TopicDescription> created = admin.create_topic(spec);
+  return created.ok() || created.error().code() == Errc::kTopicExists ? Status() : created.status();
+}
+
+Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t partitions,
+                          const std::string& durability) {
+  const Result<TopicDescription> found = admin.describe_topic(name);
+  if (found.ok()) {
+    return found->partitions < partitions ? admin.grow_topic(name, partitions) : Status();
+  }
+  if (found.error().code() != Errc::kUnknownTopic) {
+    return found.status();
+  }
+  // State has the timestamps of its input records, so the topic must accept any.
+  return create_if_missing(admin, {name,
+                                   partitions,
+                                   {{"cleanup.policy", "compact"},
+                                    {"message.timestamp.type", "CreateTime"},
+                                    {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
+                                    {"weir.durability", durability}}});
+}
+
+Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::string& input) {
+  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(input));
+  return ensure_state_topic(admin, lane_map_topic_of(group, input), topic.partitions, "fsync");
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,18 @@
+#pragma once
+
+#include <weir/runtime/backend.h>
+
+#include <string>
+
+// Creates the internal topics of a session processor.
+
+namespace weir::internal {
+
+Status create_if_missing(Admin& admin, const TopicSpec& spec);
+// Creates a compacted topic, or grows it to `partitions`.
+Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t partitions,
+                          const std::string& durability);
+// The same for the lane maps of `input`. They are as durable as the offsets that they belong to.
+Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::string& input);
+
+}  // namespace weir::internal
