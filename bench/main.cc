@@ -29,7 +29,7 @@ const std::array kJobs{
     Job{"tail", "records that were just appended", tail_cases},
     Job{"compression", "records written and read with every codec", compression_cases},
     Job{"compaction", "one pass over a partition", compaction_cases},
-    Job{"many-topics", "small topics: made, reopened, recovered", many_topics_cases},
+    Job{"many-topics", "small topics: created, reopened, recovered", many_topics_cases},
     Job{"many-consumers", "200 groups that read one partition", many_consumers_cases},
     Job{"groups", "a group of 100 members over 1,000 partitions rebalances", group_cases},
     Job{"transactions", "commits over 1, 10 and 100 partitions, 1 and 16 at once",
@@ -38,13 +38,15 @@ const std::array kJobs{
     Job{"restart", "1,000 partitions after a kill", restart_cases},
     Job{"partitions", "10,000 partitions in one process", partitions_cases},
     Job{"store-hot", "get and update of resident keys", store_hot_cases},
-    Job{"store-cold", "get behind a restart, from RocksDB", store_cold_cases},
+    Job{"store-cold", "get after a restart, from RocksDB", store_cold_cases},
     Job{"store-big", "updates of ten times more keys than the memory holds", store_big_cases},
     Job{"scan", "a range of keys in order", scan_cases},
     Job{"restore", "a store from its changelog", restore_cases},
     Job{"count", "the count operator alone", count_cases},
     Job{"word-count", "lines to counts through every topic, as shipped", word_count_cases},
     Job{"averages", "quotes to average prices, as shipped", averages_cases},
+    Job{"queries", "latency of live queries under full load", query_cases},
+    Job{"app-restart", "first output after a restart with 5 million keys", app_restart_cases},
     Job{"sessions", "lanes in memory: order per session with retries", sessions_cases},
 };
 
@@ -112,7 +114,7 @@ int run(int argc, char** argv) {
   app.add_flag("--alone", options.run.alone, "Weir only, nothing to compare with: for a profiler");
   app.add_flag("--no-instructions", options.no_instructions, "Do not count instructions");
   app.add_option("--folder", options.run.folder,
-                 "Where a folder for the data of the runs is made (default: $TMPDIR)");
+                 "Where a folder for the data of the runs is created (default: $TMPDIR)");
   app.add_option("--count", options.count, "One run for callgrind")->group("");
   app.footer("Examples:\n  weir_bench append replay\n  weir_bench word-count -o json");
   try {

@@ -45,6 +45,7 @@ struct Setting {
   std::string durability;
   // So short that even on a fast machine at least three checkpoints fall into a run.
   std::int64_t checkpoint_ms;
+  bool is_exactly_once = false;
 };
 
 // The text of a case, kept from run to run.
@@ -105,6 +106,7 @@ AppOptions app_options(const log::EmbeddedLog& log, const Setting& setting, cons
   options.state_dir = log.state_directory();
   options.checkpoint_interval_ms = setting.checkpoint_ms * slowness;
   options.internal_durability = setting.durability;
+  options.processing_guarantee = setting.is_exactly_once ? "exactly_once_v2" : "at_least_once";
   return options;
 }
 
@@ -293,7 +295,10 @@ Case make_case(const Setting& setting) {
       {"std_unordered_map", [texts](Run& run) { return count_in_std_map(run, *texts); }},
       {"boost_flat_map_with_log",
        [texts, durability](Run& run) { return count_in_flat_map(run, *texts, durability); }}};
-  if (durability == "memory") {
+  if (setting.is_exactly_once) {
+    one.name += ".exactly_once";
+    one.contenders.resize(1);
+  } else if (durability == "memory") {
     one.budget_ns = small ? 250 : 450;
     one.contenders.push_back(
         {"rocksdb_get_put",
@@ -309,8 +314,10 @@ Case make_case(const Setting& setting) {
 std::vector<Case> word_count_cases() {
   std::vector<Case> cases;
   for (const char* durability : {"memory", "fsync"}) {
-    cases.push_back(make_case({"20k", kSmall, durability, 200}));
-    cases.push_back(make_case({"1M", 1'000'000, durability, 700}));
+    for (const bool is_exactly_once : {false, true}) {
+      cases.push_back(make_case({"20k", kSmall, durability, 200, is_exactly_once}));
+      cases.push_back(make_case({"1M", 1'000'000, durability, 700, is_exactly_once}));
+    }
   }
   return cases;
 }

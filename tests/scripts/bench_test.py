@@ -8,7 +8,8 @@ import subprocess
 import sys
 
 JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics",
-        "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions"]
+        "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
+        "queries", "app-restart"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
 SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync"}
 SESSIONS_CASES = {"b1a.simulated", "b1b.simulated", "b1a.real", "b1d.memory", "b1d.log", "b2.1k", "b2.100k",
