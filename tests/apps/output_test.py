@@ -140,7 +140,7 @@ class Signals(Case):
         process.stderr.read(1)  # now it waits for more room in the pipe: it has much to say
         output, errors = self.interrupt(process)
         self.assertIn("interrupt again", errors)
-        self.assertEqual(output, b"0 letters were sent back, 0 were before, 2000 stay\n")
+        self.assertEqual(output, b"0 records redriven, 0 already redriven, 2000 held back\n")
 
 
 if __name__ == "__main__":
