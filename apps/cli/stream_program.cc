@@ -349,7 +349,6 @@ void add_stream_options(CLI::App& app, StreamOptions& options, const std::string
                  "Application setting, such as processing.guarantee=exactly_once_v2; repeatable")
       ->type_name("K=V")
       ->expected(1)
-      ->allow_extra_args(false)
       ->take_all();
 }
 

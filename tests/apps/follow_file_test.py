@@ -27,8 +27,8 @@ class Follow(Case):
             file.write(text.encode(encoding))
 
     def start(self, *arguments):
-        self.process = self.enterContext(subprocess.Popen(
-            self.command("averages", self.path, "--follow", *arguments), stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        command = self.command("averages", self.path, "--follow", *arguments)
+        self.process = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(self.process.kill)
 
     def sent(self):

@@ -171,7 +171,7 @@ class Programs(AveragesCase):
             self.assert_fails(2, "weir.ordered", arguments=("topic", "alter", topic, "--partitions", "50"))
 
     def test_a_first_run_prints_only_its_result(self):
-        arguments = ("--until-end", "--config", "poll.ms=50", "-")
+        arguments = ("-", "--until-end", "--config", "poll.ms=50", "commit.interval.ms=50")
         self.assertEqual(self.run_program("word_count", *arguments, stdin=b"a"), b"1\ta\n")
         self.assertEqual(self.stderr, "")
 

@@ -68,7 +68,7 @@ class Screen:
 
     def text(self):
         """Without lines of the log."""
-        return [line.rstrip() for line in self.lines if line.strip() and not line.startswith("INFO ")]
+        return [line.rstrip() for line in self.lines if line.strip() and not line.startswith(("INFO ", "DEBUG "))]
 
 
 class TerminalCase(Case):
