@@ -342,9 +342,10 @@ class Damaged(ToolCase):
             self.damage(path, generator)
             for verb in generator.sample(verbs, 3):
                 with self.subTest(f"seed {seed}: {verb} with {path} damaged"):
-                    code, _, errors = self.tool(verb, *verb.good)
+                    code, output, errors = self.tool(verb, *verb.good)
                     self.assertIn(code, (0, 1, 3, 6), errors)
-                    if code != 0:
+                    reports_findings = verb.words[0] == "log" and code == 6 and b"damage" in output
+                    if code != 0 and not reports_findings:
                         self.assert_is_said_well(verb, code, errors, ("weir: ",))
 
     @staticmethod
@@ -538,8 +539,11 @@ class Applications(ToolCase):
         self.assertEqual({t["topic"]: t["kind"] for t in described["topics"]},
                          {"lines": "input", "word-counts": "output", "words-counts-changelog": "changelog",
                           "words-counts-repartition": "repartition"})
-        self.assertEqual([(o["topic"], o["currentOffset"], o["lag"]) for o in described["committedOffsets"]],
-                         [("lines", 3, 0), ("words-counts-repartition", 4, 0)])
+        self.assertEqual([(o["topic"], o["lag"]) for o in described["committedOffsets"]],
+                         [("lines", 0), ("words-counts-repartition", 0)])
+        lines, repartition = (o["currentOffset"] for o in described["committedOffsets"])
+        self.assertEqual(lines, 3)
+        self.assertGreaterEqual(repartition, 4)  # four words, plus transaction markers
         text = self.weir("app", "describe", "words").decode()
         for part in ("Running: no", "Sub-topology: 1", "words-counts-changelog", "repartition"):
             self.assertIn(part, text)
