@@ -9,7 +9,7 @@
 #include <weir/operators/application_state.h>
 
 #include <fmt/core.h>
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -144,7 +144,7 @@ Result<Description> read_description(log::EmbeddedLog& log, const std::string& i
   WEIR_TRY_ASSIGN(all.plan, read_application_plan(log, posix_file_system(), folder));
   WEIR_TRY_ASSIGN(all.holder, application_holder(posix_file_system(), folder));
   for (const std::string& group : groups_of(all.plan)) {
-    WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(log.admin(), group));
+    WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(log, group));
     all.lags.emplace_back(group, std::move(lags));
   }
   for (const auto& [name, kind] : topic_kinds(all.plan)) {

@@ -108,11 +108,11 @@ Status scan(log::EmbeddedLog& log, const CommonOptions& common, const StateOptio
     WEIR_TRY_ASSIGN(to, value_bytes(store.key_layout, *options.to));
   }
   Output out;
-  return store.reader->scan(from, to ? std::optional<ByteView>(*to) : std::nullopt,
-                            [&](const StoreReader::Row& row) {
-                              print_row(out, common, store, row);
-                              return !out.broken();
-                            });
+  return store.reader->range(from, to ? std::optional<ByteView>(*to) : std::nullopt,
+                             [&](const StoreReader::Row& row) {
+                               print_row(out, common, store, row);
+                               return !out.broken();
+                             });
 }
 
 }  // namespace

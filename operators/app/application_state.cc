@@ -7,7 +7,7 @@
 #include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
-#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <set>

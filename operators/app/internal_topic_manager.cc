@@ -194,7 +194,7 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
   WEIR_TRY_ASSIGN(const KnownTopics known, list_topics());
   for (const TopicSpec& spec : specs) {
     if (!known.contains(spec.name)) {
-      WEIR_TRY(ensure_topic(log_.admin(), spec));
+      WEIR_TRY(create_if_missing(log_.admin(), spec));
     }
   }
   return {};

@@ -5,6 +5,7 @@
 #include "operators/session/session_worker.h"
 #include "operators/session/state_topics.h"
 #include "operators/session/status_file.h"
+#include "operators/upgrade/session_changelog.h"
 
 #include <weir/operators/session.h>
 #include <weir/operators/session_status.h>
@@ -171,6 +172,7 @@ Status SessionProcessorImpl::make_topics() {
                                "can reassign them: the topic needs weir.durability=fsync",
                                is_exactly_once() ? "exactly_once_v2" : "skips_applied", topic));
     }
+    WEIR_TRY(prepare_session_changelog(backend_, options(), input));
     WEIR_TRY(create_if_missing(
         backend_.admin(),
         {dead_letter_topic_of(options(), topic),
@@ -182,10 +184,7 @@ Status SessionProcessorImpl::make_topics() {
 }
 
 Status SessionProcessorImpl::make_state_topics(const TopicDescription& input) {
-  if (options().has_state) {
-    WEIR_TRY(ensure_state_topic(backend_.admin(), changelog_of(options(), input.name),
-                                input.partitions, options().internal_durability));
-  }
+  WEIR_TRY(check_session_changelog(backend_, options(), input));
   return is_exactly_once() ? ensure_lane_map_topic(backend_.admin(), options().group, input.name)
                            : Status();
 }

@@ -20,7 +20,7 @@ void read_number(const std::string& text, std::int64_t& number) {
 }
 
 Error no_transaction() {
-  return {Errc::kUnsupported, "dead letters are sent by the transaction of their records"};
+  return {Errc::kUnsupported, "dead-letter records are sent in the transaction of their input"};
 }
 
 }  // namespace

@@ -2,11 +2,32 @@
 
 #include "operators/session/lane_map_topic.h"
 
+#include <weir/runtime/logger.h>
+
 namespace weir::internal {
+
+TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
+                         const std::string& durability) {
+  TopicSpec spec{name,
+                 partitions,
+                 {{"cleanup.policy", "compact"},
+                  {"message.timestamp.type", "CreateTime"},
+                  {"weir.durability", durability}}};
+  if (kind == ChangelogKind::kSessions) {
+    // State has the timestamps of its input records, so the topic must accept any.
+    spec.config.emplace("message.timestamp.after.max.ms", std::to_string(INT64_MAX));
+  }
+  return spec;
+}
 
 Status create_if_missing(Admin& admin, const TopicSpec& spec) {
   const Result<TopicDescription> created = admin.create_topic(spec);
-  return created.ok() || created.error().code() == Errc::kTopicExists ? Status() : created.status();
+  if (created.ok()) {
+    WEIR_DEBUG("internal topic created topic={} partitions={}", spec.name, spec.partitions);
+  } else if (created.error().code() != Errc::kTopicExists) {
+    return Error(created.error()).with_context("create internal topic " + spec.name);
+  }
+  return {};
 }
 
 Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t partitions,
@@ -18,13 +39,8 @@ Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t pa
   if (found.error().code() != Errc::kUnknownTopic) {
     return found.status();
   }
-  // State has the timestamps of its input records, so the topic must accept any.
-  return create_if_missing(admin, {name,
-                                   partitions,
-                                   {{"cleanup.policy", "compact"},
-                                    {"message.timestamp.type", "CreateTime"},
-                                    {"message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
-                                    {"weir.durability", durability}}});
+  return create_if_missing(admin,
+                           changelog_spec(name, ChangelogKind::kSessions, partitions, durability));
 }
 
 Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::string& input) {

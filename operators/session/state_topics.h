@@ -4,10 +4,14 @@
 
 #include <string>
 
-// Creates the internal topics of a session processor.
+// Creates internal topics.
 
 namespace weir::internal {
 
+enum class ChangelogKind { kStore, kSessions };
+
+TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
+                         const std::string& durability);
 Status create_if_missing(Admin& admin, const TopicSpec& spec);
 // Creates a compacted topic, or grows it to `partitions`.
 Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t partitions,

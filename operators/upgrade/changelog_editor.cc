@@ -45,29 +45,6 @@ Result<std::unique_ptr<RecordSink>> make_changelog_sink(Backend& log) {
 
 }  // namespace
 
-TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
-                         const std::string& durability) {
-  TopicSpec spec{name,
-                 partitions,
-                 {{"cleanup.policy", "compact"},
-                  {"message.timestamp.type", "CreateTime"},
-                  {"weir.durability", durability}}};
-  if (kind == ChangelogKind::kSessions) {
-    spec.config.emplace("message.timestamp.after.max.ms", std::to_string(INT64_MAX));
-  }
-  return spec;
-}
-
-Status ensure_topic(Admin& admin, const TopicSpec& spec) {
-  const Result<TopicDescription> created = admin.create_topic(spec);
-  if (created.ok()) {
-    WEIR_DEBUG("internal topic created topic={} partitions={}", spec.name, spec.partitions);
-  } else if (created.error().code() != Errc::kTopicExists) {
-    return Error(created.error()).with_context("create internal topic " + spec.name);
-  }
-  return {};
-}
-
 // The key format of sessions is in docs/formats/session_state.md.
 ChangelogEditor::Owner ChangelogEditor::owner_of(const RecordView& entry) const {
   if (kind_ == ChangelogKind::kStore) {

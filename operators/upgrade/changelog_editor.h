@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/session/state_topics.h"
 #include "operators/upgrade/log_scan.h"
 #include "operators/upgrade/plan_registry.h"
 
@@ -8,13 +9,6 @@
 #include <string>
 
 namespace weir::internal {
-
-enum class ChangelogKind { kStore, kSessions };
-
-TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
-                         const std::string& durability);
-// Ok if the topic exists.
-Status ensure_topic(Admin& admin, const TopicSpec& spec);
 
 // Rewrites state by appending to its changelog while nothing else writes it. A checkpoint receives
 // the changes with the changelog's tail. Every edit is durable when ok, also on a `memory` topic,

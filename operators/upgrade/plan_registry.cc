@@ -1,5 +1,6 @@
 #include "operators/upgrade/plan_registry.h"
 
+#include "operators/session/state_topics.h"
 #include "operators/upgrade/log_scan.h"
 
 #include <fmt/core.h>
@@ -36,11 +37,8 @@ Status PlanRegistry::put(const std::string& key, const std::optional<std::string
   if (found == entries_.end() ? !value.has_value() : value == found->second) {
     return {};
   }
-  const Result<TopicDescription> created = log_.admin().create_topic(
-      {kPlansTopic, 1, {{"cleanup.policy", "compact"}, {"weir.durability", "fsync"}}});
-  if (!created.ok() && created.error().code() != Errc::kTopicExists) {
-    return Error(created.error()).with_context(fmt::format("create topic {}", kPlansTopic));
-  }
+  WEIR_TRY(create_if_missing(log_.admin(),
+                             changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync")));
   WEIR_TRY_ASSIGN(const auto sink, log_.make_sink({}));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
   const RecordRef record{.key = ByteView(key),

@@ -1,5 +1,6 @@
 #include "operators/upgrade/state_migrator.h"
 
+#include "operators/commit/committer.h"
 #include "operators/session/lane_map_topic.h"
 
 #include <weir/runtime/logger.h>
@@ -67,21 +68,14 @@ Status StateMigrator::load() {
 
 // An open transaction hides the committed records after it. Removed lanes would never end theirs.
 Status StateMigrator::abort_open_transactions() {
-  WEIR_TRY_ASSIGN(const std::vector<TransactionListing> producers,
-                  log_.admin().list_transactions());
-  for (const TransactionListing& producer : producers) {
+  return fence_producers(log_, [this](const TransactionListing& producer) -> Result<bool> {
     const std::string& id = producer.transactional_id;
     const auto is_owner = [&](const RecordedPlan::Lanes& lanes) {
       return id.starts_with(lanes.group + "/") || id == lanes.group + "-sessions";
     };
-    if (producer.is_open && (id.starts_with(options_.application_id + "/") ||
-                             std::ranges::any_of(recorded_.lanes, is_owner))) {
-      SinkOptions fence;
-      fence.transactional_id = id;
-      WEIR_TRY(log_.make_sink(fence).status());
-    }
-  }
-  return {};
+    return producer.is_open && (id.starts_with(options_.application_id + "/") ||
+                                std::ranges::any_of(recorded_.lanes, is_owner));
+  });
 }
 
 Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) const {
@@ -137,7 +131,7 @@ Status StateMigrator::migrate(const Migration::State& state) {
     // The copy counts only once the next plan is recorded.
     plan.obsolete_topics.insert(changelog);
     WEIR_TRY(record(plan));
-    WEIR_TRY(ensure_topic(log_.admin(), {changelog, state.partitions, source.config}));
+    WEIR_TRY(create_if_missing(log_.admin(), {changelog, state.partitions, source.config}));
     WEIR_TRY(ChangelogEditor(log_, source.name, kind).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
   } else if (state.upgrade != nullptr) {

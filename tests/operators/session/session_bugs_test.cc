@@ -187,6 +187,7 @@ class ExactlyOnceBugs : public testing::ExactlyOnceTest {};
 
 // The changelog grows with the topic, the sink's handle of it does not.
 TEST_F(ExactlyOnceBugs, ATopicThatGrowsIsReadOn) {
+  world.options.accepted_changes = "keep:chat";
   ASSERT_TRUE(world.start());
   open(echo);
   send_to(*world.log, {"chat", PartitionId(0)}, "s", "a");

@@ -3,6 +3,7 @@
 #include "tests/operators/upgrade/upgrade_world.h"
 
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/json_serde.h>
 
 namespace weir::upgrade_test {
 namespace {
@@ -261,11 +262,12 @@ TEST(Upgrade, RefusesAnotherKeyTypeInAStoreAndARepartition) {
 
 TEST(Upgrade, ContinuesLanesWhenAFilterIsAddedAndRemoved) {
   UpgradeWorld world(3);
-  for (Long round = 1; round <= 4; ++round) {
+  for (Long round = 1; round <= 6; ++round) {
+    world.guarantee = round <= 3 ? "at_least_once" : "exactly_once_v2";
     world.send(kKeys);
     EXPECT_EQ(world.run(lanes({.has_filter = round % 2 == 0})), each_has(kKeys, round));
   }
-  EXPECT_EQ(world.memory.records({"out", PartitionId(0)}).size(), 4 * kKeys.size());
+  EXPECT_EQ(world.memory.records({"out", PartitionId(0)}).size(), 6 * kKeys.size());
 }
 
 TEST(Upgrade, RefusesAHandoverWhileReadersAreAtDifferentOffsets) {
@@ -389,6 +391,25 @@ TEST(Upgrade, ResumesAfterACrashAtEveryStep) {
   expect_resumable(totals<Total>(), swapped_with_upgrades(), "", 2020);
   expect_resumable(counter(), swapped_with_upgrades("other"), "rename:counts=other", 2020);
   expect_resumable(lanes(), lanes({.has_filter = true}), "", 2);
+}
+
+TEST(UnwritableValue, FollowsTheErrorPolicyAndIsNeverStored) {
+  UpgradeWorld world;
+  world.on_exception = "continue";
+  world.send("a\xe9z");
+  StreamBuilder b;
+  const auto pairs = b.from(UpgradeWorld::kIn).map_values([](const Text& text) {
+    return std::pair(text, nlohmann::json(text));
+  });
+  const auto one = [](const std::pair<Text, nlohmann::json>& /*value*/) { return Long{1}; };
+  pairs.to_table(KvStore<Text, std::pair<Text, nlohmann::json>>{"last"})
+      .to_stream()
+      .map_values(one)
+      .to(UpgradeWorld::kOut);
+  pairs.repartition({"r"}).map_values(one).to(UpgradeWorld::kOut);
+  EXPECT_EQ(world.run(std::move(b).build()), each_has("az", 1));
+  EXPECT_EQ(world.memory.records({"wc-last-changelog", PartitionId(0)}).size(), 2U);
+  EXPECT_EQ(world.memory.records({"out", PartitionId(0)}).size(), 4U);
 }
 
 TEST(GrownInput, MovesTheStateOfStoresAndLanes) {

@@ -34,6 +34,9 @@ struct UpgradeWorld : World {
     AppOptions settings = options(id);
     settings.accepted_changes = accepted;
     settings.store_mode = store_mode;
+    settings.processing_guarantee = guarantee;
+    settings.processing_exception_handler = on_exception;
+    settings.production_exception_handler = on_exception;
     return make_app(topology, settings);
   }
   // Processes all input and returns the last output of each key.
@@ -81,6 +84,8 @@ struct UpgradeWorld : World {
 
   std::string id = "wc";
   std::string store_mode = "hot";
+  std::string guarantee = "at_least_once";
+  std::string on_exception = "fail";
 };
 
 inline Counts each_has(std::string_view keys, std::int64_t count) {

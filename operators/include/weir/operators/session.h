@@ -156,6 +156,9 @@ struct SessionProcessorOptions {
   // Outputs join the transaction of state and offsets under at-least-once too. For topics that
   // feed other state, such as the repartition topic after in_lanes().
   bool has_transactional_outputs = false;
+  // "keep:TOPIC": start although partitions were added to TOPIC and the state of its sessions
+  // cannot follow (docs/upgrading.md).
+  std::string accepted_changes = {};
 };
 
 struct SessionCounts {

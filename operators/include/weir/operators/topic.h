@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/traits.h>
+#include <weir/state/field_codec.h>
 
 #include <cstdint>
 #include <string>
