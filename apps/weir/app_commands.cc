@@ -6,6 +6,7 @@
 #include "apps/weir/group_offsets.h"
 #include "apps/weir/offset_moves.h"
 
+#include <weir/log/lag.h>
 #include <weir/operators/application_state.h>
 
 #include <fmt/core.h>
@@ -160,6 +161,32 @@ Result<Description> read_description(log::EmbeddedLog& log, const std::string& i
   return all;
 }
 
+// Partitions with records but no committed offset, which the table of offsets omits.
+Status print_unstarted(Output& out, log::EmbeddedLog& log, const Description& all) {
+  std::set<TopicPartition> started;
+  for (const auto& [group, lags] : all.lags) {
+    for (const GroupLag& lag : lags) {
+      started.insert(lag.partition);
+    }
+  }
+  for (const Description::Topic& topic : all.topics) {
+    const bool is_read = topic.kind == "input" || topic.kind == "repartition";
+    for (std::int32_t p = 0; is_read && p < topic.partitions.value_or(0); ++p) {
+      const TopicPartition partition{topic.name, PartitionId(p)};
+      if (started.contains(partition)) {
+        continue;
+      }
+      WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
+      WEIR_TRY_ASSIGN(const std::int64_t lag,
+                      log::lag_between(log, partition, at.log_start, at.high_watermark));
+      if (lag > 0) {
+        out.line(fmt::format("No committed offset: {}\tLag: {}", partition.to_string(), lag));
+      }
+    }
+  }
+  return {};
+}
+
 void print_text(Output& out, const Description& all) {
   out.line(fmt::format("Application: {}", all.plan.application_id));
   out.line(fmt::format("Running: {}", all.holder ? "yes, " + *all.holder : "no"));
@@ -243,6 +270,7 @@ Status describe(log::EmbeddedLog& log, const CommonOptions& common, const std::s
     print_json(out, all);
   } else {
     print_text(out, all);
+    WEIR_TRY(print_unstarted(out, log, all));
   }
   return {};
 }

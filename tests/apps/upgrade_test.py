@@ -23,6 +23,12 @@ class Upgrade(support.Case):
         self.assertEqual(self.averages(20), [f"{symbol}\t15\t2" for symbol in SYMBOLS])
         self.assertEqual(len(self.weir("state", "scan", "averages", "means").splitlines()), len(SYMBOLS))
 
+    def test_describe_shows_the_lag_of_a_partition_without_a_commit(self):
+        self.averages(10)
+        self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")
+        self.weir("produce", "quotes", "--partition", "1", stdin=b"1\n2\n")
+        self.assertIn(b"No committed offset: quotes-1\tLag: 2\n", self.weir("app", "describe", "averages"))
+
     def test_state_is_decoded_and_escaped(self):
         self.averages(10, symbols=["A", "B\x1b"])
         mean = f"[0,0,{10 * 10**18},1]"
