@@ -1,6 +1,4 @@
-#include <weir/log/embedded_log.h>
-#include <weir/operators/app.h>
-#include <weir/operators/stream_builder.h>
+#include <weir/weir.h>
 
 #include <iostream>
 #include <iterator>

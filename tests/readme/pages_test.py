@@ -57,9 +57,10 @@ class Pages(unittest.TestCase):
     def test_excerpts_match_their_files(self):
         for page in manual.manual_pages():
             for block in manual.blocks(page):
-                if block.mode.startswith("file="):
+                names = block.mode.removeprefix("file=").split(",") if block.mode.startswith("file=") else []
+                for name in names:
                     with self.subTest(page=page.name, line=block.line):
-                        source = (ROOT / block.mode.removeprefix("file=")).read_text(encoding="utf-8")
+                        source = (ROOT / name).read_text(encoding="utf-8")
                         self.assertIn(unindented(block.code), unindented(source))
 
     def test_no_other_fence_hides_code_from_the_compiler(self):

@@ -1,5 +1,4 @@
-"""README.md and docs stay true: the program in README is the real file, its commands run and print what is
-claimed, and every link leads somewhere.
+"""The README's program and the shell transcripts of the manual behave as shown.
 
 Usage: readme_test.py BIN_DIR
 """
@@ -13,45 +12,40 @@ import sys
 import tempfile
 import unittest
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+import manual
+from manual import ROOT
+
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 BIN = pathlib.Path(sys.argv.pop(1)).resolve() if len(sys.argv) > 1 else ROOT / "build" / "bin"
-FENCED = re.compile(r"^```.*?^```", re.DOTALL | re.MULTILINE)
-LINK = re.compile(r"\]\(([^)#\s]+)(?:#[^)]*)?\)")
 ATTEMPTS_MAX = 2000
 
 
-def pages():
-    return [ROOT / name for name in ("README.md", "CONTRIBUTING.md", "CHANGELOG.md", "SECURITY.md")] + sorted(
-        (ROOT / "docs").rglob("*.md"))
+def transcript(page):
+    """Yields each command of the page's `console run` blocks with its expected output."""
+    for block in manual.blocks(page):
+        if (block.language, block.mode) == ("console", "run"):
+            for step in re.split(r"^\$ ", block.code, flags=re.MULTILINE)[1:]:
+                yield step.split("\n", 1)
+
+
+class Transcripts(unittest.TestCase):
+    def test_commands_print_what_the_pages_show(self):
+        self.assertTrue(list(transcript(ROOT / "docs/tutorial.md")))
+        env = {name: value for name, value in os.environ.items() if name != "WEIR_DATA"}
+        env["PATH"] = f"{BIN}:{env['PATH']}"
+        for page in manual.manual_pages():
+            with self.subTest(page=page.name), tempfile.TemporaryDirectory() as folder:
+                for command, expected in transcript(page):
+                    result = subprocess.run(["bash", "-o", "pipefail", "-c", command], cwd=folder, env=env, text=True,
+                                            capture_output=True, stdin=subprocess.DEVNULL, check=False)
+                    self.assertEqual(result.returncode, 0, f"{command}\n{result.stderr}")
+                    if expected:
+                        self.assertEqual(result.stdout, expected, command)
 
 
 class Readme(unittest.TestCase):
     def test_the_program_is_the_real_file(self):
-        block = re.search(r"```cpp\n(.*?)```", README, re.DOTALL).group(1)
-        self.assertEqual(block, (ROOT / "apps/examples/count_words.cc").read_text(encoding="utf-8"))
-
-    def test_the_lanes_of_operators_are_in_the_real_file(self):
-        page = (ROOT / "docs/operators.md").read_text(encoding="utf-8")
-        block = re.search(r"## Lanes\n.*?```cpp\n(.*?)```", page, re.DOTALL).group(1)
-        self.assertIn(block, (ROOT / "apps/examples/chat_bot.cc").read_text(encoding="utf-8"))
-
-    def test_links_lead_somewhere(self):
-        broken = []
-        for page in pages():
-            for target in LINK.findall(FENCED.sub("", page.read_text(encoding="utf-8"))):
-                if "://" not in target and not (page.parent / target).exists():
-                    broken.append(f"{page.relative_to(ROOT)}: {target}")
-        self.assertEqual(broken, [])
-
-    def test_named_scripts_and_pages_exist(self):
-        missing = []
-        for page in pages():
-            text = page.read_text(encoding="utf-8")
-            for name in re.findall(r"\b(?:scripts|docs|cmake|tests)/[\w./-]+\w", text):
-                if not (ROOT / name).exists() and not list(ROOT.glob(f"{name}*")):
-                    missing.append(f"{page.relative_to(ROOT)}: {name}")
-        self.assertEqual(missing, [])
+        self.assertIn((ROOT / "apps/examples/count_words.cc").read_text(encoding="utf-8"), README)
 
     def command(self, line):
         """A command line of README's, run in the test's folder with the programs of this build."""
