@@ -1,6 +1,6 @@
 """Runs clang-tidy on groups of files and remembers, by content, which files were clean.
 
-Most of clang-tidy's time goes into the standard library's headers, so the sources of a target are linted together.
+Much of clang-tidy's time goes into the standard library's headers, so the sources of a target are linted together.
 They are concatenated rather than included, because the analyzer and several checks look at the main file only.
 """
 
@@ -9,6 +9,7 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import tempfile
 from collections.abc import Iterator
@@ -19,7 +20,8 @@ from pathlib import Path
 from compile_groups import Source, grouped, headers_of, text_of
 from lint_scope import Finding, Scope, git, is_test_code
 
-TIDY = "clang-tidy-19"
+# Version 22 does not run its checks on system headers, which makes it several times faster.
+TIDY = "clang-tidy-22" if shutil.which("clang-tidy-22") else "clang-tidy-19"
 GROUP_FILES_MAX = 24
 DIAGNOSTIC = re.compile(r"^(.+?):(\d+):\d+: (?:fatal )?(?:error|warning): (.*)$", re.MULTILINE)
 # A preprocessor directive resets readability-duplicate-include.
@@ -35,7 +37,8 @@ class Command:
 def read_commands(build: Path) -> dict[str, Command]:
     commands: dict[str, Command] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
-        words = shlex.split(entry["command"])
+        # clang-tidy cannot load another version's precompiled header; it reads that header's source instead.
+        words = shlex.split(re.sub(r"-Xclang -include-pch -Xclang .+?\.pch\S*", "", entry["command"]))
         output = words.index("-o")
         flags = tuple(word for word in words[1:output] if word != "-Werror")
         if not Path(entry["file"]).is_relative_to(build.resolve()):

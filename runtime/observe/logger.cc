@@ -123,7 +123,7 @@ void write_log(LogLevel level, fmt::string_view format, fmt::format_args args) {
   try {
     text = one_line(fmt::vformat(format, args));
   } catch (const std::exception& problem) {  // a formatter of some argument type
-    text = one_line(fmt::format("log message could not be formatted format=\"{}\" cause=\"{}\"",
+    text = one_line(fmt::format(R"(log message could not be formatted format="{}" cause="{}")",
                                 std::string_view(format.data(), format.size()), problem.what()));
   }
   if (t_in_sink) {

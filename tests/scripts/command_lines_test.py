@@ -66,7 +66,7 @@ class Setup(unittest.TestCase):
     def test_installs_everything_on_a_bare_machine(self):
         packages = self.all_packages()
         for package in ["g++", "cmake", "ninja-build", "ccache", "libboost1.81-dev", "librocksdb-dev", "libtbb-dev",
-                        "libprotobuf-dev", "protobuf-compiler", "libfmt-dev", "libgtest-dev", "clang-tidy-19",
+                        "libprotobuf-dev", "protobuf-compiler", "libfmt-dev", "libgtest-dev", "clang-tidy-22",
                         "clang-format-19", "libclang-rt-19-dev", "valgrind", "python3-kafka"]:
             self.assertIn(package, packages)
         self.assertNotIn("libboost-dev", packages)
