@@ -17,6 +17,15 @@ foreach(program weir word_count averages chat_sessions)
   install(TARGETS ${program})
 endforeach()
 
+# The tool prints its own completion scripts.
+if(NOT CMAKE_CROSSCOMPILING)
+  foreach(shell bash zsh)
+    add_custom_command(TARGET weir POST_BUILD COMMAND weir completion ${shell} > weir.${shell} BYPRODUCTS weir.${shell})
+  endforeach()
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/weir.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions RENAME weir)
+  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/weir.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _weir)
+endif()
+
 # The programs of the manual, one per file.
 file(GLOB examples CONFIGURE_DEPENDS examples/*.cc)
 foreach(source IN LISTS examples)

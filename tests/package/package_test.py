@@ -86,6 +86,8 @@ class DebianPackage(Project):
         self.assertIn("librocksdb-dev", self.call("dpkg-deb", "--field", package, "Depends"))
         self.call("dpkg-deb", "--extract", package, "root")
         usr = self.folder / "root/usr"
+        self.call("bash", "-c", "source root/usr/share/bash-completion/completions/weir && complete -p weir")
+        self.assertIn("#compdef weir", (usr / "share/zsh/vendor-completions/_weir").read_text())
         self.call(*self.project("find_package(weir 0.2 REQUIRED)", README_PROGRAM, prefix=usr))
         self.assert_counts_words(usr / "bin/weir")
 
@@ -104,8 +106,9 @@ class FetchContent(Project):
                   "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
 
     def test_only_the_libraries_are_built(self):
+        libraries = "|".join([*COMPONENTS, "weir"])
         for entry in json.loads((self.folder / "build/compile_commands.json").read_text()):
-            self.assertRegex(entry["command"], rf"CMakeFiles/(count_words|weir_({'|'.join(COMPONENTS)})\w*)\.dir/")
+            self.assertRegex(entry["command"], rf"CMakeFiles/(count_words|weir_({libraries})\w*)\.dir/")
 
     @unittest.skipUnless(os.environ.get("WEIR_TEST_FULL"), "compiles the libraries again")
     def test_the_readme_program_counts_words(self):
