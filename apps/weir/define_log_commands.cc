@@ -1,4 +1,5 @@
 #include "apps/weir/command_line.h"
+#include "apps/weir/log_commands.h"
 
 namespace weir::cli {
 namespace {
@@ -25,8 +26,14 @@ void define_log_dump(CommandLine& line, CLI::App& parent) {
   command.add_flag("--no-decoder", options.no_decoder, "Print records as bytes");
 }
 
-int verify_paths_or_data(const CommonOptions& common, const std::vector<std::string>& paths) {
-  return log_verify(common, paths.empty() ? std::vector<std::string>{common.data} : paths);
+struct RecoverArguments {
+  std::string directory;
+  bool accept_loss = false;
+};
+
+int run_recover(const CommonOptions& common, const RecoverArguments& arguments) {
+  return arguments.accept_loss ? log_recover_accepting_loss(common, arguments.directory)
+                               : log_recover(common, arguments.directory);
 }
 
 }  // namespace
@@ -41,7 +48,7 @@ void define_log_commands(CommandLine& line) {
                 "Check batches, indexes, snapshots and checkpoints",
                 {"weir log verify", "weir log verify copy/lines-0 copy/lines-1 -o json"},
                 "The exit code is 6 if damage is found."},
-               verify_paths_or_data);
+               log_verify);
   verify_command.add_option("path", paths,
                             "Data, log or partition directories, or .log files (default: --data)");
 
@@ -57,9 +64,13 @@ void define_log_commands(CommandLine& line) {
       line.add(parent,
                {"recover",
                 "Recover after a crash, repair what can be rebuilt and report the rest",
-                {"weir log recover weir-data"}},
-               log_recover);
-  recover_command.add_option("dir", recovered, "Data directory (default: --data)");
+                {"weir log recover weir-data"},
+                "Reads all data. Copy damaged or lost .log files back from a backup first. The "
+                "exit code is 6 if damage remains."},
+               run_recover);
+  recover_command.add_option("dir", recovered.directory, "Data directory (default: --data)");
+  recover_command.add_flag("--accept-loss", recovered.accept_loss,
+                           "Mark missing offsets as permanently lost so that readers skip them");
 }
 
 }  // namespace weir::cli
