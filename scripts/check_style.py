@@ -8,11 +8,13 @@ import pathlib
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 
 LIBRARIES = ("runtime", "log", "state", "operators")
 CODE = LIBRARIES + ("apps", "bench", "tests")
 LINES_MAX = 800
 SKIPPED_FOLDERS = {"data", "released", "__pycache__"}
+QUOTES_THE_RULES = ("scripts/check_style.py", "tests/scripts/")
 
 # What touches time, disk, randomness and threads for everybody else (the real side of the ports).
 REAL_SIDE = ("runtime/io/", "runtime/exec/")
@@ -62,6 +64,14 @@ BANS = [
 
 # Words that mark unfinished work; an issue number makes the first one a note.
 UNFINISHED = re.compile(r"\b(TODO(?!\(#\d+\))|FIXME|XXX)\b")
+# Design notes that are not in the repository, their section numbers and their rule ids.
+CITATION = re.compile(
+    r"\b(DESIGN(\.md| D\d+)|session-workers|streams-features|replication-reliability|kraft-metadata|kafka-protocol"
+    r"|kafka-[\d.]+-seen|librdkafka-backend|source-documents|outside-assumptions|aesthetics\.md"
+    r"|shared/(reference|faults|fixtures)|[KRS] \d+\.\d+"
+    r"|(AGG|BR|CACHE|COG|EOS|ERR|FIN|FK|FWD|GRP|MRG|NAME|PAPI|PUN|REP|SES|SLD|SS|STO?|SUP|TAB|TIME|TOP|TTD?|WIN)"
+    r"-\d{1,2})\b")
+PAGE = re.compile(r"(?<![\w/.-])docs/[\w/.-]+\.md\b")
 SHARED_MEMBER = re.compile(r"^\s+(mutable\s+)?(Mutex|CondVar|std::atomic<.*>|std::jthread|std::thread)\s+\w+_?\b.*;")
 LITERAL = re.compile(r'R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])+\'|//[^\n]*|/\*.*?\*/', re.DOTALL)
 
@@ -136,13 +146,20 @@ def check_markdown(text):
 
 def check_text(path, text):
     """Rules for every text file."""
-    if path.parts[:2] != ("scripts", "check_style.py") and path.parts[:2] != ("tests", "scripts"):
+    if not str(path).startswith(QUOTES_THE_RULES):
         for number, line in enumerate(text.splitlines(), 1):
             found = UNFINISHED.search(line)
             if found:
                 yield number, f"{found.group()}: finish it, or write an issue and name it: TODO(#12)"
     if text and not text.endswith("\n"):
         yield text.count("\n") + 1, "the last line has no end"
+
+
+def check_citations(root: pathlib.Path, text: str) -> Iterator[tuple[int, str]]:
+    missing_pages = [found for found in PAGE.finditer(text) if not (root / found.group()).exists()]
+    for found in [*CITATION.finditer(text), *missing_pages]:
+        line = text.count("\n", 0, found.start()) + 1
+        yield line, f"{found.group()} is not in this repository: state the rule, or cite a KIP or a page in docs/"
 
 
 def check_file(root, path):
@@ -154,6 +171,8 @@ def check_file(root, path):
         yield 1, "not UTF-8"
         return
     yield from check_text(path, text)
+    if not str(path).startswith(QUOTES_THE_RULES):
+        yield from check_citations(root, text)
     if path.suffix in (".h", ".cc"):
         yield from check_code(path, text)
     if path.suffix == ".md":

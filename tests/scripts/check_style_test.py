@@ -93,6 +93,11 @@ class CheckStyle(unittest.TestCase):
         self.assert_refused("README.md", "# Weir\n\nXXX\n", 3, "XXX")
         self.assert_allowed("log/x.cc", "// TODO(#12): more\n")
 
+    def test_only_documents_of_the_repository_are_cited(self):
+        for citation in ["DESIGN D5", "S 2.12", "session-workers 2", "TIME-7", "docs/absent.md"]:
+            self.assert_refused("log/x.cc", f"int a;\n// See {citation}.\n", 2, "not in this repository")
+        self.assert_allowed("docs/x.md", "# docs/x.md, KIP-98, KAFKA-1, UTF-8, TLS 1.3, https://a.org/docs/y.md\n")
+
     def test_a_file_ends_at_800_lines(self):
         self.assert_allowed("log/x.cc", "int a;\n" * 800)
         self.assert_refused("log/x.cc", "int a;\n" * 801, 801, "limit is 800")
