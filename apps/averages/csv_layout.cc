@@ -6,6 +6,7 @@
 #include "apps/cli/escape.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <span>

@@ -6,6 +6,7 @@
 #include <weir/runtime/crc32c.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <filesystem>
 #include <sstream>

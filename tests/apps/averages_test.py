@@ -129,7 +129,7 @@ class Lines(AveragesCase):
                  "2024-03-10 12:34+02:00": 1710066840000, "2024-03-10T12:34:56": 1710074096000}
         for date, stamp in dates.items():
             zone = date if "+" in date or "Z" in date else date + ("T00:00" if len(date) == 10 else "") + "+00:00"
-            self.assertEqual(stamp, round(datetime.datetime.fromisoformat(zone.replace("Z", "+00:00")).timestamp() * 1000))
+            self.assertEqual(stamp, round(datetime.datetime.fromisoformat(zone).timestamp() * 1000))
         self.average(csv_text([("A", date, "1") for date in dates]))
         records = [json.loads(line) for line in self.weir("consume", "quotes", "-o", "json").splitlines()]
         self.assertEqual([record["timestamp"] for record in records], list(dates.values()))

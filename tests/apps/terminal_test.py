@@ -77,7 +77,8 @@ class TerminalCase(Case):
         self.master, terminal = pty.openpty()
         self.addCleanup(os.close, self.master)
         termios.tcsetwinsize(terminal, size)
-        self.process = subprocess.Popen(self.command(*arguments), stdin=subprocess.PIPE, stdout=terminal, stderr=terminal)
+        self.process = subprocess.Popen(self.command(*arguments), stdin=subprocess.PIPE, stdout=terminal,
+                                        stderr=terminal)
         os.close(terminal)
         self.addCleanup(self.process.wait)
         self.addCleanup(self.process.kill)
@@ -120,7 +121,7 @@ class Tables(TerminalCase):
 
     def test_lines_of_the_log_and_progress_stand_beside_a_live_table(self):
         self.check_table("--verbose", size=(20, 300))
-        self.assertIn(b"INFO ", self.shown)
+        self.assertIn(b"tasks assigned", self.shown)
         self.assertIn(b" records processed", self.shown)
 
     def check_table(self, *arguments, size):

@@ -155,7 +155,8 @@ class Topics(Case):
         self.weir("topic", "compact", "word-counts")
         self.assertEqual(self.word_count("--input", "quotes"), counted)
         self.word_count("--application-id", "other", "--output", "others", "--text", "-", stdin=b"x\n")
-        self.assertEqual(json.loads(self.weir("topic", "describe", "lines", "-o", "json"))["config"]["retention.ms"], "-1")
+        self.assertEqual(json.loads(self.weir("topic", "describe", "lines", "-o", "json"))["config"]["retention.ms"],
+                         "-1")
 
     def test_two_inputs_do_not_mix_in_one_table(self):
         first = self.word_count("--text", GPL)
@@ -190,7 +191,8 @@ class Mistakes(Case):
         self.assert_fails(2, "commit.interval.ms", "commit.intervall.ms", program="word_count",
                           arguments=("--until-end", "--config", "commit.intervall.ms=5"))
         self.assert_fails(2, "--threads", program="word_count", arguments=("--threads", "many"))
-        self.assert_fails(2, "bad name", program="word_count", arguments=("--until-end", "--text", "-", "--output", "bad name"))
+        self.assert_fails(2, "bad name", program="word_count",
+                          arguments=("--until-end", "--text", "-", "--output", "bad name"))
         self.assert_fails(2, "lines is the input", "--output", program="word_count", stdin=b"a\n",
                           arguments=("--until-end", "--output", "lines", "--text", "-"))
 
