@@ -180,10 +180,7 @@ std::string repair_text(const std::string& data, const log::RepairResult& result
   }
   text += data;
   if (!result.damage.empty()) {
-    return text + fmt::format(
-                      " still has {}: restore the files from a backup and run this command again, "
-                      "or move damaged .log files away and add --accept-loss",
-                      quantity(result.damage.size(), "problem"));
+    return text + " still has " + quantity(result.damage.size(), "problem");
   }
   if (!result.recovery.was_clean) {
     return text + " is recovered and closed cleanly: " +
@@ -209,7 +206,16 @@ int repair_directory(const CommonOptions& common, const std::string& directory,
                                           : repair_text(data, *result));
   const bool all_open = std::ranges::all_of(result->recovery.partitions,
                                             [](const auto& one) { return one.failure.ok(); });
-  return all_open && result->damage.empty() ? kOk : kDamage;
+  if (all_open && result->damage.empty()) {
+    return kOk;
+  }
+  out.flush();
+  return report(
+      kProgram,
+      Error(Errc::kCorrupt,
+            fmt::format("{} is still damaged; restore the listed files from a backup and run this "
+                        "command again, or move damaged .log files away and add --accept-loss",
+                        data)));
 }
 
 }  // namespace
