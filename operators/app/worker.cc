@@ -21,6 +21,7 @@ constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 bool is_fatal(Errc code) {
   switch (code) {
     case Errc::kFenced:
+    case Errc::kCorrupt:
     case Errc::kReadOnly:
     case Errc::kClosed:
     case Errc::kInvalidConfig:

@@ -92,7 +92,7 @@ class ReaderVerdicts(StorageCase):
         self.assertEqual(self.weir("consume", "t", code=6), lines(range(first)))
         self.assertEqual(self.weir("consume", "t", "--partition", "0", "--offset", str(end)), lines(range(end, 30)))
         self.assertEqual(self.weir("consume", "t", "--group", "g", code=6), lines(range(first)))
-        self.word_count("--input", "t", "--config", "task.timeout.ms=0", code=6)
+        self.word_count("--input", "t", code=6)
         self.weir("log", "recover", code=6)
 
     def check_damages(self, base):
