@@ -100,15 +100,21 @@ Status query_under_load(Run& run, bool scans) {
   return counter.expect_count(kUpdatesPerKey);
 }
 
-// Without `stops`, neither the application nor the log is closed, as after kill -9.
-Status restart_app(Run& run, bool stops) {
-  {
-    KeyCounter first;
-    WEIR_TRY(first.open(run.folder()));
-    WEIR_TRY(first.feed(run.items(), run.items()));
-    WEIR_TRY(first.app().start());
-    WEIR_TRY(run_until_drained(first.app()));
-    WEIR_TRY(stops ? first.close() : Status());
+// Updates `keys` keys once. Without `stops` nothing is closed, as after kill -9.
+Status count_keys(const Run& run, std::uint64_t keys, bool stops) {
+  KeyCounter counter;
+  WEIR_TRY(counter.open(run.folder()));
+  WEIR_TRY(counter.feed(keys, run.items()));
+  WEIR_TRY(counter.app().start());
+  WEIR_TRY(run_until_drained(counter.app()));
+  return stops ? counter.close() : Status();
+}
+
+// `tail` keys changed between the last checkpoint and a crash; 0: a clean stop.
+Status restart_app(Run& run, std::uint64_t tail) {
+  WEIR_TRY(count_keys(run, run.items(), true));
+  if (tail != 0) {
+    WEIR_TRY(count_keys(run, tail, false));
   }
   KeyCounter second;
   run.start();
@@ -122,7 +128,7 @@ Status restart_app(Run& run, bool stops) {
   run.stop();
   run.note("restored", static_cast<double>(metric(second.app(), "weir_app_restored_records_total")),
            "records");
-  return second.expect_count(2);
+  return second.expect_count(tail == 0 ? 2 : 3);
 }
 
 Case live_state_case(const char* name, const char* unit, std::uint64_t items, Contest contest) {
@@ -145,9 +151,11 @@ std::vector<Case> query_cases() {
 }
 
 std::vector<Case> app_restart_cases() {
-  return {
-      live_state_case("stop", "key", 5'000'000, [](Run& run) { return restart_app(run, true); }),
-      live_state_case("crash", "key", 5'000'000, [](Run& run) { return restart_app(run, false); })};
+  return {live_state_case("stop", "key", 5'000'000, [](Run& run) { return restart_app(run, 0); }),
+          live_state_case("crash.10_percent", "key", 5'000'000,
+                          [](Run& run) { return restart_app(run, run.items() / 10); }),
+          live_state_case("crash.all", "key", 5'000'000,
+                          [](Run& run) { return restart_app(run, run.items()); })};
 }
 
 }  // namespace weir::bench

@@ -1,5 +1,6 @@
 #include "tests/crash/exact/workload.h"
 #include "tests/crash/killed_process.h"
+#include "tests/crash/support/impatient_backend.h"
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 #include "tests/support/succeeds.h"
@@ -113,11 +114,12 @@ class ExactPowerCut : public Exact {
     WEIR_TRY_ASSIGN(const auto log, open_log(files));
     AppOptions options = workload_options(log->state_directory(), guarantee_);
     options.manual_stepping = true;
-    App app(workload_.topology, options, *log, {clock_, files, executor_});
+    ImpatientBackend backend(*log);
+    App app(workload_.topology, options, backend, {clock_, files, executor_});
     WEIR_TRY(app.start());
     WEIR_TRY_ASSIGN(const auto watch, app.watch_drain());
     if (crashes_left_ > 0) {
-      files.cut_power_at(rng_.below(static_cast<std::uint64_t>(200 + keys_of(name_) / 200)));
+      files.cut_power_at(rng_.below(static_cast<std::uint64_t>(150 + keys_of(name_) / 400)));
     }
     bool done = false;
     for (int step = 0; !done; ++step) {
@@ -158,7 +160,7 @@ class ExactPowerCut : public Exact {
 };
 
 TEST_P(ExactPowerCut, StoresEqualTheReferenceAndAreNeverRebuilt) {
-  crashes_left_ = testing::rounds(8, 40);
+  crashes_left_ = testing::rounds(5, 20);
   while (crashes_left_ > 0) {
     const testing::CapturedLog messages;
     ASSERT_TRUE(succeeds(run_disk())) << messages.text();

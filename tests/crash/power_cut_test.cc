@@ -1,3 +1,4 @@
+#include "tests/crash/support/impatient_backend.h"
 #include "tests/crash/support/ledger.h"
 #include "tests/runtime/observe/capture.h"
 #include "tests/support/size_of_run.h"
@@ -96,7 +97,7 @@ class Machine {
     options.commit_interval_ms = 10;
     options.checkpoint_interval_ms = 30;
     options.repartition_purge_interval_ms = purges_ ? 40 : 1'000'000'000;
-    app_ = std::make_unique<App>(word_pipeline(), options, *log_,
+    app_ = std::make_unique<App>(word_pipeline(), options, backend_.emplace(*log_),
                                  Environment{clock_, files_, executor_});
     return app_->start();
   }
@@ -134,6 +135,7 @@ class Machine {
   Ledger ledger_;
   std::int64_t next_number_ = 1;
   std::unique_ptr<log::EmbeddedLog> log_;
+  std::optional<ImpatientBackend> backend_;
   std::unique_ptr<App> app_;
 };
 

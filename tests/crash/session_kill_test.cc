@@ -14,9 +14,9 @@
 namespace weir::crash::session_kill_test {
 namespace {
 
-std::vector<Point> points_of(Guarantee guarantee) {
+std::vector<Point> kill_points() {
   return {Point::kChangelogWritten,
-          guarantee == Guarantee::kExactlyOnce ? Point::kOffsetsSent : Point::kSinkFlushed,
+          Point::kOffsetsSent,
           Point::kOffsetsCommitted,
           Point::kPromoted,
           Point::kAppend,
@@ -27,9 +27,7 @@ std::vector<Point> points_of(Guarantee guarantee) {
 class SessionKilling final : public Killing {
  public:
   SessionKilling(Guarantee guarantee, std::uint64_t seed)
-      : Killing("crash_sessions", points_of(guarantee), seed),
-        guarantee_(guarantee),
-        ledger_(guarantee) {}
+      : Killing("crash_sessions", kill_points(), seed), guarantee_(guarantee), ledger_(guarantee) {}
 
   void drain() {
     is_draining_ = true;

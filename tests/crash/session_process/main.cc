@@ -123,8 +123,6 @@ class Talker {
       options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
       options.transaction =
           arguments_.seed % 2 == 0 ? SessionTransaction::kPrefix : SessionTransaction::kBulk;
-    } else {
-      options.skips_applied = true;
     }
     WEIR_TRY_ASSIGN(processor_, SessionProcessor::open(
                                     backend, system_clock(), std::move(options),
