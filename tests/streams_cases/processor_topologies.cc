@@ -2,6 +2,7 @@
 #include "tests/streams_cases/topologies.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -1,4 +1,4 @@
-// Bugs of other logs' consumer groups (K 4), each as a test of ours; the table is
+// Bugs of other logs' consumer groups, each as a test of ours; the table is
 // in tests/log/README.md.
 #include "tests/log/client/consumer_world.h"
 
@@ -26,7 +26,7 @@ std::unique_ptr<Consumer> member(ConsumerWorld& world, const std::string& reset 
   return consumer;
 }
 
-// R 63 (Bufstream 0.1.0), K 51: offsets were answered as "none" before they were loaded, and
+// Bufstream 0.1.0: offsets were answered as "none" before they were loaded, and
 // readers began at 0 again.
 TEST(GroupBugs, OffsetsThatCannotBeReadAreNoAnswerInsteadOfNone) {
   ConsumerWorld world(ConsumerWorld::Kind::kEmbedded);
@@ -49,7 +49,7 @@ TEST(GroupBugs, OffsetsThatCannotBeReadAreNoAnswerInsteadOfNone) {
   EXPECT_EQ(poll_all(*consumer), (Values{"c"}));
 }
 
-// R 63: acknowledged commits were lost, and committed offsets went back. A commit that is under way
+// Acknowledged commits were lost, and committed offsets went back. A commit that is under way
 // when its member loses the partition must be seen by the next owner, or be refused.
 TEST(GroupBugs, ACommitUnderWayIsSeenByTheNextOwner) {
   ConsumerWorld world(ConsumerWorld::Kind::kEmbedded);
@@ -96,7 +96,7 @@ TEST(GroupBugs, ACommitUnderWayIsSeenByTheNextOwner) {
   EXPECT_TRUE(committed);
 }
 
-// K 24 (redpanda#22749, #3898): members expired while the coordinator owed them an answer.
+// redpanda#22749, #3898: members expired while the coordinator owed them an answer.
 TEST(GroupBugs, WaitingForOthersCostsNobodyItsPlace) {
   ConsumerWorld world(ConsumerWorld::Kind::kEmbedded);
   world.create("lines", 2);
@@ -116,7 +116,7 @@ TEST(GroupBugs, WaitingForOthersCostsNobodyItsPlace) {
   EXPECT_EQ(second->assignment().size(), 1U);
 }
 
-// K 24 (redpanda#3300): an id that was given out and never used held the group up for ever.
+// redpanda#3300: an id that was given out and never used held the group up for ever.
 TEST(GroupBugs, AConsumerThatIsGoneBeforeItsAnswerHoldsNobodyUp) {
   ConsumerWorld world(ConsumerWorld::Kind::kEmbedded);
   world.create("lines", 2);

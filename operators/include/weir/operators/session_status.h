@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-// What SessionProcessor::status() says, as others read it (docs/sessions.md, "What can be seen").
+// SessionProcessor::status() as JSON, metrics and health (docs/monitoring.md).
 
 namespace weir {
 
