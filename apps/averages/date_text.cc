@@ -58,6 +58,18 @@ Time read_with_pattern(const std::string& text, const std::string& pattern) {
   return *day + (seconds - parts.tm_gmtoff) * 1000;
 }
 
+// YYYYMMDDhhmm in the years 1900 to 2099.
+Time read_compact_minute(std::int64_t number) {
+  const std::int64_t year = number / 100'000'000;
+  const std::int64_t hour = number / 100 % 100;
+  const std::int64_t minute = number % 100;
+  const Time day = midnight(year, number / 1'000'000 % 100, number / 10'000 % 100);
+  if (!day || year < 1900 || year > 2099 || hour > 23 || minute > 59) {
+    return std::nullopt;
+  }
+  return *day + hour * kHourMs + minute * 60'000;
+}
+
 Time read_numeric_date(std::int64_t number, std::size_t digits) {
   switch (digits) {
     case 5:
@@ -68,6 +80,7 @@ Time read_numeric_date(std::int64_t number, std::size_t digits) {
     case 10:
       return number * 1000;
     case 12:
+      return read_compact_minute(number).value_or(number);
     case 13:
       return number;
     default:
@@ -133,6 +146,33 @@ DateReadings only(Time time) {
   return {time, time};
 }
 
+// The year-first reading of NN-NN-NN.
+Time read_short_iso_date(std::string_view text, const std::vector<std::string_view>& parts,
+                         Timestamp now) {
+  const bool fits =
+      std::ranges::count(text, '-') == 2 && is_digit(parts[1][0]) && parts[2].size() == 2;
+  return fits ? date_of(parts[0], parts[1], parts[2], now) : std::nullopt;
+}
+
+DateReadings read_three_part_date(std::string_view text, const std::vector<std::string_view>& parts,
+                                  std::string_view order, Timestamp now) {
+  if (order == "ymd" || (parts[0].size() == 4 && is_digit(parts[0][0]))) {
+    return only(date_of(parts[0], parts[1], parts[2], now));
+  }
+  if (const Time time = read_short_iso_date(text, parts, now); time && order.empty()) {
+    return {.month_first = time, .day_first = time, .needs_format = true};
+  }
+  const DateReadings both{date_of(parts[2], parts[0], parts[1], now),
+                          date_of(parts[2], parts[1], parts[0], now)};
+  if (!is_digit(parts[0][0]) || (order == "mdy" && is_digit(parts[1][0]))) {
+    return only(both.month_first);
+  }
+  if (!is_digit(parts[1][0]) || order == "dmy" || text.find('.') != std::string_view::npos) {
+    return only(both.day_first);
+  }
+  return both;
+}
+
 DateReadings read_calendar_date(std::string_view text, std::string_view order, Timestamp now) {
   const std::vector<std::string_view> parts = date_parts(text);
   if (parts.size() == 1 && text.size() >= 8 && parts[0].size() == 8) {
@@ -147,18 +187,7 @@ DateReadings read_calendar_date(std::string_view text, std::string_view order, T
   if (parts.size() != 3) {
     return {};
   }
-  if (order == "ymd" || (parts[0].size() == 4 && is_digit(parts[0][0]))) {
-    return only(date_of(parts[0], parts[1], parts[2], now));
-  }
-  const DateReadings both{date_of(parts[2], parts[0], parts[1], now),
-                          date_of(parts[2], parts[1], parts[0], now)};
-  if (!is_digit(parts[0][0]) || (order == "mdy" && is_digit(parts[1][0]))) {
-    return only(both.month_first);
-  }
-  if (!is_digit(parts[1][0]) || order == "dmy" || text.find('.') != std::string_view::npos) {
-    return only(both.day_first);
-  }
-  return both;
+  return read_three_part_date(text, parts, order, now);
 }
 
 }  // namespace
@@ -191,7 +220,7 @@ DateReadings read_date(const std::string& text, const std::string& format, Times
   }
   const DateReadings date = read_calendar_date(std::string_view(lower).substr(0, gap), format, now);
   const auto with_clock = [shift = *clock](Time day) { return day ? Time(*day + shift) : day; };
-  return {with_clock(date.month_first), with_clock(date.day_first)};
+  return {with_clock(date.month_first), with_clock(date.day_first), date.needs_format};
 }
 
 }  // namespace weir::averages

@@ -12,6 +12,7 @@ namespace weir::averages {
 struct DateReadings {
   std::optional<Timestamp> month_first;
   std::optional<Timestamp> day_first;
+  bool needs_format = false;  // as in 24-01-15, the year could be first or last
 
   bool is_valid() const { return month_first || day_first; }
 };

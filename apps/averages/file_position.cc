@@ -83,9 +83,18 @@ Status FilePosition::restore() {
 Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
   const TopicPartition name{topic_.name, partition};
   WEIR_TRY_ASSIGN(const PartitionOffsets range, log_.admin().offsets(name));
+  if (from > range.log_end) {
+    return Error(
+        Errc::kCorrupt,
+        fmt::format("{} ends at offset {}, but the file was sent up to offset {}: quotes were "
+                    "lost, for example in a power failure with weir.durability=memory; to count "
+                    "the file from its start, use a new --input, --output and --application-id, or "
+                    "delete topic {} to send it again and count the surviving quotes twice",
+                    name.to_string(), range.log_end.value(), from.value(), kTopic));
+  }
   WEIR_TRY_ASSIGN(const auto source, log_.make_source({}));
   WEIR_TRY(source->assign({name}));
-  WEIR_TRY(source->seek(0, std::clamp(from, range.log_start, range.log_end)));
+  WEIR_TRY(source->seek(0, std::max(from, range.log_start)));
   while (source->position(0) < range.log_end) {
     const Offset before = source->position(0);
     WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(std::chrono::seconds(60)));

@@ -21,6 +21,8 @@ namespace {
 constexpr std::size_t kMarkBytes = 4096;
 // A replacement that keeps growing is read as a new file after this many polls.
 constexpr int kReplacementWaitsMax = 10;
+// A partial copy of the old content is read as a new file after this many polls without a change.
+constexpr int kStalledWaitsMax = 600;
 
 Error read_error() {
   return {Errc::kIo, fmt::format("cannot read the file: {}; fix this and restart to resume",
@@ -134,6 +136,23 @@ Result<FollowedFile::Event> FollowedFile::poll() {
   return Event::kData;
 }
 
+// While the new file is empty, the writer may still append to the old one. While it grows, it may
+// turn out to be the old content being saved again.
+Result<bool> FollowedFile::should_wait_for(const Handle& replacement) {
+  WEIR_TRY_ASSIGN(const struct stat status, replacement.status());
+  const auto size = static_cast<std::uint64_t>(status.st_size);
+  const bool has_changed = std::exchange(replacement_size_, size) != size;
+  if (size == 0) {
+    return true;
+  }
+  WEIR_TRY_ASSIGN(const std::string head, replacement.read(0, kMarkBytes));
+  if (size < mark_.size && read_.head().starts_with(head)) {
+    stalled_waits_ = has_changed ? 0 : stalled_waits_ + 1;
+    return stalled_waits_ < kStalledWaitsMax;
+  }
+  return (waits_ == 0 || has_changed) && waits_++ < kReplacementWaitsMax;
+}
+
 // The open file has nothing new. Decides what the file that now has the name means.
 Result<FollowedFile::Event> FollowedFile::check_path() {
   std::unique_ptr<Handle> named = Handle::open(path_.c_str());
@@ -144,6 +163,7 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
   if (matches) {
     file_ = std::move(named);
     waits_ = 0;
+    stalled_waits_ = 0;
     return Event::kIdle;
   }
   if (!file_) {
@@ -152,12 +172,8 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
       return Event::kIdle;
     }
   }
-  // While the new file is empty, the writer may still append to the old one. While it grows, it may
-  // turn out to be the old content being saved again.
-  WEIR_TRY_ASSIGN(const struct stat status, named->status());
-  const auto size = static_cast<std::uint64_t>(status.st_size);
-  const bool has_grown = std::exchange(replacement_size_, size) != size;
-  if (size == 0 || ((waits_ == 0 || has_grown) && waits_++ < kReplacementWaitsMax)) {
+  WEIR_TRY_ASSIGN(const bool should_wait, should_wait_for(*named));
+  if (should_wait) {
     return Event::kIdle;
   }
   file_ = std::move(named);

@@ -23,6 +23,7 @@ class FileMarker {
  public:
   void add(std::string_view bytes);
   std::uint64_t size() const { return size_; }
+  std::string_view head() const { return head_; }
   FileMark mark() const;
 
  private:
@@ -56,13 +57,15 @@ class FollowedFile {
   enum class Rotation { kRenamed, kCopied };
   std::unique_ptr<Handle> find_rotated(Rotation rotation) const;
   Result<Event> check_path();
+  Result<bool> should_wait_for(const Handle& replacement);
 
   const std::string path_;
   FileMark mark_;
   FileMarker read_;
   std::unique_ptr<Handle> file_;  // null: no open file matches the mark
   std::string chunk_;
-  int waits_ = 0;  // for the writer of a replacement
+  int waits_ = 0;          // for the writer of a replacement
+  int stalled_waits_ = 0;  // since a partial copy of the old content last changed
   std::uint64_t replacement_size_ = 0;
 };
 

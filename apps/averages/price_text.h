@@ -12,6 +12,7 @@ struct PriceReadings {
   std::string comma;
 
   bool is_valid() const { return !point.empty() || !comma.empty(); }
+  bool is_ambiguous() const { return !point.empty() && !comma.empty() && point != comma; }
 };
 
 // Accepts currency signs, digit grouping and accounting negatives: "$1,234.50", "(1 234,5 EUR)".

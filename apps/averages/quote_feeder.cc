@@ -226,7 +226,10 @@ Status QuoteFeeder::refuse(const Quote& quote, const std::string& why) {
   if (producer_ == nullptr) {
     return {};
   }
-  const bool is_reported = options_.bad_lines == BadLines::kReport && bad_ < kBadLinesNamed;
+  const bool is_repeat =
+      quote.has_unknown_date_format && std::exchange(reported_date_format_, true);
+  const bool is_reported =
+      !is_repeat && options_.bad_lines == BadLines::kReport && bad_ < kBadLinesNamed;
   bad_ += quote.last_line - quote.line + 1;
   if (is_reported) {
     cli::say("averages: {}: {}\n", file_->name(), message);

@@ -72,6 +72,7 @@ class QuoteFeeder : public cli::Feeder {
   std::int64_t after_max_ms_ = INT64_MAX;
   std::uint64_t sent_ = 0;
   std::uint64_t line_ = 0;  // of the last row that was handled
+  bool reported_date_format_ = false;
   std::uint64_t bad_ = 0;
   std::uint64_t blocked_line_ = 0;  // the last one reported
 };

@@ -1,5 +1,6 @@
 #include "apps/averages/row_parser.h"
 
+#include "apps/averages/ascii.h"
 #include "apps/averages/price.h"
 #include "apps/cli/escape.h"
 
@@ -28,6 +29,24 @@ bool RowParser::has_expected_width(const std::vector<std::string>& fields) {
                      fields.end(), [](const std::string& field) { return field.empty(); });
 }
 
+DateReadings RowParser::parse_date(const std::string& text) {
+  DateReadings date = read_date(text, options_.date_format, now_);
+  saw_date_ = saw_date_ || date.is_valid();
+  const std::optional<std::int64_t> number = whole_number(text);
+  if (!number || text.size() < 12 || !date.is_valid()) {
+    return date;
+  }
+  // Some Unix milliseconds of 1976 look like YYYYMMDDhhmm, so the first row decides for the file.
+  const bool is_unix_ms = date.day_first == number;
+  if (!is_unix_ms_.has_value()) {
+    is_unix_ms_ = is_unix_ms;
+  }
+  if (*is_unix_ms_) {
+    return {number, number};
+  }
+  return is_unix_ms ? DateReadings() : date;
+}
+
 std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
   const std::vector<std::string>& fields = record.fields;
   if (record.line <= layout_.header_end || fields == layout_.header ||
@@ -49,7 +68,7 @@ std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
   quote.symbol = layout_.symbol ? fields[*layout_.symbol] : options_.symbol;
   quote.date = fields[layout_.date];
   quote.price = fields[layout_.price];
-  row.date = read_date(quote.date, options_.date_format, now_);
+  row.date = parse_date(quote.date);
   row.price = read_price(quote.price);
   if (!options_.decimal.empty()) {
     (options_.decimal == "comma" ? row.price.point : row.price.comma).clear();
@@ -59,6 +78,7 @@ std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
   } else if (quote.date.empty() || quote.price.empty()) {
     quote.error = quote.date.empty() ? "the date is empty" : "the price is empty";
   } else if (!row.date.is_valid()) {
+    quote.has_unknown_date_format = true;
     quote.error = fmt::format("'{}' is not a valid date; correct it or set --date-format",
                               quote.date.substr(0, 64));
   } else if (!row.price.is_valid()) {
@@ -82,17 +102,33 @@ Status RowParser::check_unambiguous(const ParsedRow& row) const {
   if (!quote.error.empty()) {
     return {};
   }
+  if (row.date.needs_format) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the date '{}' in line {} is ambiguous; use --date-format with ymd, "
+                             "dmy or mdy to set the order of year, month and day",
+                             cli::escaped(quote.date), quote.line));
+  }
   if (!is_day_first_.has_value() && row.date.day_first != row.date.month_first) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("the date '{}' in line {} is ambiguous; use --date-format mdy if the "
                              "month comes first or --date-format dmy if the day does",
                              cli::escaped(quote.date), quote.line));
   }
+  return check_decimal(row);
+}
+
+Status RowParser::check_decimal(const ParsedRow& row) const {
+  const Quote& quote = row.quote;
   const PriceReadings& price = row.price;
-  // Between commas, 1.234 has a decimal point unless the file shows otherwise.
-  if (saw_point_ != saw_comma_ || price.point.empty() || price.comma.empty() ||
-      price.point == price.comma ||
-      (layout_.separator == ',' && quote.price.find(',') == std::string::npos)) {
+  if (!assumed_price_.empty() && (assumed_comma_ ? price.comma : price.point).empty()) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the price '{}' in line {} implies a different decimal separator than "
+                             "{}; use --decimal point or --decimal comma",
+                             cli::escaped(quote.price), quote.line, assumed_price_));
+  }
+  // Between commas, only --decimal can turn 1.234 into 1234.
+  const bool expects_point = layout_.separator == ',' && quote.price.find(',') == std::string::npos;
+  if (!price.is_ambiguous() || (expects_point ? !saw_comma_ : saw_point_ != saw_comma_)) {
     return {};
   }
   return Error(Errc::kInvalidArgument,
@@ -101,14 +137,20 @@ Status RowParser::check_unambiguous(const ParsedRow& row) const {
                            cli::escaped(quote.price), quote.line, price.point, price.comma));
 }
 
-Quote RowParser::resolve(ParsedRow row) const {
+Quote RowParser::resolve(ParsedRow row) {
   Quote quote = std::move(row.quote);
+  quote.has_unknown_date_format = quote.has_unknown_date_format && !saw_date_;
   if (!quote.error.empty()) {
     return quote;
   }
   const bool is_day_first = is_day_first_.value_or(false);
   const std::optional<Timestamp> time = is_day_first ? row.date.day_first : row.date.month_first;
   const bool uses_comma = row.price.point.empty() || (saw_comma_ && !saw_point_);
+  if (assumed_price_.empty() && row.price.is_ambiguous()) {
+    assumed_comma_ = uses_comma;
+    assumed_price_ = fmt::format("'{}' in line {}, which was read as {}", cli::escaped(quote.price),
+                                 quote.line, uses_comma ? row.price.comma : row.price.point);
+  }
   quote.time = time.value_or(0);
   quote.price = std::move(uses_comma ? row.price.comma : row.price.point);
   if (!time) {

@@ -15,8 +15,9 @@ struct Quote {
   std::string symbol;
   std::string date;  // as written
   Timestamp time = 0;
-  std::string price;  // in the syntax of parse_price()
-  std::string error;  // why the row is invalid; empty if it is valid
+  std::string price;                     // in the syntax of parse_price()
+  std::string error;                     // why the row is invalid; empty if it is valid
+  bool has_unknown_date_format = false;  // neither this date nor any other so far is valid
 };
 
 // A row whose date and price may still have two meanings.
@@ -38,9 +39,11 @@ class RowParser {
   // Errors: kInvalidArgument, naming the option, if the rows parsed so far leave it ambiguous.
   Status check_unambiguous(const ParsedRow& row) const;
   // Requires: check_unambiguous() accepts the row.
-  Quote resolve(ParsedRow row) const;
+  Quote resolve(ParsedRow row);
 
  private:
+  DateReadings parse_date(const std::string& text);
+  Status check_decimal(const ParsedRow& row) const;
   bool has_expected_width(const std::vector<std::string>& fields);
   void learn(const ParsedRow& row);
 
@@ -49,6 +52,10 @@ class RowParser {
   const Timestamp now_;
   std::size_t first_width_ = 0;
   std::optional<bool> is_day_first_;
+  std::optional<bool> is_unix_ms_;
+  std::string assumed_price_;  // describes the first resolved price that had two meanings
+  bool assumed_comma_ = false;
+  bool saw_date_ = false;
   bool saw_point_ = false;
   bool saw_comma_ = false;
 };

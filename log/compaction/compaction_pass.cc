@@ -61,6 +61,12 @@ Result<std::uint64_t> CompactionPass::step(std::uint64_t bytes) {
 }
 
 Result<std::uint64_t> CompactionPass::run(std::uint64_t bytes) {
+  // A lost first segment can be restored, so the tombstones for its keys must be kept.
+  const Offset start = partition_->offsets().log_start;
+  if (partition_->options().contiguous_segments && !segments_.empty() &&
+      start < segments_.front()->base_offset()) {
+    return missing_offsets_error(partition_->options(), start, segments_.front()->base_offset());
+  }
   std::uint64_t done = 0;
   while (!is_done_ && done < bytes) {
     WEIR_TRY(partition_->health());

@@ -7,8 +7,10 @@
 
 namespace weir::log {
 
-// Covers the offsets [from, to) of a closed partition with segments that each hold one empty batch,
-// as compaction leaves them. Errors: kExists (a file of such a name has data), kIo, kNoSpace.
+// Covers the offsets [from, to) of a closed partition with segments of empty batches, as
+// compaction leaves them. ABORT markers of earlier records are recreated from the surviving
+// transaction indexes, so those records stay aborted.
+// Errors: kExists (a file of such a name has data), kIo, kNoSpace.
 Status write_placeholder_segments(FileSystem& files, const std::string& folder, Offset from,
                                   Offset to);
 

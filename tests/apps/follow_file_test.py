@@ -89,6 +89,31 @@ class Follow(Case):
         self.rotated.rename(self.path)
         self.expect(1, 2, 3)
 
+    def test_saving_the_file_again_slowly_sends_only_new_rows(self):
+        self.append(rows(*range(2, 500)))
+        self.start()
+        self.expect(*range(1, 500))
+        text = HEADER + rows(*range(1, 501))
+        self.path.write_text("")
+        for part in (text[:100], text[100:6000], text[6000:]):
+            self.append(part)
+            time.sleep(0.6)
+        self.expect(*range(1, 501))
+
+    def test_quotes_lost_in_a_power_failure_are_reported(self):
+        self.weir("topic", "alter", "quotes", "--config", "weir.durability=memory")
+        self.start()
+        self.expect(1)
+        self.append(rows(2))  # the position after row 1 is saved before row 2 is sent
+        self.expect(1, 2)
+        self.process.kill()
+        self.process.communicate()
+        for segment in pathlib.Path(self.data, "log").glob("quotes-*/*.log"):
+            segment.write_bytes(b"")
+        self.assert_fails(6, "quotes were lost", program="averages", arguments=(self.path, "--follow"))
+        self.weir("topic", "delete", "averages-file-positions")
+        self.follow(1, 2)
+
     def test_rotation_while_it_is_stopped(self):
         for rotate in (shutil.move, shutil.copy):
             with self.subTest(rotate.__name__):

@@ -53,6 +53,8 @@ class Layouts(FileCase):
             ("A,01/01/2024,10\nA,01/02/2024,20\n", "--date-format", "dmy"),
             ("A;2024-01-02;10\nA;2024-01-02;20,000\n", "--decimal", "comma"),
             ("A;2024-01-02;10\nA;2024-01-02;20.000\n", "--decimal", "point"),
+            ("A,24-01-15,10\nA,24-01-16,20\n", "--date-format", "ymd"),
+            ("A,24-01-15 10:30,10\nA,24-01-16 10:30,20\n", "--date-format", "dmy"),
             ("Date,Bid,Ask\n2024-01-02,1,10\n2024-01-03,2,20\n", "--price-column", "ask"),
             ("Date,Close,Close\n2024-01-02,1,10\n2024-01-03,2,20\n", "--price-column", "3"),
             ("A,2024-01-02,1,10\nA,2024-01-03,2,20\n", "--price-column", "4"),
@@ -108,6 +110,27 @@ class Values(FileCase):
         self.read("A,02/01/2024,1\n" * 20_000 + "A,13/01/2024,1\nA,01/14/2024,1\n", code=1)
         self.assertIn("line 20002 is invalid", self.stderr)
         self.assertEqual(self.records("timestamp")[:-1], [1704153600000] * 20_000)
+
+    def test_one_row_does_not_rescale_the_others(self):
+        for odd in ('A,2024-01-02,"1,5"\n', "A,2024-01-02,1.234.567\n"):
+            usual = "A,2024-01-02,1.234\n"
+            for text in (usual + odd, odd + usual, usual + "A,2024-01-02,1\n" * 20_000 + odd):
+                self.read(text, code=2)
+                self.assertIn("--decimal", self.stderr)
+                self.assertEqual(self.records("key"), [])
+            self.assertEqual(self.read(usual + odd, "--decimal", "point", code=1), [("A", "1.234", 1)])
+
+    def test_twelve_digit_dates(self):
+        self.read("A,202401151030,1\nA,202413151030,1\n", code=1)
+        self.assertEqual(self.records("timestamp"), [1705314600000])
+        self.read("A,946684800000,1\nA,200001100000,1\n")
+        self.assertEqual(self.records("timestamp"), [946684800000, 200001100000])
+
+    def test_an_unknown_date_format_is_reported_once(self):
+        for header in ("", "symbol,date,price\n"):
+            self.read(header + "A,2024_002,1\n" * 30, code=1)
+            self.assertEqual(self.stderr.count("--date-format"), 1, self.stderr)
+            self.assertIn("30 bad lines", self.stderr)
 
     def test_dates_before_1970_count(self):
         self.assertEqual(self.read(CLEAN.replace("2024-01-02", "1871-01-02")), RESULT)

@@ -1,0 +1,51 @@
+"""A lost segment revives neither aborted records nor deleted keys."""
+
+import json
+import shutil
+from pathlib import Path
+
+from storage_test import StorageCase
+from support import DATA
+
+# The committed and non-transactional offsets of each segment, from Kafka's txn-segments-0.dump.txt.
+VISIBLE = {0: [1, 2, 3], 5: [7, 9, 10], 11: [11, 15], 18: [18, 19, 20], 24: [24]}
+
+
+class LostSegments(StorageCase):
+    def assert_committed(self, offsets):
+        options = ("--isolation-level", "read_committed", "-o", "json")
+        for output in (self.weir("consume", "t", *options), self.replay("-o", "json")):
+            self.assertEqual([json.loads(line)["offset"] for line in output.splitlines()], offsets)
+
+    def test_records_stay_aborted_when_their_marker_is_lost(self):
+        self.create("t", "retention.ms=-1")
+        self.partition.mkdir(exist_ok=True)
+        for path in Path(DATA, "log/dump/txn-segments-0").glob("0*"):
+            shutil.copy(path, self.partition)
+        self.weir("log", "recover")
+        self.produce([26])
+        shutil.copytree(self.data, self.backup)
+        segments = VISIBLE | {24: [24, 26]}
+        for lost in ([11], [5, 11], [24]):
+            with self.subTest(lost):
+                self.reset()
+                for base in lost:
+                    self.segment(base).unlink()
+                left = [offset for base in segments if base not in lost for offset in segments[base]]
+                self.weir("log", "recover", "--accept-loss")
+                self.assert_committed(left)
+                self.assertIn(b"nothing to recover", self.weir("log", "recover"))
+                self.segment(lost[0], "txnindex").unlink()
+                self.weir("log", "recover")
+                self.assert_committed(left)
+
+    def test_tombstones_are_kept_while_the_first_segment_is_lost(self):
+        self.create("t", "cleanup.policy=compact", "delete.retention.ms=0", "segment.bytes=100")
+        for record in (b"a=1", b"a=-", b"b=2", b"c=3"):
+            self.weir("produce", "t", "--key-separator", "=", "--null-marker", "-", stdin=record)
+        self.segment(0).rename(self.backup)
+        for _ in range(2):
+            self.assert_fails(6, "offsets 0 to 0", arguments=("topic", "compact", "t"))
+        self.backup.rename(self.segment(0))
+        records = map(json.loads, self.weir("consume", "t", "-o", "json").splitlines())
+        self.assertEqual({one["key"]: one["value"] for one in records}, {"a": None, "b": "2", "c": "3"})
