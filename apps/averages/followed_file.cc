@@ -150,7 +150,10 @@ Result<bool> FollowedFile::should_wait_for(const Handle& replacement) {
     stalled_waits_ = has_changed ? 0 : stalled_waits_ + 1;
     return stalled_waits_ < kStalledWaitsMax;
   }
-  return (waits_ == 0 || has_changed) && waits_++ < kReplacementWaitsMax;
+  if (waits_ > 0 && !has_changed) {
+    return false;
+  }
+  return waits_++ < kReplacementWaitsMax;
 }
 
 // The open file has nothing new. Decides what the file that now has the name means.

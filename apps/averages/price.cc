@@ -66,10 +66,13 @@ Result<std::int64_t> parse_exponent(std::string_view text, std::string_view expo
 }
 
 Result<Digits> parse_digits(std::string_view text) {
+  if (text.empty()) {
+    return no_price(text, "is empty");
+  }
   Digits result;
   const char* at = text.data();
   const char* const end = at + text.size();
-  if (at != end && (*at == '-' || *at == '+')) {
+  if (text.find_first_of("+-") == 0) {
     result.negative = *at++ == '-';
   }
   bool any = false;
@@ -84,7 +87,7 @@ Result<Digits> parse_digits(std::string_view text) {
       break;
     }
     any = true;
-    result.decimals += behind_point ? 1 : 0;
+    result.decimals += static_cast<int>(behind_point);
     if (*at != '0') {
       result.take(*at - '0', result.count == 0 ? 0 : zeros);
       zeros = 0;
@@ -100,7 +103,7 @@ Result<Digits> parse_digits(std::string_view text) {
     at = end;
   }
   if (!any || at != end) {
-    return no_price(text, text.empty() ? "is empty" : "is not a decimal number");
+    return no_price(text, "is not a decimal number");
   }
   return result;
 }

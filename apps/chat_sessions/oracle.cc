@@ -56,7 +56,7 @@ class Judge {
         expected = apply(trip, session, number, number == answered);
       }
       if (number != answered || expected != text) {
-        violation(fmt::format("answer {} is \"{}\" instead of \"{}\"", answered, text, expected));
+        violation(fmt::format(R"(answer {} is "{}" instead of "{}")", answered, text, expected));
         return;
       }
       ++verdict_.answers;

@@ -64,8 +64,12 @@ class Talk {
     signals_ = processor_->signals();
     server_.reset();
     processor_.reset();
-    WEIR_TRY(worked);
-    WEIR_TRY(closed);
+    if (!worked.ok()) {
+      return worked.error();
+    }
+    if (!closed.ok()) {
+      return closed.error();
+    }
     WEIR_TRY(sent());
     WEIR_TRY_ASSIGN(
         verdict_,

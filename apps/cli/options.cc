@@ -78,6 +78,7 @@ std::string unknown_command_message(CLI::App& app, int argc, char** argv) {
       return {};
     }
     std::vector<std::string> names;
+    names.reserve(commands.size());
     for (const CLI::App* command : commands) {
       names.push_back(command->get_name());
     }

@@ -141,8 +141,12 @@ class Run {
     if (!stopped.ok() && stopped.error().code() == Errc::kTimedOut) {
       in_time_ = false;
     }
-    WEIR_TRY(worked);
-    WEIR_TRY(stopped);
+    if (!worked.ok()) {
+      return worked.error();
+    }
+    if (!stopped.ok()) {
+      return stopped.error();
+    }
     WEIR_TRY(view_->load());
     if (stdout_is_terminal()) {
       show_picture({});

@@ -68,6 +68,7 @@ void mask_unicode(std::string& text) {
     if (size > 4) {
       continue;
     }
+    // NOLINTNEXTLINE(bugprone-signed-char-misuse): a decoded code point is never negative
     const auto character = static_cast<wint_t>(wide);
     const bool separates = extends_word(character)
                                ? at == 0 || text[at - 1] == 0

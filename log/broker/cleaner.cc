@@ -39,15 +39,14 @@ std::int64_t passed(Timestamp since, Timestamp now) {
 }  // namespace
 
 Cleaner::Cleaner(FileSystem& files, const Clock& clock, std::string horizons_path,
-                 CleanerOptions options, std::map<PartitionKey, Offset> clean_ends,
-                 TombstoneHorizons horizons, Host host)
+                 CleanerOptions options, Saved saved, Host host)
     : files_(files),
       clock_(clock),
       horizons_path_(std::move(horizons_path)),
       options_(options),
       host_(std::move(host)),
-      clean_ends_(std::move(clean_ends)),
-      horizons_(std::move(horizons)) {}
+      clean_ends_(std::move(saved.clean_ends)),
+      horizons_(std::move(saved.horizons)) {}
 
 // --- Steps
 

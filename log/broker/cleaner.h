@@ -60,9 +60,13 @@ class Cleaner {
     // Held during a step of a pass: the scrub's steps keep out.
     Mutex& maintenance;
   };
-  // `clean_ends`, `horizons`: what the last process knew.
+  // The progress that the previous process saved.
+  struct Saved {
+    std::map<PartitionKey, Offset> clean_ends;
+    TombstoneHorizons horizons;
+  };
   Cleaner(FileSystem& files, const Clock& clock, std::string horizons_path, CleanerOptions options,
-          std::map<PartitionKey, Offset> clean_ends, TombstoneHorizons horizons, Host host);
+          Saved saved, Host host);
 
   // Does a little. Returns how long to wait before the next step.
   Duration step() WEIR_EXCLUDES(step_mutex_, mutex_);

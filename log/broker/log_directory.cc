@@ -543,7 +543,9 @@ Status LogDirectory::close_all() {
   if (options_.read_only) {
     return first;
   }
-  WEIR_TRY(first);
+  if (!first.ok()) {
+    return first.error();
+  }
   if (mode == FlushMode::kByDisk) {
     WEIR_TRY(files_.sync_disk(layout_.log));
     for (const auto& partition : partitions) {

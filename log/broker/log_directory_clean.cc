@@ -12,8 +12,8 @@ namespace weir::log {
 
 void LogDirectory::open_cleaner() {
   cleaner_ = std::make_unique<Cleaner>(
-      files_, *options_.clock, layout_.tombstone_horizons, options_.cleaner, read_clean_ends(),
-      read_horizons(),
+      files_, *options_.clock, layout_.tombstone_horizons, options_.cleaner,
+      Cleaner::Saved{read_clean_ends(), read_horizons()},
       Cleaner::Host{
           [this] { return cleanup_targets(); },
           [this](const TopicPartition& name) { return partition_to_clean(name); },

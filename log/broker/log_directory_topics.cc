@@ -242,7 +242,9 @@ Result<std::vector<std::string>> LogDirectory::set_folders_aside(const TopicDesc
   if (!aside.empty()) {
     WEIR_TRY(files_.sync_directory(layout_.log));
   }
-  WEIR_TRY(first);
+  if (!first.ok()) {
+    return first.error();
+  }
   folders_remain_ = did_remain;
   return aside;
 }

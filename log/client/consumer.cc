@@ -237,7 +237,9 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
     if (!batches.empty()) {
       return ConsumerRecords(std::move(batches));
     }
-    WEIR_TRY(failure);
+    if (!failure.ok()) {
+      return failure.error();
+    }
     if (left <= Duration::zero() && (!moved || std::exchange(retried, true))) {
       return ConsumerRecords();
     }
@@ -301,7 +303,9 @@ Result<bool> Consumer::fetch(Duration timeout) {
       failure = std::move(recovered);
     }
   }
-  WEIR_TRY(failure);
+  if (!failure.ok()) {
+    return failure.error();
+  }
   return moved;
 }
 

@@ -107,6 +107,21 @@ const std::array kProperties{
       .doc = "A member that does not poll within this time loses its partitions."},
 };
 
+void check_assignors(const std::string& list, std::vector<std::string>& problems) {
+  const std::vector<std::string> names = split_list(list);
+  if (names.empty()) {
+    problems.emplace_back("partition.assignment.strategy is empty; use cooperative-sticky");
+  }
+  for (const std::string& name : names) {
+    if (!parse_assignment_strategy(name)) {
+      problems.push_back(
+          fmt::format("partition.assignment.strategy={}: unknown; use range, roundrobin or "
+                      "cooperative-sticky",
+                      name));
+    }
+  }
+}
+
 }  // namespace
 
 Result<ConsumerOptions> ConsumerOptions::parse(const std::map<std::string, std::string>& settings) {
@@ -119,18 +134,7 @@ Result<ConsumerOptions> ConsumerOptions::parse(const std::map<std::string, std::
   const Result<ConsumerSettings> read =
       parse_settings<ConsumerSettings>("consumer", kProperties, settings);
   if (read.ok()) {
-    const std::vector<std::string> names = split_list(read->assignors);
-    if (names.empty()) {
-      problems.emplace_back("partition.assignment.strategy is empty; use cooperative-sticky");
-    }
-    for (const std::string& name : names) {
-      if (!parse_assignment_strategy(name)) {
-        problems.push_back(
-            fmt::format("partition.assignment.strategy={}: unknown; use range, roundrobin or "
-                        "cooperative-sticky",
-                        name));
-      }
-    }
+    check_assignors(read->assignors, problems);
   }
   if (!read.ok()) {
     problems.insert(problems.begin(), read.error().message());

@@ -42,7 +42,7 @@ CompactionPass::~CompactionPass() {
 }
 
 const CompactionCounts& CompactionPass::counts() const {
-  static const CompactionCounts kNothing;
+  static constexpr CompactionCounts kNothing;
   return cleaner_ ? cleaner_->counts() : kNothing;
 }
 
@@ -195,6 +195,7 @@ Status CompactionPass::begin_cleaning() {
     segments_.pop_back();
   }
   std::vector<SegmentFacts> facts;
+  facts.reserve(segments_.size());
   for (const std::shared_ptr<Segment>& segment : segments_) {
     facts.push_back({segment->base_offset(), segment->next_offset(), segment->size_bytes()});
   }

@@ -128,7 +128,7 @@ class GroupCoordinator {
                   GroupEffects& out);
   void update_member(ClassicMember& member, const JoinGroupRequest& request, RequestToken token,
                      GroupEffects& out);
-  void replace_static(ClassicGroup& group, const std::string& old_id, const std::string& new_id,
+  void replace_static(ClassicGroup& group, const std::string& new_id,
                       const JoinGroupRequest& request, RequestToken token, GroupTime now,
                       GroupEffects& out);
   static bool same_demand(const ClassicGroup& group, const ClassicMember& before,

@@ -111,8 +111,8 @@ void GroupCoordinator::join_new(ClassicGroup& group, const JoinGroupRequest& req
                                 RequestToken token, GroupTime now, GroupEffects& out) {
   const std::string member_id = make_member_id(group, request);
   if (request.instance_id) {
-    if (const std::string* known = group.static_member(*request.instance_id)) {
-      replace_static(group, std::string(*known), member_id, request, token, now, out);
+    if (group.static_member(*request.instance_id) != nullptr) {
+      replace_static(group, member_id, request, token, now, out);
     } else {
       add_member(group, member_id, request, token, now, out);
     }
@@ -238,9 +238,10 @@ bool GroupCoordinator::same_demand(const ClassicGroup& group, const ClassicMembe
   return old_topics->topics == new_topics->topics;
 }
 
-void GroupCoordinator::replace_static(ClassicGroup& group, const std::string& old_id,
-                                      const std::string& new_id, const JoinGroupRequest& request,
-                                      RequestToken token, GroupTime now, GroupEffects& out) {
+void GroupCoordinator::replace_static(ClassicGroup& group, const std::string& new_id,
+                                      const JoinGroupRequest& request, RequestToken token,
+                                      GroupTime now, GroupEffects& out) {
+  const std::string old_id(*group.static_member(*request.instance_id));  // rename() changes it
   const std::string old_leader = group.leader.value_or("");
   ClassicMember& member = *group.find(old_id);
   if (member.join) {

@@ -77,6 +77,16 @@ bool is_decided(TransactionStatus status) {
   return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
 }
 
+std::string invalid_state_message(const EndTransaction& request, const TransactionValue& value) {
+  return fmt::format(
+      "transactional id {} cannot {} in {} (producer {} epoch {}): {}", request.transactional_id,
+      request.commit ? "commit" : "abort", transaction_status_name(value.status),
+      request.producer.id.value(), request.producer.epoch.value(),
+      value.status == TransactionStatus::kEmpty
+          ? "nothing was written in a transaction"
+          : "the transaction has already ended, for example by timeout; begin a new one");
+}
+
 }  // namespace
 
 // --- InitProducerId
@@ -322,6 +332,8 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge_state(const EndTra
                                                                     bool is_retry) const {
   const TransactionValue& value = entry.value;
   const bool raises_epoch = request.client_version >= 2;
+  const Verdict::Kind when_exhausted =
+      request.new_producer_id ? Verdict::Kind::kPrepare : Verdict::Kind::kNeedsProducerId;
   const auto prepare = [&](bool is_empty) {
     if (!raises_epoch || !is_exhausted(value.producer_epoch)) {
       return Verdict{Verdict::Kind::kPrepare, {TransactionCode::kNone, {}}, is_empty};
@@ -334,22 +346,12 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge_state(const EndTra
                "transactional id {}: the epochs of producer {} are exhausted; open a new producer",
                request.transactional_id, value.producer_id.value())}};
     }
-    return Verdict{
-        request.new_producer_id ? Verdict::Kind::kPrepare : Verdict::Kind::kNeedsProducerId,
-        {TransactionCode::kNone, {}},
-        is_empty};
+    return Verdict{when_exhausted, {TransactionCode::kNone, {}}, is_empty};
   };
-  const Verdict invalid{
-      Verdict::Kind::kRefused,
-      {TransactionCode::kInvalidTxnState,
-       fmt::format(
-           "transactional id {} cannot {} in {} (producer {} epoch {}): {}",
-           request.transactional_id, request.commit ? "commit" : "abort",
-           transaction_status_name(value.status), request.producer.id.value(),
-           request.producer.epoch.value(),
-           value.status == TransactionStatus::kEmpty
-               ? "nothing was written in a transaction"
-               : "the transaction has already ended, for example by timeout; begin a new one")}};
+  Verdict invalid{Verdict::Kind::kRefused,
+                  {TransactionCode::kInvalidTxnState, invalid_state_message(request, value)}};
+  Verdict repeated =
+      is_commit(value.status) == request.commit ? Verdict{Verdict::Kind::kDone} : invalid;
   switch (value.status) {
     case TransactionStatus::kOngoing:
       return prepare(false);
@@ -365,7 +367,7 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge_state(const EndTra
     case TransactionStatus::kCompleteCommit:
     case TransactionStatus::kCompleteAbort:
       if (is_retry || !raises_epoch) {
-        return is_commit(value.status) == request.commit ? Verdict{Verdict::Kind::kDone} : invalid;
+        return repeated;
       }
       return request.commit ? invalid : prepare(true);
     case TransactionStatus::kDead:

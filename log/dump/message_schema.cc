@@ -68,7 +68,9 @@ class MessageReader {
         return false;
       case FieldKind::kString:
       case FieldKind::kBytes:
-        return field.rules.nullable ? value.is_null() : value == "";
+        return field.rules.nullable
+                   ? value.is_null()
+                   : value.is_string() && value.get_ref<const std::string&>().empty();
       case FieldKind::kUuid:
         return value == Uuid().to_string();
       default:

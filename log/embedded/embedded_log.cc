@@ -109,7 +109,7 @@ void EmbeddedLog::State::schedule_groups(Duration wait) {
 
 // An application's state stays in its changelogs. Without its offsets it would count everything
 // again, on top of that. A group whose name begins an application's is taken for one.
-Result<std::size_t> EmbeddedLog::State::expire_offsets() {
+Result<std::size_t> EmbeddedLog::State::expire_offsets() const {
   constexpr std::string_view kSuffix = "-changelog";
   const std::vector<TopicDescription> topics = directory->list_topics();
   return directory->groups().expire_offsets([&](const std::string& group) {

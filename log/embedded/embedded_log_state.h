@@ -73,7 +73,7 @@ struct EmbeddedLog::State {
   void schedule_cleaner(Duration wait);
   void schedule_groups(Duration wait);
   void schedule_expiry();
-  Result<std::size_t> expire_offsets();
+  Result<std::size_t> expire_offsets() const;
   void stop_background();
 };
 

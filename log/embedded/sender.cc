@@ -297,6 +297,7 @@ Status Sender::Impl::close(Duration timeout) {
 Sender::Sender(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Sender::~Sender() = default;
 
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public API
 Result<std::unique_ptr<Sender>> Sender::open(EmbeddedLog& log, SenderOptions options) {
   WEIR_TRY(check_options(options));
   WEIR_TRY_ASSIGN(std::unique_ptr<Producer> producer, Producer::open(log, options.producer));

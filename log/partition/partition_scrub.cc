@@ -68,19 +68,21 @@ PartitionScrub::Progress PartitionScrub::step(std::uint64_t bytes) {
 // Takes the next segment with durable bytes.
 bool PartitionScrub::begin() {
   const Offset durable = partition_->recovery_point();
-  for (const std::shared_ptr<Segment>& segment : partition_->segments()) {
-    if (segment->base_offset() < next_ || segment->base_offset() >= durable) {
-      continue;
-    }
-    next_ = segment->base_offset().next();
-    segment_ = segment;
-    if (Status begun = begin_segment(segment);
-        !begun.ok() && begun.error().code() != Errc::kNotFound) {  // DeleteRecords took it away
-      leave_out(begun.error());
-    }
-    return true;
+  const std::vector<std::shared_ptr<Segment>> segments = partition_->segments();
+  const auto found = std::ranges::find_if(segments, [&](const auto& one) {
+    return one->base_offset() >= next_ && one->base_offset() < durable;
+  });
+  if (found == segments.end()) {
+    return false;
   }
-  return false;
+  const std::shared_ptr<Segment>& segment = *found;
+  next_ = segment->base_offset().next();
+  segment_ = segment;
+  if (Status begun = begin_segment(segment);
+      !begun.ok() && begun.error().code() != Errc::kNotFound) {  // DeleteRecords took it away
+    leave_out(begun.error());
+  }
+  return true;
 }
 
 Status PartitionScrub::begin_segment(const std::shared_ptr<Segment>& segment) {

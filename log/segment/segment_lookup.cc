@@ -50,6 +50,36 @@ Result<std::optional<BatchFault>> lookup_fault(BatchScanner& scanner,
       (*header)->base_offset < target ? BatchCheck::kExtent : BatchCheck::kHeader);
 }
 
+// The offset at which a walk from `entry` starts; nullopt if the batch there contradicts the entry.
+Result<std::optional<Offset>> first_offset_at(BatchScanner& scanner,
+                                              std::optional<OffsetIndex::Entry> entry,
+                                              Offset base) {
+  if (!entry) {
+    return std::optional(base);
+  }
+  Result<std::optional<BatchHeader>> named = scanner.peek();
+  if (!named.ok() && named.error().code() != Errc::kCorrupt) {
+    return std::move(named).error();
+  }
+  if (!named.ok() || !*named || (*named)->last_offset() != entry->last_offset) {
+    return std::optional<Offset>();
+  }
+  return std::optional((*named)->base_offset);
+}
+
+// Moves past damage and returns the base offset of the next batch, if there is one.
+Result<std::optional<Offset>> seek_to_intact_batch(BatchScanner& scanner, Offset from, Offset end) {
+  WEIR_TRY_ASSIGN(const std::optional<std::uint64_t> next,
+                  scanner.find_next(scanner.position() + 1, from, end));
+  if (!next) {
+    return std::optional<Offset>();
+  }
+  scanner.seek(*next);
+  WEIR_TRY_ASSIGN(const std::optional<BatchHeader> whole, scanner.peek());
+  WEIR_ASSERT(whole.has_value());
+  return std::optional(whole->base_offset);
+}
+
 }  // namespace
 
 Result<Segment::View> Segment::view() {
@@ -176,18 +206,12 @@ Result<std::optional<OffsetIndex::Entry>> Segment::index_entry(Offset target) {
 // target is stepped over.
 Result<Segment::Located> Segment::walk_to(const View& view, std::optional<OffsetIndex::Entry> entry,
                                           Offset target) {
-  BatchScanner scanner(*view.file, entry ? entry->position : 0, view.size_bytes);
-  Offset expected = base_;
-  if (entry) {
-    Result<std::optional<BatchHeader>> named = scanner.peek();
-    if (!named.ok() && named.error().code() != Errc::kCorrupt) {
-      return std::move(named).error();
-    }
-    if (!named.ok() || !*named || (*named)->last_offset() != entry->last_offset) {
-      return Located{std::nullopt, {}, true};
-    }
-    expected = (*named)->base_offset;
+  BatchScanner scanner(*view.file, entry.value_or(OffsetIndex::Entry{}).position, view.size_bytes);
+  WEIR_TRY_ASSIGN(const std::optional<Offset> first, first_offset_at(scanner, entry, base_));
+  if (!first) {
+    return Located{std::nullopt, {}, true};
   }
+  Offset expected = *first;
   while (true) {
     if (const Damage* const known = view.damage_at(scanner.position())) {
       if (target < known->to) {
@@ -205,18 +229,11 @@ Result<Segment::Located> Segment::walk_to(const View& view, std::optional<Offset
       if (learned) {
         return Located{.look_again = true};
       }
-      WEIR_TRY_ASSIGN(const std::optional<std::uint64_t> next,
-                      scanner.find_next(scanner.position() + 1, expected, view.end_offset));
       const std::uint64_t bad = scanner.position();
-      const std::string& what = fault->what;
-      if (!next) {
-        return damaged(bad, expected, std::nullopt, what);
-      }
-      scanner.seek(*next);
-      WEIR_TRY_ASSIGN(const std::optional<BatchHeader> whole, scanner.peek());
-      WEIR_ASSERT(whole.has_value());
-      if (target < whole->base_offset) {
-        return damaged(bad, expected, whole->base_offset, what);
+      WEIR_TRY_ASSIGN(const std::optional<Offset> next,
+                      seek_to_intact_batch(scanner, expected, view.end_offset));
+      if (!next || target < *next) {
+        return damaged(bad, expected, next, fault->what);
       }
       continue;
     }

@@ -149,6 +149,7 @@ Result<std::vector<DirectoryEntry>> ReadOnlyFiles::with_swaps_done(
     }
   }
   std::vector<DirectoryEntry> result;
+  result.reserve(shown.size());
   for (auto& [name, entry] : shown) {
     result.push_back(std::move(entry));
   }

@@ -374,9 +374,9 @@ class Overlay final : public Backend {
 Result<std::unique_ptr<Backend>> read_topics_from(StoredLog& stored,
                                                   std::vector<std::string> topics, Backend& own) {
   BorrowedTopics borrowed;
-  for (const std::string& name : topics) {
+  for (std::string& name : topics) {
     WEIR_TRY_ASSIGN(const TopicDescription topic, stored.admin().describe_topic(name));
-    borrowed[name] = {stand_in_name(topic), topic.partitions};
+    borrowed[std::move(name)] = {stand_in_name(topic), topic.partitions};
   }
   return std::unique_ptr<Backend>(std::make_unique<Overlay>(std::move(borrowed), stored, own));
 }

@@ -18,7 +18,7 @@ class LostSegments(StorageCase):
             self.assertEqual([json.loads(line)["offset"] for line in output.splitlines()], offsets)
 
     def test_records_stay_aborted_when_their_marker_is_lost(self):
-        self.create("t", "retention.ms=-1")
+        self.create("t", "retention.ms=-1", f"segment.ms={2**60}")
         self.partition.mkdir(exist_ok=True)
         for path in Path(DATA, "log/dump/txn-segments-0").glob("0*"):
             shutil.copy(path, self.partition)

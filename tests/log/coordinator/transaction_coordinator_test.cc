@@ -214,7 +214,7 @@ TEST(TransactionCoordinator, OneTransitionAtATime) {
         world.end("tx", pair_of(0, 0), true)}) {
     EXPECT_EQ(answer.code, Code::kConcurrentTransactions) << answer.message;
     EXPECT_TRUE(is_retriable(answer.status().error().code()));
-    EXPECT_THAT(answer.message, HasSubstr("tx is in PrepareCommit"));
+    EXPECT_THAT(answer.message, HasSubstr("tx is still in state PrepareCommit"));
   }
   EXPECT_EQ(world.end("tx", pair_of(0, 0), false).code, Code::kInvalidTxnState);
 }
