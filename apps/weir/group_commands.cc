@@ -45,23 +45,15 @@ std::string metadata_text(const std::string& text) {
 
 }  // namespace
 
-Result<std::vector<GroupLag>> group_lags(Admin& admin, const std::string& group) {
+Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& group) {
+  Admin& admin = backend.admin();
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets, admin.group_offsets(group));
   std::vector<GroupLag> lags;
   for (const auto& [partition, committed] : offsets) {
     WEIR_TRY_ASSIGN(const PartitionOffsets at, admin.offsets(partition));
-    lags.push_back(
-        {partition, committed, at.high_watermark,
-         std::max<std::int64_t>(0, at.high_watermark.value() - committed.offset.value())});
-  }
-  return lags;
-}
-
-Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& group) {
-  WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(backend.admin(), group));
-  for (GroupLag& one : lags) {
-    WEIR_TRY_ASSIGN(one.lag,
-                    log::lag_between(backend, one.partition, one.committed.offset, one.end));
+    WEIR_TRY_ASSIGN(const std::int64_t lag,
+                    log::lag_between(backend, partition, committed.offset, at.high_watermark));
+    lags.push_back({partition, committed, at.high_watermark, lag});
   }
   return lags;
 }
@@ -88,7 +80,7 @@ std::string group_lag_json(const std::string& group, const GroupLag& one) {
 
 Status check_group_may_move(log::EmbeddedLog& log, const std::string& group) {
   const ApplicationFolder folder{log.state_directory(), group};
-  Result<ApplicationPlan> plan = read_application_plan(posix_file_system(), folder);
+  Result<ApplicationPlan> plan = read_application_plan(log, posix_file_system(), folder);
   if (!plan.ok()) {
     return plan.error().code() == Errc::kNotFound ? Status() : plan.status();
   }

@@ -18,8 +18,6 @@ struct GroupLag {
   std::int64_t lag = 0;
 };
 
-// Lag as the plain difference of the offsets.
-Result<std::vector<GroupLag>> group_lags(Admin& admin, const std::string& group);
 // Lag as log::lag_between() defines it: 0 when nothing is left to read.
 Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& group);
 // As text: GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG METADATA.

@@ -15,14 +15,15 @@ namespace {
 
 // One line for each application that depends on the topic. An unreadable plan must not prevent a
 // deletion, so it is skipped.
-std::string dependency_warnings(const std::string& state_dir, const std::string& topic) {
+std::string dependency_warnings(log::EmbeddedLog& log, const std::string& topic) {
+  const std::string& state_dir = log.state_directory();
   std::string warnings;
-  const auto applications = list_applications(posix_file_system(), state_dir);
+  const auto applications = list_applications(log, posix_file_system(), state_dir);
   if (!applications.ok()) {
     return warnings;
   }
   for (const std::string& id : *applications) {
-    const auto plan = read_application_plan(posix_file_system(), {state_dir, id});
+    const auto plan = read_application_plan(log, posix_file_system(), {state_dir, id});
     if (!plan.ok()) {
       continue;
     }
@@ -46,7 +47,7 @@ bool was_typed_at_terminal() {
 
 // Runs before the directory is locked, so that an unanswered prompt blocks no other program.
 Status confirm_deletion(log::EmbeddedLog& log, const std::string& topic) {
-  const std::string warnings = dependency_warnings(log.state_directory(), topic);
+  const std::string warnings = dependency_warnings(log, topic);
   if (warnings.empty() || !log.admin().describe_topic(topic).ok()) {
     return {};
   }
@@ -78,7 +79,7 @@ int topic_delete(const CommonOptions& common, const TopicDeleteOptions& options)
       return deleted.error();
     }
     if (deleted.ok() && !asks && !common.quiet) {
-      say_text(dependency_warnings(log.state_directory(), options.name));
+      say_text(dependency_warnings(log, options.name));
     }
     Output out;
     if (common.format == Format::kJson) {

@@ -141,6 +141,20 @@ Result<std::vector<std::string>> list_applications(FileSystem& files,
   return ids;
 }
 
+Result<std::vector<std::string>> list_applications(Backend& log, FileSystem& files,
+                                                   const std::string& state_dir) {
+  internal::PlanRegistry registry(log);
+  WEIR_TRY(registry.load());
+  WEIR_TRY_ASSIGN(std::vector<std::string> ids, list_applications(files, state_dir));
+  for (const std::string& id : registry.application_ids()) {
+    if (std::ranges::count(ids, id) == 0) {
+      ids.push_back(id);
+    }
+  }
+  std::ranges::sort(ids);
+  return ids;
+}
+
 Result<ApplicationPlan> read_application_plan(FileSystem& files, const ApplicationFolder& folder) {
   WEIR_TRY_ASSIGN(auto plan, internal::read_plan_file(files, path_of(folder)));
   if (folder.application_id.empty() || !plan) {

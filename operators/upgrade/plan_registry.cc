@@ -54,6 +54,16 @@ Status PlanRegistry::put(const std::string& key, const std::optional<std::string
   return {};
 }
 
+std::vector<std::string> PlanRegistry::application_ids() const {
+  std::vector<std::string> ids;
+  for (const auto& [key, value] : entries_) {
+    if (key.starts_with("plan/")) {
+      ids.push_back(key.substr(key.find('/') + 1));
+    }
+  }
+  return ids;
+}
+
 Result<std::optional<RecordedPlan>> PlanRegistry::plan(const std::string& application_id) const {
   const auto found = entries_.find("plan/" + application_id);
   if (found == entries_.end()) {

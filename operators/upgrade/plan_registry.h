@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::internal {
 
@@ -23,6 +24,7 @@ class PlanRegistry {
   // Reads the topic. Call it before anything else.
   Status load();
 
+  std::vector<std::string> application_ids() const;
   // Errors: kCorrupt, kUnsupported.
   Result<std::optional<RecordedPlan>> plan(const std::string& application_id) const;
   Status put_plan(const RecordedPlan& plan);

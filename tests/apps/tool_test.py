@@ -414,12 +414,13 @@ class Damaged(ToolCase):
         path = os.path.join(self.data, "state", "words", "plan.binpb")
         with open(path, "wb") as file:
             file.write(b"\xff\xff\xff\xff")
-        self.assert_fails(6, "CORRUPT_MESSAGE", path,
-                          arguments=("group", "reset", "words", "--topic", "lines", "--to-earliest"))
+        self.assert_fails(6, "CORRUPT_MESSAGE", path, arguments=("app", "list"))
         listed = self.weir("app", "list", code=6).decode()
         self.assertRegex(listed, r"other +stopped +2 +lines +counts")
         self.assertRegex(listed, r"words +damaged")
-        # These two use the copy of the plan in the log.
+        # These use the copy of the plan in the log.
+        self.assert_fails(2, "weir app reset words",
+                          arguments=("group", "reset", "words", "--topic", "lines", "--to-earliest"))
         self.assertIn(b"words-counts-changelog", self.weir("app", "describe", "words"))
         self.weir("app", "reset", "words", "--execute")
         self.weir("app", "list")

@@ -36,6 +36,14 @@ class Upgrade(support.Case):
         value = json.loads(self.weir("state", "get", "averages", "means", "A", "-o", "json"))["value"]
         self.assertEqual(value, {"hex": f"01{10 * 10**18:048x}{1:016x}", "decoded": json.loads(mean)})
 
+    def test_an_application_is_protected_without_its_state_directory(self):
+        self.averages(10)
+        shutil.rmtree(os.path.join(self.data, "state"))
+        self.weir("group", "delete", "averages", code=2)
+        self.assertIn("weir app reset averages", self.stderr)
+        self.weir("topic", "delete", "quotes")
+        self.assertEqual(self.stderr.count("application averages uses quotes as its input"), 1)
+
     def test_the_proposed_reset_works_without_a_state_directory(self):
         self.word_count("--text", "-", "--application-id", "app", stdin=b"a b a\n")
         shutil.rmtree(os.path.join(self.data, "state"))

@@ -68,6 +68,9 @@ struct ApplicationFolder {
 // Ids of the applications that recorded themselves below `state_dir`, by name; empty when there is
 // no such folder. Errors: kIo.
 Result<std::vector<std::string>> list_applications(FileSystem& files, const std::string& state_dir);
+// The same, including applications whose plan is only in the log.
+Result<std::vector<std::string>> list_applications(Backend& log, FileSystem& files,
+                                                   const std::string& state_dir);
 
 // Errors: kNotFound (names the applications that there are), kCorrupt and kUnsupported (name the
 // file), kIo.
