@@ -53,11 +53,12 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
 
 // Covers topics that the recorded plan does not describe correctly.
 Status check_repartition_sizes(const RecordedPlan& next, const KnownTopics& known,
-                               const Migration& migration) {
+                               const Migration& migration, const RecordedPlan& recorded) {
   for (const RecordedPlan::Repartition& wanted : next.repartitions) {
     const auto found = known.find(wanted.topic);
     if (found != known.end() && found->second.partitions != wanted.partitions &&
-        !migration.dropped_topics.contains(wanted.topic)) {
+        !migration.dropped_topics.contains(wanted.topic) &&
+        !recorded.obsolete_topics.contains(wanted.topic)) {
       return Error(
           Errc::kInvalidConfig,
           fmt::format("repartition topic {0} has {1} partitions, but the topology asks for {2}: "
@@ -208,7 +209,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare() {
                   plan_topics(plan_, options_.application_id, known, options_.internal_durability));
   RecordedPlan next = record_of(topics, known);
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
-  WEIR_TRY(check_repartition_sizes(next, known, migration));
+  WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
   WEIR_TRY(rewind_recreated_inputs(topics, known));
   WEIR_TRY(migrator_.apply(migration, std::move(next)));

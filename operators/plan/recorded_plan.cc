@@ -113,6 +113,11 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
     conversion.set_changelog_topic(changelog);
     conversion.set_to_layout(layout);
   }
+  for (const auto& [changelog, sources] : plan.moves) {
+    File::Move& move = *file.add_moves();
+    move.set_changelog_topic(changelog);
+    move.mutable_to_source_topics()->Assign(sources.begin(), sources.end());
+  }
   return file.SerializeAsString();
 }
 
@@ -159,6 +164,9 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
   plan.obsolete_topics.insert(file.obsolete_topics().begin(), file.obsolete_topics().end());
   for (const File::Conversion& conversion : file.conversions()) {
     plan.conversions[conversion.changelog_topic()] = conversion.to_layout();
+  }
+  for (const File::Move& move : file.moves()) {
+    plan.moves[move.changelog_topic()] = strings(move.to_source_topics());
   }
   return plan;
 }

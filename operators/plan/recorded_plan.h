@@ -62,8 +62,9 @@ struct RecordedPlan {
   std::vector<Lanes> lanes;
   std::vector<Repartition> repartitions;
   // Only during a migration:
-  std::set<std::string> obsolete_topics;           // to be deleted
-  std::map<std::string, std::string> conversions;  // target layout by changelog
+  std::set<std::string> obsolete_topics;                  // to be deleted
+  std::map<std::string, std::string> conversions;         // target layout by changelog
+  std::map<std::string, std::vector<std::string>> moves;  // target source topics by changelog
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   const SourceTopic* find_source(const std::string& name) const;

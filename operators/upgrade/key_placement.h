@@ -19,9 +19,8 @@ struct UnreadInput {
 // A record outside the partition that the default partitioner chooses for its key now.
 Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input);
 
-// For a topic of unknown history: a key that is both in its default partition and in the one it had
-// with fewer partitions. Reads only the first keys of each partition unless one is misplaced.
-// Bounds: follows at most 100,000 misplaced keys.
+// A key that is in two partitions. This does not prove growth: a producer may have put it there.
+// Bounds: reads the first records of each partition once, 16,384 in all but at least 64 of each.
 Result<std::string> find_split_key(Backend& log, const UnreadInput& input);
 
 }  // namespace weir::internal

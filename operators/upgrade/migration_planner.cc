@@ -166,6 +166,7 @@ Status MigrationPlanner::carry_state(Migration::State state) {
       before.sources != after.sources;
   state.redistributes = state.partitions != partitions || (is_rerouted && partitions > 1) ||
                         parts_.registry.is_moving(before.changelog);
+  state.leaves_input = before.sources != after.sources && !direct_inputs(before_, before).empty();
   const bool is_same_data = state.upgrade == nullptr && before.changelog == after.changelog;
   if (is_same_data && partitions == 0) {
     return check_empty_start(after);  // it has been waiting for its input
@@ -286,7 +287,7 @@ Status MigrationPlanner::check_empty_start(const RecordedState& state) {
     if (parts_.registry.has_grown(topic)) {
       WEIR_TRY_ASSIGN(found, find_misplaced_key(parts_.log, unread(topic, state)));
     } else if (is_keyed(state)) {
-      WEIR_TRY_ASSIGN(found, find_split_key(parts_.log, unread(topic, state)));
+      WEIR_TRY(warn_of_split_key(topic, state));
     }
     if (!found.empty()) {
       conflicts_.push_back(
@@ -295,6 +296,18 @@ Status MigrationPlanner::check_empty_start(const RecordedState& state) {
                       state.label(), found, repartition_remedy(inputs), state.name));
       break;
     }
+  }
+  return {};
+}
+
+Status MigrationPlanner::warn_of_split_key(const TopicDescription& topic,
+                                           const RecordedState& state) {
+  WEIR_TRY_ASSIGN(const std::string found, find_split_key(parts_.log, unread(topic, state)));
+  if (!found.empty()) {
+    migration_.warnings.push_back(
+        fmt::format("{}: {}, so it has separate state in each. For one state per key, reset the "
+                    "application and set weir.upgrade.accept=repartition:{}",
+                    state.label(), found, topic.name));
   }
   return {};
 }

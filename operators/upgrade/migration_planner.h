@@ -21,6 +21,7 @@ struct Migration {
     const StateUpgrade* upgrade = nullptr;
     std::int32_t partitions = 0;  // of the changelog afterwards
     bool redistributes = false;
+    bool leaves_input = false;  // its producers no longer decide where its keys are
   };
   std::set<std::string> dropped_topics;
   std::vector<State> states;
@@ -61,6 +62,7 @@ class MigrationPlanner {
   Status carry_state(Migration::State state);
   Status place_state(Migration::State state, std::int32_t partitions);
   Status check_empty_start(const RecordedState& state);
+  Status warn_of_split_key(const TopicDescription& topic, const RecordedState& state);
   Result<std::string> move_obstacle(const Migration::State& state, std::int32_t partitions) const;
   Result<bool> is_only_in_checkpoint(const RecordedState& state) const;
   bool is_keyed(const RecordedState& state) const;

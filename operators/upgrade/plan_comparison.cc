@@ -193,6 +193,13 @@ class PlanComparison {
           "its upgrade to {} was interrupted. Start the program that declares this upgrade",
           begun->second);
     }
+    if (const auto begun = before_.moves.find(state.changelog);
+        begun != before_.moves.end() && begun->second != next.sources) {
+      return fmt::format(
+          "its move to the partitions of {} was interrupted. Start the program that began the "
+          "move, with the same weir.upgrade.accept",
+          fmt::join(begun->second, ", "));
+    }
     if (accepted_.kept.contains(state.name)) {
       return {};
     }

@@ -5,6 +5,8 @@
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -105,17 +107,44 @@ class SessionChangelog {
     return editor.placement_obstacle(partitions_);
   }
 
-  Result<std::string> start_obstacle() const {
-    // Any group's changelog shows how many partitions the input had.
+  // The changelog of any group that reads the input shows how many partitions the input had. Its
+  // name alone is ambiguous, because both groups and topics may contain hyphens.
+  Result<bool> has_smaller_changelog() const {
     WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, log_.admin().list_topics());
     const std::string suffix = name_.substr(options_.group.size());
-    const auto is_smaller = [&](const TopicDescription& topic) {
-      return topic.name.ends_with(suffix) && topic.partitions < input_.topic.partitions;
+    const auto is_input = [this](const PartitionOffset& commit) {
+      return commit.first.topic == input_.topic.name;
     };
-    if (registry_.has_grown(input_.topic) || std::ranges::any_of(topics, is_smaller)) {
+    for (const TopicDescription& topic : topics) {
+      if (topic.name == suffix || !topic.name.ends_with(suffix) ||
+          topic.partitions >= input_.topic.partitions) {
+        continue;
+      }
+      const std::string group = topic.name.substr(0, topic.name.size() - suffix.size());
+      WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits,
+                      log_.admin().group_offsets(group));
+      if (std::ranges::any_of(commits, is_input)) {
+        return true;
+      }
+    }
+    return false;
+  }
+
+  Result<std::string> start_obstacle() const {
+    WEIR_TRY_ASSIGN(const bool was_smaller, has_smaller_changelog());
+    if (was_smaller || registry_.has_grown(input_.topic)) {
       return find_misplaced_key(log_, input_);
     }
-    return options_.extractor ? Result<std::string>(std::string()) : find_split_key(log_, input_);
+    if (!options_.extractor && !is_accepted_) {
+      WEIR_TRY_ASSIGN(const std::string found, find_split_key(log_, input_));
+      if (!found.empty()) {
+        WEIR_WARN(
+            "{}, so its session has separate state in each. For one state per session, write each "
+            "key to one partition group={}",
+            found, options_.group);
+      }
+    }
+    return std::string();
   }
 
   Backend& log_;

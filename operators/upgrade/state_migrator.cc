@@ -134,8 +134,15 @@ Status StateMigrator::migrate(const Migration::State& state) {
     WEIR_TRY(create_if_missing(log_.admin(), {changelog, state.partitions, source.config}));
     WEIR_TRY(ChangelogEditor(log_, source.name, kind).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
-  } else if (state.upgrade != nullptr) {
-    plan.conversions[changelog] = state.upgrade->to_layout;
+  } else if (const bool moves = state.redistributes && state.leaves_input;
+             moves || state.upgrade != nullptr) {
+    // From here on, the previous program cannot use the changelog.
+    if (state.upgrade != nullptr) {
+      plan.conversions[changelog] = state.upgrade->to_layout;
+    }
+    if (moves) {
+      plan.moves[changelog] = state.after.sources;
+    }
     WEIR_TRY(record(plan));
   }
   const ChangelogEditor editor(log_, changelog, kind);

@@ -82,5 +82,27 @@ TEST_F(GrownSessions, AreRefusedWithUnreadRecordsAndInANewGroup) {
   }
 }
 
+TEST_F(GrownSessions, AreNotInferredFromTheChangelogOfAnotherTopic) {
+  world.make_topic("eu-orders", 1);
+  world.send("z", 0, "eu-orders");
+  options.topics = {"eu-orders"};
+  ASSERT_EQ(run(), "ok");
+  counts.clear();
+  world.make_topic("orders", 3);
+  world.send(kSessions, 2, "orders");
+  options.topics = {"orders"};
+  ASSERT_EQ(run(), "ok");
+  EXPECT_EQ(counts, each_has(kSessions, 1));
+}
+
+TEST_F(GrownSessions, AreNotInferredFromRoundRobinInput) {
+  world.make_topic("orders", 2);
+  world.send(kSessions, 0, "orders");
+  world.send(kSessions, 1, "orders");
+  options.topics = {"orders"};
+  ASSERT_EQ(run(), "ok");
+  EXPECT_EQ(counts, each_has(kSessions, 1));
+}
+
 }  // namespace
 }  // namespace weir::session_upgrade_test

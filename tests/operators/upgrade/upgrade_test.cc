@@ -1,6 +1,8 @@
 #include "operators/app/state_directory.h"
+#include "operators/upgrade/key_placement.h"
 #include "operators/upgrade/plan_registry.h"
 #include "tests/operators/upgrade/upgrade_world.h"
+#include "tests/support/captured_log.h"
 
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/json_serde.h>
@@ -362,6 +364,17 @@ TEST(Upgrade, RefusesBadSettingsAndLongIdsWithoutCreatingAFolder) {
   EXPECT_FALSE(path_exists(world.files, "/state"));
 }
 
+// Returns false if the log failed at that call.
+bool starts_before_call(UpgradeWorld& world, std::uint64_t call, const Topology& program,
+                        const Text& accepted = "") {
+  test::DyingBackend dying(world.memory);
+  dying.die_at(call);
+  world.backend = &dying;
+  const bool has_started = world.create(program, accepted)->start().ok();
+  world.backend = &world.memory;
+  return has_started;
+}
+
 // Ends the first start of `next` at each call of the log in turn.
 void expect_resumable(const Topology& first, const Topology& next, const Text& accepted,
                       Long expected) {
@@ -373,11 +386,7 @@ void expect_resumable(const Topology& first, const Topology& next, const Text& a
     world.run(first);
     forget_layouts(world);
     world.grow(3);
-    test::DyingBackend dying(world.memory);
-    dying.die_at(call);
-    world.backend = &dying;
-    const bool has_started = world.create(next, accepted)->start().ok();
-    world.backend = &world.memory;
+    const bool has_started = starts_before_call(world, call, next, accepted);
     world.send(kFew);
     ASSERT_EQ(world.run(next, accepted), each_has(kFew, expected)) << "call " << call;
     if (has_started) {
@@ -391,6 +400,36 @@ TEST(Upgrade, ResumesAfterACrashAtEveryStep) {
   expect_resumable(totals<Total>(), swapped_with_upgrades(), "", 2020);
   expect_resumable(counter(), swapped_with_upgrades("other"), "rename:counts=other", 2020);
   expect_resumable(lanes(), lanes({.has_filter = true}), "", 2);
+}
+
+void expect_safe_rollback(const Topology& next, const Text& accepted) {
+  int interrupted = 0;
+  bool has_started = false;
+  for (std::uint64_t call = 0; !has_started; ++call) {
+    UpgradeWorld world(3);
+    world.store_mode = "memory";
+    world.send("abcd", 2);
+    world.run(counter());
+    has_started = starts_before_call(world, call, next, accepted);
+    const Status previous = world.create(counter())->start();
+    if (!previous.ok() && previous.error().message().find("was interrupted") != Text::npos) {
+      ++interrupted;
+    }
+    world.send("abcd", 2);
+    const Counts counts = previous.ok() ? world.run(counter()) : world.run(next, accepted);
+    ASSERT_EQ(counts, each_has("abcd", 2)) << "call " << call;
+  }
+  EXPECT_GT(interrupted, 0);
+}
+
+TEST(Upgrade, RefusesThePreviousProgramAfterAnInterruptedMove) {
+  expect_safe_rollback(counter({.repartition = "r"}), "");
+  expect_safe_rollback(counter(), "repartition:in");
+}
+
+TEST(Upgrade, ResumesTheResizingOfARepartition) {
+  expect_resumable(counter({.repartition = "r"}), counter({.repartition = "r", .partitions = 2}),
+                   "", 2);
 }
 
 TEST(UnwritableValue, FollowsTheErrorPolicyAndIsNeverStored) {
@@ -456,13 +495,27 @@ TEST(GrownInput, NeedsARepartitionForUnreadRecordsAndUnderANewId) {
   }
 }
 
-TEST(GrownInput, IsRecognisedFromTheRecordsAlone) {
-  UpgradeWorld world(2);
-  world.send(kKeys);
-  world.grow(3);
-  world.send(kKeys);
-  EXPECT_THAT(world.refusal(counter()), HasSubstr("has records in partitions"));
-  EXPECT_EQ(world.run(counter(), world.remedy(counter())), each_has(kKeys, 2));
+TEST(SplitKey, IsOnlyAWarningOnATopicThatNeverGrew) {
+  for (const Topology& program : {counter(), lanes()}) {
+    for (const std::int32_t partitions : {2, 3}) {
+      UpgradeWorld world(partitions);
+      world.send(kKeys, 0);
+      world.send(kKeys, partitions - 1);
+      weir::testing::CapturedLog log;
+      EXPECT_EQ(world.run(program), each_has(kKeys, 1));
+      EXPECT_THAT(log.text(), HasSubstr("has separate state in each"));
+    }
+  }
+}
+
+TEST(SplitKey, IsSoughtOnlyInTheFirstRecords) {
+  UpgradeWorld world(256);
+  world.send(Text(63, 'a') + "bc", 0);
+  const internal::UnreadInput input{world.memory.admin().describe_topic("in").value(), ""};
+  world.send("c", 255);
+  EXPECT_EQ(find_split_key(world.memory, input).value(), "");
+  world.send("b", 255);
+  EXPECT_THAT(find_split_key(world.memory, input).value(), HasSubstr("partitions 0 and 255"));
 }
 
 }  // namespace
