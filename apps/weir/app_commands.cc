@@ -220,6 +220,16 @@ void print_text(Output& out, const Description& all) {
   }
 }
 
+std::string committed_offsets_json(const Description& all) {
+  std::string lags;
+  for (const auto& [group, of_group] : all.lags) {
+    for (const GroupLag& lag : of_group) {
+      lags += (lags.empty() ? "" : ",") + group_lag_json(group, lag);
+    }
+  }
+  return lags;
+}
+
 void print_json(Output& out, const Description& all) {
   std::string sub_topologies;
   for (std::size_t i = 0; i < all.plan.sub_topologies.size(); ++i) {
@@ -250,17 +260,11 @@ void print_json(Output& out, const Description& all) {
                          json_string(one.group),
                          one.state_serde.empty() ? "null" : json_string(one.state_serde));
   }
-  std::string lags;
-  for (const auto& [group, of_group] : all.lags) {
-    for (const GroupLag& lag : of_group) {
-      lags += (lags.empty() ? "" : ",") + group_lag_json(group, lag);
-    }
-  }
   out.line(fmt::format(
       R"({{"application":{},"running":{},"holder":{},"subTopologies":[{}],"stores":[{}],)"
       R"("lanes":[{}],"topics":[{}],"committedOffsets":[{}]}})",
       json_string(all.plan.application_id), all.holder.has_value(), holder_json(all.holder),
-      sub_topologies, stores, lanes, topics, lags));
+      sub_topologies, stores, lanes, topics, committed_offsets_json(all)));
 }
 
 Status describe(log::EmbeddedLog& log, const CommonOptions& common, const std::string& id) {

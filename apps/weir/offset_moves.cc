@@ -97,6 +97,7 @@ Result<std::vector<OffsetMove>> plan_offset_moves(Admin& admin, const std::strin
 Status commit_offset_moves(Backend& log, const std::string& group,
                            const std::vector<OffsetMove>& moves) {
   std::vector<PartitionOffset> offsets;
+  offsets.reserve(moves.size());
   for (const OffsetMove& move : moves) {
     offsets.emplace_back(move.partition, CommittedOffset{move.next, kNoLeaderEpoch, {}});
   }

@@ -193,13 +193,13 @@ int topic_compact(const CommonOptions& common, const std::string& name) {
                              [&log] { log.close().ignore("with_log() closes it too, and tells"); });
       });
       const Progress progress(common, counted_reading());
-      const Status compacted = log.compact_topic(name);
+      Status compacted = log.compact_topic(name);
       if (!compacted.ok() && compacted.error().code() == Errc::kClosed && is_stopped) {
         say("{}: stopped before topic {} was fully compacted; run the command again to continue\n",
             kProgram, name);
         return {};
       }
-      WEIR_TRY(compacted);
+      WEIR_TRY(std::move(compacted));
     }
     const log::CleanerProgress done = log.cleaner_progress();
     Output out;

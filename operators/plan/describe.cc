@@ -79,6 +79,7 @@ class Describer {
 
   void connect(const SubTopology& part) {
     std::vector<std::string> names;
+    names.reserve(part.nodes.size());
     for (const NodeId id : part.nodes) {
       names.push_back(plan_.nodes[id].name);
     }

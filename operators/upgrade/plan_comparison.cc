@@ -135,7 +135,7 @@ class PlanComparison {
     const StateUpgrade* upgrade = next == nullptr ? nullptr : find_upgrade(state, *next);
     const std::string conflict =
         next == nullptr ? removal_conflict(state) : state_conflict(state, *next, upgrade);
-    if (conflict.empty()) {
+    if (next != nullptr && conflict.empty()) {
       return {.before = state, .after = *next, .upgrade = upgrade};
     }
     if (accepted_.discarded.contains(state.name)) {

@@ -66,8 +66,8 @@ class Letters(Case):
 
     def test_mistakes(self):
         self.assert_fails(3, "nobody", arguments=("dlq", "list", "nobody"))
-        self.assert_fails(3, "no record at offset 99999", arguments=("dlq", "show", "chat.dlq", "--partition", "0", "--offset",
-                                                           "99999"))
+        self.assert_fails(3, "no record at offset 99999",
+                          arguments=("dlq", "show", "chat.dlq", "--partition", "0", "--offset", "99999"))
         self.assert_fails(3, "nobody", arguments=("dlq", "redrive", "nobody", "--execute"))
         self.assert_fails(2, "--max-redrives", arguments=("dlq", "redrive", "chat.dlq", "--max-redrives", "0"))
 

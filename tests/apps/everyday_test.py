@@ -71,9 +71,10 @@ class Positions(TopicCase):
         self.assertEqual(self.lags(), [(4, 0)])
 
     def test_transaction_markers_are_not_lag(self):
-        self.run_program("chat_sessions", "--sessions", "1", "--messages", "1", "--fail-rate", "0", "--nonsense-rate", "0",
-                         "--guarantee", "exactly_once_v2")
-        only = self.weir("consume", "chat.answers", "--group", "g", "--max-messages", "1", "--config", "max.poll.records=1")
+        self.run_program("chat_sessions", "--sessions", "1", "--messages", "1", "--fail-rate", "0", "--nonsense-rate",
+                         "0", "--guarantee", "exactly_once_v2")
+        only = self.weir("consume", "chat.answers", "--group", "g", "--max-messages", "1", "--config",
+                         "max.poll.records=1")
         self.assertEqual(self.lags(), [(1, 0)])
         self.weir("consume", "chat.answers", "--group", "g")
         self.assertEqual(self.lags(), [(2, 0)])
@@ -89,7 +90,8 @@ class Positions(TopicCase):
 
     def test_a_compact_date_or_seconds_get_a_warning(self):
         for command in (("consume", "t", "--time"), ("group", "reset", "g", "--topic", "t", "--to-time")):
-            for text, warnings in (("20990101", 1), ("1700000000", 1), ("1700000000000", 0), ("0", 0), ("2026-03-01", 0)):
+            for text, warnings in (("20990101", 1), ("1700000000", 1), ("1700000000000", 0), ("0", 0),
+                                   ("2026-03-01", 0)):
                 self.weir(*command, text)
                 self.assertEqual(self.stderr.count("1970"), warnings, text)
 
@@ -175,7 +177,8 @@ class Formats(TopicCase):
         bad = [b"{", b"[]", b'{"key":"k"}', b'{"value":1,"kye":1}', b'{"value":{"hex":"f"}}', b'{"value":"\xff"}',
                b'{"value":1,"headers":3}', b'{"value":1,"timestamp":"noon"}', b'{"value":1e999}',
                b'{"value":' + b"[" * 50_000 + b"]" * 50_000 + b',"key":1}']
-        self.put(b"\n".join([*bad, b'{"key":7,"value":{"b":1,"a":[true]},"headers":{"x":"y"}}']), "--input-format", "json", code=1)
+        self.put(b"\n".join([*bad, b'{"key":7,"value":{"b":1,"a":[true]},"headers":{"x":"y"}}']), "--input-format",
+                 "json", code=1)
         self.assertEqual(self.stderr.count("was not written"), len(bad))
         self.assertEqual(self.weir("consume", "t", "--print-key", "--print-headers"), b'x:y\t7\t{"b":1,"a":[true]}\n')
 
@@ -194,7 +197,8 @@ class Formats(TopicCase):
         self.assertEqual(self.at_terminal("consume", "t"), b"\\x1b[31m\r\n")
         self.assertEqual(self.weir("group", "list"), shown + b"\n")
         self.assertEqual(self.weir("group", "describe", name).splitlines()[1].split()[0], shown)
-        for arguments, code in (((name,), 2), (("topic", "list", name), 2), (("consume", name), 3), (("group", "describe", "x"), 3)):
+        for arguments, code in (((name,), 2), (("topic", "list", name), 2), (("consume", name), 3),
+                                (("group", "describe", "x"), 3)):
             self.assert_fails(code, shown.decode(), arguments=arguments)
 
     def test_commit_metadata_is_decoded(self):
@@ -224,19 +228,25 @@ class Administration(TopicCase):
     def test_describe_continues_after_an_unreadable_topic(self):
         self.put(b"1\n")
         self.weir("topic", "create", "u")
-        pathlib.Path(self.data, "log/t-0/partition.metadata").write_bytes(b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ")
-        self.assertEqual([(row["topic"], "error" in row["partitions"][0]) for row in self.rows("topic", "describe", code=6)],
+        pathlib.Path(self.data, "log/t-0/partition.metadata").write_bytes(
+            b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ")
+        self.assertEqual([(row["topic"], "error" in row["partitions"][0])
+                          for row in self.rows("topic", "describe", code=6)],
                          [("t", True), ("u", False)])
 
 
 class Completion(TopicCase):
     def check(self, shell, script):
-        cases = [(["to"], ["topic"]), (["topic", "del"], ["delete", "delete-records"]), (["help", "log", "v"], ["verify"]),
+        cases = [(["to"], ["topic"]), (["topic", "del"], ["delete", "delete-records"]),
+                 (["help", "log", "v"], ["verify"]),
                  (["consume", "--follow", "--from"], ["--from-beginning"]), (["consume", "-o", ""], ["json", "text"]),
-                 (["completion", ""], ["bash", "zsh"]), (["consume", "--last", "1", ""], ["t"]), (["produce", "t", ""], [])]
+                 (["completion", ""], ["bash", "zsh"]), (["consume", "--last", "1", ""], ["t"]),
+                 (["produce", "t", ""], [])]
         for words, expected in cases:
-            done = subprocess.run([shell, "-c", script, "-", "weir", "--data", self.data, *words], capture_output=True, text=True,
-                                  env={**os.environ, "PATH": BIN + os.pathsep + os.environ["PATH"]}, timeout=TIMEOUT, check=False)
+            done = subprocess.run([shell, "-c", script, "-", "weir", "--data", self.data, *words], capture_output=True,
+                                  text=True,
+                                  env={**os.environ, "PATH": BIN + os.pathsep + os.environ["PATH"]}, timeout=TIMEOUT,
+                                  check=False)
             self.assertEqual((done.stdout.split(), done.stderr), (expected, ""), words)
 
     def test_bash(self):

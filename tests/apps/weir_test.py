@@ -119,7 +119,8 @@ class Log(Case):
 
     def test_a_closed_directory_is_sound(self):
         text = self.weir("log", "verify", self.data).decode()
-        self.assertRegex(text, r"^sound: 2 partitions, 2 segments, \d+ batches, \d+ records, \d+ bytes; 0 problems, 0 notes\n$")
+        self.assertRegex(text, r"^sound: 2 partitions, 2 segments, \d+ batches, \d+ records, \d+ bytes; "
+                               r"0 problems, 0 notes\n$")
         self.assertEqual(self.rows("log", "verify", os.path.dirname(self.segment)),
                          [{"sound": True, "partitions": 1, "segments": 1, "batches": 3, "records": 3, "bytes": self.size,
                            "damage": 0, "notes": 0}])
