@@ -122,6 +122,7 @@ Error no_group(Admin& admin, const std::string& group) {
 
 std::string partition_list(const std::vector<TopicPartition>& partitions) {
   std::vector<std::string> names;
+  names.reserve(partitions.size());
   for (const TopicPartition& partition : partitions) {
     names.push_back(partition.to_string());
   }
@@ -137,6 +138,7 @@ std::string group_json(const GroupDescription& group) {
 
 std::string member_json(const std::string& group, const GroupMemberDescription& member) {
   std::vector<std::string> partitions;
+  partitions.reserve(member.partitions.size());
   for (const TopicPartition& partition : member.partitions) {
     partitions.push_back(fmt::format(R"({{"topic":{},"partition":{}}})",
                                      json_string(partition.topic), partition.partition.value()));

@@ -23,7 +23,7 @@ Result<std::vector<GroupLag>> group_lags(Backend& backend, const std::string& gr
 // As text: GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG METADATA.
 void print_group_lags(Output& out, const std::string& group, const std::vector<GroupLag>& lags);
 // One object.
-std::string group_lag_json(const std::string& group, const GroupLag& lag);
+std::string group_lag_json(const std::string& group, const GroupLag& one);
 
 // Whether a tool may move the group's offsets: not where an application of that name runs, or keeps
 // what it read in stores, which would no longer fit. Errors: kLocked, kInvalidArgument, both with

@@ -179,7 +179,7 @@ class Replay {
     }
     Status copied = copy(target);
     Status finished = target.finish();
-    WEIR_TRY(copied);
+    WEIR_TRY(std::move(copied));
     return finished;
   }
 

@@ -87,15 +87,14 @@ concept OwnSerde = requires { Serde<T>::kName; } && !requires { Serde<T>::kIsAgg
 
 template <class T>
 constexpr bool is_plain_aggregate() {
-  if constexpr (!std::is_aggregate_v<T> || !std::is_class_v<T>) {
-    return false;
-  } else if constexpr (member_count<T>() == 0) {
-    return false;
-  } else {
-    return []<class... Members>(std::type_identity<std::tuple<Members&...>> /*members*/) {
-      return (is_member<Members>() && ...);
-    }(std::type_identity<decltype(members_of(std::declval<T&>()))>());
+  if constexpr (std::is_aggregate_v<T> && std::is_class_v<T>) {
+    if constexpr (member_count<T>() != 0) {
+      return []<class... Members>(std::type_identity<std::tuple<Members&...>> /*members*/) {
+        return (is_member<Members>() && ...);
+      }(std::type_identity<decltype(members_of(std::declval<T&>()))>());
+    }
   }
+  return false;
 }
 
 template <class T>
