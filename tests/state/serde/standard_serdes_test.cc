@@ -123,6 +123,16 @@ TEST(JsonSerde, RefusesWhatCannotBeReadBack) {
   EXPECT_THROW(written(Sale{"x", std::nan("")}), SerdeError);
 }
 
+TEST(JsonSerde, RefusesNumbersThatAnIntegerWouldChange) {
+  using Cents = JsonSerde<std::map<std::string, std::uint16_t>>;
+  for (const char* text : {R"({"cents":1.9})", R"({"cents":70000})", R"({"cents":-1})"}) {
+    EXPECT_THAT(Cents::read(text).error().message(), HasSubstr("/cents"));
+  }
+  EXPECT_EQ(Cents::read(R"({"cents":2e3})").value().at("cents"), 2000);
+  EXPECT_EQ(JsonSerde<std::set<int>>::read("[900,-5,900]").value(), (std::set{-5, 900}));
+  EXPECT_FLOAT_EQ(JsonSerde<float>::read("0.1").value(), 0.1F);
+}
+
 TEST(ProtobufWrite, RefusesWhatCannotBeReadBack) {
   google::protobuf::StringValue text;
   text.set_value("caf\xc3\xa9");
