@@ -53,7 +53,7 @@ Result<Migration> MigrationPlanner::run() {
         fmt::format(
             "application {} cannot run safely on the existing data; nothing was changed: {}.{}",
             after_.application_id, fmt::join(conflicts_, "; "),
-            before_.sub_topologies.empty()
+            before_.sub_topologies.empty() || needs_repartition_
                 ? ""
                 : fmt::format(" To delete all state and reprocess the input instead, run `weir app "
                               "reset {} --execute`",
@@ -201,6 +201,10 @@ Status MigrationPlanner::refuse_state(const Migration::State& state, const std::
     WEIR_TRY(drop_state(before, {}));
     return check_empty_start(state.after);
   }
+  if (needs_repartition_) {
+    conflicts_.push_back(fmt::format("{}: {}", before.label(), conflict));
+    return {};
+  }
   conflicts_.push_back(
       fmt::format("{}: {}, or delete the state with weir.upgrade.accept=discard:{}", before.label(),
                   conflict, before.name));
@@ -219,6 +223,8 @@ Status MigrationPlanner::place_state(Migration::State state, std::int32_t partit
     return {};
   }
   const std::vector<std::string> inputs = direct_inputs(after_, state.after);
+  needs_repartition_ = needs_repartition_ ||
+                       (!inputs.empty() && state.partitions > partitions && is_keyed(state.after));
   return refuse_state(
       state,
       fmt::format("its input is partitioned differently now (changelog {} has {} partitions, input "
@@ -226,9 +232,10 @@ Status MigrationPlanner::place_state(Migration::State state, std::int32_t partit
                   state.before.changelog, partitions, fmt::join(state.after.sources, ", "),
                   state.partitions, obstacle,
                   inputs.empty() ? "Restore the previous partitioning" : repartition_remedy(inputs),
-                  can_stay ? ", leave every entry in its partition with weir.upgrade.accept=keep:" +
-                                 state.before.name
-                           : ""));
+                  can_stay
+                      ? ", or leave every entry in its partition with weir.upgrade.accept=keep:" +
+                            state.before.name
+                      : ""));
 }
 
 Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& state,
@@ -290,6 +297,7 @@ Status MigrationPlanner::check_empty_start(const RecordedState& state) {
       WEIR_TRY(warn_of_split_key(topic, state));
     }
     if (!found.empty()) {
+      needs_repartition_ = true;
       conflicts_.push_back(
           fmt::format("{}: {}, as happens when partitions are added. {}, or accept separate state "
                       "per partition with weir.upgrade.accept=keep:{}",

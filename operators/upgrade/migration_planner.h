@@ -75,6 +75,7 @@ class MigrationPlanner {
   std::map<std::string, std::string> previous_reader_;  // by topic that is handed over
   Migration migration_;
   std::vector<std::string> conflicts_;
+  bool needs_repartition_ = false;  // an input has grown, so deleting the state would not help
 };
 
 }  // namespace weir::internal
