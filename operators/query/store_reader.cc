@@ -116,8 +116,9 @@ class Part {
  private:
   // A row or a tombstone in the tail hides the row of the checkpoint.
   template <class Iterator, class Before>
-  Result<std::vector<Row>> overlay(Iterator tail, Iterator end, state::CheckpointIterator* stored,
-                                   Before before, std::size_t limit) const {
+  Result<std::vector<Row>> overlay(Iterator tail, const Iterator& end,
+                                   state::CheckpointIterator* stored, Before before,
+                                   std::size_t limit) const {
     std::vector<Row> page;
     const auto has_stored = [&] { return stored != nullptr && stored->valid(); };
     while (page.size() < limit && (tail != end || has_stored())) {

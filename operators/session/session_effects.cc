@@ -174,7 +174,7 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
   return {this, of, attempt};
 }
 
-void SessionEffects::discard(Scope scope) {
+void SessionEffects::discard(Scope scope) const {
   if (may_skip_gaps_) {
     scope.partition_->pending.end(scope.record_->offset);
   }

@@ -68,7 +68,7 @@ class SessionEffects {
   // Errors: those of the store, then nothing was written; kRecordTooLarge, kTimedOut, others of the
   // sink: outputs may be written again by the next attempt. kFenced: the partition was given up.
   Status promote(Scope scope);
-  void discard(Scope scope);
+  void discard(Scope scope) const;
   // Exactly once: the letter counts with its record. False: the partition was given up meanwhile,
   // and its next owner repeats the record.
   bool add_letter(const DeadLetter& letter, std::vector<OutputRecord> records);

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <string_view>
 #include <unordered_set>
 #include <utility>
@@ -227,11 +228,10 @@ Status SessionTransactions::send_outputs(const Part& part) {
 Status SessionTransactions::send_state(const Part& part) {
   std::unordered_set<std::string_view> known;
   std::vector<RecordRef> changes;
-  for (auto record = part.records.rbegin(); record != part.records.rend(); ++record) {
-    const std::vector<StateWrite>& writes = record->second.state;
-    for (auto write = writes.rbegin(); write != writes.rend(); ++write) {
-      if (known.insert(write->key).second) {
-        changes.push_back(write->ref());
+  for (const auto& [offset, effects] : std::views::reverse(part.records)) {
+    for (const StateWrite& write : std::views::reverse(effects.state)) {
+      if (known.insert(write.key).second) {
+        changes.push_back(write.ref());
       }
     }
   }
@@ -369,7 +369,7 @@ void SessionTransactions::put_back(std::vector<Part>& parts) {
 }
 
 // Never an error that another commit could mend, nor one that a shorter lane map could.
-Status SessionTransactions::fail(Error error) {
+Status SessionTransactions::fail(const Error& error) {
   if (failure_.ok()) {
     const Errc code = error.code();
     const bool is_mendable = is_retriable(code) || code == Errc::kInvalidArgument;

@@ -93,7 +93,7 @@ class SessionTransactions final : public Group {
   // What an earlier transaction left open.
   Status settle();
   void put_back(std::vector<Part>& parts);
-  Status fail(Error error);
+  Status fail(const Error& error);
 
   Backend& log_;
   SessionTopics& topics_;

@@ -72,6 +72,7 @@ const char* stage_text(ErrorStage stage) {
 }  // namespace
 
 void throw_returned(Error error) {
+  // NOLINTNEXTLINE(hicpp-exception-baseclass): must pass a processor's catch (std::exception&)
   throw ReturnedError{std::move(error)};
 }
 

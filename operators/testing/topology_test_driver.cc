@@ -47,6 +47,7 @@ class CapturingSink final : public RecordSink {
   }
   Result<std::vector<FlushedPartition>> flush() override {
     std::vector<FlushedPartition> flushed;
+    flushed.reserve(ends_.size());
     for (const auto& [topic, end] : ends_) {
       flushed.push_back({topic, PartitionId(0), Offset(end), LeaderEpoch(0)});
     }

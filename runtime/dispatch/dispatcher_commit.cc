@@ -130,8 +130,8 @@ void Dispatcher::list_unfinished(const CommitTracker& tracker, Offset highest, L
       return false;
     }
     if (left-- == 0) {
-      offsets.last = takes_offsets ? offset.plus(-1) : offsets.last;
-      sessions.last = takes_sessions ? offset.plus(-1) : sessions.last;
+      offsets.last = std::min(offsets.last, offset.plus(-1));
+      sessions.last = std::min(sessions.last, offset.plus(-1));
       return false;
     }
     if (takes_offsets && offsets.unfinished.size() == kUnfinishedMax) {

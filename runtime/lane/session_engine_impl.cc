@@ -249,6 +249,7 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
            dispatcher_.epoch(commit.partition) != commit.epoch;
   });
   std::vector<PartitionOffset> offsets;
+  offsets.reserve(commits.size());
   for (const PartitionCommit& commit : commits) {
     offsets.emplace_back(names_[commit.partition], commit.offset);
   }

@@ -177,6 +177,7 @@ std::vector<TopicSetting> Topic::settings() const {
     setting.source = SettingSource::kTopic;
   }
   std::vector<TopicSetting> listed;
+  listed.reserve(all.size());
   for (auto& [key, setting] : all) {
     listed.push_back(std::move(setting));
   }
@@ -264,6 +265,7 @@ Result<Topic*> Log::topic(const std::string& name) {
     return found;
   }
   std::vector<std::string_view> names;
+  names.reserve(topics_.size());
   for (const auto& [known, unused] : topics_) {
     names.push_back(known);
   }

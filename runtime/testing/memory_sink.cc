@@ -15,7 +15,7 @@ namespace {
 // holes.
 class Sink final : public RecordSink {
  public:
-  Sink(Log& log, const SinkOptions& options) : log_(log), options_(options) {
+  Sink(Log& log, SinkOptions options) : log_(log), options_(std::move(options)) {
     if (is_transactional()) {
       MutexLock lock(log_.mutex);
       epoch_ = log_.fence_producers(options_.transactional_id);
@@ -85,6 +85,7 @@ class Sink final : public RecordSink {
     written_.clear();
     unflushed_.clear();
     std::vector<FlushedPartition> flushed;
+    flushed.reserve(ends.size());
     for (const auto& [place, end] : ends) {
       flushed.push_back({place.first, place.second, end, LeaderEpoch(0)});
     }

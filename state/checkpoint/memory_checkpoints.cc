@@ -56,6 +56,7 @@ class MemoryStore final : public CheckpointStore {
       const std::vector<ByteView>& keys) override {
     const MutexLock lock(table_->mutex);
     std::vector<std::optional<std::string>> values;
+    values.reserve(keys.size());
     for (const ByteView key : keys) {
       values.push_back(find(key));
     }
@@ -160,6 +161,7 @@ class MemoryDatabase final : public CheckpointDatabase {
   Result<std::vector<std::string>> list_stores() override {
     const MutexLock lock(mutex_);
     std::vector<std::string> names;
+    names.reserve(tables_.size());
     for (const auto& [name, table] : tables_) {
       names.push_back(name);
     }

@@ -22,6 +22,7 @@ NullableBytes stored_view(const std::optional<std::string>& stored) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(modernize-pass-by-value): the only caller, open(), has a const reference
 KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* checkpoints,
                              Executor* background, const Clock& clock)
     : options_(options),
