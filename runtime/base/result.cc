@@ -21,9 +21,12 @@ Error* new_error(Error&& error) {
   return new Error(std::move(error));
 }
 
+// The static analyzer destroys the by-value parameter of Status::operator= twice.
+#ifndef __clang_analyzer__
 void delete_error(Error* error) noexcept {
   delete error;
 }
+#endif
 
 void value_missing(const Error& error) noexcept {
   std::fprintf(stderr, "value() of a Result that is an error: %s\n", error.to_string().c_str());
