@@ -64,9 +64,10 @@ Result<Told> ask(const std::string& address, const SessionCommandOptions& option
   }
   WEIR_TRY_ASSIGN(const HttpAnswer answer, http_get(address, target, kAnswerTime));
   if (answer.status != 200) {
-    return Error(Errc::kNotFound,
-                 fmt::format("http://{} returned status {} for {}: {}", address, answer.status,
-                             target, answer.body.substr(0, answer.body.find('\n'))));
+    return Error(
+        Errc::kNotFound,
+        fmt::format("http://{} returned status {} for {}: {}", address, answer.status, target,
+                    std::string_view(answer.body.begin(), std::ranges::find(answer.body, '\n'))));
   }
   WEIR_TRY_ASSIGN(Told told, parse_told(answer.body, "http://" + address, true));
   if (!options.group.empty() && told.json["group"] != Json(options.group)) {
