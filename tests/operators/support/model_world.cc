@@ -87,6 +87,20 @@ ModelStart start_model(ModelWorld& world) {
   return start;
 }
 
+// start() reads the recorded plan from the log, so it can meet a fault left by the previous run.
+// Each fault fires once.
+std::unique_ptr<App> start_app(ModelWorld& world, const Topology& topology,
+                               const AppOptions& options) {
+  while (true) {
+    std::unique_ptr<App> app = world.make_app(topology, options);
+    const Status started = app->start();
+    if (started.ok() || !started.error().message().ends_with("random")) {
+      EXPECT_TRUE(started.ok()) << started.error().to_string();
+      return app;
+    }
+  }
+}
+
 // One life. Returns false when the test has failed.
 bool one_life(ModelWorld& world, const Topology& topology, std::size_t inputs, bool is_last,
               const std::function<void(const ModelLife&)>& check) {
@@ -94,9 +108,7 @@ bool one_life(ModelWorld& world, const Topology& topology, std::size_t inputs, b
   const AppOptions options = random_options(world);
   SCOPED_TRACE("cache " + std::to_string(options.statestore_cache_max_bytes) + " mode " +
                options.store_mode + " sent " + std::to_string(world.sent));
-  std::unique_ptr<App> app = world.make_app(topology, options);
-  const Status started = app->start();
-  EXPECT_TRUE(started.ok()) << started.error().to_string();
+  std::unique_ptr<App> app = start_app(world, topology, options);
   const bool repeats = world.shape.records_repeat && !is_last;
   bool drained = false;
   for (std::int64_t round = world.rng.between(1, 4); round > 0; --round) {
