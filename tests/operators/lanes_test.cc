@@ -28,7 +28,6 @@ using Bot = decltype(kBot)::Context;
 
 // ---- programs that must not compile ------------------------------------------------------------
 
-
 template <class S, class L, class F>
 concept CanRunInLanes = requires(S stream, L lanes, F handler) { stream.in_lanes(lanes, handler); };
 template <class K, class V, class State>
