@@ -1,8 +1,10 @@
 """Kafka 4.3.1 on what Weir wrote: DumpLogSegments checks every file, a broker serves a copy of log/."""
 import json
 import os
+import pathlib
 import re
 import shutil
+import struct
 import tempfile
 import unittest
 
@@ -200,10 +202,21 @@ class Broker(Case):
                     self.assertEqual(offsets[name, partition["partition"]], partition[field],
                                      (name, partition["partition"], field))
 
+    def markers(self, name, part):
+        """Counts the control batches from the log start on. Each takes an offset but is not a record."""
+        count = 0
+        for segment in pathlib.Path(self.folder, "data", "log", f"{name}-{part['partition']}").glob("*.log"):
+            data, position = segment.read_bytes(), 0
+            while position < len(data):
+                offset, length, attributes = struct.unpack_from(">qi9xh", data, position)
+                count += offset >= part["logStartOffset"] and attributes & 0x20 != 0
+                position += 12 + length
+        return count
+
     def check_records(self, broker, name, topic):
         expected = self.directory.records(name)
         held = sum(part["highWatermark"] - part["logStartOffset"] for part in topic["partitions"])
-        self.assertEqual(len(expected), held)
+        self.assertEqual(len(expected), held - sum(self.markers(name, part) for part in topic["partitions"]))
         if not expected:
             return
         got = broker.records(name, len(expected))
@@ -388,6 +401,8 @@ class Settings(Case):
         first = end == "lowest"
         if setting["name"] == "min.cleanable.dirty.ratio":
             return "0.0" if first else "1.0"
+        if setting["name"] == "remote.storage.enable":
+            return "false"
         if setting["name"] == "cleanup.policy":
             return "delete" if first else "compact,delete"
         if match := re.match(r"(-?\d+) to (-?\d+)$", setting["range"]):
