@@ -57,6 +57,7 @@ class ExactlyOnceCuts
     EXPECT_TRUE(world.open_processor().ok());
     send(world);
     world.run(200).ignore("nobody is left to hear of it");
+    world.stepped->on_step = [](Step) { return Status(); };  // the hook refers to locals
     return steps;
   }
 };
