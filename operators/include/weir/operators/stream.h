@@ -252,6 +252,7 @@ class Stream {
 
  private:
   friend class BranchedStream<K, V>;
+  friend struct internal::Access;
 
   template <class Node, class F>
   internal::Handle add(std::string_view prefix, F function) const {

@@ -95,6 +95,8 @@ class Table {
   }
 
  private:
+  friend struct internal::Access;
+
   template <bool Keep, class F>
   Table<K, std::optional<Value>> add_filter(F function, std::string_view store) const {
     using Node = internal::TableFilterNode<K, Value, F, Keep>;

@@ -149,7 +149,7 @@ class PlanBuilder {
   void mistake(std::string text);
   std::shared_ptr<const Plan> build();
 
- private:
+  // Building blocks for the planners of windows, joins and other compound operators.
   struct Group {
     NodeId parent = 0;
     bool key_changed = false;
@@ -158,6 +158,9 @@ class PlanBuilder {
     std::optional<NodeId> shared_repartition;
   };
 
+  Group& group(GroupId id) { return groups_[id]; }
+  Plan& plan() { return *plan_; }
+  bool requires_names() const { return require_names_; }
   std::string next_name(std::string_view prefix);
   NodeId add_node(std::vector<NodeId> parents, std::string name, FactoryPtr factory);
   NodeId add_internal_source(std::string name, const std::string& topic, FactoryPtr factory);
@@ -176,6 +179,8 @@ class PlanBuilder {
   // Takes three numbers, as Kafka Streams does.
   NodeId add_repartition_nodes(std::string_view name, bool generated, std::int32_t partitions,
                                NodeId parent, const RepartitionFactories& factories);
+
+ private:
   void check_upgrades();
   void separate_lanes();
   void shorten_lanes();
@@ -193,6 +198,18 @@ class PlanBuilder {
 struct Handle {
   std::shared_ptr<PlanBuilder> plan;
   NodeId node = 0;
+};
+
+// Lets operators that are defined in other headers inspect a Stream or a Table.
+struct Access {
+  template <class T>
+  static const Handle& handle(const T& stream_or_table) {
+    return stream_or_table.handle_;
+  }
+  template <class T>
+  static bool key_changed(const T& stream) {
+    return stream.key_changed_;
+  }
 };
 
 }  // namespace weir::internal
