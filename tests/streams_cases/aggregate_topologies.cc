@@ -1,5 +1,5 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
 
 #include <fmt/format.h>
 
@@ -145,14 +145,7 @@ constexpr std::array kOps{
     OpBuilder{"agg", build_agg},
     OpBuilder{"words", build_words},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::aggregate_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> aggregate_ops() {
-  return aggregate_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

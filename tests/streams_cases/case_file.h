@@ -77,6 +77,7 @@ struct BytesRow {
   std::string what;
   Json input;
   std::optional<Json> hex;  // absent: the row is about something else than bytes
+  Json line = {};
 };
 
 struct CaseFile {

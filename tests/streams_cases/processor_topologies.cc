@@ -1,5 +1,5 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -319,14 +319,7 @@ constexpr std::array kOps{
     OpBuilder{"papi.unconnected", build_unconnected},
     OpBuilder{"papi.deferred", build_deferred},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::processor_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> processor_ops() {
-  return processor_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

@@ -1,13 +1,14 @@
 #include "tests/streams_cases/runner.h"
 
 #include "operators/plan/plan.h"
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/stores.h"
-#include "tests/streams_cases/topologies.h"
 #include "tests/streams_cases/values.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -74,12 +75,25 @@ Json line_of(const testing::RawTestRecord& record, Json key, Json value) {
   return line;
 }
 
-// Kafka writes a changelog while it processes, we do at the commit: between topics there is no
-// order.
-Json by_topic(Json records) {
-  std::stable_sort(records.begin(), records.end(),
-                   [](const Json& a, const Json& b) { return a.at(0) < b.at(0); });
-  return records;
+// Kafka writes a changelog while it processes; Weir writes each changed key once, at the commit.
+// Changelogs are therefore compared by what a restore reads: the last value and timestamp per key.
+// Kafka leaves the timestamps of the `untimed` topics to the producer.
+Json as_restored(const Json& records, const std::set<Json>& untimed) {
+  std::map<std::pair<Json, Json>, Json> ordered;
+  for (const Json& record : records) {
+    const Json& topic = record.at(0);
+    if (topic.get_ref<const std::string&>().ends_with("-changelog")) {
+      ordered[{topic, record.at(1)}] = {topic, record.at(1), record.at(2),
+                                        untimed.contains(topic) ? Json() : record.at(3)};
+    } else {
+      ordered[{topic, ordered.size()}] = record;
+    }
+  }
+  Json result = Json::array();
+  for (auto& [position, record] : ordered) {
+    result.push_back(std::move(record));
+  }
+  return result;
 }
 
 class CaseRun {
@@ -249,7 +263,14 @@ class CaseRun {
       }
     }
     compare("o", event.outputs, outputs);
-    compare("x", by_topic(without_error_texts(event.internal)), by_topic(std::move(internal)));
+    std::set<Json> untimed;
+    for (const Json& record : event.internal) {
+      if (record.at(3).is_null()) {
+        untimed.insert(record.at(0));
+      }
+    }
+    compare("x", as_restored(without_error_texts(event.internal), untimed),
+            as_restored(internal, untimed));
   }
   bool records_internal() const { return case_.end.topics.has_value(); }
 
@@ -307,7 +328,24 @@ std::string serde_of(const BytesRow& row) {
   return row.what.starts_with(kSerde) ? row.what.substr(kSerde.size()) : "";
 }
 
+CaseResult compare_fields(const BytesRow& row, const Json& got) {
+  Json expected = row.line;
+  for (const char* field : {"bytes", "input", "rules"}) {
+    expected.erase(field);
+  }
+  if (expected == got) {
+    return {};
+  }
+  return {Outcome::kFailed,
+          fmt::format("    expected: {}\n    got:      {}\n", shown(expected), shown(got))};
+}
+
 CaseResult compare_bytes(const BytesRow& row) {
+  for (const Family& family : families()) {
+    if (const auto got = family.bytes == nullptr ? std::nullopt : family.bytes(row)) {
+      return compare_fields(row, *got);
+    }
+  }
   const std::string serde = serde_of(row);
   if (!row.hex.has_value() || !is_known_serde(serde)) {
     return {Outcome::kSkipped, fmt::format("unknown bytes of '{}'", row.what)};

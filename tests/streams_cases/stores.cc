@@ -1,7 +1,7 @@
 #include "tests/streams_cases/stores.h"
 
 #include "operators/plan/plan.h"
-#include "tests/streams_cases/topologies.h"
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/values.h"
 
 #include <fmt/format.h>
@@ -26,7 +26,15 @@ std::vector<std::string> store_names(const Topology& topology) {
 
 Result<Json> store_rows(testing::TopologyTestDriver& driver, const Topology& topology,
                         const std::string& name, const std::string& kind) {
-  if (kind != "kv" && kind != "timestamped-kv") {
+  for (const Family& family : families()) {
+    if (family.store_rows == nullptr) {
+      continue;
+    }
+    if (std::optional<Json> rows = family.store_rows(driver, topology, name, kind)) {
+      return sorted_rows(std::move(*rows));
+    }
+  }
+  if (kind != "kv" && kind != "timestamped-kv" && kind != "headers-kv") {
     return not_supported(fmt::format("store kind {}", kind));
   }
   const internal::PlanStore& store = topology.plan().store(name);
@@ -39,7 +47,7 @@ Result<Json> store_rows(testing::TopologyTestDriver& driver, const Topology& top
   for (const testing::TopologyTestDriver::StoreRow& row : driver.rows(name)) {
     Json line = {decode(row.key, std::string(store.key.serde)),
                  decode(row.value, std::string(store.value.serde))};
-    if (kind == "timestamped-kv") {
+    if (kind != "kv") {
       line.push_back(row.timestamp);
     }
     rows.push_back(std::move(line));

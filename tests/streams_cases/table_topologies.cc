@@ -1,5 +1,5 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
 
 #include <fmt/format.h>
 
@@ -160,14 +160,7 @@ constexpr std::array kOps{
     OpBuilder{"table.filter", build_table},    OpBuilder{"table.filterNot", build_table},
     OpBuilder{"table.mapValues", build_table}, OpBuilder{"tagg", build_tagg},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::table_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> table_ops() {
-  return table_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

@@ -58,6 +58,7 @@ struct Description {
   const TopicSerdes& in;
   const TopicSerdes& out;
   StreamBuilder::Options builder;
+  Params config;  // the settings; one that the op reads is not passed to the driver
 };
 
 // "not supported yet: <what>": the case is skipped.
@@ -71,11 +72,6 @@ struct OpBuilder {
   std::string_view op;
   Result<Topology> (*build)(const Description& description);
 };
-std::span<const OpBuilder> stateless_ops();
-std::span<const OpBuilder> aggregate_ops();
-std::span<const OpBuilder> table_ops();
-std::span<const OpBuilder> processor_ops();
-std::span<const OpBuilder> error_ops();
 
 // With which store a table is kept: "store" and its siblings.
 enum class StoreName { kGiven, kGenerated };
