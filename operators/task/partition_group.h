@@ -4,6 +4,7 @@
 #include <weir/runtime/record.h>
 #include <weir/runtime/types.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <optional>
@@ -66,6 +67,7 @@ class PartitionGroup {
   Timestamp partition_time(std::size_t partition) const { return fifos_[partition].time; }
   // Highest timestamp of a record taken, over all partitions; at first that of the commits.
   Timestamp stream_time() const { return stream_time_; }
+  void raise_stream_time(Timestamp time) { stream_time_ = std::max(stream_time_, time); }
 
  private:
   struct Fifo {
