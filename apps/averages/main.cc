@@ -91,9 +91,7 @@ int run(int argc, char** argv) {
                              .store = "means",
                              .table = std::make_unique<AverageTable>()};
   if (!quotes.path.empty()) {
-    program.open_feeder = [&quotes](log::EmbeddedLog& log) {
-      return QuoteFeeder::open(log, quotes);
-    };
+    program.open_feeder = [&quotes](Backend& log) { return QuoteFeeder::open(log, quotes); };
   }
   return cli::run_stream_program(std::move(program), options);
 }

@@ -31,6 +31,8 @@ class PartitionGroup {
   // Returns the partition's index. `partition_time`: as committed, kNoTimestamp at first.
   std::size_t add_partition(Timestamp partition_time,
                             InvalidTimestamp policy = InvalidTimestamp::kFail);
+  // On equal timestamps, this partition precedes those that are not preferred.
+  void prefer(std::size_t partition);
   std::size_t size() const { return fifos_.size(); }
 
   // Where reading starts.
@@ -88,6 +90,8 @@ class PartitionGroup {
   static void raise_time(Fifo& fifo);
 
   std::vector<Fifo> fifos_;
+  std::vector<std::size_t> tie_order_;
+  std::ptrdiff_t preferred_ = 0;
   Timestamp stream_time_ = kNoTimestamp;
 };
 

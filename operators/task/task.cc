@@ -27,9 +27,9 @@ class Task::Builder final : public Wiring {
   ProcessorHost& processor_host() override { return task_; }
   Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
   void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
-  GlobalStores& global_stores() override {
-    WEIR_ASSERT(task_.parts_.global_stores != nullptr);
-    return *task_.parts_.global_stores;
+  Node* node(NodeId id) override {
+    const auto found = std::ranges::find(task_.steps_, id, &Step::id);
+    return found == task_.steps_.end() ? nullptr : found->node.get();
   }
   StoreCache& store(std::string_view name) override {
     const auto found = std::ranges::find_if(
@@ -77,7 +77,8 @@ bool Task::run_users_code(F&& function) {
   return false;
 }
 
-Task::Task(TaskParts parts) : parts_(std::move(parts)), task_id_(parts_.id.to_string()), idle_(parts_.idle_advance_ms) {}
+Task::Task(TaskParts parts)
+    : parts_(std::move(parts)), task_id_(parts_.id.to_string()), idle_(parts_.idle_advance_ms) {}
 
 Task::~Task() {
   context_.fail(Error(Errc::kClosed, "the task is closed"));  // its sinks send nothing more
@@ -160,12 +161,13 @@ void Task::make_nodes() {
                         .parents = node.parents,
                         .child_names = node.child_names,
                         .stores = node.stores,
-                        .sends_old_values = node.sends_old_values};
+                        .sends_old_values = node.sends_old_values,
+                        .plan = &plan};
     std::unique_ptr<Node> made = node.factory->make(slot, builder);
     if (made == nullptr) {
       continue;
     }
-    steps_.push_back({std::move(made), {}, timings[id]});
+    steps_.push_back({id, std::move(made), {}, timings[id]});
     // Not the order of the stores: an upstream processor may share the store of a table.
     for (const std::string& name : node.stores) {
       if (StoreCache* cache = &builder.store(name);
@@ -216,10 +218,11 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   TimestampExtractor extractor = source->node->factory->timestamp_extractor();
   // Internal topics always have the timestamps that we gave them.
   const bool is_checked = source->is_internal && !extractor;
-  readers_.push_back({&*source, TimestampAssigner(std::move(extractor), is_checked ? -1 : parts_.timestamp_after_max_ms, partition_time)});
-  return fifos_.add_partition(partition_time, is_checked
-                                                  ? InvalidTimestamp::kFail
-                                                  : parts_.errors.invalid_timestamp);
+  readers_.push_back({&*source, TimestampAssigner(std::move(extractor),
+                                                  is_checked ? -1 : parts_.timestamp_after_max_ms,
+                                                  partition_time)});
+  return fifos_.add_partition(
+      partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
 }
 
 void Task::add(std::size_t index, RecordBlock block) {
@@ -433,6 +436,12 @@ std::uint64_t Task::schedule(PunctuationType type, std::int64_t interval_ms,
                                       interval_ms, std::move(function));
   }
   return id;
+}
+
+state::KeyValueStore* Task::global_store(std::string_view name) {
+  const auto found = std::ranges::find_if(
+      parts_.global_stores, [&](const auto* store) { return store->options().name == name; });
+  return found == parts_.global_stores.end() ? nullptr : *found;
 }
 
 void Task::cancel(std::uint64_t id) {

@@ -36,10 +36,10 @@ struct TaskParts {
   ErrorPolicies errors;
   std::vector<state::KeyValueStore*> stores;  // in the order of the sub-topology
   std::size_t sink_records_max = SinkBuffer::kRecordsMax;
-  GlobalStores* global_stores = nullptr;
-  std::int64_t idle_advance_ms = 0;  // weir.idle.advance.ms
+  std::vector<state::KeyValueStore*> global_stores = {};
+  std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
-  bool exposes_aborted_output = false;  // see TaskContext
+  bool exposes_aborted_output = false;       // see TaskContext
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -122,6 +122,7 @@ class Task final : private ProcessorHost {
     TimestampAssigner timestamps;
   };
   struct Step {
+    NodeId id = 0;
     std::unique_ptr<Node> node;
     std::vector<StoreCache*> caches;  // those through which the node emits
     NodeTiming timing;
@@ -144,6 +145,8 @@ class Task final : private ProcessorHost {
   Timestamp wall_clock_time() const override { return parts_.clock->now(); }
   const std::string& task_id() const override { return task_id_; }
   const std::string& application_id() const override { return parts_.application_id; }
+  PartitionId partition() const override { return parts_.id.partition; }
+  state::KeyValueStore* global_store(std::string_view name) override;
 
   // As many records of the run as may be processed before a stream-time punctuator is due.
   std::size_t records_until_punctuation(std::span<const RecordView> records) const;
@@ -184,7 +187,7 @@ class Task final : private ProcessorHost {
   Timestamp* timer_time_ = nullptr;
   std::vector<StreamTimer*> timers_;
   IdleTimer idle_;
-  std::vector<Step> steps_;         // parents first; go before what they use
+  std::vector<Step> steps_;  // parents first; go before what they use
   bool is_lagging_ = false;
   bool has_work_ = false;
   bool wants_commit_ = false;

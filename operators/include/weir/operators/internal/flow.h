@@ -26,10 +26,10 @@ class KeyValueStore;
 namespace weir::internal {
 
 class DynamicSinks;
-class GlobalStores;
 class ProcessorHost;
 class SinkBuffer;
 class StoreCache;
+struct Plan;
 
 // What travels beside key and value.
 struct Flow {
@@ -38,6 +38,8 @@ struct Flow {
   // sinks then need not serialise it again. Meaningful only if has_key_bytes.
   NullableBytes key_bytes;
   bool has_key_bytes = false;
+  // Set by a versioned table: the change is older than the key's latest version.
+  bool is_out_of_order = false;
   // The record as the task read it; null when a result leaves its cache and in punctuators.
   const RecordView* source = nullptr;
 };
@@ -47,7 +49,7 @@ enum class DropReason : std::uint8_t {
   kNullValue,  // a null value where the type has no null
   kInvalidTimestamp,
   kFutureTimestamp,
-  kLate,  // after the grace period
+  kLate,   // after the grace period
   kError,  // ErrorResponse::kContinue
   kCount,
 };
@@ -313,8 +315,8 @@ class Wiring {
   // from a store, because generated node names change with the topology.
   virtual Timestamp& operator_time(std::string_view name) = 0;
   virtual void add_timer(StreamTimer& timer) = 0;
-  // Requires: the plan has a global table.
-  virtual GlobalStores& global_stores() = 0;
+  // A node that was created earlier; null if it has no object.
+  virtual Node* node(NodeId id) = 0;
 };
 
 // The plan's view of the node that is to be made. Borrows from the plan.
@@ -326,6 +328,7 @@ struct NodeSlot {
   std::span<const std::string> stores;
   // Something behind this node asks for the old values of a table's changes.
   bool sends_old_values = false;
+  const Plan* plan = nullptr;
 };
 
 // Makes one node of a task. Immutable; shared by all tasks.
