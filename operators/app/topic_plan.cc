@@ -106,6 +106,15 @@ class Counts {
   std::map<std::string, std::int32_t> counts_;
 };
 
+// The versions of a key share a changelog key, so compaction must wait until they have expired.
+void protect_history(const state::StoreSchema& schema, TopicConfig& config) {
+  constexpr std::int64_t kMarginMs = 86'400'000;
+  if (schema.kind == state::StoreKind::kVersioned) {
+    const std::int64_t lag_ms = std::min(schema.retention_ms, INT64_MAX - kMarginMs) + kMarginMs;
+    config.emplace("min.compaction.lag.ms", std::to_string(lag_ms));
+  }
+}
+
 class Planner {
  public:
   Planner(const Plan& plan, const std::string& application_id, const KnownTopics& known,
@@ -168,6 +177,7 @@ class Planner {
         out_.internal_topics.push_back(
             changelog_spec(internal_topic_name(application_id_, changelog_name(store)),
                            ChangelogKind::kStore, tasks, durability_));
+        protect_history(plan_.store(store).schema, out_.internal_topics.back().config);
       }
     }
     out_.tasks.push_back(tasks);

@@ -38,6 +38,15 @@ std::vector<std::string> in_hash_set_order(std::vector<std::string> topics) {
   return ordered;
 }
 
+std::vector<std::string> stores_of(const PlanNode& node) {
+  if (node.read_stores.empty()) {
+    return node.stores;
+  }
+  std::vector<std::string> stores = node.read_stores;
+  stores.insert(stores.end(), node.stores.begin(), node.stores.end());
+  return in_hash_set_order(std::move(stores));
+}
+
 // The nodes of one sub-topology with their neighbours, in Kafka's order: larger sub-tree first,
 // then by name. Kafka keeps neighbours in trees that are filled while the sizes still grow, node by
 // node in the order of a Java HashMap; so do we. (InternalTopologyBuilder.describeSubtopology)
@@ -130,7 +139,7 @@ class Describer {
         break;
       case NodeKind::kProcessor:
         fmt::format_to(end, "    Processor: {} (stores: [{}])\n", node.name,
-                       fmt::join(node.stores, ", "));
+                       fmt::join(stores_of(node), ", "));
         break;
       case NodeKind::kLanes:
         fmt::format_to(end, "    Lanes: {} ({})\n", node.name, order_behind(node));

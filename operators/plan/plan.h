@@ -22,6 +22,9 @@ struct PlanStore {
   RecordLayout layout = {};
   // Entries have the keys of the input records. False if a processor chooses the keys.
   bool is_keyed_by_record = true;
+  state::StoreSchema schema = {};
+  // Holds records that an operator delays, not the rows of a table.
+  bool is_buffer = false;
 };
 
 // One node of the logical plan. Topics are named as in describe(): internal ones without the
@@ -45,6 +48,14 @@ struct PlanNode {
   bool sends_old_values = false;
   // A store that the table gets when something asks for its old values.
   std::optional<PlanStore> deferred_store;
+  // Its changes come from a versioned store and may be out of order.
+  bool is_versioned = false;
+
+  // Joins.
+  std::vector<NodeId> joined_tables;
+  std::vector<std::string> read_stores;  // stores of other nodes
+  bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
+  bool feeds_joined_table = false;       // kSource
 };
 
 struct RepartitionTopic {
@@ -61,6 +72,8 @@ struct SubTopology {
   std::vector<std::string> sink_topics;
   std::vector<std::string> stores;
   std::optional<NodeId> lanes;
+  // Source topics that a stream is joined with. On equal timestamps their records go first.
+  std::vector<std::string> table_topics;
 };
 
 // What the DSL built. Immutable once a Topology holds it.

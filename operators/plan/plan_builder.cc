@@ -56,6 +56,7 @@ NodeId PlanBuilder::add_node(std::vector<NodeId> parents, std::string name, Fact
   }
   PlanNode node;
   node.name = std::move(name);
+  node.is_versioned = !parents.empty() && plan_->nodes[parents.front()].is_versioned;
   node.parents = std::move(parents);
   node.factory = std::move(factory);
   plan_->nodes.push_back(std::move(node));
@@ -251,7 +252,13 @@ void PlanBuilder::add_store(NodeId node, const std::string& name, const StoreDec
   if (plan_->find_store(name) != nullptr) {
     mistake(fmt::format("store '{}' is used by two operators", name));
   }
+  if (store.schema.retention_ms < 0) {
+    mistake(fmt::format("store '{}' has a retention of {} ms: use 0 or more", name,
+                        store.schema.retention_ms));
+  }
   plan_->stores.push_back({name, store.key, store.value, store.layout});
+  plan_->stores.back().schema = store.schema;
+  plan_->nodes[node].is_versioned = store.schema.kind == state::StoreKind::kVersioned;
   plan_->nodes[node].stores.push_back(name);
 }
 
@@ -268,6 +275,12 @@ void PlanBuilder::connect_store(NodeId node, const StoreDeclaration& store) {
     mistake(fmt::format("store '{}' is used with two different types (<{}, {}> and <{}, {}>)", name,
                         present->key.serde, present->value.serde, store.key.serde,
                         store.value.serde));
+  }
+  if (present->schema != store.schema) {
+    mistake(
+        fmt::format("store '{}' is declared with two different kinds or retentions: use one "
+                    "handle for it",
+                    name));
   }
   plan_->nodes[node].stores.push_back(name);
 }
@@ -316,8 +329,17 @@ NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclar
 void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDeclaration& store) {
   if (store.name.empty()) {
     plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value, store.layout};
+    plan_->nodes[node].is_versioned = false;
   } else {
     add_store(node, name, store, false);
+  }
+}
+
+void PlanBuilder::add_deferred_store(NodeId node) {
+  const PlanNode& table = plan_->nodes[node];
+  if (table.stores.empty() && table.deferred_store.has_value()) {
+    const PlanStore& store = *table.deferred_store;
+    add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
   }
 }
 
@@ -364,8 +386,7 @@ bool PlanBuilder::request_old_values(NodeId node, Materialize materialize) {
     if (materialize == Materialize::kNever) {
       return false;
     }
-    const PlanStore store = *table.deferred_store;
-    add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
+    add_deferred_store(node);
   } else if (table.stores.empty()) {
     for (const NodeId parent : table.parents) {
       if (!request_old_values(parent, materialize)) {

@@ -1,5 +1,6 @@
 #include "operators/commit/committer.h"
 #include "operators/plan/plan.h"
+#include "operators/query/store_registry.h"
 #include "operators/task/task.h"
 #include "operators/testing/lanes_test_stage.h"
 
@@ -84,7 +85,9 @@ struct TopologyTestDriver::State {
         options(std::move(given_options)),
         clock(options.now),
         sink(*log),
-        committer(std::move(log)) {}
+        committer(std::move(log)),
+        registry(std::make_shared<internal::StoreRegistry>(options.application_id,
+                                                           topology.plan().stores)) {}
 
   struct Input {
     internal::Task* task = nullptr;
@@ -95,6 +98,7 @@ struct TopologyTestDriver::State {
   void build();
   std::unique_ptr<internal::Task> make_task(std::uint32_t sub_topology);
   bool is_read(std::string_view topic) const;
+  Status process_waiting();
   Status process_one();
   Status process_in_task(RawTestRecord record);
   Status commit(internal::Task& task);
@@ -105,6 +109,7 @@ struct TopologyTestDriver::State {
   ManualClock clock;
   CapturingSink& sink;  // owned by the committer
   internal::Committer committer;
+  std::shared_ptr<internal::StoreRegistry> registry;  // query handles may outlive the driver
   std::map<std::string, std::unique_ptr<internal::StoreLifecycle>, std::less<>> stores;
   internal::CacheBudget budget;
   std::vector<std::unique_ptr<internal::Task>> tasks;
@@ -120,6 +125,7 @@ void TopologyTestDriver::State::build() {
     WEIR_ERROR("topology cannot be tested error={}", topology.status().error().to_string());
   }
   WEIR_ASSERT(topology.status().ok());
+  registry->open();
   budget.bytes_max = options.cache_bytes_max;
   for (std::uint32_t i = 0; i < topology.plan().sub_topologies.size(); ++i) {
     if (topology.plan().sub_topologies[i].lanes.has_value()) {
@@ -153,6 +159,8 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
                             .errors = options.errors,
                             .stores = {},
                             .sink_records_max = 1};  // the order over all topics stays visible
+  parts.idle_advance_ms = options.idle_advance_ms;
+  parts.timestamp_after_max_ms = options.timestamp_after_max_ms;
   for (const std::string& name : plan.sub_topologies[sub_topology].stores) {
     const std::string changelog =
         internal::internal_topic_name(options.application_id, internal::changelog_name(name));
@@ -163,6 +171,7 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
                                        clock)
             .value();
     WEIR_ASSERT(store->attach(committer).ok());
+    registry->publish(store->store(), PartitionId(0), 1);
     parts.stores.push_back(&store->store());
   }
   std::unique_ptr<internal::Task> task = internal::Task::make(std::move(parts)).value();
@@ -187,6 +196,13 @@ void TopologyTestDriver::State::collect() {
 bool TopologyTestDriver::State::is_read(std::string_view topic) const {
   return inputs.contains(topic) ||
          std::ranges::any_of(lanes, [&](const auto& stage) { return stage->input() == topic; });
+}
+
+Status TopologyTestDriver::State::process_waiting() {
+  while (!waiting.empty()) {
+    WEIR_TRY(process_one());
+  }
+  return {};
 }
 
 Status TopologyTestDriver::State::process_one() {
@@ -243,7 +259,16 @@ TopologyTestDriver::TopologyTestDriver(Topology topology, Options options)
   state_->build();
 }
 
-TopologyTestDriver::~TopologyTestDriver() = default;
+TopologyTestDriver::~TopologyTestDriver() {
+  state_->registry->close({});
+  for (const auto& [name, lifecycle] : state_->stores) {
+    state_->registry->withdraw(name, PartitionId(0));
+  }
+}
+
+ReadOnlyByteStore TopologyTestDriver::store_bytes(std::string_view name) {
+  return {state_->registry, name, Duration::zero()};
+}
 
 Status TopologyTestDriver::pipe_bytes(std::string_view topic, const RecordRef& record) {
   if (!state_->is_read(topic)) {
@@ -256,10 +281,7 @@ Status TopologyTestDriver::pipe_bytes(std::string_view topic, const RecordRef& r
     raw.headers.emplace_back(header.name, header.value.to_owned());
   }
   state_->waiting.push_back(std::move(raw));
-  while (!state_->waiting.empty()) {
-    WEIR_TRY(state_->process_one());
-  }
-  return {};
+  return state_->process_waiting();
 }
 
 std::optional<RawTestRecord> TopologyTestDriver::read_bytes(std::string_view topic) {
@@ -325,8 +347,18 @@ Status TopologyTestDriver::advance_wall_clock(Duration by) {
     WEIR_TRY(state_->commit(*task));
   }
   state_->collect();
-  while (!state_->waiting.empty()) {
-    WEIR_TRY(state_->process_one());
+  return state_->process_waiting();
+}
+
+Status TopologyTestDriver::finish_input() {
+  const auto last = internal::last_time_stage(state_->topology.plan());
+  for (std::uint32_t stage = 0; stage <= last; ++stage) {
+    for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
+      WEIR_TRY(task->close_windows(stage));
+      WEIR_TRY(state_->commit(*task));
+    }
+    state_->collect();
+    WEIR_TRY(state_->process_waiting());
   }
   return {};
 }

@@ -267,7 +267,8 @@ class Stream {
     const internal::NodeId node = handle_.plan->add_processor(
         prefix, {handle_.node}, std::make_shared<Factory>(std::move(supply)));
     (handle_.plan->connect_store(
-         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(stores.name)),
+         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(
+                   stores.name, stores.schema())),
      ...);
     return {handle_.plan, node};
   }

@@ -92,6 +92,13 @@ class StreamBuilder {
   void upgrade(KvStore<K, V> store, F function) {
     plan_->add_upgrade(internal::declare_upgrade<Old, V>(store.name, std::move(function)));
   }
+  // The same for window, session and versioned stores.
+  template <class Old, class Store, std::invocable<const Old&> F>
+    requires requires(Store store) { store.schema(); }
+  void upgrade(Store store, F function) {
+    plan_->add_upgrade(
+        internal::declare_upgrade<Old, typename Store::Value>(store.name, std::move(function)));
+  }
   // The same for the session state of lanes.
   template <class Old, class KOut, class VOut, class State, std::invocable<const Old&> F>
   void upgrade(Lanes<KOut, VOut, State> lanes, F function) {

@@ -88,6 +88,12 @@ class Table {
                           handle_.node, std::make_shared<Factory>(std::move(function))));
   }
 
+  // Delays changes according to a rule.
+  template <class Rule>
+  auto suppress(const Rule& rule) const {
+    return rule.apply_to(*this);
+  }
+
   // Name of the operator in describe().
   Table named(std::string_view name) const {
     handle_.plan->rename(handle_.node, name);

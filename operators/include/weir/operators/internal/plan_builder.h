@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/flow.h>
+#include <weir/operators/store_handles.h>
 #include <weir/runtime/result.h>
 
 #include <cstdint>
@@ -36,12 +37,39 @@ struct StoreDeclaration {
   TypeInfo key;
   TypeInfo value;
   RecordLayout layout = {};
+  state::StoreSchema schema = {};
 };
 
 template <class K, class V>
-StoreDeclaration declare_store(std::string_view name) {
-  return {name, type_info<PlainOf<K>>(), type_info<PlainOf<V>>(), {layout_of<K>(), layout_of<V>()}};
+StoreDeclaration declare_store(std::string_view name, const state::StoreSchema& schema = {}) {
+  return {name,
+          type_info<PlainOf<K>>(),
+          type_info<PlainOf<V>>(),
+          {layout_of<K>(), layout_of<V>()},
+          schema};
 }
+
+// A parameter that accepts the stores that can hold a table, or none.
+template <class K, class V>
+class TableStore {
+ public:
+  TableStore() = default;
+  template <class Store>
+    requires std::same_as<Store, KvStore<K, V>> || std::same_as<Store, VersionedStore<K, V>>
+  TableStore(Store store)  // NOLINT(google-explicit-constructor)
+      : name_(store.name), schema_(store.schema()) {}
+
+  StoreDeclaration declaration() const { return declare_store<K, V>(name_, schema_); }
+
+ private:
+  std::string_view name_;
+  state::StoreSchema schema_;
+};
+
+// Whether the node's first parent is a versioned table.
+bool has_versioned_input(const NodeSlot& slot);
+// Whether a repartition sink must pass null keys on to a left or outer join.
+bool keeps_null_keys(const NodeSlot& slot);
 
 // Converts the stored values of a store or of lanes from an earlier type.
 struct StateUpgrade {
@@ -171,6 +199,8 @@ class PlanBuilder {
   void add_store(NodeId node, const std::string& name, const StoreDeclaration& store,
                  bool generated);
   void keep_table(NodeId node, const std::string& name, const StoreDeclaration& store);
+  // Creates the store of a table that has none yet, if keep_table() deferred it.
+  void add_deferred_store(NodeId node);
   enum class Materialize { kIfNeeded, kNever };
   // False: they would need a store, which is kNever.
   bool request_old_values(NodeId node, Materialize materialize);

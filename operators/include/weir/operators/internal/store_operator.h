@@ -16,6 +16,7 @@ template <class V>
 struct Change {
   std::optional<V> new_value;  // empty: the key was deleted
   std::optional<V> old_value;  // only where something downstream asks for it
+  const V* seed = nullptr;     // what the first aggregate of a window was computed from
 };
 
 // Null when every byte string is a value of the type.

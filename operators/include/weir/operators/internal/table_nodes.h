@@ -157,7 +157,7 @@ class TableFunctionNode : public EmittingNode<K, Change<R>>, public Receiver<K, 
       if (sends_old_values_) {
         result.old_value = compute(key, change.old_value, flow);
         if (skips_empty_ && !site_.task.is_catching_up() && !result.new_value.has_value() &&
-            !result.old_value.has_value()) {
+            !result.old_value.has_value() && !accepts_seed(key, change.seed, flow)) {
           return;
         }
       }
@@ -166,6 +166,9 @@ class TableFunctionNode : public EmittingNode<K, Change<R>>, public Receiver<K, 
   }
 
  private:
+  bool accepts_seed(const K* key, const V* seed, const Flow& flow) {
+    return seed != nullptr && static_cast<Self*>(this)->compute_value(key, *seed, flow).has_value();
+  }
   std::optional<R> compute(const K* key, const std::optional<V>& value, const Flow& flow) {
     return value.has_value() ? static_cast<Self*>(this)->compute_value(key, *value, flow)
                              : std::nullopt;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/read_only_store.h>
 #include <weir/operators/topic.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/clock.h>
@@ -52,6 +53,9 @@ class TopologyTestDriver {
     std::size_t cache_bytes_max = 0;  // statestore.cache.max.bytes
     Timestamp now = 0;                // the wall clock at the start
     ErrorPolicies errors;
+    // As in AppOptions.
+    std::int64_t idle_advance_ms = 0;
+    std::int64_t timestamp_after_max_ms = -1;
   };
 
   explicit TopologyTestDriver(Topology topology) : TopologyTestDriver(std::move(topology), {}) {}
@@ -113,12 +117,20 @@ class TopologyTestDriver {
   };
   // All entries in byte order of the key.
   std::vector<StoreRow> rows(std::string_view store);
+  // As App::store() and App::store_bytes().
+  template <class Handle>
+  typename Handle::ReadOnly store(Handle handle) {
+    return typename Handle::ReadOnly(store_bytes(handle.name));
+  }
+  ReadOnlyByteStore store_bytes(std::string_view name);
 
   // Records that operators dropped: null keys and values, and what the error policies skipped.
   std::uint64_t dropped() const;
   Timestamp now() const;
   // Moves the wall clock, runs the punctuators that are due and commits.
   Status advance_wall_clock(Duration by);
+  // Closes open windows and joins, as at the end of a bounded replay.
+  Status finish_input();
 
  private:
   struct State;
