@@ -221,8 +221,12 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   readers_.push_back({&*source, TimestampAssigner(std::move(extractor),
                                                   is_checked ? -1 : parts_.timestamp_after_max_ms,
                                                   partition_time)});
-  return fifos_.add_partition(
+  const std::size_t index = fifos_.add_partition(
       partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
+  if (source->node->feeds_joined_table) {
+    fifos_.prefer(index);
+  }
+  return index;
 }
 
 void Task::add(std::size_t index, RecordBlock block) {

@@ -43,7 +43,9 @@ class TimingSearch {
         follow(id, other_id, {1, topic_lag_ms_});
       }
       // One side of a join also waits for the input of the other side.
-      if (other_id == id || (delay_of(node) > 0 && intersect(node.stores, other.stores))) {
+      const bool shares_store =
+          intersect(node.stores, other.stores) || intersect(node.read_stores, other.stores);
+      if (other_id == id || (delay_of(node) > 0 && shares_store)) {
         follow_parents(id, other);
       }
     }
