@@ -28,6 +28,9 @@ RepartitionFactories repartition_factories() {
 
 }  // namespace internal
 
+template <class K, class V>
+class PreAggregatedStream;
+
 // Records grouped by key, ready to be aggregated. Null keys and null values are dropped and counted
 // by the aggregation (null keys without a count where a repartition comes first).
 template <class K, class V>
@@ -46,6 +49,9 @@ class GroupedStream {
     plan_->name_group(group_, name);
     return *this;
   }
+
+  // Combines the records of each key before the repartition (pre_aggregated_stream.h).
+  PreAggregatedStream<K, V> pre_aggregate() const { return {plan_, group_}; }
 
   // Number of records of each key, from 0.
   Table<Key, std::int64_t> count(KvStore<Key, std::int64_t> store) const {
