@@ -1,6 +1,6 @@
 #include "runtime/lane/lane_shard.h"
 
-#include "runtime/dispatch/slot_table.h"
+#include "runtime/lane/slot_table.h"
 
 #include <weir/runtime/assert.h>
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "runtime/dispatch/dispatcher.h"
-#include "runtime/dispatch/named_records.h"
+#include "runtime/lane/dispatcher.h"
 #include "runtime/lane/lane_runner.h"
+#include "runtime/lane/named_records.h"
 #include "runtime/lane/report_desk.h"
 #include "runtime/lane/running_records.h"
 #include "runtime/lane/spill_reader.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/dispatch/held_blocks.h"
+#include "runtime/lane/held_blocks.h"
 
 #include <cstddef>
 #include <cstdint>

@@ -1,4 +1,4 @@
-#include "runtime/dispatch/dispatcher.h"
+#include "runtime/lane/dispatcher.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,12 +1,12 @@
 #pragma once
 
-#include "runtime/dispatch/commit_tracker.h"
-#include "runtime/dispatch/held_blocks.h"
-#include "runtime/dispatch/held_records.h"
-#include "runtime/dispatch/slot_table.h"
-#include "runtime/dispatch/spilled_sessions.h"
-#include "runtime/dispatch/suspect_turns.h"
+#include "runtime/lane/commit_tracker.h"
+#include "runtime/lane/held_blocks.h"
+#include "runtime/lane/held_records.h"
 #include "runtime/lane/lane_messages.h"
+#include "runtime/lane/slot_table.h"
+#include "runtime/lane/spilled_sessions.h"
+#include "runtime/lane/suspect_turns.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/commit_metadata.h>

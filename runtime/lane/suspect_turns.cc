@@ -1,4 +1,4 @@
-#include "runtime/dispatch/suspect_turns.h"
+#include "runtime/lane/suspect_turns.h"
 
 #include <algorithm>
 

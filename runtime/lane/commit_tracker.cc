@@ -1,4 +1,4 @@
-#include "runtime/dispatch/commit_tracker.h"
+#include "runtime/lane/commit_tracker.h"
 
 #include <weir/runtime/assert.h>
 

@@ -1,4 +1,4 @@
-#include "runtime/dispatch/named_records.h"
+#include "runtime/lane/named_records.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/finished_records.h>

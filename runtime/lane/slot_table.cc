@@ -1,4 +1,4 @@
-#include "runtime/dispatch/slot_table.h"
+#include "runtime/lane/slot_table.h"
 
 #include <weir/runtime/assert.h>
 

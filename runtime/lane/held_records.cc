@@ -1,4 +1,4 @@
-#include "runtime/dispatch/held_records.h"
+#include "runtime/lane/held_records.h"
 
 #include <algorithm>
 #include <iterator>

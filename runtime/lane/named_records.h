@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/dispatch/commit_tracker.h"
+#include "runtime/lane/commit_tracker.h"
 
 #include <weir/runtime/lane_map.h>
 #include <weir/runtime/types.h>
