@@ -12,6 +12,8 @@ namespace weir::internal {
 namespace {
 
 constexpr std::size_t kSpareVectorsMax = 16;
+// Records after the committed offset that a throttled partition may run.
+constexpr std::uint64_t kAdmittedRecords = 32;
 
 }  // namespace
 
@@ -76,10 +78,12 @@ void Dispatcher::run_suspects(MonotonicTime now) {
   }
 }
 
-void Dispatcher::command_workers(std::uint32_t number, ShardCommand::Kind kind) {
+void Dispatcher::command_workers(std::uint32_t number, ShardCommand::Kind kind, std::uint32_t seq) {
   for (std::uint32_t worker = 0; worker < options_.workers; ++worker) {
     if (options_.mode == DispatchMode::kSpread || worker == worker_of(number, 0)) {
-      send_command(worker, {.kind = kind, .partition = number, .epoch = partitions_[number].epoch});
+      send_command(
+          worker,
+          {.kind = kind, .partition = number, .epoch = partitions_[number].epoch, .seq = seq});
     }
   }
 }
@@ -119,6 +123,7 @@ void Dispatcher::release(std::uint32_t number) {
   partition.crashes.clear();
   drop_spilled(partition);
   partition.awaits_commit = false;
+  partition.is_throttled = false;
   partition.pressed = 0;
   partition.is_paused = false;
   --assigned_;
@@ -354,6 +359,13 @@ void Dispatcher::take(std::uint32_t worker, ShardReport& report, MonotonicTime n
   for (const Hunger& hunger : report.hungry) {
     take_hunger(hunger);
   }
+  for (const Throttled& throttled : report.throttled) {
+    if (Partition& partition = partitions_[throttled.partition];
+        throttled.epoch == partition.epoch) {
+      partition.is_throttled = partition.is_held = true;
+      partition.admitted_end = 0;
+    }
+  }
   for (const Drained& drained : report.drained) {
     Partition& partition = partitions_[drained.partition];
     if (drained.epoch == partition.epoch && partition.state == State::kDraining) {
@@ -381,6 +393,23 @@ void Dispatcher::hold(std::uint32_t number, bool is_held, MonotonicTime now) {
   Partition& partition = partitions_[number];
   if (std::exchange(partition.is_held, is_held) && !is_held && partition.state == State::kOpen) {
     pump(number, now);
+  }
+  if (partition.is_throttled) {
+    update_throttle(number);
+  }
+}
+
+// Effects may be waiting for the oldest records, so stopping those as well would deadlock.
+void Dispatcher::update_throttle(std::uint32_t number) {
+  Partition& partition = partitions_[number];
+  const std::uint64_t end = partition.tracker->base() + kAdmittedRecords;
+  if (!partition.is_held) {
+    partition.is_throttled = false;
+    command_workers(number, ShardCommand::Kind::kUnthrottle);
+  } else if (partition.tracker->commit_value() == partition.acked &&
+             end != partition.admitted_end) {
+    partition.admitted_end = end;
+    command_workers(number, ShardCommand::Kind::kAdmit, static_cast<std::uint32_t>(end));
   }
 }
 

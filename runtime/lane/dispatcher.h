@@ -103,6 +103,8 @@ struct DispatchCounters {
 // collects what became of it and says what may be committed. It
 // owns every fetched block until nobody reads it.
 //
+// A "worker" here is a LanePool; an engine whose threads share all sessions has one.
+//
 // Inputs are the calls below; outputs are messages(), pauses(), gaps() and what begin_commit()
 // returns, which the driver takes after each round.
 //
@@ -158,6 +160,7 @@ class Dispatcher {
   void recycle(std::vector<Delivery> records);
   // Its effects wait for a commit and are too many: nothing more of it is dispatched.
   void hold(std::uint32_t number, bool is_held, MonotonicTime now);
+  bool is_throttled(std::uint32_t number) const { return partitions_[number].is_throttled; }
   // Partitions to pause or resume since the last call, each at most once.
   std::vector<PauseChange> pauses();
 
@@ -231,6 +234,8 @@ class Dispatcher {
     bool is_window_full = false;
     bool is_over_bytes = false;
     bool is_held = false;
+    bool is_throttled = false;  // its lanes start only admitted records
+    std::uint64_t admitted_end = 0;
     CommitMetadata times;
     Offset acked = kNoOffset;
     std::string acked_metadata;
@@ -253,7 +258,8 @@ class Dispatcher {
                                                  : slots_.worker(slot_of(hash));
   }
   void send_command(std::uint32_t worker, const ShardCommand& command);
-  void command_workers(std::uint32_t number, ShardCommand::Kind kind);
+  void command_workers(std::uint32_t number, ShardCommand::Kind kind, std::uint32_t seq = 0);
+  void update_throttle(std::uint32_t number);
   void pump(std::uint32_t number, MonotonicTime now);
   // False: no room; what is left stays pending.
   bool dispatch(std::uint32_t number, Pending& pending, MonotonicTime now);

@@ -13,6 +13,7 @@ namespace weir::internal {
 namespace {
 
 constexpr std::size_t kUnfinishedMax = 8'192;  // more never fit into a lane map
+constexpr std::size_t kAttemptBytes = 5;       // an offset delta below 2^28 and a count
 constexpr std::size_t kSessionsMax = 512;
 constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kSessionsMax
 constexpr std::uint64_t kGapSkipsSaved = 16;  // an outage must not dump the log
@@ -176,15 +177,17 @@ std::string Dispatcher::lane_map(const Partition& partition, std::size_t bytes_m
   const CommitTracker& tracker = *partition.tracker;
   const Offset base = tracker.commit_value();
   LaneMap offsets{.base = base, .last = base.plus(-1)};
+  // The oldest records' counts, in at most half of the space.
+  const std::size_t attempts_max = std::min(kLaneMapAttemptsMax, bytes_max / 2 / kAttemptBytes);
   for (const auto& [seq, failures] : partition.failures) {
-    if (offsets.attempts.size() < kLaneMapAttemptsMax) {
+    if (offsets.attempts.size() < attempts_max) {
       offsets.attempts.push_back(
           {tracker.offset_of(seq), static_cast<std::uint8_t>(std::min<unsigned>(failures, 255))});
     }
   }
   if (partition.finished.has_value()) {
     for (const LaneMap::Attempts& entry : partition.finished->map().attempts) {
-      if (entry.offset >= tracker.fetch_next() && offsets.attempts.size() < kLaneMapAttemptsMax) {
+      if (entry.offset >= tracker.fetch_next() && offsets.attempts.size() < attempts_max) {
         offsets.attempts.push_back(entry);
       }
     }

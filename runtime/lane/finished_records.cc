@@ -28,12 +28,9 @@ bool FinishedRecords::contains(Offset offset, std::uint64_t session_hash) const 
 }
 
 std::uint16_t FinishedRecords::failures(Offset offset) const {
-  for (const LaneMap::Attempts& entry : map_.attempts) {
-    if (entry.offset == offset) {
-      return entry.count;
-    }
-  }
-  return 0;
+  const auto entry =
+      std::ranges::lower_bound(map_.attempts, offset, {}, &LaneMap::Attempts::offset);
+  return entry != map_.attempts.end() && entry->offset == offset ? entry->count : std::uint16_t{0};
 }
 
 void FinishedRecords::cut(Offset end) {
