@@ -24,6 +24,18 @@ StoreRegistry::StoreRegistry(std::string application_id, const std::vector<PlanS
   }
 }
 
+void StoreRegistry::declare_lanes(const std::string& name, const StoreTypes& types,
+                                  const RecordLayout& layout) {
+  const MutexLock lock(mutex_);
+  stores_.emplace(name, Entry{.types = types, .layout = layout, .is_lanes = true});
+}
+
+bool StoreRegistry::is_lanes(const std::string& name) const {
+  const MutexLock lock(mutex_);
+  const auto found = stores_.find(name);
+  return found != stores_.end() && found->second.is_lanes;
+}
+
 void StoreRegistry::open() {
   const MutexLock lock(mutex_);
   closed_because_.clear();
@@ -38,8 +50,13 @@ void StoreRegistry::close(const Status& cause) {
 
 void StoreRegistry::publish(state::KeyValueStore& store, PartitionId partition,
                             std::int32_t partitions) {
+  publish(store.options().name, store, partition, partitions);
+}
+
+void StoreRegistry::publish(const std::string& name, state::KeyValueStore& store,
+                            PartitionId partition, std::int32_t partitions) {
   const MutexLock lock(mutex_);
-  Entry& entry = stores_.at(store.options().name);
+  Entry& entry = stores_.at(name);
   entry.partitions = partitions;
   entry.slots[partition.value()].store = &store;
   changed_.notify_all();
@@ -52,6 +69,16 @@ void StoreRegistry::withdraw(const std::string& name, PartitionId partition) {
   slot.was_withdrawn = true;
   while (slot.readers > 0) {
     changed_.wait(mutex_);
+  }
+}
+
+void StoreRegistry::set_remote(const std::string& name, std::int32_t partitions,
+                               std::map<std::int32_t, std::string> owners) {
+  const MutexLock lock(mutex_);
+  if (const auto found = stores_.find(name); found != stores_.end()) {
+    found->second.partitions = partitions;
+    found->second.owners = std::move(owners);
+    changed_.notify_all();
   }
 }
 

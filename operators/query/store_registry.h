@@ -20,6 +20,10 @@ class StoreRegistry {
  public:
   StoreRegistry(std::string application_id, const std::vector<PlanStore>& stores);
 
+  // Adds the state of lanes as a table from session to state. Does nothing if the name is taken.
+  void declare_lanes(const std::string& name, const StoreTypes& types, const RecordLayout& layout);
+  bool is_lanes(const std::string& name) const;
+
   // Queries fail with kClosed before open() and after close(). `cause` is the application's error.
   void open();
   void close(const Status& cause);
@@ -28,8 +32,15 @@ class StoreRegistry {
   // after this thread has released its own tasks.
   static void mark_stream_thread();
   void publish(state::KeyValueStore& store, PartitionId partition, std::int32_t partitions);
+  void publish(const std::string& name, state::KeyValueStore& store, PartitionId partition,
+               std::int32_t partitions);
   // Waits for reads in progress. Does nothing if the partition is not published.
   void withdraw(const std::string& name, PartitionId partition);
+
+  // Replaces the partitions that other instances own. Ignores an unknown store; a published
+  // partition is always local.
+  void set_remote(const std::string& name, std::int32_t partitions,
+                  std::map<std::int32_t, std::string> owners);
 
   std::vector<StoreDescription> describe() const;
   // Errors: kNotFound.
@@ -49,8 +60,10 @@ class StoreRegistry {
   struct Entry {
     StoreTypes types;
     RecordLayout layout;
+    bool is_lanes = false;
     std::int32_t partitions = 0;
     std::map<std::int32_t, Slot> slots = {};
+    std::map<std::int32_t, std::string> owners = {};
   };
 
   Status await(const std::string& name, Duration timeout, const std::function<bool()>& is_ready)

@@ -257,6 +257,11 @@ class PlanComparison {
     if (old->key_layout.empty()) {
       return has_reader_changed_type(topic) ? "the operator that reads it has other types" : "";
     }
+    // A pre-aggregation also reads the single records of a program without one.
+    if (old->key_layout == now->key_layout &&
+        now->value_layout.starts_with("partial<" + old->value_layout + ",")) {
+      return {};
+    }
     if (old->key_layout != now->key_layout || old->value_layout != now->value_layout) {
       return fmt::format("its types changed from ({}, {}) to ({}, {})", old->key_layout,
                          old->value_layout, now->key_layout, now->value_layout);
