@@ -3,6 +3,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
+#include <weir/state/store_schema.h>
 
 #include <cstdint>
 #include <map>
@@ -29,6 +30,7 @@ struct RecordedPlan {
     std::string changelog_topic;
     std::string key_layout = {};
     std::string value_layout = {};
+    state::StoreSchema schema = {};
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {
@@ -61,6 +63,8 @@ struct RecordedPlan {
   std::vector<SourceTopic> source_topics;
   std::vector<Lanes> lanes;
   std::vector<Repartition> repartitions;
+  // By changelog: a random id that changes whenever the state is deleted or converted on purpose.
+  std::map<std::string, std::string> incarnations;
   // Only during a migration:
   std::set<std::string> obsolete_topics;                  // to be deleted
   std::map<std::string, std::string> conversions;         // target layout by changelog
