@@ -46,7 +46,7 @@ target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of
 weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
 weir_proto(state state/checkpoint/position_record.proto)
-weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
+weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
 weir_proto(operators operators/plan/recorded_plan.proto)
 
 # weir::weir and <weir/weir.h>: everything that an application on the embedded log needs.
