@@ -50,7 +50,10 @@ PUBLIC_THIRD_PARTY = {"fmt/core.h"}
 # The header for applications. It may include every library, and no library may include it.
 UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
 # Opt-in public headers and the third-party header that each may include.
-OPT_IN = {pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp"}
+OPT_IN = {
+    pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp",
+    pathlib.Path("operators/include/weir/operators/asio_session.h"): "boost/asio.hpp",
+}
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 SKIPPED_FOLDERS = {"data", "package", "released", "__pycache__"}

@@ -19,7 +19,7 @@ struct KafkaOptions {
   std::int32_t replication_factor = -1;
 };
 
-// An Apache Kafka cluster, accessed through librdkafka. Link weir::kafka. See docs/kafka.md.
+// An Apache Kafka cluster, accessed through librdkafka. Link weir::kafka.
 // Threading: thread-safe. Must outlive its sources, sinks and groups.
 class KafkaBackend final : public Backend {
  public:
