@@ -42,7 +42,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
     record.stores.push_back({store.name, std::string(store.key.serde),
                              std::string(store.value.serde),
                              internal_topic_name(id, changelog_name(store.name)), store.layout.key,
-                             store.layout.value});
+                             store.layout.value, store.schema});
   }
   for (const RepartitionTopic& topic : plan.repartition_topics) {
     record.repartitions.push_back(

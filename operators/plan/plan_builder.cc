@@ -94,6 +94,11 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
           "topic '{}' is read with two different types (<{}, {}> and <{}, {}>; a "
           "table and a stream of std::optional values are the same)",
           *shared, node.key.serde, node.value.serde, source.key.serde, source.value.serde));
+    } else if (source.factory->timestamp_extractor() || node.factory->timestamp_extractor()) {
+      mistake(
+          fmt::format("topic '{}' is read twice and has a timestamp extractor: read it once "
+                      "and reuse the stream",
+                      *shared));
     } else {
       return id;
     }

@@ -165,11 +165,13 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
     const std::string changelog =
         internal::internal_topic_name(options.application_id, internal::changelog_name(name));
     std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
-    store =
-        internal::StoreLifecycle::open({.store = {.name = name, .mode = state::StoreMode::kMemory},
-                                        .changelog = {changelog, PartitionId(0)}},
-                                       clock)
-            .value();
+    store = internal::StoreLifecycle::open({.store = {.name = name,
+                                                      .mode = state::StoreMode::kMemory,
+                                                      .schema = plan.store(name).schema,
+                                                      .deletes_expired_rows = false},
+                                            .changelog = {changelog, PartitionId(0)}},
+                                           clock)
+                .value();
     WEIR_ASSERT(store->attach(committer).ok());
     registry->publish(store->store(), PartitionId(0), 1);
     parts.stores.push_back(&store->store());

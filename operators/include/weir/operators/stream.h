@@ -1,6 +1,8 @@
 #pragma once
 
 #include <weir/operators/grouped_stream.h>
+#include <weir/operators/internal/distinct.h>
+#include <weir/operators/internal/emit_on_change.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
@@ -169,6 +171,15 @@ class Stream {
     return {{handle_.plan, handle_.plan->add_repartition(how.name, how.partitions, handle_.node,
                                                          internal::repartition_factories<K, V>())},
             false};
+  }
+
+  // Drops records whose key, or key and id, was forwarded less than `within` ago in event time.
+  // `name` names the store.
+  template <class F = internal::DistinctByKey>
+    requires std::same_as<F, internal::DistinctByKey> || internal::RecordFunction<F, K, V>
+  Stream distinct(std::string_view name, std::chrono::milliseconds within, F id_of = {}) const {
+    const Stream keyed = key_changed_ ? repartition({.name = name}) : *this;
+    return {internal::add_distinct<K, V>(keyed.handle_, name, within, std::move(id_of)), false};
   }
 
   // An operator of your own. `supply` makes a Processor<K, V, KOut, VOut> for each task; `stores`
@@ -355,6 +366,11 @@ Stream<K, V> Table<K, V>::to_stream() const {
   return {{handle_.plan, handle_.plan->add_processor("KTABLE-TOSTREAM-", {handle_.node},
                                                      std::make_shared<Factory>())},
           false};
+}
+
+template <class K, class V>
+Stream<K, V> Table<K, V>::emit_on_change() const {
+  return {internal::add_emit_on_change<K, V>(handle_), false};
 }
 
 }  // namespace weir

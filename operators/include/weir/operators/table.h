@@ -3,6 +3,7 @@
 #include <weir/operators/internal/aggregate.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/table_nodes.h>
+#include <weir/operators/internal/table_ttl.h>
 #include <weir/operators/topic.h>
 
 #include <concepts>
@@ -38,6 +39,14 @@ class Table {
 
   // Each change as a record: its new value, or a tombstone.
   Stream<K, V> to_stream() const;
+  // Like to_stream(), but omits updates that leave the value unchanged.
+  Stream<K, V> emit_on_change() const;
+
+  // Deletes a row from this table's store when stream time is `ttl` past the row's timestamp.
+  Table<K, std::optional<Value>> expire_after(std::chrono::milliseconds ttl) const {
+    internal::add_table_ttl(handle_, ttl);
+    return Table<K, std::optional<Value>>(handle_);
+  }
 
   // Keys whose value does not match are not in the result: they are deleted there.
   template <class F>

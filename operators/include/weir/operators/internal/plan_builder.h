@@ -49,6 +49,10 @@ StoreDeclaration declare_store(std::string_view name, const state::StoreSchema& 
           schema};
 }
 
+// Overloads for versioned stores deduce the handle, so that a braced name still means a KvStore.
+template <class Store, class K, class V>
+concept VersionedStoreOf = std::same_as<Store, VersionedStore<PlainOf<K>, PlainOf<V>>>;
+
 // A parameter that accepts the stores that can hold a table, or none.
 template <class K, class V>
 class TableStore {
@@ -107,7 +111,7 @@ struct SourceDeclaration {
 // The two ends of a repartition topic.
 struct RepartitionFactories {
   // The sink needs the topic's name, which is known later.
-  std::shared_ptr<const NodeFactory> (*make_sink)(std::string topic) = nullptr;
+  std::function<FactoryPtr(std::string topic)> make_sink;
   FactoryPtr source;
   RecordLayout layout = {};
 };
