@@ -48,6 +48,7 @@ Status AppCore::open() {
   WEIR_TRY(topology_.status());
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
+  WEIR_TRY(peers_.open(directory_->process_id()));
   topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
   {
     const MutexLock lock(mutex_);

@@ -2,6 +2,7 @@
 
 #include "operators/app/state_directory.h"
 #include "operators/app/topic_plan.h"
+#include "operators/instances/peers.h"
 #include "operators/task/task_id.h"
 
 #include <weir/operators/app.h>
@@ -50,6 +51,9 @@ class AppCore {
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
+  Peers& peers() { return peers_; }
+  const std::string& process_id() const { return peers_.process_id(); }
+  GroupOptions member_options(const std::string& role) const { return peers_.member_options(role); }
   MetricsRegistry& metrics_registry() { return registry_; }
   MonotonicTime now() const { return environment_.clock.monotonic(); }
   bool is_repartition(const std::string& topic_on_log) const {
@@ -139,6 +143,7 @@ class AppCore {
   const AppOptions options_;
   Backend& backend_;
   Environment environment_;
+  Peers peers_{backend_, options_};
   std::set<std::string> repartition_topics_;
   std::vector<std::size_t> lanes_;
   std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/instances.h>
 #include <weir/operators/read_only_store.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/backend.h>
@@ -60,6 +61,14 @@ struct AppOptions {
   // isolation.level of the input topics; exactly_once_v2 always uses read_committed.
   std::string isolation_level = "read_uncommitted";
   std::int64_t transaction_timeout_ms = 60'000;
+  // Settings for several instances (docs/scaling.md).
+  std::int64_t replication_factor = -1;  // of internal topics; -1: the broker's default
+  std::int64_t num_standby_replicas = 0;
+  std::string group_instance_id = {};
+  std::string application_server = {};  // HOST:PORT that locate() returns for this instance
+  std::int64_t session_timeout_ms = 45'000;
+  std::int64_t max_poll_interval_ms = 0;  // 0: 5 minutes on Kafka, unlimited on the embedded log
+  std::int64_t state_cleanup_delay_ms = 600'000;
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -103,7 +112,7 @@ class DrainWatch {
 //            error() names topic, partition and offset, nothing of the failed interval is
 //            committed, the process goes on.
 // Threading: start(), run_once() and stop() from one thread at a time; the rest is thread-safe.
-// Files:     <state.dir>/<application.id>/: lock, plan.binpb, rocksdb/.
+// Files:     <state.dir>/<application.id>/: lock, process.id, plan.binpb, rocksdb/.
 class App {
  public:
   App(Topology topology, AppOptions options, Backend& backend, Environment environment);
@@ -146,6 +155,19 @@ class App {
   // The same on serialized keys and values.
   ReadOnlyByteStore store_bytes(std::string_view name, Duration timeout) const;
   std::vector<StoreDescription> stores() const;
+
+  // The instance that holds `key`, assuming the default partitioner (docs/scaling.md).
+  // Errors: kNotFound (no such store), kTimedOut (the group is rebalancing; retry), the log's.
+  template <class K, class V>
+  Result<KeyLocation> locate(KvStore<K, V> handle, const std::type_identity_t<K>& key) const {
+    std::string bytes;
+    Serde<K>::write(key, bytes);
+    return locate_bytes(handle.name, bytes);
+  }
+  // The same for a serialized record key and any kind of store.
+  Result<KeyLocation> locate_bytes(std::string_view store, ByteView key) const;
+  // The store partitions of this instance that are being restored or are standby replicas.
+  std::vector<RestoreProgress> restore_progress() const;
 
  private:
   class Impl;
