@@ -165,6 +165,18 @@ const std::array kProperties{
                          .min = 0,
                          .one_of = {},
                          .doc = "How long to keep local state that moved to another instance."},
+    Property<AppOptions>{
+        .name = "weir.idle.advance.ms",
+        .member = &AppOptions::idle_advance_ms,
+        .min = 0,
+        .max = kDayMs,
+        .one_of = {},
+        .doc = "After this long without input, event time advances with the clock; 0: never."},
+    Property<AppOptions>{.name = "weir.timestamp.after.max.ms",
+                         .member = &AppOptions::timestamp_after_max_ms,
+                         .min = -1,
+                         .one_of = {},
+                         .doc = "Records further ahead of the clock are dropped; -1: no limit."},
 };
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <weir/runtime/murmur2.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::internal {
@@ -9,6 +10,10 @@ namespace weir::internal {
 const GroupView::Member* GroupView::owner(const TopicPartition& partition) const {
   const auto found = owners.find(partition);
   return found == owners.end() ? nullptr : &found->second;
+}
+
+bool GroupView::is_local() const {
+  return std::ranges::all_of(members, &InstanceInfo::is_local, &Member::instance);
 }
 
 bool GroupView::is_remote(const TopicPartition& partition) const {

@@ -23,6 +23,8 @@ struct GroupView {
 
   // Null if the partition is unassigned.
   const Member* owner(const TopicPartition& partition) const;
+  // Whether all members belong to this instance.
+  bool is_local() const;
   bool is_remote(const TopicPartition& partition) const;
   // Up to `replicas` instances other than the owner. Every instance computes the same list, and
   // it changes only if the owner or one of its entries joins or leaves (rendezvous hashing).

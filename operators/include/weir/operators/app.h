@@ -69,6 +69,9 @@ struct AppOptions {
   std::int64_t session_timeout_ms = 45'000;
   std::int64_t max_poll_interval_ms = 0;  // 0: 5 minutes on Kafka, unlimited on the embedded log
   std::int64_t state_cleanup_delay_ms = 600'000;
+  // Event time (docs/time.md).
+  std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
+  std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -141,6 +144,9 @@ class App {
 
   // Errors: those of Admin::offsets().
   Result<std::unique_ptr<DrainWatch>> watch_drain();
+  // Like watch_drain(), but also closes the windows and joins that are still open. It proceeds
+  // while done() is polled. Errors also: kUnsupported while other instances are running.
+  Result<std::unique_ptr<DrainWatch>> finish_input();
   // Committed results reached this far: for each input partition the next offset. For tests, tools.
   std::map<TopicPartition, Offset> committed_offsets() const;
   MetricsRegistry& metrics();
@@ -151,6 +157,12 @@ class App {
   ReadOnlyStore<K, V> store(KvStore<K, V> handle,
                             Duration timeout = std::chrono::seconds(30)) const {
     return ReadOnlyStore<K, V>(store_bytes(handle.name, timeout));
+  }
+  // The same for window, session and versioned stores.
+  template <class Handle>
+  typename Handle::ReadOnly store(Handle handle,
+                                  Duration timeout = std::chrono::seconds(30)) const {
+    return typename Handle::ReadOnly(store_bytes(handle.name, timeout));
   }
   // The same on serialized keys and values.
   ReadOnlyByteStore store_bytes(std::string_view name, Duration timeout) const;
