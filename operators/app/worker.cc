@@ -14,7 +14,7 @@ namespace weir::internal {
 
 namespace {
 
-constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
+constexpr Duration kTaskRetryInterval = std::chrono::milliseconds(100);
 // How long running tasks wait for a restore that has no records.
 constexpr Duration kRestoreWait = std::chrono::milliseconds(2);
 
@@ -330,7 +330,7 @@ void Worker::handle(Error error) {
   WEIR_WARN("tasks resume from their last commit thread={} error=\"{}\"", index_,
             error.to_string());
   revivals_.add(1);
-  retry_at_ = now + kRetryInterval;
+  retry_at_ = now + kTaskRetryInterval;
   if (error.code() == Errc::kTimedOut) {
     pacer_.timed_out();
   }

@@ -47,7 +47,7 @@ Status Restorer::apply(const RecordBlock& block) {
   part.tail.start.next_offset = block.next_offset;
   part.tail.start.leader_epoch = block.leader_epoch;
   if (mode_ == Mode::kFollow) {
-    part.tail.end = std::max({part.tail.end, block.next_offset, block.last_stable});
+    part.tail.end = std::max({part.tail.end, block.next_offset, block.last_stable_offset});
   }
   WEIR_TRY(part.store->store().restore(block.records, part.tail.start));
   restored_ += block.records.size();
