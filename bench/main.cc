@@ -1,6 +1,7 @@
 // Measures Weir: a figure a line. What the jobs are, and how they are measured: README.md.
 #include "bench/jobs.h"
 #include "bench/runner.h"
+#include "bench/session_pool_job.h"
 
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/logger.h>
@@ -48,6 +49,8 @@ const std::array kJobs{
     Job{"queries", "latency of live queries under full load", query_cases},
     Job{"app-restart", "first output after a restart with 5 million keys", app_restart_cases},
     Job{"sessions", "lanes in memory: order per session with retries", sessions_cases},
+    Job{"session-pool", "blocking handlers, reply latency and memory of a session processor",
+        session_pool_cases},
 };
 
 struct Options {

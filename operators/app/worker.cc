@@ -148,7 +148,8 @@ Status Worker::create_tasks() {
     // If the transaction did commit, the restore reads it from the changelogs. Only a member that
     // owns tasks replaces a fenced producer, so a zombie cannot fence its successor.
     const Status settled = committer_->settle().status();
-    WEIR_TRY(committer_->is_fenced() && core_.peers().has_groups() ? open_committer() : settled);
+    WEIR_TRY(was_fenced_ && core_.peers().has_groups() ? open_committer() : settled);
+    was_fenced_ = false;
   }
   return tasks_.create(membership_.owned(), *committer_);
 }
@@ -202,6 +203,7 @@ void Worker::lose_tasks() {
       "max.poll.interval.ms thread={}",
       index_);
   committer_->settle().status().ignore("create_tasks() retries it");
+  was_fenced_ = true;
   close_tasks(true);
 }
 
@@ -314,6 +316,7 @@ void Worker::handle(Error error) {
   committer_->settle().status().ignore("create_tasks() retries it");
   const bool is_record = std::ranges::any_of(tasks_.tasks(), &Task::failed_on_record);
   if (!is_record) {
+    was_fenced_ = was_fenced_ || is_fence(error.code());
     error = explain_fence(std::move(error));
   }
   const MonotonicTime now = core_.now();

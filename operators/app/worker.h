@@ -56,6 +56,7 @@ class Worker final : public Runner {
   AppCore& core_;
   const std::size_t index_;
   bool is_stopped_ = false;
+  bool was_fenced_ = false;  // the producer may be unusable
   std::uint64_t generation_ = 0;
   TaskMembership membership_;
   std::unique_ptr<Committer> committer_;

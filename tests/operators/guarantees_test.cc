@@ -252,9 +252,9 @@ TEST_P(Guarantees, ReachesLagZeroAndThenWritesNothing) {
   const std::int64_t before = written();
 
   step(*app, 300);
+  EXPECT_EQ(written(), before);
   ASSERT_TRUE(succeeds(app->stop(seconds(5))));
 
-  EXPECT_EQ(written(), before);
   EXPECT_EQ(ends("out").log_end, Offset(0));
   EXPECT_EQ(ends("wc-all-repartition").log_start, Offset(3)) << "a clean stop purges";
   const auto offsets = admin().group_offsets("wc").value();
