@@ -7,7 +7,7 @@ Status ResultView::load() {
   WEIR_TRY_ASSIGN(const auto reader, StoreReader::open(log_, posix_file_system(), store_));
   Status loaded;
   WEIR_TRY(reader->scan({}, std::nullopt, [&](const StoreReader::Row& row) {
-    loaded = table_.load(row.key, row.value);
+    loaded = table_.load_row(row);
     return loaded.ok();
   }));
   return loaded;
