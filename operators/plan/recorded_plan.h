@@ -63,19 +63,24 @@ struct RecordedPlan {
   std::vector<SourceTopic> source_topics;
   std::vector<Lanes> lanes;
   std::vector<Repartition> repartitions;
-  // By changelog: a random id that changes whenever the state is deleted or converted on purpose.
-  std::map<std::string, std::string> incarnations;
+  // Grows whenever state is created or starts anew, also across resets.
+  std::uint64_t generation = 0;
+  std::map<std::string, std::uint64_t> created_in;  // the generation by changelog; absent: 0
   // Only during a migration:
   std::set<std::string> obsolete_topics;                  // to be deleted
   std::map<std::string, std::string> conversions;         // target layout by changelog
   std::map<std::string, std::vector<std::string>> moves;  // target source topics by changelog
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
+  std::uint64_t generation_of(const std::string& changelog) const;
   const SourceTopic* find_source(const std::string& name) const;
   const Repartition* find_repartition(const std::string& topic) const;
 };
 
 inline constexpr const char* kRecordedPlanFile = "plan.binpb";
+
+// The layout, or its closest equivalent in a plan of version 0.1.
+std::string layout_or_serde(const std::string& layout, const std::string& serde);
 
 std::string encode_recorded_plan(const RecordedPlan& plan);
 // Errors: kCorrupt, kUnsupported (a newer format).

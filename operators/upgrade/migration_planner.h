@@ -7,6 +7,8 @@
 #include "operators/upgrade/offset_handover.h"
 #include "operators/upgrade/plan_comparison.h"
 
+#include <weir/state/row_key.h>
+
 #include <set>
 #include <string>
 #include <vector>
@@ -29,8 +31,10 @@ struct Migration {
   std::vector<std::string> warnings;  // logged once it is done
 };
 
-inline ChangelogKind changelog_kind(const RecordedState& state) {
-  return state.is_lanes ? ChangelogKind::kSessions : ChangelogKind::kStore;
+inline ChangelogEditor changelog_editor(Backend& log, const RecordedState& recorded) {
+  return {log, recorded.changelog,
+          recorded.is_lanes ? ChangelogKind::kSessions : ChangelogKind::kStore,
+          state::changelog_suffix_size(recorded.schema.kind)};
 }
 
 // Checks the changes of a plan against the data that exists. Only reads.

@@ -28,7 +28,14 @@ class PlanRegistry {
   // Errors: kCorrupt, kUnsupported.
   Result<std::optional<RecordedPlan>> plan(const std::string& application_id) const;
   Status put_plan(const RecordedPlan& plan);
-  Status erase_plan(const std::string& application_id);
+  // Erases the plan, whose generation is given, and remembers that this was deliberate.
+  Status reset_plan(const std::string& application_id, std::uint64_t generation);
+  // The generation that the last reset ended; nullopt if there was none.
+  std::optional<std::uint64_t> reset_generation(const std::string& application_id) const;
+  // Whether the application was reset after a state directory recorded `local`.
+  bool was_reset(const RecordedPlan& local) const;
+  // Whether the state of the changelog has been deleted deliberately since then.
+  bool is_stale(const RecordedPlan& local, const std::string& changelog) const;
 
   // Whether a plan or note_input() saw this topic with fewer partitions.
   bool has_grown(const TopicDescription& topic) const;

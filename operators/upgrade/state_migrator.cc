@@ -55,6 +55,7 @@ Status StateMigrator::load() {
   if (in_directory_ && in_directory_->application_id != options_.application_id) {
     in_directory_.reset();
   }
+  WEIR_TRY(clear_stale_checkpoints());
   recorded_ = in_log.value_or(in_directory_.value_or(RecordedPlan()));
   recorded_.application_id = options_.application_id;
   for (const RecordedPlan& plan : directory_.read_all_plans()) {
@@ -64,6 +65,52 @@ Status StateMigrator::load() {
     WEIR_TRY(abort_open_transactions());
   }
   return infer_repartitions(log_.admin(), recorded_);
+}
+
+Status StateMigrator::clear_checkpoints(const std::string& changelog) {
+  const std::string prefix = internal_topic_name(options_.application_id, "");
+  const std::string suffix = changelog_name("");
+  if (!changelog.starts_with(prefix) || !changelog.ends_with(suffix)) {
+    return {};
+  }
+  return directory_.clear_store(
+      changelog.substr(prefix.size(), changelog.size() - prefix.size() - suffix.size()));
+}
+
+// A reset or a migration on another instance cannot reach this state directory. Its checkpoints
+// would otherwise be written back into the new changelogs.
+Status StateMigrator::clear_stale_checkpoints() {
+  if (!in_directory_) {
+    return {};
+  }
+  for (const RecordedState& local : states_of(*in_directory_)) {
+    if (registry_.is_stale(*in_directory_, local.changelog)) {
+      WEIR_INFO("deleting checkpoints of state that was reset changelog={}", local.changelog);
+      WEIR_TRY(clear_checkpoints(local.changelog));
+    }
+  }
+  if (registry_.was_reset(*in_directory_)) {
+    in_directory_.reset();
+  }
+  return {};
+}
+
+// Deterministic, so that instances that start together record the same plan.
+void StateMigrator::assign_generations(const Migration& migration, RecordedPlan& next) const {
+  const std::uint64_t fresh =
+      std::max(recorded_.generation,
+               registry_.reset_generation(options_.application_id).value_or(0)) +
+      1;
+  const std::vector<RecordedState> before = states_of(recorded_);
+  for (const RecordedState& current : states_of(next)) {
+    const std::string& changelog = current.changelog;
+    const bool continues = std::ranges::count(before, changelog, &RecordedState::changelog) > 0 &&
+                           !migration.dropped_topics.contains(changelog);
+    next.created_in[changelog] = continues ? recorded_.generation_of(changelog) : fresh;
+  }
+  const bool is_unchanged =
+      next.created_in == recorded_.created_in && !registry_.was_reset(recorded_);
+  next.generation = is_unchanged ? recorded_.generation : fresh;
 }
 
 // An open transaction hides the committed records after it. Removed lanes would never end theirs.
@@ -100,15 +147,12 @@ Status StateMigrator::delete_obsolete_topics() {
     return {};
   }
   const std::string prefix = internal_topic_name(options_.application_id, "");
-  const std::string suffix = changelog_name("");
   for (const std::string& topic : recorded_.obsolete_topics) {
     if (!topic.starts_with(prefix) || recorded_.find_source(topic) != nullptr) {
       continue;
     }
     // First the checkpoint, which would be written back to a missing changelog.
-    if (const std::string name = topic.substr(prefix.size()); name.ends_with(suffix)) {
-      WEIR_TRY(directory_.clear_store(name.substr(0, name.size() - suffix.size())));
-    }
+    WEIR_TRY(clear_checkpoints(topic));
     if (Status deleted = log_.admin().delete_topic(topic); deleted.ok()) {
       WEIR_INFO("obsolete internal topic deleted topic={}", topic);
     } else if (deleted.error().code() != Errc::kUnknownTopic) {
@@ -123,7 +167,6 @@ Status StateMigrator::delete_obsolete_topics() {
 
 Status StateMigrator::migrate(const Migration::State& state) {
   const std::string& changelog = state.after.changelog;
-  const ChangelogKind kind = changelog_kind(state.after);
   WEIR_TRY_ASSIGN(const TopicDescription source,
                   log_.admin().describe_topic(state.before.changelog));
   RecordedPlan plan = recorded_;
@@ -132,7 +175,7 @@ Status StateMigrator::migrate(const Migration::State& state) {
     plan.obsolete_topics.insert(changelog);
     WEIR_TRY(record(plan));
     WEIR_TRY(create_if_missing(log_.admin(), {changelog, state.partitions, source.config}));
-    WEIR_TRY(ChangelogEditor(log_, source.name, kind).copy_to(changelog));
+    WEIR_TRY(changelog_editor(log_, state.before).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
   } else if (const bool moves = state.redistributes && state.leaves_input;
              moves || state.upgrade != nullptr) {
@@ -145,7 +188,7 @@ Status StateMigrator::migrate(const Migration::State& state) {
     }
     WEIR_TRY(record(plan));
   }
-  const ChangelogEditor editor(log_, changelog, kind);
+  const ChangelogEditor editor = changelog_editor(log_, state.after);
   if (state.upgrade != nullptr) {
     WEIR_TRY(editor.convert(*state.upgrade));
     WEIR_INFO("state upgraded name={} from={} to={}", state.after.name, state.upgrade->from_layout,
@@ -170,6 +213,7 @@ Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
 
 Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   WEIR_TRY(note_grown_inputs(next));
+  assign_generations(migration, next);
   next.obsolete_topics = lane_map_topics(recorded_);
   for (const std::string& topic : lane_map_topics(next)) {
     next.obsolete_topics.erase(topic);

@@ -28,6 +28,9 @@ class StateMigrator {
 
  private:
   Status abort_open_transactions();
+  Status clear_checkpoints(const std::string& changelog);
+  Status clear_stale_checkpoints();
+  void assign_generations(const Migration& migration, RecordedPlan& next) const;
   Status record(const RecordedPlan& plan);
   Status delete_obsolete_topics();
   Status migrate(const Migration::State& state);
