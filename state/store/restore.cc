@@ -91,7 +91,9 @@ Status KeyValueStore::restore(std::span<const RecordView> records, const StorePo
   }
   if (retention_ != nullptr) {
     for (const RecordView& row : *rows) {
-      retention_->on_restored_row(row.key.view());
+      if (!retention_->ignores(row.value)) {
+        retention_->on_restored_row(row.key.view());
+      }
     }
   }
   return options_.mode == StoreMode::kDirect ? restore_direct(*rows, after)

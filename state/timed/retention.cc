@@ -40,7 +40,9 @@ Status Retention::on_open() {
 }
 
 void Retention::on_write(const Entry& entry) {
-  store_.observed_time_ = std::max(store_.observed_time_, row_time(&entry));
+  if (!ignores(KeyValueStore::value(entry))) {
+    store_.observed_time_ = std::max(store_.observed_time_, row_time(&entry));
+  }
   if (entry.open_size == KeyValueStore::kNull && entry.committed_size == KeyValueStore::kNull) {
     ++scope_deletes_;
   }

@@ -28,6 +28,11 @@ class Retention {
   Timestamp committed_time() const { return committed_time_.load(std::memory_order_relaxed); }
   Sequence& sequence() { return sequence_; }
   void retain_from(Timestamp time) { retained_from_ = time; }
+  // As in Kafka's persistent stores, a null duplicate neither advances the time nor is rejected.
+  bool ignores(NullableBytes value) const {
+    return value.is_null() && schema_.kind == StoreKind::kWindowWithDuplicates &&
+           !schema_.has_strict_retention;
+  }
 
   // Events of the store.
   Status on_open();

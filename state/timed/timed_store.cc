@@ -161,7 +161,7 @@ Result<bool> WindowByteStore::put(ByteView key, Timestamp start, NullableBytes v
   if (schema().kind == StoreKind::kWindowWithDuplicates) {
     WEIR_TRY_ASSIGN(row.sequence, next_sequence(key, start));
   }
-  if (!accepts(start)) {
+  if (retention().ignores(value) ? start < kEarliestTime : !accepts(start)) {
     return false;
   }
   WEIR_TRY_ASSIGN(Entry * entry, entry_of(row));

@@ -90,6 +90,10 @@ Json sorted_rows(Json rows) {
     if (row.size() == 4 && row[3].is_array() && row[3].size() == 2 && row[3][1].is_null()) {
       row[3] = Json(row[3][0]);
     }
+    // Kafka stores no timestamp with the rows of a join window.
+    if (row.size() == 4 && row[2].is_string() && row[3] == -1) {
+      row[3] = row[1];
+    }
   }
   std::sort(rows.begin(), rows.end());
   return rows;
