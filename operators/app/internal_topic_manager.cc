@@ -193,7 +193,8 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
     }
   }
   WEIR_TRY_ASSIGN(const KnownTopics known, list_topics());
-  for (const TopicSpec& spec : specs) {
+  for (TopicSpec& spec : specs) {
+    spec.replication_factor = static_cast<std::int32_t>(options_.replication_factor);
     if (!known.contains(spec.name)) {
       WEIR_TRY(create_if_missing(log_.admin(), spec));
     }

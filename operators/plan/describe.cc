@@ -47,6 +47,14 @@ std::vector<std::string> stores_of(const PlanNode& node) {
   return in_hash_set_order(std::move(stores));
 }
 
+std::string describe_global_table(const PlanGlobalTable& table, std::size_t number) {
+  return fmt::format(
+      "  Sub-topology: {0} for global store (will not generate tasks)\n"
+      "    Source: {1} (topics: [{2}])\n      --> {3}\n"
+      "    Processor: {3} (stores: [{4}])\n      --> none\n      <-- {1}\n",
+      number, table.source_name, table.topic, table.name, table.store.name);
+}
+
 // The nodes of one sub-topology with their neighbours, in Kafka's order: larger sub-tree first,
 // then by name. Kafka keeps neighbours in trees that are filled while the sizes still grow, node by
 // node in the order of a Java HashMap; so do we. (InternalTopologyBuilder.describeSubtopology)
@@ -65,13 +73,22 @@ class Describer {
 
   std::string text() const {
     std::string out = "Topologies:\n ";
-    for (std::size_t i = 0; i < plan_.sub_topologies.size(); ++i) {
-      fmt::format_to(std::back_inserter(out), "  Sub-topology: {}\n", i);
-      for (const NodeId id : ordered(plan_.sub_topologies[i].nodes)) {
+    std::size_t number = 0;
+    auto global = plan_.global_tables.begin();
+    const auto append_globals_before = [&](std::size_t node) {
+      for (; global != plan_.global_tables.end() && global->nodes_before <= node; ++global) {
+        out += describe_global_table(*global, number++);
+      }
+    };
+    for (const SubTopology& part : plan_.sub_topologies) {
+      append_globals_before(part.nodes.front());
+      fmt::format_to(std::back_inserter(out), "  Sub-topology: {}\n", number++);
+      for (const NodeId id : ordered(part.nodes)) {
         append_node(id, out);
       }
       out += "\n";
     }
+    append_globals_before(SIZE_MAX);
     return out;
   }
 

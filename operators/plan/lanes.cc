@@ -125,7 +125,7 @@ void PlanBuilder::keep_nodes(const std::vector<bool>& is_kept) {
     }
   }
   for (PlanNode& node : kept) {
-    for (std::vector<NodeId>* ids : {&node.parents, &node.children, &node.joined_tables}) {
+    for (std::vector<NodeId>* ids : {&node.parents, &node.children, &node.join_inputs}) {
       std::ranges::transform(*ids, ids->begin(), [&](NodeId id) { return new_ids[id]; });
     }
   }

@@ -91,7 +91,20 @@ bool Plan::is_repartition_topic(std::string_view topic) const {
 const PlanStore* Plan::find_store(std::string_view name) const {
   const auto found = std::find_if(stores.begin(), stores.end(),
                                   [&](const PlanStore& store) { return store.name == name; });
-  return found == stores.end() ? nullptr : &*found;
+  if (found != stores.end()) {
+    return &*found;
+  }
+  const auto global = std::ranges::find_if(
+      global_tables, [&](const PlanGlobalTable& table) { return table.store.name == name; });
+  return global == global_tables.end() ? nullptr : &global->store;
+}
+
+std::vector<PlanStore> Plan::all_stores() const {
+  std::vector<PlanStore> all = stores;
+  for (const PlanGlobalTable& table : global_tables) {
+    all.push_back(table.store);
+  }
+  return all;
 }
 
 const PlanStore& Plan::store(std::string_view name) const {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/runtime/result.h>
@@ -52,7 +53,7 @@ struct PlanNode {
   bool is_versioned = false;
 
   // Joins.
-  std::vector<NodeId> joined_tables;
+  std::vector<NodeId> join_inputs;  // the nodes that the operator reads, left first
   std::vector<std::string> read_stores;  // stores of other nodes
   bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
   bool feeds_joined_table = false;       // kSource
@@ -76,6 +77,18 @@ struct SubTopology {
   std::vector<std::string> table_topics;
 };
 
+// A topic of which every instance keeps a full copy. It belongs to no sub-topology.
+struct PlanGlobalTable {
+  std::string topic;
+  PlanStore store;
+  SerdeFactory key = nullptr;
+  SerdeFactory value = nullptr;
+  // For describe().
+  std::string source_name;
+  std::string name;
+  std::size_t nodes_before = 0;
+};
+
 // What the DSL built. Immutable once a Topology holds it.
 struct Plan {
   Status status;
@@ -84,7 +97,10 @@ struct Plan {
   std::vector<RepartitionTopic> repartition_topics;
   std::vector<SubTopology> sub_topologies;
   std::vector<StateUpgrade> upgrades;
+  std::vector<PlanGlobalTable> global_tables;
 
+  // `stores` and those of the global tables.
+  std::vector<PlanStore> all_stores() const;
   bool is_repartition_topic(std::string_view topic) const;
   const PlanStore* find_store(std::string_view name) const;  // null when there is none
   const PlanStore& store(std::string_view name) const;

@@ -281,6 +281,10 @@ void PlanBuilder::connect_store(NodeId node, const StoreDeclaration& store) {
                         present->key.serde, present->value.serde, store.key.serde,
                         store.value.serde));
   }
+  if (std::ranges::count(plan_->stores, name, &PlanStore::name) == 0) {
+    mistake(fmt::format("store '{}' belongs to a global table: do not pass it to process(), and "
+                        "read it with context.global_store()", name));
+  }
   if (present->schema != store.schema) {
     mistake(
         fmt::format("store '{}' is declared with two different kinds or retentions: use one "
@@ -332,7 +336,9 @@ NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclar
 
 // Kept in a store if it was given a name, else only if something asks for old values.
 void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDeclaration& store) {
-  if (store.name.empty()) {
+  if (store.name.empty() && store.schema.is_timed()) {
+    add_store(node, name, store, true);
+  } else if (store.name.empty()) {
     plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value, store.layout};
     plan_->nodes[node].is_versioned = false;
   } else {
@@ -344,6 +350,10 @@ void PlanBuilder::add_deferred_store(NodeId node) {
   const PlanNode& table = plan_->nodes[node];
   if (table.stores.empty() && table.deferred_store.has_value()) {
     const PlanStore& store = *table.deferred_store;
+    if (store.value.serde.empty()) {
+      mistake(fmt::format("table '{}' must be stored, but its values have no serde: specialize "
+                          "weir::Serde for them", table.name));
+    }
     add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
   }
 }
@@ -441,6 +451,10 @@ NodeId PlanBuilder::add_table_aggregation(GroupId group, bool is_reduce,
   return node;
 }
 
+bool PlanBuilder::is_versioned(NodeId table) const {
+  return plan_->nodes[table].is_versioned;
+}
+
 void PlanBuilder::add_upgrade(StateUpgrade upgrade) {
   WEIR_ASSERT(!built_);
   const bool is_ambiguous = upgrade.from_layout == upgrade.to_layout ||
@@ -493,7 +507,7 @@ std::shared_ptr<const Plan> PlanBuilder::build() {
       mistake(fmt::format("two operators are named '{}'", plan_->nodes[id].name));
     }
   }
-  if (plan_->nodes.empty()) {
+  if (plan_->nodes.empty() && plan_->global_tables.empty()) {
     mistake("the topology reads no topic: call from() or table_from()");
   }
   for (PlanNode& node : plan_->nodes) {

@@ -101,7 +101,7 @@ Json sorted_rows(Json rows) {
 
 std::vector<std::string> store_names(const Topology& topology) {
   std::vector<std::string> names;
-  for (const internal::PlanStore& store : topology.plan().stores) {
+  for (const internal::PlanStore& store : topology.plan().all_stores()) {
     if (!store.is_buffer) {
       names.push_back(store.name);
     }

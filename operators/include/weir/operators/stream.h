@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/global_table.h>
 #include <weir/operators/grouped_stream.h>
 #include <weir/operators/internal/distinct.h>
 #include <weir/operators/internal/emit_on_change.h>
@@ -51,6 +52,7 @@ template <class K, class V>
 class Stream {
   template <class F>
   using Result = internal::Owned<internal::ResultOf<F, K, V>>;
+  using Kind = internal::JoinKind;
 
  public:
   Stream(internal::Handle handle, bool key_changed)
@@ -161,9 +163,50 @@ class Stream {
     requires std::same_as<StoreK, internal::PlainOf<K>> &&
              std::same_as<StoreV, internal::PlainOf<V>>
   Table<StoreK, V> to_table(KvStore<StoreK, StoreV> store) const {
-    return add_to_table(store.name);
+    return add_to_table(store);
+  }
+  template <internal::VersionedStoreOf<K, V> Store>
+  Table<internal::PlainOf<K>, V> to_table(Store store) const {
+    return add_to_table(store);
   }
   Table<internal::PlainOf<K>, V> to_table() const { return add_to_table({}); }
+
+  // Joins the records of two streams that have equal keys and timestamps within `windows`
+  // (docs/joins.md). A joiner takes ([key,] left, right); a side that may be absent is a pointer.
+  // A stream whose key was changed is repartitioned first.
+  template <class K2, class V2, class F>
+  auto join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kInner>(other, windows, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto left_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kLeft>(other, windows, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto outer_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kOuter>(other, windows, std::move(joiner), options);
+  }
+
+  // Joins each record with the table's row for its key: the current one, or in a versioned table
+  // the one as of the record's timestamp. Changes of the table produce no results.
+  template <class K2, class V2, class F>
+  auto join(const Table<K2, V2>& table, F joiner, const Joined& options = {}) const {
+    return join_table<Kind::kInner>(table, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto left_join(const Table<K2, V2>& table, F joiner, const Joined& options = {}) const {
+    return join_table<Kind::kLeft>(table, std::move(joiner), options);
+  }
+
+  // Joins each record with the row whose key `table_key` returns (std::nullopt: none).
+  template <class K2, class V2, internal::RecordFunction<K, internal::PlainOf<V>> G, class F>
+  auto join(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    return join_global<Kind::kInner>(table, std::move(table_key), std::move(joiner));
+  }
+  template <class K2, class V2, internal::RecordFunction<K, internal::PlainOf<V>> G, class F>
+  auto left_join(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    return join_global<Kind::kLeft>(table, std::move(table_key), std::move(joiner));
+  }
 
   // Through an internal topic, so that all records of a key are on one partition again. Records
   // with a null key are dropped without a count.
@@ -264,6 +307,43 @@ class Stream {
  private:
   friend class BranchedStream<K, V>;
   friend struct internal::Access;
+  template <class, class>
+  friend class Stream;
+
+  template <Kind How, class V2, class F>
+  using Joiner = internal::Joiner<How, K, internal::PlainOf<V>, internal::PlainOf<V2>, F>;
+
+  internal::JoinInput join_input() const {
+    internal::JoinInput input{handle_,
+                              {internal::serde_factory<internal::PlainOf<K>>(),
+                               internal::serde_factory<internal::PlainOf<V>>(),
+                               internal::JoinInlet<K, V>::connect},
+                              internal::declare_store<K, V>({}), key_changed_};
+    if constexpr (internal::NullableSerdeable<K> && internal::NullableSerdeable<V>) {
+      input.repartition = internal::repartition_factories<K, V>();
+    }
+    return input;
+  }
+  template <Kind How, class K2, class V2, class F>
+  auto join_stream(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner,
+                   const StreamJoined& options) const {
+    internal::require_same_join_key<internal::PlainOf<K>, internal::PlainOf<K2>>();
+    static_assert(internal::kRequireSerdes<K, V, V2>);
+    using J = Joiner<How, V2, F>;
+    return Stream<K, typename J::Value>(internal::add_stream_join(join_input(), other.join_input(), J::to_stream(std::move(joiner)), windows, options), false);
+  }
+  template <Kind How, class K2, class V2, class F>
+  auto join_table(const Table<K2, V2>& table, F joiner, const Joined& options) const {
+    internal::require_same_join_key<internal::PlainOf<K>, K2>();
+    using J = Joiner<How, V2, F>;
+    return Stream<K, typename J::Value>(internal::add_stream_table_join(join_input(), table.join_input(), J::to_stream(std::move(joiner)), options), false);
+  }
+  template <Kind How, class K2, class V2, class G, class F>
+  auto join_global(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    using J = Joiner<How, V2, F>;
+    using TableKey = internal::KeyFunction<K2, K, internal::PlainOf<V>, G>;
+    return Stream<K, typename J::Value>(internal::add_global_join(join_input(), table.handle_, J::to_stream(std::move(joiner)), TableKey::of(std::move(table_key))), key_changed_);
+  }
 
   template <class Node, class F>
   internal::Handle add(std::string_view prefix, F function) const {
@@ -283,10 +363,10 @@ class Stream {
      ...);
     return {handle_.plan, node};
   }
-  Table<internal::PlainOf<K>, V> add_to_table(std::string_view store) const {
+  Table<internal::PlainOf<K>, V> add_to_table(const internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>& store) const {
     return Table<internal::PlainOf<K>, V>(
         {handle_.plan, handle_.plan->add_to_table(
-                           handle_.node, key_changed_, internal::declare_store<K, V>(store),
+                           handle_.node, key_changed_, store.declaration(),
                            internal::repartition_factories<K, V>(),
                            std::make_shared<internal::TableInputFactory<K, V>>())});
   }

@@ -99,6 +99,17 @@ class StreamBuilder {
     return table_from(topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>>{});
   }
 
+  // A topic as a table that every instance holds in full. The store has no changelog; it needs a
+  // name only for queries and processors.
+  template <class K, class V>
+  auto global_table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store = {}) {
+    using Key = internal::PlainOf<K>;
+    using Value = internal::PlainOf<V>;
+    return GlobalTable<Key, Value>(internal::add_global_table(
+        plan_, topic.name, internal::declare_store<K, V>(store.name),
+        {internal::serde_factory<Key>(), internal::serde_factory<Value>()}));
+  }
+
   // Converts a store that an earlier version of the program filled with values of type Old.
   // `function` takes an Old and returns a V or a Result<V>; it may be called more than once for a
   // value. App::start() converts the store if its recorded type is Old, and changes nothing if a

@@ -175,6 +175,8 @@ class PlanBuilder {
   NodeId add_table_aggregation(GroupId group, bool is_reduce, const StoreDeclaration& store,
                                const RepartitionFactories& repartition, FactoryPtr factory);
 
+  bool is_versioned(NodeId table) const;
+
   void add_upgrade(StateUpgrade upgrade);
 
   void rename(NodeId node, std::string_view name);

@@ -2,6 +2,7 @@
 
 #include <weir/operators/error_policies.h>
 #include <weir/operators/read_only_store.h>
+#include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/topic.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/clock.h>
@@ -42,7 +43,7 @@ struct RawTestRecord {
 // that caching merges nothing. What goes to a topic that the topology reads
 // is fed back before pipe() returns. Internal topics are named "<application_id>-...". Lanes run on
 // a real session processor without threads; a record that is tried again moves the wall clock on to
-// its next attempt.
+// its next attempt. As in Kafka's driver, a global table skips records that it cannot deserialize.
 //
 // Mistakes of the test (a topic that the topology does not read, a topology with a bad status())
 // end the process. Threading: confined to its owner.
