@@ -1,9 +1,11 @@
 #include "tests/streams_cases/runner.h"
 
 #include "operators/plan/plan.h"
+#include "operators/window/buffered_update.h"
 #include "tests/streams_cases/family.h"
 #include "tests/streams_cases/stores.h"
 #include "tests/streams_cases/values.h"
+#include "tests/streams_cases/window_defects.h"
 
 #include <fmt/format.h>
 
@@ -75,6 +77,30 @@ Json line_of(const testing::RawTestRecord& record, Json key, Json value) {
   return line;
 }
 
+bool is_suppress_changelog(const std::string& topic) {
+  return topic.find("-SUPPRESS-") != std::string::npos;
+}
+
+// Omits the earlier values of a suppressed update: for a new key, Kafka stores the initial
+// aggregate there although it never forwarded it.
+Json changelog_value(const Json& record) {
+  const Json& value = record.at(2);
+  if (value.is_null() || !is_suppress_changelog(record.at(0))) {
+    return value;
+  }
+  const Result<MaybeBytes> bytes = encode(value, "bytes");
+  Headers headers;
+  auto update =
+      internal::BufferedUpdate::decode(bytes.ok() ? ByteView(**bytes) : ByteView(), headers);
+  if (!update.ok()) {
+    return value;
+  }
+  update->forwarded_value = update->old_value = {};
+  std::string reduced;
+  update->encode(reduced);
+  return hex_or_null(reduced);
+}
+
 // Kafka writes a changelog while it processes; Weir writes each changed key once, at the commit.
 // Changelogs are therefore compared by what a restore reads: the last value and timestamp per key.
 // Kafka leaves the timestamps of the `untimed` topics to the producer.
@@ -83,7 +109,7 @@ Json as_restored(const Json& records, const std::set<Json>& untimed) {
   for (const Json& record : records) {
     const Json& topic = record.at(0);
     if (topic.get_ref<const std::string&>().ends_with("-changelog")) {
-      ordered[{topic, record.at(1)}] = {topic, record.at(1), record.at(2),
+      ordered[{topic, record.at(1)}] = {topic, record.at(1), changelog_value(record),
                                         untimed.contains(topic) ? Json() : record.at(3)};
     } else {
       ordered[{topic, ordered.size()}] = record;
@@ -98,7 +124,7 @@ Json as_restored(const Json& records, const std::set<Json>& untimed) {
 
 class CaseRun {
  public:
-  explicit CaseRun(const Case& c) : case_(c) {}
+  explicit CaseRun(Case c) : case_(std::move(c)) {}
 
   CaseResult run() {
     if (const std::optional<std::string> serde = unknown_serde(); serde.has_value()) {
@@ -113,6 +139,7 @@ class CaseRun {
     if (const std::optional<CaseResult> done = check_topology(); done.has_value()) {
       return *done;
     }
+    case_ = without_window_defects(std::move(case_));
     driver_.emplace(*topology_, std::move(built->driver));
     for (std::size_t i = 0; i < case_.events.size(); ++i) {
       play(case_.events[i]);
@@ -253,6 +280,9 @@ class CaseRun {
     Json outputs = Json::array();
     Json internal = Json::array();
     for (const testing::RawTestRecord& record : driver_->take_written()) {
+      if (case_.ignores_suppress_changelog && is_suppress_changelog(record.topic)) {
+        continue;
+      }
       written_topics_.insert(record.topic);
       const auto out = case_.topology->out.find(record.topic);
       if (out != case_.topology->out.end()) {
@@ -307,7 +337,7 @@ class CaseRun {
     }
   }
 
-  const Case& case_;
+  Case case_;
   std::optional<Topology> topology_;
   std::optional<testing::TopologyTestDriver> driver_;
   std::set<std::string> written_topics_;
@@ -318,13 +348,6 @@ class CaseRun {
 // The serde of a row's "what", empty when there is none.
 std::string serde_of(const BytesRow& row) {
   constexpr std::string_view kSerde = "serde ";
-  if (row.what == "windowed key, session") {
-    return "sessionwindowed:string";
-  }
-  if (row.what == "windowed key, time") {
-    return fmt::format("timewindowed:string:{}", row.input.at("end").get<std::int64_t>() -
-                                                     row.input.at("start").get<std::int64_t>());
-  }
   return row.what.starts_with(kSerde) ? row.what.substr(kSerde.size()) : "";
 }
 
