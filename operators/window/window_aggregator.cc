@@ -26,6 +26,14 @@ void WindowAggregator::fail(Error error, FailureKind kind) {
   throw_returned(site_.task.status().error());
 }
 
+// With a shorter grace period than in the previous run, windows may expire before they are emitted.
+bool WindowAggregator::init() {
+  if (emits_on_close()) {
+    rows_.retain_from(open_from_);
+  }
+  return false;
+}
+
 bool WindowAggregator::process(ByteView key, Flow& flow) {
   const Timestamp time = flow.record.timestamp;
   if (time < 0 || time > kWindowTimeMax) [[unlikely]] {
@@ -133,6 +141,9 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
+  if (options_.clock == 0) {
+    time = std::max(time, rows_.observed_time());  // reached in an earlier run
+  }
   const Timestamp before = open_from_;
   open_from_ = std::max(before, shape_.open_from(time));
   next_close_ = shape_.closes_at(open_from_);
@@ -140,6 +151,7 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
     flush_buffered(flow.record.stream_time, true);
     // The other inputs of a cogroup write windows that pending_from_ does not reflect.
     emit_closed(options_.shares_clock ? before : std::max(before, pending_from_), flow);
+    rows_.retain_from(open_from_);
   }
 }
 

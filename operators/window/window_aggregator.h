@@ -31,6 +31,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   explicit WindowAggregator(const WindowParts& parts);
 
+  bool init() final;
   bool process(ByteView key, Flow& flow) final;
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
   void advance_time(Timestamp time, Flow& flow) final;
@@ -48,7 +49,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     return input_.is_count ? add_count(aggregate, 1) : input_.types.add(aggregate);
   }
   NullableBytes merge(NullableBytes aggregate, ByteView other) {
-    return input_.is_count ? add_count(aggregate, count_of(other)) : input_.types.merge(aggregate, other);
+    return input_.is_count ? add_count(aggregate, count_of(other))
+                           : input_.types.merge(aggregate, other);
   }
   NullableBytes add_count(NullableBytes aggregate, std::int64_t records) {
     store_be(count_.data(), count_of(aggregate) + records);
@@ -56,9 +58,11 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   }
 
   // Adds the current record to `base` and writes the result. Null is the initial aggregate.
-  void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp, Flow& flow);
+  void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp,
+              Flow& flow);
   // Stores a window's aggregate and, with Emit::kOnUpdate, passes it on.
-  void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp, Flow& flow);
+  void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp,
+             Flow& flow);
   void drop_late(const Flow& flow) { site_.task.drop(DropReason::kLate, flow); }
 
   // On an error of the store, these fail the task and unwind to it.

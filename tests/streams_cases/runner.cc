@@ -204,7 +204,9 @@ class CaseRun {
       read.insert(part.source_topics.begin(), part.source_topics.end());
     }
     for (const auto& [topic, serdes] : case_.topology->in) {
-      if (!read.contains(topic)) {
+      // Global tables belong to no sub-topology.
+      if (!read.contains(topic) &&
+          topology_->describe().find(fmt::format("(topics: [{}])", topic)) == std::string::npos) {
         mismatch("in", topic, "the topology does not read it");
       }
     }
@@ -280,7 +282,7 @@ class CaseRun {
     Json outputs = Json::array();
     Json internal = Json::array();
     for (const testing::RawTestRecord& record : driver_->take_written()) {
-      if (case_.ignores_suppress_changelog && is_suppress_changelog(record.topic)) {
+      if (is_ignored(record.topic)) {
         continue;
       }
       written_topics_.insert(record.topic);
@@ -301,6 +303,16 @@ class CaseRun {
     }
     compare("x", as_restored(without_error_texts(event.internal), untimed),
             as_restored(internal, untimed));
+  }
+  bool is_ignored(const std::string& topic) const {
+    // With optimization, Kafka restores a source table from its input topic and has no changelog.
+    const auto is_its_table = [&](const internal::PlanNode& node) {
+      return node.name.starts_with("KTABLE-SOURCE-") && !node.stores.empty() &&
+             topic == fmt::format("app-{}-changelog", node.stores.front());
+    };
+    return (case_.ignores_suppress_changelog && is_suppress_changelog(topic)) ||
+           (case_.topology->config.value("topology.optimization", "") == "all" &&
+            std::ranges::any_of(topology_->plan().nodes, is_its_table));
   }
   bool records_internal() const { return case_.end.topics.has_value(); }
 

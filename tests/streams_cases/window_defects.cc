@@ -298,19 +298,6 @@ void correct(Case& c) {
   }
   const bool is_affected = !std::ranges::equal(kafka, events, has_same_effects) ||
                            kafka_model.stores() != correct_model.stores();
-  if (std::getenv("WDEBUG")) {
-    for (std::size_t i = 0; i < kafka.size(); ++i) {
-      if (!has_same_results(kafka[i], c.events[i])) {
-        fmt::print("MODEL {} {} {} model {} d{} rec {} d{}\n", c.name, i, kafka[i].input.dump(),
-                   kafka[i].outputs.dump(), kafka[i].dropped, c.events[i].outputs.dump(),
-                   c.events[i].dropped);
-        break;
-      }
-    }
-    if (is_affected) {
-      fmt::print("AFFECTED {}\n", c.name);
-    }
-  }  //DEBUG
   if (!is_affected || !std::ranges::equal(kafka, c.events, has_same_results)) {
     return;
   }

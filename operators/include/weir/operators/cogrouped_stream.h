@@ -33,13 +33,17 @@ struct CogroupInput {
 
   template <class A, class Init>
   CogroupPart part(const Init& init) const {
-    return {input, std::make_shared<StoreNodeFactory<AggregateByNode<K, V, A, Init, F>, K, V, Init, F>>(init, function)};
+    return {input,
+            std::make_shared<StoreNodeFactory<AggregateByNode<K, V, A, Init, F>, K, V, Init, F>>(
+                init, function)};
   }
   template <class ResultKey, class A>
-  CogroupPart windowed_part(WindowOptions options, std::size_t index, const AggregateFunctions<Key, A>& functions) const {
+  CogroupPart windowed_part(WindowOptions options, std::size_t index,
+                            const AggregateFunctions<Key, A>& functions) const {
     options.late_topic = late_topic;
-    options.clock = options.shares_clock ? 0 : index;
-    return {input, std::make_shared<WindowFactory<K, V, A, ResultKey>>(std::move(options), functions, aggregating_adder<Key, V, A>(function))};
+    options.clock = options.shares_clock ? 0 : index + 1;
+    return {input, std::make_shared<WindowFactory<K, V, A, ResultKey>>(
+                       std::move(options), functions, aggregating_adder<Key, V, A>(function))};
   }
   template <class TopicV>
   void offer_late_topic(std::string_view topic) {
@@ -78,10 +82,12 @@ class WindowedCogroupedStream {
   }
   // Applies to the inputs that have the topic's value type. Implies with_shared_time().
   template <class K, class V>
-    requires std::same_as<internal::PlainOf<K>, Key> && (std::same_as<internal::PlainOf<V>, typename Inputs::Value> || ...)
+    requires std::same_as<internal::PlainOf<K>, Key> &&
+             (std::same_as<internal::PlainOf<V>, typename Inputs::Value> || ...)
   [[nodiscard]] WindowedCogroupedStream late_to(Topic<K, V> topic) const {
     WindowedCogroupedStream changed = with_shared_time();
-    std::apply([&](Inputs&... inputs) { (inputs.template offer_late_topic<V>(topic.name), ...); }, changed.inputs_);
+    std::apply([&](Inputs&... inputs) { (inputs.template offer_late_topic<V>(topic.name), ...); },
+               changed.inputs_);
     return changed;
   }
 
@@ -90,18 +96,29 @@ class WindowedCogroupedStream {
   Table<ResultKey, std::optional<A>> aggregate(WindowStore<Key, A> store, Init init) const {
     return add<A>(store, {.initial = internal::initializer_of<A>(std::move(init))});
   }
-  template <internal::AggregateOfAll<Inputs...> A, internal::Initializer<A> Init, internal::SessionMerger<Key, A> Merge>
+  template <internal::AggregateOfAll<Inputs...> A, internal::Initializer<A> Init,
+            internal::SessionMerger<Key, A> Merge>
     requires std::same_as<Windows, SessionWindows>
-  Table<ResultKey, std::optional<A>> aggregate(SessionStore<Key, A> store, Init init, Merge merge) const {
-    return add<A>(store, {internal::initializer_of<A>(std::move(init)), internal::merger_of<Key, A>(std::move(merge))});
+  Table<ResultKey, std::optional<A>> aggregate(SessionStore<Key, A> store, Init init,
+                                               Merge merge) const {
+    return add<A>(store, {internal::initializer_of<A>(std::move(init)),
+                          internal::merger_of<Key, A>(std::move(merge))});
   }
 
  private:
   template <class A, class Store>
-  Table<ResultKey, std::optional<A>> add(const Store& store, const internal::AggregateFunctions<Key, A>& functions) const {
+  Table<ResultKey, std::optional<A>> add(
+      const Store& store, const internal::AggregateFunctions<Key, A>& functions) const {
     std::vector<internal::CogroupPart> parts;
-    std::apply([&](const Inputs&... inputs) { (parts.push_back(inputs.template windowed_part<ResultKey>(options_, parts.size(), functions)), ...); }, inputs_);
-    return Table<ResultKey, std::optional<A>>(internal::add_cogroup(parts, internal::declare_window_store(*parts.front().input.plan, options_, store),
+    std::apply(
+        [&](const Inputs&... inputs) {
+          (parts.push_back(
+               inputs.template windowed_part<ResultKey>(options_, parts.size(), functions)),
+           ...);
+        },
+        inputs_);
+    return Table<ResultKey, std::optional<A>>(internal::add_cogroup(
+        parts, internal::declare_window_store(*parts.front().input.plan, options_, store),
         std::make_shared<internal::MergeFactory<ResultKey, internal::Change<A>>>()));
   }
 
@@ -114,29 +131,47 @@ class WindowedCogroupedStream {
 template <class Key, class... Inputs>
 class CogroupedStream {
  public:
-  explicit CogroupedStream(std::tuple<Inputs...> inputs) : inputs_(std::move(inputs)) {}  // for the library
+  explicit CogroupedStream(std::tuple<Inputs...> inputs)
+      : inputs_(std::move(inputs)) {}  // for the library
 
   template <class K, class V, class F>
   [[nodiscard]] auto cogroup(const GroupedStream<K, V>& other, F function) const {
-    static_assert(std::same_as<internal::PlainOf<K>, Key>, "the streams of a cogroup must have the same key type");
+    static_assert(std::same_as<internal::PlainOf<K>, Key>,
+                  "the streams of a cogroup must have the same key type");
     using Input = internal::CogroupInput<K, V, F>;
-    return CogroupedStream<Key, Inputs..., Input>(std::tuple_cat(inputs_, std::tuple(Input{other.as_input(), std::move(function)})));
+    return CogroupedStream<Key, Inputs..., Input>(
+        std::tuple_cat(inputs_, std::tuple(Input{other.as_input(), std::move(function)})));
   }
 
-  WindowedCogroupedStream<Key, TimeWindows, Inputs...> windowed_by(const TimeWindows& windows) const { return {inputs_, windows}; }
-  WindowedCogroupedStream<Key, SessionWindows, Inputs...> windowed_by(const SessionWindows& windows) const { return {inputs_, windows}; }
+  WindowedCogroupedStream<Key, TimeWindows, Inputs...> windowed_by(
+      const TimeWindows& windows) const {
+    return {inputs_, windows};
+  }
+  WindowedCogroupedStream<Key, SessionWindows, Inputs...> windowed_by(
+      const SessionWindows& windows) const {
+    return {inputs_, windows};
+  }
 
   template <internal::AggregateOfAll<Inputs...> A, internal::Initializer<A> Init>
-  Table<Key, std::optional<A>> aggregate(KvStore<Key, A> store, Init init) const { return add<A>(store, internal::initializer_of<A>(std::move(init))); }
+  Table<Key, std::optional<A>> aggregate(KvStore<Key, A> store, Init init) const {
+    return add<A>(store, internal::initializer_of<A>(std::move(init)));
+  }
   template <internal::AggregateOfAll<Inputs...> A, internal::Initializer<A> Init>
-  Table<Key, std::optional<A>> aggregate(VersionedStore<Key, A> store, Init init) const { return add<A>(store, internal::initializer_of<A>(std::move(init))); }
+  Table<Key, std::optional<A>> aggregate(VersionedStore<Key, A> store, Init init) const {
+    return add<A>(store, internal::initializer_of<A>(std::move(init)));
+  }
 
  private:
   template <class A>
-  Table<Key, std::optional<A>> add(const internal::TableStore<Key, A>& store, const std::function<A()>& init) const {
+  Table<Key, std::optional<A>> add(const internal::TableStore<Key, A>& store,
+                                   const std::function<A()>& init) const {
     std::vector<internal::CogroupPart> parts;
-    std::apply([&](const Inputs&... inputs) { (parts.push_back(inputs.template part<A>(init)), ...); }, inputs_);
-    return Table<Key, std::optional<A>>(internal::add_cogroup(parts, store.declaration(), std::make_shared<internal::MergeFactory<Key, internal::Change<A>>>()));
+    std::apply(
+        [&](const Inputs&... inputs) { (parts.push_back(inputs.template part<A>(init)), ...); },
+        inputs_);
+    return Table<Key, std::optional<A>>(internal::add_cogroup(
+        parts, store.declaration(),
+        std::make_shared<internal::MergeFactory<Key, internal::Change<A>>>()));
   }
 
   std::tuple<Inputs...> inputs_;

@@ -18,7 +18,7 @@ struct WindowOptions {
   WindowShapePtr shape;
   Emit emit = Emit::kOnUpdate;
   std::optional<std::string> late_topic = {};
-  // Distinguishes the inputs of a cogroup that each have a time of their own.
+  // Numbers, from 1, the inputs of a cogroup that each have a time of their own; otherwise 0.
   std::size_t clock = 0;
   bool shares_clock = false;
 };
@@ -62,14 +62,18 @@ struct WindowInput {
 // The untyped part of WindowNode.
 class WindowNodeBase : public Node, public WindowTypes {
  public:
+  bool init() override { return logic_->init(); }
   void advance_time(Timestamp time, Flow& flow) override { logic_->advance_time(time, flow); }
   Timestamp closing_time() override { return logic_->closing_time(); }
-  void flush_buffered(Timestamp stream_time, bool early) override { logic_->flush_buffered(stream_time, early); }
+  void flush_buffered(Timestamp stream_time, bool early) override {
+    logic_->flush_buffered(stream_time, early);
+  }
   RawReceiver* raw_receiver() const { return raw_; }
 
  protected:
   explicit WindowNodeBase(const NodeSite& site) : site_(site) {}
-  void connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options, WindowInput input);
+  void connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+               WindowInput input);
 
   NodeSite site_;
   std::unique_ptr<WindowLogic> logic_;
@@ -108,9 +112,14 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
   using Key = PlainOf<K>;
 
  public:
-  WindowNode(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options, AggregateFunctions<Key, A> functions, Adder<Key, V, A> adder)
-      : WindowNodeBase({wiring.task(), slot.name}), functions_(std::move(functions)), adder_(std::move(adder)) {
-    connect(slot, wiring, options, {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>()});
+  WindowNode(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+             AggregateFunctions<Key, A> functions, Adder<Key, V, A> adder)
+      : WindowNodeBase({wiring.task(), slot.name}),
+        functions_(std::move(functions)),
+        adder_(std::move(adder)) {
+    connect(
+        slot, wiring, options,
+        {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>()});
   }
 
   Emitter<ResultKey, Change<A>>& emitter() { return emitter_; }
@@ -129,7 +138,8 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     key_ = &plain_of(*key);
     value_ = &value;
     if (!logic_->process(key_bytes(flow), flow) && late_records_ != nullptr) {
-      write_record(site_, *late_records_, key, flow, [&](std::string& out) { return append_bytes(value, out); });
+      write_record(site_, *late_records_, key, flow,
+                   [&](std::string& out) { return append_bytes(value, out); });
     }
   }
 
@@ -174,7 +184,8 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     return value;
   }
   std::optional<A> decode_or_initial(NullableBytes bytes) {
-    return bytes.is_null() && functions_.initial ? std::optional<A>(functions_.initial()) : decode<A>(bytes);
+    return bytes.is_null() && functions_.initial ? std::optional<A>(functions_.initial())
+                                                 : decode<A>(bytes);
   }
   NullableBytes encode(const std::optional<A>& aggregate) {
     scratch_.clear();
@@ -203,11 +214,15 @@ class WindowFactoryBase : public NodeFactory {
 template <class K, class V, class A, class ResultKey>
 class WindowFactory final : public WindowFactoryBase {
  public:
-  WindowFactory(WindowOptions options, AggregateFunctions<PlainOf<K>, A> functions, Adder<PlainOf<K>, V, A> adder)
-      : WindowFactoryBase(std::move(options)), functions_(std::move(functions)), adder_(std::move(adder)) {}
+  WindowFactory(WindowOptions options, AggregateFunctions<PlainOf<K>, A> functions,
+                Adder<PlainOf<K>, V, A> adder)
+      : WindowFactoryBase(std::move(options)),
+        functions_(std::move(functions)),
+        adder_(std::move(adder)) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<WindowNode<K, V, A, ResultKey>>(slot, wiring, options(), functions_, adder_);
+    auto node = std::make_unique<WindowNode<K, V, A, ResultKey>>(slot, wiring, options(),
+                                                                 functions_, adder_);
     RawReceiver* raw = node->raw_receiver();
     return wire<K, V>(slot, wiring, std::move(node), raw);
   }
