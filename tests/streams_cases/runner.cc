@@ -203,10 +203,11 @@ class CaseRun {
     for (const internal::SubTopology& part : topology_->plan().sub_topologies) {
       read.insert(part.source_topics.begin(), part.source_topics.end());
     }
+    for (const internal::PlanGlobalTable& table : topology_->plan().global_tables) {
+      read.insert(table.topic);
+    }
     for (const auto& [topic, serdes] : case_.topology->in) {
-      // Global tables belong to no sub-topology.
-      if (!read.contains(topic) &&
-          topology_->describe().find(fmt::format("(topics: [{}])", topic)) == std::string::npos) {
+      if (!read.contains(topic)) {
         mismatch("in", topic, "the topology does not read it");
       }
     }
@@ -301,8 +302,26 @@ class CaseRun {
         untimed.insert(record.at(0));
       }
     }
-    compare("x", as_restored(without_error_texts(event.internal), untimed),
+    compare("x", as_restored(without_error_texts(accepted_writes(event, internal)), untimed),
             as_restored(internal, untimed));
+  }
+  // Kafka also logs a write that its store has rejected as expired and counted as dropped.
+  Json accepted_writes(const Event& event, const Json& written) const {
+    Json accepted = Json::array();
+    for (const Json& record : event.internal) {
+      const auto is_its_store = [&](const internal::PlanStore& store) {
+        return store.schema.is_timed() &&
+               record.at(0) == fmt::format("app-{}-changelog", store.name);
+      };
+      const auto has_its_key = [&](const Json& ours) {
+        return ours[0] == record.at(0) && ours[1] == record.at(1);
+      };
+      if (event.dropped == 0 || std::ranges::none_of(topology_->plan().stores, is_its_store) ||
+          std::any_of(written.begin(), written.end(), has_its_key)) {
+        accepted.push_back(record);
+      }
+    }
+    return accepted;
   }
   bool is_ignored(const std::string& topic) const {
     // With optimization, Kafka restores a source table from its input topic and has no changelog.
