@@ -72,6 +72,16 @@ std::string pattern(const std::string& text) {
   return bytes;
 }
 
+// Snappy after 1.1.9 finds other matches, so only its stream header is the same as Kafka's.
+void expect_stream(const Compression& compression, ByteView plain, ByteView kafkas) {
+  const bool is_exact = compression.codec != Codec::kSnappy || SNAPPY_VERSION <= 0x010109;
+  const std::size_t compared = is_exact ? ByteView::npos : 16;
+  const SharedBytes written = compress(compression, plain);
+  EXPECT_EQ(to_hex(written.view().substr(0, compared)), to_hex(kafkas.substr(0, compared)));
+  EXPECT_TRUE(plain.empty() ||
+              decompress(bits(compression.codec), written.view(), kLimit).value().view() == plain);
+}
+
 // zstd writes the content's size, which Kafka's streaming writer does not know.
 TEST(Compress, WritesTheBytesThatKafkasWritersDo) {
   const std::map<std::string, Codec> codecs = {
@@ -84,9 +94,8 @@ TEST(Compress, WritesTheBytesThatKafkasWritersDo) {
       continue;
     }
     SCOPED_TRACE(codec->first + " " + vector["inputLength"].dump());
-    const SharedBytes written =
-        compress({codec->second, {}}, pattern(vector["input"].get<std::string>()));
-    EXPECT_EQ(to_hex(written.view()), vector["output"].get<std::string>());
+    expect_stream({codec->second, {}}, pattern(vector["input"].get<std::string>()),
+                  from_hex(vector["output"].get<std::string>()));
     ++compared;
   }
   EXPECT_EQ(compared, 33);
@@ -108,9 +117,8 @@ TEST(Compress, WritesTheBytesThatKafkasProducerDoesAtEveryLevel) {
       for (const ByteView batch : batches) {
         const ByteView stream = batch.substr(kBatchHeaderBytes);
         const SharedBytes plain = decompress(bits(compression.codec), stream, kLimit).value();
-        EXPECT_TRUE(compress(compression, plain.view()).view() == stream)
-            << name << " " << plain.size() << " bytes: " << stream.size() << " of Kafka, "
-            << compress(compression, plain.view()).size() << " here";
+        SCOPED_TRACE(name);
+        expect_stream(compression, plain.view(), stream);
       }
     }
   }
