@@ -1,5 +1,6 @@
 #include "operators/app/app_core.h"
 #include "operators/app/drain_watch.h"
+#include "operators/app/global_runner.h"
 #include "operators/app/lanes_runner.h"
 #include "operators/app/peer_watcher.h"
 #include "operators/app/repartition_purger.h"
@@ -23,7 +24,7 @@ class App::Impl {
   Impl(Topology topology, AppOptions options, Backend& backend, Environment environment)
       : core_(std::move(topology), std::move(options), backend, environment),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
-                                                            core_.plan().stores)),
+                                                            core_.plan().all_stores())),
         purger_(core_) {}
   ~Impl() { leave(); }
   Impl(const Impl&) = delete;
@@ -88,6 +89,11 @@ Status App::Impl::open() {
     runners_.push_back(std::make_unique<internal::LanesRunner>(core_, count + i));
   }
   runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
+  if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
+    auto globals = std::make_unique<internal::GlobalRunner>(core_, *registry_);
+    WEIR_TRY_ASSIGN(core_.global_stores(), globals->load());
+    runners_.push_back(std::move(globals));
+  }
   restore_metrics_ = core_.metrics_registry().add([this](std::vector<MetricSample>& samples) {
     for (const RestoreProgress& one : core_.stores().progress()) {
       samples.push_back({"weir_store_restore_remaining_offsets",

@@ -56,6 +56,8 @@ class AppCore {
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
   StorePool& stores() { return stores_; }
+  // Set before the threads start.
+  std::vector<state::KeyValueStore*>& global_stores() { return global_stores_; }
   EndOfInput& end_of_input() { return end_of_input_; }
   Peers& peers() { return peers_; }
   const std::string& process_id() const { return peers_.process_id(); }
@@ -164,6 +166,7 @@ class AppCore {
   std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log
   std::unique_ptr<StateDirectory> directory_;
   StorePool stores_{[this](const StorePool::Id& id) { return open_store(id); }};
+  std::vector<state::KeyValueStore*> global_stores_;
   EndOfInput end_of_input_;
   MetricsRegistry registry_;
 

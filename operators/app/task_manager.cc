@@ -35,6 +35,7 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
                   .clock = &core_.environment().clock,
                   .errors = error_policies_of(options),
                   .stores = {},
+                  .global_stores = core_.global_stores(),
                   .idle_advance_ms = options.idle_advance_ms,
                   .timestamp_after_max_ms = options.timestamp_after_max_ms,
                   .exposes_aborted_output = !is_exactly_once(options)};

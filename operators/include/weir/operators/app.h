@@ -3,6 +3,7 @@
 #include <weir/operators/error_policies.h>
 #include <weir/operators/instances.h>
 #include <weir/operators/read_only_store.h>
+#include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
