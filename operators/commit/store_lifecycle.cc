@@ -38,7 +38,8 @@ Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
   state::CheckpointDecision decision = state::judge_checkpoint(position, facts);
   // After a clean shutdown, only a transaction marker follows the checkpoint.
   if (!is_validated_ && decision.verdict == state::CheckpointVerdict::kValid &&
-      facts.topic_id.is_zero() && facts.readable_end.value() > position->next_offset.value() + 1) {
+      (facts.topic_id.is_zero() || position->changelog_topic_id.is_zero()) &&
+      facts.readable_end.value() > position->next_offset.value() + 1) {
     WEIR_TRY_ASSIGN(const bool matches, matches_changelog(backend, position->next_offset));
     if (!matches) {
       decision = {state::CheckpointVerdict::kRebuild,

@@ -4,6 +4,7 @@
 #include "operators/plan/plan.h"
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"
+#include "operators/upgrade/migration_lock.h"
 #include "operators/upgrade/offset_handover.h"
 #include "operators/upgrade/plan_comparison.h"
 
@@ -28,7 +29,8 @@ struct Migration {
   std::set<std::string> dropped_topics;
   std::vector<State> states;
   std::vector<OffsetHandover> handovers;
-  std::vector<std::string> warnings;  // logged once it is done
+  std::vector<std::string> warnings;    // logged once it is done
+  std::unique_ptr<MigrationLock> lock;  // held if it changes data
 };
 
 inline ChangelogEditor changelog_editor(Backend& log, const RecordedState& recorded) {

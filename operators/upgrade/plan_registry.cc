@@ -32,13 +32,17 @@ Status PlanRegistry::load() {
       .status();
 }
 
+Status PlanRegistry::create_topic() {
+  return create_if_missing(log_.admin(),
+                           changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync"));
+}
+
 Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {
   const auto found = entries_.find(key);
   if (found == entries_.end() ? !value.has_value() : value == found->second) {
     return {};
   }
-  WEIR_TRY(create_if_missing(log_.admin(),
-                             changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync")));
+  WEIR_TRY(create_topic());
   WEIR_TRY_ASSIGN(const auto sink, log_.make_sink({}));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
   const RecordRef record{.key = ByteView(key),

@@ -23,6 +23,7 @@ class PlanRegistry {
 
   // Reads the topic. Call it before anything else.
   Status load();
+  Status create_topic();
 
   std::vector<std::string> application_ids() const;
   // Errors: kCorrupt, kUnsupported.

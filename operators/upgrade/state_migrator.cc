@@ -5,6 +5,8 @@
 
 #include <weir/runtime/logger.h>
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -115,6 +117,10 @@ void StateMigrator::assign_generations(const Migration& migration, RecordedPlan&
 
 // An open transaction hides the committed records after it. Removed lanes would never end theirs.
 Status StateMigrator::abort_open_transactions() {
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  if (other.has_value()) {
+    return {};
+  }
   return fence_producers(log_, [this](const TransactionListing& producer) -> Result<bool> {
     const std::string& id = producer.transactional_id;
     const auto is_owner = [&](const RecordedPlan::Lanes& lanes) {
@@ -125,11 +131,81 @@ Status StateMigrator::abort_open_transactions() {
   });
 }
 
-Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) const {
+Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
+  const std::string application = options_.application_id + "/";
+  const std::string own = application + directory_.process_id() + "/";
+  std::vector<std::string> groups{options_.application_id};
+  for (const RecordedPlan::Lanes& lanes : recorded_.lanes) {
+    groups.push_back(lanes.group);
+  }
+  for (const std::string& name : groups) {
+    const Result<GroupDescription> group = log_.admin().describe_group(name);
+    if (!group.ok() &&
+        (group.error().code() == Errc::kNotFound || group.error().code() == Errc::kUnsupported)) {
+      continue;
+    }
+    WEIR_TRY(group.status());
+    for (const GroupMemberDescription& member : group->members) {
+      if (!member.client_id.starts_with(own) &&
+          (log_.is_shared() || member.client_id.starts_with(application))) {
+        return std::optional(member.client_id);
+      }
+    }
+  }
+  return std::optional<std::string>();
+}
+
+// An instance that starts at the same time can invalidate the plan that load() has read.
+Result<Migration> StateMigrator::plan_migration(const Plan& plan, const RecordedPlan& next) {
+  constexpr int kAttempts = 5;
   WEIR_TRY_ASSIGN(const AcceptedChanges accepted,
                   AcceptedChanges::parse(options_.accepted_changes));
-  return MigrationPlanner({log_, directory_, registry_, plan, options_, accepted}, recorded_, next)
-      .run();
+  for (int attempt = 1;; ++attempt) {
+    const RecordedPlan before = recorded_;
+    Result<Migration> migration =
+        MigrationPlanner({log_, directory_, registry_, plan, options_, accepted}, before, next)
+            .run();
+    if (migration.ok() || attempt == kAttempts || !load().ok() || recorded_ == before) {
+      return migration;
+    }
+  }
+}
+
+bool StateMigrator::changes_data(const Migration& migration, const RecordedPlan& next) const {
+  const std::vector<RecordedState> after = states_of(next);
+  const auto changes_sources = [&](const RecordedState& before) {
+    const auto found = std::ranges::find(after, before.changelog, &RecordedState::changelog);
+    return found != after.end() && !std::ranges::is_permutation(found->sources, before.sources);
+  };
+  return !migration.states.empty() || !migration.handovers.empty() ||
+         !migration.dropped_topics.empty() || !recorded_.obsolete_topics.empty() ||
+         std::ranges::any_of(states_of(recorded_), changes_sources);
+}
+
+Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) {
+  WEIR_TRY_ASSIGN(Migration migration, plan_migration(plan, next));
+  if (!changes_data(migration, next)) {
+    return migration;
+  }
+  WEIR_TRY(log_.is_shared() ? registry_.create_topic() : Status());
+  WEIR_TRY_ASSIGN(auto lock, MigrationLock::acquire(log_, options_.application_id));
+  const RecordedPlan before = recorded_;
+  WEIR_TRY(load());
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  // On a shared log, an instance may also have written its last records in the meantime.
+  if (recorded_ != before || log_.is_shared()) {
+    WEIR_TRY_ASSIGN(migration, plan_migration(plan, next));
+  }
+  if (other.has_value() && changes_data(migration, next)) {
+    return Error(
+        Errc::kLocked,
+        fmt::format("application {} must migrate its state, but another instance is running "
+                    "(client {}); nothing was changed. Stop all instances and start again. An "
+                    "instance that was killed counts as running for session.timeout.ms",
+                    options_.application_id, *other));
+  }
+  migration.lock = std::move(lock);
+  return migration;
 }
 
 Status StateMigrator::record(const RecordedPlan& plan) {
