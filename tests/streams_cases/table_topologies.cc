@@ -1,5 +1,6 @@
 #include "tests/streams_cases/family.h"
 #include "tests/streams_cases/table_stores.h"
+#include "tests/streams_cases/window_params.h"
 
 #include <fmt/format.h>
 
@@ -32,7 +33,7 @@ LongTable apply(std::string_view op, const LongTable& table, bool materialized) 
     return materialized ? table.map_values(times_ten_but_seven, kResult)
                         : table.map_values(times_ten_but_seven);
   }
-  return table;  // table.source, table.toTable
+  return table;  // table.source, table.toTable, table.suppress
 }
 
 Result<LongTable> to_table(StreamBuilder& builder, const Description& description,
@@ -68,7 +69,7 @@ Result<Topology> build_table(const Description& description) {
   const Text kind = params.text("store", is_to_table ? "rocksdb" : "none");
   WEIR_TRY_ASSIGN(LongTable table, is_to_table ? to_table(builder, description, kind)
                                                : source_table<Long>(builder, "in", kind, "tab"));
-  table = apply(description.op, table, params.flag("materialized"));
+  table = suppressed(apply(description.op, table, params.flag("materialized")), params);
   const std::string down = params.text("down", "none");
   if (down == "sum") {
     attach_sum(table);
@@ -96,12 +97,11 @@ Result<Topology> regrouped(const Description& description, Mapper mapper, Aggreg
   WEIR_TRY_ASSIGN(const auto result,
                   with_table_store<A>(params.text("store", "rocksdb"), "agg-store",
                                       [&](auto store) { return aggregate(grouped, store); }));
-  result.to_stream().to(Topic<Text, A>{"out"});
+  suppressed(result, params).to_stream().to(Topic<Text, A>{"out"});
   return std::move(builder).build();
 }
 
 Result<Topology> build_tagg(const Description& description) {
-  WEIR_TRY(description.params.refuse({"suppress"}));
   const std::string f = description.params.text("f", "");
   if (f == "concat") {
     return regrouped<Text>(description, group_and_text, [](const auto& grouped, auto store) {
@@ -156,6 +156,7 @@ constexpr std::array kOps{
     OpBuilder{"table.source", build_table},    OpBuilder{"table.toTable", build_table},
     OpBuilder{"table.filter", build_table},    OpBuilder{"table.filterNot", build_table},
     OpBuilder{"table.mapValues", build_table}, OpBuilder{"tagg", build_tagg},
+    OpBuilder{"table.suppress", build_table},
 };
 const bool kRegistered = register_family({.ops = kOps});
 

@@ -67,7 +67,8 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
              StoreOperator::RawChecks{.key = check_bytes_of<K>(),
                                       .value = check_bytes_of<V>(),
                                       .takes_null_values = true}),
-        skips_needless_tombstones_(skips_needless_tombstones) {}
+        skips_needless_tombstones_(skips_needless_tombstones),
+        had_cache_(cache.is_caching()) {}
 
   RawReceiver* raw_receiver() { return this; }
 
@@ -86,8 +87,7 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
         value = ByteView(scratch_);
       }
     }
-    if (skips_needless_tombstones_ && !this->site_.task.is_catching_up() && value.is_null() &&
-        stored.is_null()) {
+    if (value.is_null() && stored.is_null() && skips_tombstone()) {
       return {};
     }
     if (!this->put(entry, value, flow.record.timestamp)) {
@@ -97,7 +97,14 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
   }
 
  private:
+  // A cache omits deletes of absent keys. That remains so if a join has disabled it.
+  bool skips_tombstone() const {
+    return (skips_needless_tombstones_ || (had_cache_ && !this->cache_.is_caching())) &&
+           !this->site_.task.is_catching_up() && !this->store_.options().schema.is_timed();
+  }
+
   bool skips_needless_tombstones_;
+  bool had_cache_;
   std::string scratch_;
 };
 
@@ -203,7 +210,8 @@ template <class K, class V, class R, class F>
 class TableMapValuesNode final : public TableFunctionNode<TableMapValuesNode<K, V, R, F>, K, V, R> {
  public:
   static constexpr bool kSkipsEmpty = false;
-  TableMapValuesNode(const NodeSite& site, bool sends_old_values, bool skips_empty, const F& function)
+  TableMapValuesNode(const NodeSite& site, bool sends_old_values, bool skips_empty,
+                     const F& function)
       : TableFunctionNode<TableMapValuesNode, K, V, R>(site, sends_old_values, skips_empty),
         function_(function) {}
 
@@ -220,8 +228,8 @@ template <class Inner, class K, class R>
 class MaterializedNode final : public Node {
  public:
   template <class... Arguments>
-  MaterializedNode(const NodeSite& site, StoreCache& cache, bool sends_old_values,
-                   bool skips_empty, const Arguments&... arguments)
+  MaterializedNode(const NodeSite& site, StoreCache& cache, bool sends_old_values, bool skips_empty,
+                   const Arguments&... arguments)
       : inner_(site, false, false, arguments...),
         store_(site, cache, sends_old_values, sends_old_values && skips_empty) {
     inner_.emitter().add(store_, nullptr);
@@ -252,8 +260,9 @@ class TableFunctionFactory final : public MappedTableFactory {
         return node;
       }
     }
-    return wire<K, Change<V>>(slot, wiring,
-                              std::make_unique<NodeType>(site, slot.sends_old_values, skips_empty, function_));
+    return wire<K, Change<V>>(
+        slot, wiring,
+        std::make_unique<NodeType>(site, slot.sends_old_values, skips_empty, function_));
   }
   SerdeFactory input_serde() const override { return serde_factory<V>(); }
   std::unique_ptr<ErasedFunction> make_function(const NodeSite& site) const override {
@@ -264,7 +273,8 @@ class TableFunctionFactory final : public MappedTableFactory {
   class RowFunction final : public ErasedFunctionOf<R> {
    public:
     RowFunction(const NodeSite& site, const F& function) : node_(site, false, false, function) {}
-    void* invoke(const void* key, const void* first, const void* /*second*/, const Flow& flow) override {
+    void* invoke(const void* key, const void* first, const void* /*second*/,
+                 const Flow& flow) override {
       return this->keep(
           node_.compute_value(static_cast<const K*>(key), *static_cast<const V*>(first), flow));
     }
@@ -287,7 +297,8 @@ class RegroupNode final
   using Pair = std::optional<std::pair<KeyOut, ValueOut>>;
 
  public:
-  RegroupNode(const NodeSite& site, const F& function, bool is_versioned) : site_(site), function_(function), is_versioned_(is_versioned) {}
+  RegroupNode(const NodeSite& site, const F& function, bool is_versioned)
+      : site_(site), function_(function), is_versioned_(is_versioned) {}
 
   void receive(const K* key, const Change<V>& change, Flow& flow) override {
     if (is_versioned_ && flow.is_out_of_order) {
