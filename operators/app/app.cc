@@ -2,6 +2,7 @@
 #include "operators/app/drain_watch.h"
 #include "operators/app/global_runner.h"
 #include "operators/app/lanes_runner.h"
+#include "operators/app/lanes_setup.h"
 #include "operators/app/peer_watcher.h"
 #include "operators/app/repartition_purger.h"
 #include "operators/app/worker.h"
@@ -25,7 +26,9 @@ class App::Impl {
       : core_(std::move(topology), std::move(options), backend, environment),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
-        purger_(core_) {}
+        purger_(core_) {
+    internal::declare_lanes_state(core_.plan(), *registry_);
+  }
   ~Impl() { leave(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -86,7 +89,7 @@ Status App::Impl::open() {
     runners_.push_back(std::move(worker));
   }
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
-    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, count + i));
+    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, *registry_, count + i));
   }
   runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
   if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
