@@ -20,6 +20,13 @@ namespace {
 // Another owner's transaction is aborted when its time is over (transaction.timeout.ms).
 constexpr Duration kStableMax = std::chrono::minutes(5);
 constexpr Duration kLookAgain = std::chrono::milliseconds(20);
+constexpr Duration kGenerationLagMax = std::chrono::seconds(10);
+
+// Whether a new transaction or a new assignment can succeed where a write has failed.
+bool is_transient(Errc code) {
+  return is_fence(code) || code == Errc::kInvalidTxnState ||
+         (is_retriable(code) && !is_shortage(code));
+}
 
 // Of a lane map with its offset; nothing above the offset: kNoOffset.
 Offset reach_of(const LaneMap& map) {
@@ -96,6 +103,7 @@ Result<std::vector<std::optional<CommittedOffset>>> SessionTransactions::committ
     std::span<const TopicPartition> partitions) {
   WEIR_TRY(settle());
   WEIR_TRY(producer_.take_over());
+  refused_since_.reset();
   const Clock& clock = system_clock();  // a wait is real time, whatever the records' clock says
   const MonotonicTime deadline = clock.monotonic() + kStableMax;
   auto found = group_->committed_stable(partitions);
@@ -236,7 +244,7 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
   }
   for (const Part& part : parts) {
     if (const Status sent = send_effects(part); !sent.ok()) {
-      if (is_fence(sent.error().code()) || sent.error().code() == Errc::kTimedOut) {
+      if (is_transient(sent.error().code())) {
         return abort_after(sent.error());
       }
       abort().ignore("the next owner aborts it");
@@ -253,9 +261,22 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
                     : send_offsets(parts, member);
   if (!sent.ok()) {
     WEIR_TRY(abort());
-    return sent;
+    const Errc code = sent.error().code();
+    const bool is_retried =
+        code == Errc::kInvalidTxnState || (code == Errc::kFenced && may_be_rebalancing());
+    return is_retried ? Error(Errc::kTimedOut, sent.error().to_string()) : sent;
   }
+  refused_since_.reset();
   return end(parts);
+}
+
+// During a cooperative rebalance, Kafka refuses the offsets of a member that has yet to learn the
+// new generation. Rejoining at once would start another rebalance, with the same effect on the
+// other members. If the partitions are really lost, the next poll reports it.
+bool SessionTransactions::may_be_rebalancing() {
+  const MonotonicTime now = system_clock().monotonic();
+  refused_since_ = refused_since_.value_or(now);
+  return log_.is_shared() && now - *refused_since_ < kGenerationLagMax;
 }
 
 // Who is not a member any more gets its partitions anew; whose transactional id has another owner
@@ -285,10 +306,11 @@ Status SessionTransactions::end(std::vector<Part>& parts) {
 Status SessionTransactions::abort_after(const Error& error) {
   WEIR_TRY(abort());
   const Errc code = error.code();
-  const bool may_pass = is_exactly_once(options_)
-                            ? code == Errc::kConcurrentTransactions || code == Errc::kTimedOut
-                            : is_retriable(code);
-  return may_pass || is_fence(code) ? Status(error) : fail(error);
+  if (code == Errc::kInvalidTxnState) {
+    return Error(Errc::kTimedOut, error.to_string());  // the engine retries this code
+  }
+  const bool may_pass = is_transient(code) || (is_shortage(code) && !is_exactly_once(options_));
+  return may_pass ? Status(error) : fail(error);
 }
 
 Status SessionTransactions::mark_committed(std::vector<Part>& parts) {

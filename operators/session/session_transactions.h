@@ -87,6 +87,7 @@ class SessionTransactions final : public Group {
   Status commit_parts(std::vector<Part>& parts);
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
+  bool may_be_rebalancing();
   Status abort_after(const Error& error);
   Status mark_committed(std::vector<Part>& parts);
   Status judge_fence(const std::vector<Part>& parts, Status refused);
@@ -101,7 +102,8 @@ class SessionTransactions final : public Group {
   std::unique_ptr<Group> group_;
   SessionProducer producer_;
   std::map<TopicPartition, Owned> owned_;
-  std::vector<Part> undecided_;  // of a commit whose outcome is unknown
+  std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
+  std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since
   Status failure_;
 };
 
