@@ -19,7 +19,6 @@ class ResultTable {
   virtual void clear() = 0;
   // Adds an entry of the store. Entries arrive in key order.
   virtual Status load(const std::string& key, ByteView stored) = 0;
-  virtual Status load_row(const StoreReader::Row& row) { return load(row.key, row.value); }
   // Applies a record of the output topic.
   virtual Status update(const std::string& key, ByteView output) = 0;
   // `top`: the maximum number of rows.

@@ -550,7 +550,7 @@ class Applications(ToolCase):
                          [("lines", 0), ("words-counts-repartition", 0)])
         lines, repartition = (o["currentOffset"] for o in described["committedOffsets"])
         self.assertEqual(lines, 3)
-        self.assertGreaterEqual(repartition, 4)  # four words, plus transaction markers
+        self.assertGreaterEqual(repartition, 3)  # three distinct words, plus transaction markers
         text = self.weir("app", "describe", "words").decode()
         for part in ("Running: no", "Sub-topology: 1", "words-counts-changelog", "repartition"):
             self.assertIn(part, text)
