@@ -12,7 +12,15 @@ namespace {
 // A conversion adds at most this many bytes to a record.
 constexpr std::size_t kConversionGrowth = 16;
 
+constexpr ByteView kLinkedHeader = "weir.linked";
+constexpr ByteView kRetractedHeader = "weir.retracted";
+
 }  // namespace
+
+RowCodec::RowCodec(StoreKind kind) : kind_(kind) {
+  linked_.add(kLinkedHeader, {});
+  retracted_.add(kRetractedHeader, {});
+}
 
 std::span<const RecordRef> RowCodec::to_changelog(std::span<RecordRef> rows) {
   if (kind_ == StoreKind::kKeyValue) {
@@ -47,8 +55,11 @@ void RowCodec::encode(RecordRef& record) {
   if (kind_ == StoreKind::kVersioned) {
     const ByteView stored = record.value.view();
     record.key = row.key;
-    record.value =
-        stored.starts_with(kPresentVersion) ? NullableBytes(stored.substr(1)) : NullableBytes();
+    if (has_version_flag(stored, kLinkedVersion | kRetractedVersion)) {
+      record.headers = (has_version_flag(stored, kLinkedVersion) ? linked_ : retracted_).view();
+    }
+    record.value = has_version_flag(stored, kPresentVersion) ? NullableBytes(stored.substr(1))
+                                                             : NullableBytes();
     return;
   }
   char suffix[16] = {};
@@ -109,7 +120,10 @@ bool RowCodec::decode_key(RecordView& record) {
 void RowCodec::decode_value(RecordView& record) {
   const std::size_t begin = bytes_.size();
   if (kind_ == StoreKind::kVersioned) {
-    bytes_ += record.value.is_null() ? kDeletedVersion : kPresentVersion;
+    bytes_ += static_cast<char>(
+        (record.value.is_null() ? 0U : kPresentVersion) |
+        (record.headers.last(kLinkedHeader).has_value() ? kLinkedVersion : 0U) |
+        (record.headers.last(kRetractedHeader).has_value() ? kRetractedVersion : 0U));
     bytes_ += record.value.view_or_empty();
     record.value = appended_since(begin);
   } else if (kind_ == StoreKind::kKeyValueWithHeaders && !record.value.is_null()) {

@@ -9,9 +9,16 @@
 
 namespace weir::state {
 
-// The first byte of a row's value in a versioned store.
-inline constexpr char kDeletedVersion = 0;
-inline constexpr char kPresentVersion = 1;
+// Flags in the first byte of a row's value in a versioned store (docs/formats/store.md).
+inline constexpr unsigned kPresentVersion = 1;
+inline constexpr unsigned kLinkedVersion = 2;
+inline constexpr unsigned kRetractedVersion = 4;
+inline unsigned version_flags(ByteView stored) {
+  return stored.empty() ? 0U : static_cast<unsigned char>(stored.front());
+}
+inline bool has_version_flag(ByteView stored, unsigned flag) {
+  return (version_flags(stored) & flag) != 0;
+}
 
 // Converts between the rows of a store and changelog records in the layouts of Kafka Streams.
 // A result borrows from the argument and from the codec, until the next conversion.
@@ -19,7 +26,7 @@ inline constexpr char kPresentVersion = 1;
 // Threading: confined to the store's thread.
 class RowCodec {
  public:
-  explicit RowCodec(StoreKind kind) : kind_(kind) {}
+  explicit RowCodec(StoreKind kind);
 
   // Converts in place. Omits the removal of expired versions, which every replica does itself.
   std::span<const RecordRef> to_changelog(std::span<RecordRef> rows);
@@ -39,6 +46,8 @@ class RowCodec {
   ByteView appended_since(std::size_t size) const { return ByteView(bytes_).substr(size); }
 
   const StoreKind kind_;
+  Headers linked_;
+  Headers retracted_;
   std::string bytes_;  // reserved before a conversion, so that views into it stay valid
   std::vector<RecordView> rows_;
   std::unordered_map<const KeyValueStore::Entry*, Headers> headers_;

@@ -106,8 +106,8 @@ Timestamp Retention::horizon() const {
 
 Status Retention::before_changelog() {
   if (schema_.kind == StoreKind::kVersioned) {
-    WEIR_TRY(log_latest_versions_last());
-    return expire_versions(store_.scope_.size());
+    WEIR_TRY(expire_versions(store_.scope_.size()));
+    return log_latest_versions_last();
   }
   const Timestamp before = horizon();
   writes_since_pass_ += store_.scope_.size();
@@ -194,8 +194,11 @@ Status Retention::expire_versions(std::size_t writes) {
   for (std::size_t left = std::max(kVersionsPerPassMin, 4 * writes); rows->valid() && left > 0;
        rows->next(), --left) {
     const TimedRow row = parse_row_key(schema_.kind, rows->key());
-    Status erased = erase_versions(
-        row.key, rows->value().starts_with(kDeletedVersion) ? row.time : row.time - 1);
+    const Timestamp until =
+        has_version_flag(rows->value(), kPresentVersion) ? row.time - 1 : row.time;
+    Status erased = has_version_flag(rows->value(), kRetractedVersion)
+                        ? store_.put(rows->key(), {}, row.time)
+                        : erase_versions(row.key, until);
     if (!erased.ok() && erased.error().code() == Errc::kNoSpace) {
       break;
     }
@@ -224,19 +227,29 @@ Status Retention::log_latest_versions_last() {
     return {};
   }
   TimedStore versions(store_);
+  std::set<std::string, std::less<>> before_retraction;
   for (const std::string& key : out_of_order_keys_) {
     Status written;
-    WEIR_TRY(
-        versions.fetch(key, {.reverse = true, .includes_expired = true}, [&](const TimedRow& row) {
-          std::string row_key;
-          append_row_key(schema_.kind, row, row_key);
-          written = store_.put(row_key, row.value, row.timestamp);
-          return false;
-        }));
+    bool has_retraction = false;
+    const auto rewrite = [&](const TimedRow& row) {
+      if (has_version_flag(row.value, kRetractedVersion)) {
+        has_retraction = true;
+        return true;
+      }
+      std::string row_key;
+      append_row_key(schema_.kind, row, row_key);
+      written = store_.put(row_key, row.value, row.timestamp);
+      if (has_retraction) {
+        before_retraction.insert(row_key);
+      }
+      return false;
+    };
+    WEIR_TRY(versions.fetch(key, {.reverse = true, .includes_expired = true}, rewrite));
     WEIR_TRY(std::move(written));
   }
   std::ranges::sort(store_.scope_, {},
                     [](const Entry* entry) { return KeyValueStore::key(*entry); });
+  store_.order_changelog([&](ByteView row_key) { return before_retraction.contains(row_key); });
   return {};
 }
 

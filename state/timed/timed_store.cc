@@ -25,7 +25,7 @@ Timestamp TimedStore::visible_from() const {
 
 bool TimedStore::accepts(Timestamp time) const {
   if (time >= visible_from()) {
-    return true;
+    return schema().retention_ms > 0 || !schema().has_strict_retention;
   }
   if (schema().has_strict_retention || time < kEarliestTime) {
     return false;

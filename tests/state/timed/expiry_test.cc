@@ -68,6 +68,21 @@ TEST(TimedStoreExpiry, CompactionKeepsTheLatestVersion) {
   EXPECT_EQ(world.sink.fold().at("7").first, "20");
 }
 
+// Kafka Streams gives these results for the same four writes.
+TEST(TimedStoreRestore, ARetractedVersionStaysRetracted) {
+  StoreWorld world({.name = "", .schema = {.kind = StoreKind::kVersioned}});
+  VersionedByteStore versions(*world.store);
+  ASSERT_TRUE(versions.put("b", {}, 11).ok());
+  ASSERT_TRUE(versions.put("b", ByteView("v"), 75).ok());
+  ASSERT_TRUE(versions.put("b", {}, 75).ok());
+  EXPECT_EQ(versions.put("b", ByteView("w"), 64).value(), VersionedByteStore::kLatest);
+  ASSERT_TRUE(world.commit().ok());
+  EXPECT_EQ(world.sink.fold().at("b").first, "w");
+  world.crash();
+  ASSERT_TRUE(world.store->restore(world.sink.views(0, 3), position_at(3)).ok());
+  EXPECT_EQ(VersionedByteStore(*world.store).get("b").value()->timestamp, 64);
+}
+
 TEST(TimedStoreExpiry, QueriesSeeCommittedRowsWhileOthersExpire) {
   StoreWorld world({.name = "",
                     .hot_bytes_max = 40'000,

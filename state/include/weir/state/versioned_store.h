@@ -49,6 +49,8 @@ class VersionedByteStore : private TimedStore {
   Result<std::optional<Version>> version_of(const TimedRow& row, const TimeRange& range);
 
  private:
+  Status fetch_versions(ByteView key, const TimeRange& range, const RowVisitor& visit);
+  Result<unsigned> flags_for(const TimedRow& replaced, bool is_deletion, bool is_latest);
   Result<std::optional<Timestamp>> next_version(ByteView key, Timestamp after);
 
   std::string read_;
