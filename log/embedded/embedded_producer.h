@@ -1,10 +1,10 @@
 #pragma once
 
-#include "log/client/topic_partitioner.h"
+#include "log/client/batch_accumulator.h"
+#include "log/client/producer_core.h"
 #include "log/client/transaction_session.h"
 #include "log/embedded/embedded_log_state.h"
 #include "log/partition/await.h"
-#include "log/record/batch_builder.h"
 
 #include <weir/log/producer.h>
 #include <weir/runtime/logger.h>
@@ -24,16 +24,12 @@
 
 namespace weir::log {
 
-// Numbers that parse() would refuse. Errors: kInvalidConfig with every mistake.
-Status check_ranges(const ProducerOptions& options);
-
-// The producer: producer.cc, producer_together.cc for what a Sender asks of it, and
-// producer_transactions.cc for its transactions.
+// A producer that encodes each record once, into the batch that is appended to a local partition.
 // Threading: as Producer.
-class Producer::Impl {
+class EmbeddedProducer final : public ProducerCore {
  public:
   // `id`: kNoProducerId without idempotence.
-  Impl(LogDirectory& directory, ProducerOptions options, ProducerId id)
+  EmbeddedProducer(LogDirectory& directory, ProducerOptions options, ProducerId id)
       : directory_(directory),
         options_(std::move(options)),
         id_(id),
@@ -42,31 +38,28 @@ class Producer::Impl {
     thread_ = std::thread([this] { run(); });
     own_thread_ = thread_.get_id();
   }
-  ~Impl() { close(Duration::max()).ignore("the caller had flush() or close() to learn of it"); }
-  Impl(const Impl&) = delete;
-  Impl& operator=(const Impl&) = delete;
+  ~EmbeddedProducer() override {
+    close(Duration::max()).ignore("the caller had flush() or close() to learn of it");
+  }
+  EmbeddedProducer(const EmbeddedProducer&) = delete;
+  EmbeddedProducer& operator=(const EmbeddedProducer&) = delete;
 
-  enum class Linger { kAsSet, kNone };
-  Status send(const ProducerRecord& record, Callback done, Linger linger);
-  Result<Future> send_future(const ProducerRecord& record, Linger linger);
-  Result<RecordMetadata> send_sync(const ProducerRecord& record);
-  // Takes the first of these records with one key, as many as fit one batch, and returns how many:
-  // they are written together or not at all. `done` runs for each. Never waits. Errors, then none
-  // was taken: kExhausted (no room in buffer.memory), those of send() for the first record.
-  Result<std::size_t> send_together(std::span<const ProducerRecord> records, const Callback& done);
-  // Ends the linger of what was sent.
-  void seal_open();
-  Timestamp now() const { return directory_.clock().now(); }
-  Status flush();
-  Status close(Duration timeout);
+  Status send(const ProducerRecord& record, Callback done, Linger linger) override;
+  Result<std::size_t> send_together(std::span<const ProducerRecord> records,
+                                    const Callback& done) override;
+  void seal_open() override;
+  Timestamp now() const override { return directory_.clock().now(); }
+  Status flush() override;
+  Status close(Duration timeout) override;
 
-  Status init_transactions();
-  Status begin_transaction();
-  Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
-  Status end_transaction(bool commit);
+  Status init_transactions() override;
+  Status begin_transaction() override;
+  Status send_offsets(std::span<const PartitionOffset> offsets,
+                      const GroupMetadata& group) override;
+  Status end_transaction(bool commit) override;
 
  private:
-  Status take(const ProducerRecord& record, std::optional<PartitionId> partition, Callback done,
+  Status take(const ProducerRecord& record, std::optional<PartitionId> chosen, Callback done,
               Linger linger) WEIR_REQUIRES(mutex_);
   // A record that somebody waits for.
   struct Awaited {
@@ -78,11 +71,8 @@ class Producer::Impl {
   };
   struct Open {  // one partition's open batch
     TopicPartition name;
-    std::shared_ptr<Partition> log;
+    BatchAccumulator batch;
     std::unique_ptr<WatermarkWaiter> waiter;
-    PartitionSettings settings;  // the topic's, as of the last change
-    BatchBuilder builder;
-    std::size_t batch_bytes = 0;  // the builder's bound
     std::vector<Awaited> awaited;
     MonotonicTime linger_end{};    // of the open batch
     MonotonicTime delivery_end{};  // of the open batch
@@ -107,9 +97,7 @@ class Producer::Impl {
   };
   using Finished = std::vector<std::pair<Sealed, Status>>;
 
-  bool on_own_thread() const { return std::this_thread::get_id() == own_thread_; }
-  Error refuse_in_callback(const char* call) const;
-  Error closed() const;
+  bool on_own_thread() const override { return std::this_thread::get_id() == own_thread_; }
 
   Result<Topic*> topic(const std::string& name) WEIR_REQUIRES(mutex_);
   void refresh_topics() WEIR_REQUIRES(mutex_);
@@ -119,14 +107,11 @@ class Producer::Impl {
   Result<PartitionId> ask_partition_function(const ProducerRecord& record) WEIR_EXCLUDES(mutex_);
   // What the log would refuse a record's whole batch for, and with it the records of others.
   Status check_record(const Open& open, const RecordRef& record, Timestamp now) const;
-  Status check_timestamp(const Open& open, Timestamp time, Timestamp now) const;
   bool has_room(std::size_t bytes) const WEIR_REQUIRES(mutex_);
   // Lets go of the lock while it waits, so topics may go.
   Status wait_for_room(std::size_t bytes) WEIR_REQUIRES(mutex_);
   void append(const ProducerRecord& record, const RecordRef& encoded, Topic& topic, Open& to,
               Callback done, Linger linger) WEIR_REQUIRES(mutex_);
-  Compression compression_of(const Open& open) const;
-  void follow_topic(Open& open) WEIR_REQUIRES(mutex_);
   Sealed take_batch(Open& open) WEIR_REQUIRES(mutex_);
   void seal(Open& open) WEIR_REQUIRES(mutex_);
   MonotonicTime seal_due(MonotonicTime now, bool all) WEIR_REQUIRES(mutex_);
@@ -135,7 +120,6 @@ class Producer::Impl {
   Finished take_finished(MonotonicTime now, MonotonicTime* next) WEIR_REQUIRES(mutex_);
   void give_up() WEIR_REQUIRES(mutex_);
   void lose_unsent(const Error& why) WEIR_REQUIRES(mutex_);
-  // --- producer_transactions.cc
   Status check_transaction(std::string_view call) const WEIR_REQUIRES(mutex_);
   Status check_end(bool commit) const WEIR_REQUIRES(mutex_);
   Error cannot_commit() const WEIR_REQUIRES(mutex_);
