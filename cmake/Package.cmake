@@ -1,4 +1,4 @@
-# find_package(weir 0.1 COMPONENTS runtime log state operators testing): lib/cmake/weir of the prefix.
+# find_package(weir 0.1 COMPONENTS runtime log kafka state operators testing): lib/cmake/weir of the prefix.
 include(CMakePackageConfigHelpers)
 set(weir_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/weir)
 

@@ -19,3 +19,12 @@ list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)
 endforeach()
+
+# The programs that these tests run, one per file.
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+foreach(source IN LISTS sources)
+  cmake_path(GET source STEM program)
+  add_executable(${program} ${source})
+  target_link_libraries(${program} PRIVATE weir::kafka weir::operators weir_test_main)
+  weir_test_code(${program})
+endforeach()
