@@ -33,8 +33,9 @@ Status PlanRegistry::load() {
 }
 
 Status PlanRegistry::create_topic() {
-  return create_if_missing(log_.admin(),
-                           changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync"));
+  TopicSpec spec = changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync");
+  spec.replication_factor = replication_factor_;
+  return create_if_missing(log_.admin(), spec);
 }
 
 Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {

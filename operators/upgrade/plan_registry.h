@@ -19,7 +19,8 @@ inline constexpr const char* kPlansTopic = "__weir_plans";
 // Threading: confined to one thread at a time.
 class PlanRegistry {
  public:
-  explicit PlanRegistry(Backend& log) : log_(log) {}
+  explicit PlanRegistry(Backend& log, std::int32_t replication_factor = -1)
+      : log_(log), replication_factor_(replication_factor) {}
 
   // Reads the topic. Call it before anything else.
   Status load();
@@ -55,6 +56,7 @@ class PlanRegistry {
   void observe(const RecordedPlan::SourceTopic& topic);
 
   Backend& log_;
+  std::int32_t replication_factor_;
   std::map<std::string, std::string> entries_;
   std::map<std::string, std::int32_t> partitions_min_;  // by input key
 };

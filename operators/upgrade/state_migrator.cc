@@ -250,7 +250,8 @@ Status StateMigrator::migrate(const Migration::State& state) {
     // The copy counts only once the next plan is recorded.
     plan.obsolete_topics.insert(changelog);
     WEIR_TRY(record(plan));
-    WEIR_TRY(create_if_missing(log_.admin(), {changelog, state.partitions, source.config}));
+    WEIR_TRY(create_if_missing(
+        log_.admin(), {changelog, state.partitions, source.config, source.replication_factor}));
     WEIR_TRY(changelog_editor(log_, state.before).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
   } else if (const bool moves = state.redistributes && state.leaves_input;

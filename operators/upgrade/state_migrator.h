@@ -14,7 +14,10 @@ std::set<std::string> lane_map_topics(const RecordedPlan& plan);
 class StateMigrator {
  public:
   StateMigrator(Backend& log, StateDirectory& directory, const AppOptions& options)
-      : log_(log), directory_(directory), options_(options), registry_(log) {}
+      : log_(log),
+        directory_(directory),
+        options_(options),
+        registry_(log, static_cast<std::int32_t>(options.replication_factor)) {}
 
   // Reads the plan from the log, or else from the state directory. The first call aborts
   // the transactions that the previous run left open, unless another instance runs.
