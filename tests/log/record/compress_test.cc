@@ -6,6 +6,7 @@
 
 #include <map>
 #include <random>
+#include <snappy.h>
 #include <thread>
 
 // What we write: compress(), the builder with a codec, and batches that get another codec.
