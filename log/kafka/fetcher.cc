@@ -23,7 +23,8 @@ ClientSpec fetcher_spec(const SourceOptions& options, IsolationLevel isolation) 
                    {"fetch.wait.max.ms", "100"},
                    {"max.partition.fetch.bytes", std::to_string(partition_bytes)},
                    {"queued.max.messages.kbytes", "2048"},
-                   {"queued.min.messages", "5000"}};
+                   {"queued.min.messages", "5000"},
+                   {"topic.metadata.propagation.max.ms", "1000"}};
   if (library_is_at_least(2, 2)) {
     spec.defaults["fetch.queue.backoff.ms"] = "2";
   }

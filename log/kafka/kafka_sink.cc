@@ -291,7 +291,6 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
 
   Status status;
   if (message.err == kNoError) [[likely]] {
-    // The acknowledgement of a retried batch can lack its offset.
     Offset& end = topic.ends[static_cast<std::size_t>(message.partition)];
     end = std::max(end, Offset(message.offset + 1));
   } else if (failure_.ok()) {

@@ -114,18 +114,25 @@ std::vector<RecordBlock> KafkaSource::take_blocks() {
   return blocks;
 }
 
+bool KafkaSource::update_ends() {
+  bool has_new_end = false;
+  for (Assigned& assigned : assigned_) {
+    if (!assigned.is_paused) {
+      const bool is_at_end = assigned.feed->reached_end && assigned.feed->buffer.empty();
+      has_new_end = has_new_end || (is_at_end && !assigned.at_end);
+      assigned.at_end = is_at_end;
+    }
+  }
+  return has_new_end;
+}
+
 Result<std::vector<RecordBlock>> KafkaSource::poll(Duration timeout) {
   constexpr Duration kLongestWait = std::chrono::milliseconds(250);  // between checks of the topics
   const Deadline deadline(timeout);
   for (;;) {
     WEIR_TRY(collect());
     std::vector<RecordBlock> blocks = take_blocks();
-    for (Assigned& assigned : assigned_) {
-      if (!assigned.is_paused) {
-        assigned.at_end = assigned.feed->reached_end && assigned.feed->buffer.empty();
-      }
-    }
-    const bool is_done = !blocks.empty() || deadline.expired();
+    const bool is_done = update_ends() || !blocks.empty() || deadline.expired();
     const bool must_wait = !is_done && std::ranges::none_of(fetchers_, &Fetcher::has_queued);
     if (!wait(must_wait ? std::min(deadline.left(), kLongestWait) : Duration::zero()) || is_done) {
       return blocks;

@@ -31,6 +31,8 @@ class KafkaSource final : public RecordSource {
   Result<Assigned> add(const TopicPartition& partition);
   Status collect();
   std::vector<RecordBlock> take_blocks();
+  // True if a partition has just reached its end, which a caller that merges inputs waits for.
+  bool update_ends();
   // False after wakeup().
   bool wait(Duration timeout);
 

@@ -6,6 +6,7 @@ namespace weir::log::kafka {
 namespace {
 
 constexpr std::size_t kCommitMetadataBytesMax = 4096;
+constexpr Duration kTopicCacheAge = std::chrono::seconds(1);
 
 TopicInfo topic_info_of(const rd_kafka_metadata_topic_t& topic) {
   TopicInfo info;
@@ -75,17 +76,16 @@ Status TopicCatalog::load_settings(std::span<TopicInfo> topics, Duration timeout
   return {};
 }
 
-Result<TopicInfo> TopicCatalog::refresh(const std::string& name) {
-  Result<TopicInfo> loaded =
-      with_retries(client_.config().api_timeout, [&](Duration timeout) -> Result<TopicInfo> {
-        WEIR_TRY_ASSIGN(const MetadataPtr metadata, client_.fetch_metadata(name, timeout));
-        TopicInfo info = topic_info_of(*metadata->topics);
-        WEIR_TRY(load_settings({&info, 1}, timeout));
-        return info;
-      });
+Result<TopicInfo> TopicCatalog::refresh(const std::string& name, Duration limit) {
+  Result<TopicInfo> loaded = with_retries(limit, [&](Duration timeout) -> Result<TopicInfo> {
+    WEIR_TRY_ASSIGN(const MetadataPtr metadata, client_.fetch_metadata(name, timeout));
+    TopicInfo info = topic_info_of(*metadata->topics);
+    WEIR_TRY(load_settings({&info, 1}, timeout));
+    return info;
+  });
   const MutexLock lock(mutex_);
   if (loaded.ok()) {
-    cache_.insert_or_assign(name, Entry{*loaded, Deadline(std::chrono::seconds(1))});
+    cache_.insert_or_assign(name, Entry{*loaded, Deadline(kTopicCacheAge)});
   } else if (loaded.error().code() == Errc::kUnknownTopic) {
     cache_.erase(name);
   }
@@ -102,13 +102,22 @@ Result<TopicInfo> TopicCatalog::find(const std::string& name) {
       return found->second.info;
     }
   }
-  Result<TopicInfo> loaded = refresh(name);
-  if (existed && !loaded.ok() && loaded.error().code() == Errc::kUnknownTopic) {
+  if (!existed) {
+    return refresh(name);
+  }
+  Result<TopicInfo> loaded = refresh(name, kTopicCacheAge);
+  if (!loaded.ok() && loaded.error().code() == Errc::kUnknownTopic) {
     // The response may have come from a broker that has not learned of a new topic yet.
     with_retries(std::chrono::milliseconds(500), [&](Duration) -> Status {
-      loaded = refresh(name);
+      loaded = refresh(name, kTopicCacheAge);
       return loaded.ok() ? Status() : Error(Errc::kUnavailable, "");
     }).ignore("`loaded` has the error");
+  } else if (!loaded.ok() && is_retriable(loaded.error().code())) {
+    const MutexLock lock(mutex_);
+    if (const auto found = cache_.find(name); found != cache_.end()) {
+      found->second.fresh = Deadline(5 * kTopicCacheAge);
+      return found->second.info;
+    }
   }
   return loaded;
 }

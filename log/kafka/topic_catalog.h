@@ -16,9 +16,11 @@ class TopicCatalog {
  public:
   explicit TopicCatalog(Client& client) : client_(client) {}
 
-  // At most a second old. Errors: kUnknownTopic.
+  // At most a second old, unless the cluster does not respond. Errors: kUnknownTopic.
   Result<TopicInfo> find(const std::string& name);
-  Result<TopicInfo> refresh(const std::string& name);
+  Result<TopicInfo> refresh(const std::string& name) {
+    return refresh(name, client_.config().api_timeout);
+  }
   Result<std::vector<TopicDescription>> list();
   // Asks the cluster only about a partition that was not seen before. Errors: kUnknownTopic.
   Status check_exists(const TopicPartition& partition);
@@ -35,6 +37,7 @@ class TopicCatalog {
     Deadline fresh;
   };
 
+  Result<TopicInfo> refresh(const std::string& name, Duration limit);
   Status load_settings(std::span<TopicInfo> topics, Duration timeout);
 
   Client& client_;

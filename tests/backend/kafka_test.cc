@@ -175,6 +175,7 @@ TEST_P(KafkaFaults, AnOutageLosesNothing) {
                     Errc::kUnavailable, servers));
   EXPECT_TRUE(is_retriable(impatient->admin().describe_group(name("group")).error().code()));
   EXPECT_TRUE(fails(impatient->admin().offsets(plain), Errc::kUnavailable));
+  EXPECT_EQ(must(admin().describe_topic(plain.topic)).partitions, 1);
   must(member->group->leave());
   must(closing->send({atomic.topic, {}, {}, ByteView("given up"), 5, {}}));
   EXPECT_FALSE(closing->close(std::chrono::milliseconds(100)).ok());
