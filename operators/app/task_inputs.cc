@@ -130,13 +130,15 @@ void TaskInputs::wake() {
 Duration TaskInputs::poll_timeout(Duration timeout) const {
   const MonotonicTime expired =
       core_.now() - std::chrono::milliseconds(core_.options().max_task_idle_ms);
+  const Duration fetch_wait = std::chrono::milliseconds(core_.backend().is_shared() ? 10 : 0);
   for (const Input& input : inputs_) {
     const PartitionGroup& fifos = input.task->fifos();
     if (fifos.is_ready()) {
       return Duration::zero();
     }
     if (!fifos.empty() && fifos.is_waiting_for(input.fifo)) {
-      timeout = std::min(timeout, Duration(input.idle_since.value_or(expired) - expired));
+      timeout =
+          std::min(timeout, input.idle_since ? Duration(*input.idle_since - expired) : fetch_wait);
     }
   }
   return std::max(timeout, Duration::zero());

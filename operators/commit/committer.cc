@@ -14,6 +14,7 @@ Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& grou
   auto committer = std::make_unique<Committer>(nullptr);
   committer->group_ = &group;
   committer->is_member_ = options.is_member;
+  committer->flushes_first_ = backend.is_shared();
   if (!options.producer.transactional_id.empty()) {
     WEIR_TRY(committer->open_transactional(backend, options));
   }
@@ -181,8 +182,9 @@ Status Committer::commit(std::span<StoreLifecycle* const> stores,
     WEIR_TRY(store->write_changelog());
   }
   std::vector<FlushedPartition> flushed;
-  if (has_changes) {
-    WEIR_TRY_ASSIGN(flushed, flush());  // stores need the end offsets of their changelogs
+  // Stores need the end offsets of their changelogs, and a member needs its newest generation.
+  if (has_changes || flushes_first_) {
+    WEIR_TRY_ASSIGN(flushed, flush());
   }
   WEIR_TRY(send_offsets(offsets, group_ != nullptr ? group_->metadata() : GroupMetadata()));
   WEIR_TRY(end(true));

@@ -96,6 +96,7 @@ class Committer final : public RecordSink {
   std::map<std::string, SinkTopic> handles_;
   State state_ = State::kIdle;
   bool is_member_ = false;
+  bool flushes_first_ = false;
   bool has_plain_records_ = false;  // since the last flush
 };
 

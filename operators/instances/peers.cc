@@ -121,10 +121,11 @@ Status Peers::fence_departed(const GroupView& view) {
   {
     const MutexLock lock(mutex_);
     std::ranges::copy_if(seen_, std::back_inserter(departed), has_departed);
-    std::erase_if(seen_, has_departed);
   }
   for (const std::string& producer : departed) {
     WEIR_TRY(fence_producer(backend_, producer));
+    const MutexLock lock(mutex_);
+    seen_.erase(producer);
   }
   return fence_producers(backend_, [&](const TransactionListing& producer) -> Result<bool> {
     return producer.is_open && has_departed(producer.transactional_id);
