@@ -255,6 +255,10 @@ Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& stat
   if (state.after.schema.kind == state::StoreKind::kVersioned) {
     return std::string("the history of a versioned store cannot be moved");
   }
+  const bool is_buffer = !state.after.is_lanes && parts_.plan.store(state.after.name).is_buffer;
+  if (is_buffer || (!is_keyed(state.after) && !state.after.schema.parameters.empty())) {
+    return std::string("its rows depend on the event time of their partition");
+  }
   if (!is_keyed(state.after)) {
     return std::string("a processor chooses its keys");
   }
