@@ -14,8 +14,8 @@ Result<std::unique_ptr<MigrationLock>> MigrationLock::acquire(Backend& log,
                                                               const std::string& application_id) {
   std::unique_ptr<MigrationLock> lock(new MigrationLock());
   if (!log.is_shared()) {
-    static std::mutex migrating;  // all instances are in this process
-    lock->in_process_ = std::unique_lock(migrating);
+    static Mutex migrating;  // all instances are in this process
+    lock->in_process_.emplace(migrating);
     return lock;
   }
   GroupOptions options;

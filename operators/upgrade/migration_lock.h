@@ -1,9 +1,10 @@
 #pragma once
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <memory>
-#include <mutex>
+#include <optional>
 #include <string>
 
 namespace weir::internal {
@@ -34,7 +35,7 @@ class MigrationLock final : private GroupListener {
   void on_lost(std::span<const TopicPartition> /*partitions*/) override { is_owner_ = false; }
 
   bool is_owner_ = false;
-  std::unique_lock<std::mutex> in_process_;
+  std::optional<MutexLock> in_process_;
   std::unique_ptr<Group> group_;
 };
 
