@@ -21,12 +21,13 @@ bool AlignedAggregator::aggregate(ByteView key, Flow& flow) {
 }
 
 void AlignedAggregator::add_to_windows(ByteView key, Timestamp first, Timestamp last, Flow& flow) {
-  // Only an input of a cogroup that lags behind another one can reach expired windows.
-  const Timestamp visible_from = store_.visible_from();
+  const Timestamp visible_from = can_lag() ? readable_from() : 0;
   for (Timestamp start = first; start <= last; start += shape().advance_ms) {
     Entry* entry = checked(store_.find_or_load(key, start));
-    const NullableBytes stored = start < visible_from ? NullableBytes() : state::KeyValueStore::value(*entry);
-    const Timestamp latest = stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
+    const NullableBytes stored =
+        start < visible_from ? NullableBytes() : state::KeyValueStore::value(*entry);
+    const Timestamp latest =
+        stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
     update(entry, start, stored, std::max(latest, flow.record.timestamp), flow);
   }
 }
@@ -35,7 +36,8 @@ void AlignedAggregator::add_to_windows(ByteView key, Timestamp first, Timestamp 
 void AlignedAggregator::prefetch(std::span<const RecordView> records) {
   hashes_.clear();
   for (const RecordView& record : records) {
-    hashes_.push_back(state::KeyValueStore::hash(store_.row_key(record.key.view_or_empty(), pane_.last_start)));
+    hashes_.push_back(
+        state::KeyValueStore::hash(store_.row_key(record.key.view_or_empty(), pane_.last_start)));
     rows().prefetch(hashes_.back());
   }
   for (const std::uint64_t hash : hashes_) {

@@ -9,7 +9,8 @@ constexpr std::int32_t kNullFieldSize = -1;
 constexpr std::int32_t kRepeatedFieldSize = -2;
 
 void append_sized_field(NullableBytes bytes, std::string& out) {
-  Serde<std::int32_t>::write(bytes.is_null() ? kNullFieldSize : static_cast<std::int32_t>(bytes.size()), out);
+  Serde<std::int32_t>::write(
+      bytes.is_null() ? kNullFieldSize : static_cast<std::int32_t>(bytes.size()), out);
   out.append(bytes.view_or_empty());
 }
 
@@ -32,7 +33,8 @@ class UpdateReader {
     if (size == kRepeatedFieldSize) {
       return previous;
     }
-    return size == kNullFieldSize ? NullableBytes() : NullableBytes(take(static_cast<std::uint32_t>(size)));
+    return size == kNullFieldSize ? NullableBytes()
+                                  : NullableBytes(take(static_cast<std::uint32_t>(size)));
   }
   bool ok() const { return ok_; }
   bool at_end() const { return rest_.empty(); }
@@ -96,11 +98,14 @@ void BufferedUpdate::encode(std::string& out) const {
 }
 
 std::size_t BufferedUpdate::payload_bytes() const {
-  std::size_t bytes = sizeof(buffer_time) + sizeof(context.timestamp) + sizeof(context.offset) + sizeof(context.partition) + context.topic.size();
+  std::size_t bytes = sizeof(buffer_time) + sizeof(context.timestamp) + sizeof(context.offset) +
+                      sizeof(context.partition) + context.topic.size();
   for (const HeaderView& header : context.headers) {
     bytes += header.name.size() + header.value.size();
   }
-  return bytes + forwarded_value.size() + new_value.size() + (repeats_forwarded_value(*this) ? 0 : old_value.size());
+  // Kafka Streams counts the initial aggregate of a new key; one byte stands in for it.
+  return bytes + (forwarded_value.is_null() ? 1 : forwarded_value.size()) + new_value.size() +
+         (repeats_forwarded_value(*this) ? 0 : old_value.size());
 }
 
 }  // namespace weir::internal

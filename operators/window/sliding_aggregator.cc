@@ -14,7 +14,8 @@ namespace {
 // is that of its latest record. Results have the same order as in Kafka Streams.
 class SlidingAggregator final : public WindowAggregator {
  public:
-  explicit SlidingAggregator(const WindowParts& parts) : WindowAggregator(parts), store_(parts.cache.store()) {}
+  explicit SlidingAggregator(const WindowParts& parts)
+      : WindowAggregator(parts), store_(parts.cache.store()) {}
 
  protected:
   bool aggregate(ByteView key, Flow& flow) override {
@@ -54,7 +55,11 @@ class SlidingAggregator final : public WindowAggregator {
     const Timestamp left = time - shape().size_ms;
     nearby_.clear();
     has_right_window_ = false;
-    check(store_.fetch(key, {.from = left - shape().size_ms, .to = time + 1, .reverse = true}, [this, time](const state::TimedRow& row) {
+    const state::TimeRange starts{.from = std::max(left - shape().size_ms, readable_from()),
+                                  .to = time + 1,
+                                  .reverse = true,
+                                  .includes_expired = true};
+    check(store_.fetch(key, starts, [this, time](const state::TimedRow& row) {
       if (row.time > time) {
         has_right_window_ = true;
       } else {
@@ -122,7 +127,8 @@ class SlidingAggregator final : public WindowAggregator {
       return false;
     }
     const Timestamp time = flow.record.timestamp;
-    const NullableBytes base = step.base == nullptr ? NullableBytes() : NullableBytes(step.base->value);
+    const NullableBytes base =
+        step.base == nullptr ? NullableBytes() : NullableBytes(step.base->value);
     const Timestamp latest = step.base == nullptr ? time : std::max(time, step.base->latest);
     Entry* entry = checked(store_.find_or_load(key, step.start));
     if (step.start > time) {

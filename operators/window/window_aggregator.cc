@@ -113,9 +113,20 @@ void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes val
   check(rows_.put(entry, value, value.is_null() ? flow.record.timestamp : timestamp));
   if (emits_on_close()) {
     pending_from_ = std::min(pending_from_, position);
-  } else {
+  } else if (!value.is_null() || forwards_delete(position)) {
     cache_.updated(entry, old_value, timestamp, flow);
   }
+}
+
+// As in Kafka Streams, a record cache does not forward the delete of an expired time window.
+bool WindowAggregator::forwards_delete(Timestamp position) const {
+  return shape_.kind == WindowKind::kSession || !cache_.is_caching() ||
+         position >= rows_.visible_from();
+}
+
+// Kafka Streams finds expired windows in its record cache, but not in its store.
+Timestamp WindowAggregator::readable_from() const {
+  return rows_.visible_from() - (cache_.is_caching() ? rows_.schema().extra_retention_ms : 0);
 }
 
 void WindowAggregator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
@@ -141,7 +152,7 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
-  if (options_.clock == 0) {
+  if (options_.clock != WindowClock::kPerInput) {
     time = std::max(time, rows_.observed_time());  // reached in an earlier run
   }
   const Timestamp before = open_from_;
@@ -150,7 +161,8 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   if (emits_on_close() && open_from_ > before) {
     flush_buffered(flow.record.stream_time, true);
     // The other inputs of a cogroup write windows that pending_from_ does not reflect.
-    emit_closed(options_.shares_clock ? before : std::max(before, pending_from_), flow);
+    emit_closed(options_.clock == WindowClock::kShared ? before : std::max(before, pending_from_),
+                flow);
     rows_.retain_from(open_from_);
   }
 }

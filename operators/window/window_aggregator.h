@@ -80,6 +80,10 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   const WindowShape& shape() const { return shape_; }
   Timestamp open_from() const { return open_from_; }
+  // Time windows at lower positions count as absent.
+  Timestamp readable_from() const;
+  // Whether other inputs can cause windows to expire that are still open for this one.
+  bool can_lag() const { return options_.clock == WindowClock::kPerInput; }
   bool emits_on_close() const { return options_.emit == Emit::kOnClose; }
   state::KeyValueStore& rows() const { return rows_.rows(); }
 
@@ -94,6 +98,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     }
     return 0;
   }
+  bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
   void emit_closed(Timestamp from, const Flow& flow);
   void forward(const state::TimedRow& row, WindowResult result, Flow flow);

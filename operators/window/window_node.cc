@@ -24,14 +24,20 @@ std::unique_ptr<WindowLogic> make_window_logic(const WindowParts& parts) {
 
 }  // namespace
 
-void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options, WindowInput input) {
+void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+                             WindowInput input) {
   if (options.shape->kind == WindowKind::kSliding) {
     input.takes_null_values = false;
   }
   takes_null_values_ = input.takes_null_values;
   const std::string& store = slot.stores.front();
-  logic_ = make_window_logic({.site = site_, .cache = wiring.store(store), .options = options, .input = input,
-       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock)), .sends_old_values = slot.sends_old_values});
+  logic_ = make_window_logic(
+      {.site = site_,
+       .cache = wiring.store(store),
+       .options = options,
+       .input = input,
+       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),
+       .sends_old_values = slot.sends_old_values});
   if (options.late_topic.has_value()) {
     late_records_ = &wiring.sink(*options.late_topic);
   } else if (input.is_count) {
@@ -41,7 +47,9 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
 
 std::int64_t WindowFactoryBase::result_delay_ms() const {
   const WindowShape& shape = *options_.shape;
-  return options_.emit == Emit::kOnClose ? shape.size_ms + shape.grace_ms + (shape.is_aligned() ? 0 : 1) : 0;
+  return options_.emit == Emit::kOnClose
+             ? shape.size_ms + shape.grace_ms + (shape.is_aligned() ? 0 : 1)
+             : 0;
 }
 
 }  // namespace weir::internal

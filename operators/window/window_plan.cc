@@ -10,33 +10,46 @@
 namespace weir::internal {
 namespace {
 
-// How long an expired session can still be merged with a new record.
-std::int64_t merge_period_ms(const WindowOptions& options) {
-  // An open session expires 1 ms before it closes. Once it is emitted, it is final.
-  return options.emit == Emit::kOnClose ? 0 : options.shape->size_ms;
+// How long the aggregation still reads a row that has expired for queries.
+std::int64_t extra_retention_ms(const WindowOptions& options, std::int64_t retention_ms) {
+  if (options.shape->kind == WindowKind::kSession) {
+    // A record can merge a closed session into an open one, unless it was emitted as final.
+    return options.emit == Emit::kOnClose ? 0 : options.shape->size_ms;
+  }
+  constexpr std::int64_t kLagMsMin = 60'000;
+  return options.clock == WindowClock::kPerInput
+             ? std::clamp(retention_ms, kLagMsMin, kWindowDurationMax)
+             : 0;
 }
 
 // The node that delivers a cogroup's input by key.
-NodeId partitioned_input(const GroupInput& input, const std::string& default_name, bool is_generated) {
+NodeId partitioned_input(const GroupInput& input, const std::string& default_name,
+                         bool is_generated) {
   PlanBuilder& plan = *input.plan;
   PlanBuilder::Group& group = plan.group(input.group);
   if (!group.key_changed) {
     return group.parent;
   }
   if (group.name.empty()) {
-    return plan.add_repartition_nodes(default_name, is_generated, 0, group.parent, input.repartition);
+    return plan.add_repartition_nodes(default_name, is_generated, 0, group.parent,
+                                      input.repartition);
   }
   if (!group.shared_repartition.has_value()) {
-    group.shared_repartition = plan.add_repartition_nodes(group.name, false, 0, group.parent, input.repartition);
+    group.shared_repartition =
+        plan.add_repartition_nodes(group.name, false, 0, group.parent, input.repartition);
   }
   return *group.shared_repartition;
 }
 
 }  // namespace
 
-void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options, std::optional<std::chrono::milliseconds> retention, StoreDeclaration& store) {
+void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options,
+                          std::optional<std::chrono::milliseconds> retention,
+                          StoreDeclaration& store) {
   const WindowShape& shape = *options.shape;
-  const auto report = [&](std::string_view text) { plan.mistake(fmt::format("store '{}': {}", store.name, text)); };
+  const auto report = [&](std::string_view text) {
+    plan.mistake(fmt::format("store '{}': {}", store.name, text));
+  };
   if (const Status valid = shape.validate(); !valid.ok()) {
     report(valid.error().message());
     return;
@@ -44,7 +57,10 @@ void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options, std::
   state::StoreSchema& schema = store.schema;
   schema.retention_ms = retention.has_value() ? retention->count() : shape.retention_min_ms();
   if (schema.retention_ms < shape.retention_min_ms()) {
-    report(fmt::format("a retention of {} ms is too short for {} with this grace period: omit it or use at least {} ms", schema.retention_ms, shape.describe(), shape.retention_min_ms()));
+    report(
+        fmt::format("a retention of {} ms is too short for {} with this grace period: omit it or "
+                    "use at least {} ms",
+                    schema.retention_ms, shape.describe(), shape.retention_min_ms()));
   }
   if (schema.kind == state::StoreKind::kWindowWithDuplicates) {
     report("an aggregation has one value per window: remove retain_duplicates");
@@ -54,31 +70,42 @@ void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options, std::
   }
   const bool has_size = shape.kind == WindowKind::kHopping || shape.kind == WindowKind::kSliding;
   schema.window_size_ms = has_size ? shape.size_ms : 0;
-  schema.extra_retention_ms = shape.kind == WindowKind::kSession ? merge_period_ms(options) : 0;
+  schema.extra_retention_ms = extra_retention_ms(options, schema.retention_ms);
   schema.is_aligned = shape.is_aligned();
   schema.parameters = shape.describe();
 }
 
+void skip_count_name(PlanBuilder& plan, const WindowOptions& options) {
+  if (options.shape->kind != WindowKind::kSliding) {
+    plan.next_name({});
+  }
+}
+
 void add_late_sink(PlanBuilder& plan, NodeId node) {
-  const auto* factory = dynamic_cast<const WindowFactoryBase*>(plan.plan().nodes[node].factory.get());
+  const auto* factory =
+      dynamic_cast<const WindowFactoryBase*>(plan.plan().nodes[node].factory.get());
   if (factory != nullptr && factory->options().late_topic.has_value()) {
     // Only declares the topic. The aggregation writes to it.
     plan.add_sink(*factory->options().late_topic, node, std::make_shared<const PassFactory>());
   }
 }
 
-Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store, FactoryPtr merge) {
+Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store,
+                   FactoryPtr merge) {
   constexpr std::string_view kPrefix = "COGROUPKSTREAM-AGGREGATE-";
   PlanBuilder& plan = *parts.front().input.plan;
   const std::string name = plan.store_name(store, kPrefix);
   std::vector<NodeId> nodes;
   for (const CogroupPart& part : parts) {
     if (part.input.plan.get() != &plan) {
-      plan.mistake(fmt::format("the inputs of cogroup '{}' must come from one StreamBuilder", name));
+      plan.mistake(
+          fmt::format("the inputs of cogroup '{}' must come from one StreamBuilder", name));
       break;
     }
     const bool is_taken = plan.plan().is_repartition_topic(name + "-repartition");
-    nodes.push_back(partitioned_input(part.input, is_taken ? fmt::format("{}-{}", name, nodes.size()) : name, store.name.empty()));
+    nodes.push_back(partitioned_input(part.input,
+                                      is_taken ? fmt::format("{}-{}", name, nodes.size()) : name,
+                                      store.name.empty()));
   }
   for (std::size_t i = 0; i < nodes.size(); ++i) {
     nodes[i] = plan.add_processor(kPrefix, {nodes[i]}, parts[i].factory);
@@ -89,7 +116,8 @@ Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration
     }
     add_late_sink(plan, nodes[i]);
   }
-  return {parts.front().input.plan, plan.add_processor("COGROUPKSTREAM-MERGE-", std::move(nodes), std::move(merge))};
+  return {parts.front().input.plan,
+          plan.add_processor("COGROUPKSTREAM-MERGE-", std::move(nodes), std::move(merge))};
 }
 
 }  // namespace weir::internal

@@ -55,12 +55,12 @@ struct Rules {
   std::function<Value(const Value& aggregate, const std::string& other)> merge = {};
 
   bool has_kafka_defects = false;
-  // The defects depend on Kafka's store.
-  bool is_in_memory = false;
+  bool is_in_memory = false;  // the defects depend on Kafka's store
   bool is_cached = false;
 
   Time retention_or_default() const {
-    return retention.value_or(std::max<Time>(1, grace + size + (kind == Kind::kSliding ? std::max<Time>(1, size) : 0)));
+    return retention.value_or(
+        std::max<Time>(1, grace + size + (kind == Kind::kSliding ? std::max<Time>(1, size) : 0)));
   }
 };
 
@@ -94,7 +94,8 @@ class Aggregation {
     }
     for (; !open_.empty() && is_closed(open_.begin()->first); open_.erase(open_.begin())) {
       const Update& result = open_.begin()->second;
-      if (result.value.has_value() && (!rules_.has_kafka_defects || is_visible(result.window))) {
+      if (result.value.has_value() &&
+          (!rules_.has_kafka_defects || kafka_emits(position(result.window)))) {
         effects_.results.push_back(result);
       }
     }
@@ -115,11 +116,15 @@ class Aggregation {
     }
     return retained;
   }
-  bool is_expired(Time position) const { return position <= newest_ - rules_.retention_or_default(); }
+  bool is_expired(Time position) const {
+    return position <= newest_ - rules_.retention_or_default();
+  }
 
  private:
   Window window_at(Time start) const { return {start + rules_.size, start, *input_.key}; }
-  Time position(const Window& window) const { return rules_.kind == Kind::kSession ? window.end : window.start; }
+  Time position(const Window& window) const {
+    return rules_.kind == Kind::kSession ? window.end : window.start;
+  }
   bool is_closed(const Window& window) const {
     const Time last = position(window) + rules_.size - (rules_.kind == Kind::kHopping ? 1 : 0);
     return last < now_ - rules_.grace;
@@ -127,14 +132,26 @@ class Aggregation {
 
   bool is_visible(const Window& window) const {
     const Time at = position(window);
-    if (!rules_.has_kafka_defects) {
-      const Time oldest = std::max(now_, newest_) - rules_.retention_or_default();
-      return rules_.kind == Kind::kSession ? at >= oldest - (rules_.on_close ? 0 : rules_.size) : !is_expired(at);
+    if (rules_.kind != Kind::kSession) {
+      return !is_expired(at) || (rules_.is_cached && times_.size() > 1);
     }
-    if (rules_.on_close && !rules_.is_in_memory) {
-      return rules_.kind == Kind::kSession || !is_expired(at + 1);
+    if (rules_.has_kafka_defects) {
+      return !is_expired(at) || (rules_.is_cached && !rules_.on_close);
     }
-    return rules_.is_cached || !is_expired(at);
+    return at >= std::max(now_, newest_) - rules_.retention_or_default() -
+                     (rules_.on_close ? 0 : rules_.size);
+  }
+
+  // Kafka emits a closed window only while its store still returns it.
+  bool kafka_emits(Time at) const {
+    if (rules_.is_in_memory) {
+      return !is_expired(at);
+    }
+    if (rules_.kind != Kind::kSession) {
+      return (rules_.is_cached && rules_.kind == Kind::kHopping) || !is_expired(at + 1);
+    }
+    const Time segment = std::max<Time>(rules_.retention_or_default() / 2, 60'000);
+    return at / segment >= (newest_ - rules_.retention_or_default()) / segment;
   }
 
   // The current key's rows that end at or after `end_min` and start at or before `start_max`.
@@ -165,7 +182,15 @@ class Aggregation {
       rows[update.window] = update;
     }
     const bool has_record_time = rules_.kind == Kind::kSession || !update.value.has_value();
-    effects_.writes.push_back({update.window, update.value, has_record_time ? input_.time : update.time});
+    effects_.writes.push_back(
+        {update.window, update.value, has_record_time ? input_.time : update.time});
+    if (rules_.is_cached && rules_.kind != Kind::kSession) {
+      update.time = effects_.writes.back().time;
+    }
+    if (rules_.is_cached && is_expired(position(update.window)) &&
+        (rules_.has_kafka_defects || rules_.kind != Kind::kSession)) {
+      update.old_value.reset();
+    }
     if (rules_.on_close) {
       open_[update.window] = {update.window, update.value, update.time};
     } else {
@@ -180,11 +205,16 @@ class Aggregation {
     }
     effects_.is_late = false;
     const Value seed = base.has_value() ? base->value : rules_.initial;
-    write({window_at(start), rules_.add(seed, input_), std::max(input_.time, base.has_value() ? base->time : 0), {}, seed});
+    write({window_at(start),
+           rules_.add(seed, input_),
+           std::max(input_.time, base.has_value() ? base->time : 0),
+           {},
+           seed});
   }
 
   void hop() {
-    for (Time start = std::max<Time>(0, input_.time - rules_.size + 1); start <= input_.time; ++start) {
+    for (Time start = std::max<Time>(0, input_.time - rules_.size + 1); start <= input_.time;
+         ++start) {
       if (start % rules_.advance == 0) {
         add_to(start, row_at(start));
       }
@@ -196,7 +226,8 @@ class Aggregation {
     Window merged{input_.time, input_.time, *input_.key};
     Value value = rules_.initial;
     for (const Update& row : found) {
-      merged = {std::max(merged.end, row.window.end), std::min(merged.start, row.window.start), merged.key};
+      merged = {std::max(merged.end, row.window.end), std::min(merged.start, row.window.start),
+                merged.key};
       value = rules_.merge(value, *row.value);
     }
     if (is_closed(merged)) {
@@ -217,12 +248,15 @@ class Aggregation {
     const Time left = std::max<Time>(0, time - rules_.size);
     const std::vector<Update> nearby = find(time - rules_.size, time);
     const std::vector<Update> earlier = find(time - rules_.size, left);
-    const std::optional<Update> before = earlier.empty() ? std::nullopt : std::optional(earlier.back());
+    const std::optional<Update> before =
+        earlier.empty() ? std::nullopt : std::optional(earlier.back());
     const bool has_left = row_at(left).has_value();
     const bool is_repeated = has_left && before->time >= time;
-    const bool needs_right = !row_at(time + 1).has_value() && !nearby.empty() && nearby.back().time > time;
+    const bool needs_right =
+        !row_at(time + 1).has_value() && !nearby.empty() && nearby.back().time > time;
     const Time after_previous = before.has_value() && !is_repeated ? before->time + 1 : -1;
-    const bool needs_previous = after_previous >= left + (rules_.has_kafka_defects ? 0 : 1) && !row_at(after_previous).has_value();
+    const bool needs_previous = after_previous >= left + (rules_.has_kafka_defects ? 0 : 1) &&
+                                !row_at(after_previous).has_value();
 
     // By the order in which Kafka Streams writes them.
     std::multimap<Time, std::pair<Time, std::optional<Update>>> steps;
@@ -233,7 +267,8 @@ class Aggregation {
     if (needs_previous) {
       steps.insert({2, {after_previous, std::nullopt}});
     }
-    steps.insert({has_left && !is_early ? 1 : 3, {left, before.has_value() && before->time >= left ? before : std::nullopt}});
+    steps.insert({has_left && !is_early ? 1 : 3,
+                  {left, before.has_value() && before->time >= left ? before : std::nullopt}});
     if (needs_right && (is_early || !is_repeated)) {
       steps.insert({is_early ? 1 : 4, {time + 1, nearby.back()}});
     }
@@ -291,7 +326,8 @@ class Suppression {
     order_[{next.since, window.key, window.end, window.start}] = window;
     now_ = std::max(now_, next.update.time);
     std::vector<Held> released;
-    while (!order_.empty() && (std::get<0>(order_.begin()->first) <= now_ - options_.delay || (options_.emits_early && is_full()))) {
+    while (!order_.empty() && (std::get<0>(order_.begin()->first) <= now_ - options_.delay ||
+                               (options_.emits_early && is_full()))) {
       Held first = std::move(held_.extract(order_.begin()->second).mapped());
       order_.erase(order_.begin());
       if (first.update.value.has_value() || !options_.is_final) {
@@ -304,8 +340,10 @@ class Suppression {
   bool is_full() const {
     std::int64_t bytes = 0;
     for (const auto& [window, entry] : held_) {
-      const Value old = entry.update.old_value == entry.forwarded ? Value() : entry.update.old_value;
-      bytes += entry.fixed_bytes + std::ssize(entry.update.value.value_or("") + entry.forwarded.value_or("") + old.value_or(""));
+      const Value old =
+          entry.update.old_value == entry.forwarded ? Value() : entry.update.old_value;
+      bytes += entry.fixed_bytes + std::ssize(entry.update.value.value_or("") +
+                                              entry.forwarded.value_or("0") + old.value_or(""));
     }
     return std::ssize(held_) > options_.records_max || bytes > options_.bytes_max;
   }

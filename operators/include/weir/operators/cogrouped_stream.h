@@ -41,7 +41,7 @@ struct CogroupInput {
   CogroupPart windowed_part(WindowOptions options, std::size_t index,
                             const AggregateFunctions<Key, A>& functions) const {
     options.late_topic = late_topic;
-    options.clock = options.shares_clock ? 0 : index + 1;
+    options.clock_number = options.clock == WindowClock::kPerInput ? index : 0;
     return {input, std::make_shared<WindowFactory<K, V, A, ResultKey>>(
                        std::move(options), functions, aggregating_adder<Key, V, A>(function))};
   }
@@ -65,13 +65,15 @@ class WindowedCogroupedStream {
 
  public:
   WindowedCogroupedStream(std::tuple<Inputs...> inputs, const Windows& windows)
-      : inputs_(std::move(inputs)), options_{.shape = windows.shape()} {}  // for the library
+      : inputs_(std::move(inputs)),
+        options_{.shape = windows.shape(), .clock = internal::WindowClock::kPerInput} {
+  }  // for the library
 
   // Closes a window for all inputs at once. By default, as in Kafka Streams, each input has its own
-  // time, and one that lags by more than the store's retention restarts expired windows.
+  // time, and one that lags by more than the store's retention can restart expired windows.
   [[nodiscard]] WindowedCogroupedStream with_shared_time() const {
     WindowedCogroupedStream changed = *this;
-    changed.options_.shares_clock = true;
+    changed.options_.clock = internal::WindowClock::kShared;
     return changed;
   }
   // Emit::kOnClose implies with_shared_time().

@@ -28,7 +28,8 @@ class WindowedStream {
   using Store = typename Windows::template Store<Key, A>;
   // Merging sessions deletes their keys.
   template <class R>
-  using Results = Table<ResultKey, std::conditional_t<kHasSessions, std::optional<internal::PlainOf<R>>, R>>;
+  using Results =
+      Table<ResultKey, std::conditional_t<kHasSessions, std::optional<internal::PlainOf<R>>, R>>;
 
  public:
   WindowedStream(internal::GroupInput input, const Windows& windows)
@@ -41,7 +42,8 @@ class WindowedStream {
   }
   // Writes the records that are too late for all their windows to `topic`.
   template <class TopicK, class TopicV>
-    requires std::same_as<internal::PlainOf<TopicK>, Key> && std::same_as<internal::PlainOf<TopicV>, Value>
+    requires std::same_as<internal::PlainOf<TopicK>, Key> &&
+             std::same_as<internal::PlainOf<TopicV>, Value>
   [[nodiscard]] WindowedStream late_to(Topic<TopicK, TopicV> topic) const {
     WindowedStream changed = *this;
     changed.options_.late_topic = std::string(topic.name);
@@ -50,7 +52,7 @@ class WindowedStream {
 
   Results<std::int64_t> count(Store<std::int64_t> store) const {
     if (store.name.empty()) {
-      input_.plan->next_name({});  // Kafka Streams skips a generated name here
+      internal::skip_count_name(*input_.plan, options_);
     }
     return add_count(store);
   }
@@ -60,20 +62,29 @@ class WindowedStream {
   // The function also merges sessions.
   template <internal::Reducer<Value> F>
   Results<internal::ReducedTo<F, Value>> reduce(Store<Value> store, F function) const {
-    return add<internal::ReducedTo<F, Value>, Value>(store, {.merge = internal::merger_of<Key, Value>(function)}, internal::reducing_adder<Key, V>(function));
+    return add<internal::ReducedTo<F, Value>, Value>(
+        store, {.merge = internal::merger_of<Key, Value>(function)},
+        internal::reducing_adder<Key, V>(function));
   }
 
   template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F>
     requires(!kHasSessions)
-  Results<internal::AggregatedTo<F, Key, Value, A>> aggregate(WindowStore<Key, A> store, Init init, F function) const {
-    return add<internal::AggregatedTo<F, Key, Value, A>, A>(store, {.initial = internal::initializer_of<A>(std::move(init))}, internal::aggregating_adder<Key, V, A>(std::move(function)));
+  Results<internal::AggregatedTo<F, Key, Value, A>> aggregate(WindowStore<Key, A> store, Init init,
+                                                              F function) const {
+    return add<internal::AggregatedTo<F, Key, Value, A>, A>(
+        store, {.initial = internal::initializer_of<A>(std::move(init))},
+        internal::aggregating_adder<Key, V, A>(std::move(function)));
   }
   // For each record, `merge` folds the sessions that it joins into init(), earliest first. Then
   // `function` adds the record.
-  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F, internal::SessionMerger<Key, A> Merge>
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F,
+            internal::SessionMerger<Key, A> Merge>
     requires kHasSessions
   Results<A> aggregate(SessionStore<Key, A> store, Init init, F function, Merge merge) const {
-    return add<A, A>(store, {internal::initializer_of<A>(std::move(init)), internal::merger_of<Key, A>(std::move(merge))}, internal::aggregating_adder<Key, V, A>(std::move(function)));
+    return add<A, A>(store,
+                     {internal::initializer_of<A>(std::move(init)),
+                      internal::merger_of<Key, A>(std::move(merge))},
+                     internal::aggregating_adder<Key, V, A>(std::move(function)));
   }
 
  private:
@@ -81,11 +92,15 @@ class WindowedStream {
     return add<std::int64_t, std::int64_t>(store, {.initial = [] { return std::int64_t{0}; }}, {});
   }
   template <class R, class A>
-  Results<R> add(const Store<A>& store, internal::AggregateFunctions<Key, A> functions, internal::Adder<Key, V, A> adder) const {
+  Results<R> add(const Store<A>& store, internal::AggregateFunctions<Key, A> functions,
+                 internal::Adder<Key, V, A> adder) const {
     internal::PlanBuilder& plan = *input_.plan;
     const bool is_reduce = !functions.initial;
-    const internal::NodeId node = plan.add_aggregation(input_.group, is_reduce, internal::declare_window_store(plan, options_, store), input_.repartition,
-        std::make_shared<internal::WindowFactory<K, V, A, ResultKey>>(options_, std::move(functions), std::move(adder)));
+    const internal::NodeId node = plan.add_aggregation(
+        input_.group, is_reduce, internal::declare_window_store(plan, options_, store),
+        input_.repartition,
+        std::make_shared<internal::WindowFactory<K, V, A, ResultKey>>(
+            options_, std::move(functions), std::move(adder)));
     internal::add_late_sink(plan, node);
     return Results<R>({input_.plan, node});
   }

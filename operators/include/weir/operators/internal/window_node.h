@@ -14,13 +14,15 @@
 
 namespace weir::internal {
 
+// Whose timestamps close the windows. The last two are for cogroups.
+enum class WindowClock { kSingleInput, kPerInput, kShared };
+
 struct WindowOptions {
   WindowShapePtr shape;
   Emit emit = Emit::kOnUpdate;
   std::optional<std::string> late_topic = {};
-  // Numbers, from 1, the inputs of a cogroup that each have a time of their own; otherwise 0.
-  std::size_t clock = 0;
-  bool shares_clock = false;
+  WindowClock clock = WindowClock::kSingleInput;
+  std::size_t clock_number = 0;  // with kPerInput, of the input
 };
 
 struct WindowResult {

@@ -10,15 +10,21 @@
 namespace weir::internal {
 
 // Completes the schema of an aggregation's store, and reports invalid options to the plan.
-void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options, std::optional<std::chrono::milliseconds> retention, StoreDeclaration& store);
+void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options,
+                          std::optional<std::chrono::milliseconds> retention,
+                          StoreDeclaration& store);
 
 template <class Store>
-StoreDeclaration declare_window_store(PlanBuilder& plan, const WindowOptions& options, const Store& store) {
+StoreDeclaration declare_window_store(PlanBuilder& plan, const WindowOptions& options,
+                                      const Store& store) {
   StoreDeclaration declared = declare_store<typename Store::Key, typename Store::Value>(store.name);
   declared.schema = store.schema();
   fit_store_to_windows(plan, options, store.retention, declared);
   return declared;
 }
+
+// Skips a generated name where Kafka Streams does for a count with an unnamed store.
+void skip_count_name(PlanBuilder& plan, const WindowOptions& options);
 
 // Adds the sink for late records if the node is a windowed aggregation that has one.
 void add_late_sink(PlanBuilder& plan, NodeId node);
@@ -35,6 +41,7 @@ struct CogroupPart {
   FactoryPtr factory;
 };
 // Adds one aggregation per input, all on the same store, and returns the node that merges them.
-Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store, FactoryPtr merge);
+Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store,
+                   FactoryPtr merge);
 
 }  // namespace weir::internal
