@@ -103,8 +103,7 @@ std::size_t BufferedUpdate::payload_bytes() const {
   for (const HeaderView& header : context.headers) {
     bytes += header.name.size() + header.value.size();
   }
-  // Kafka Streams counts the initial aggregate of a new key; one byte stands in for it.
-  return bytes + (forwarded_value.is_null() ? 1 : forwarded_value.size()) + new_value.size() +
+  return bytes + forwarded_value.size() + new_value.size() +
          (repeats_forwarded_value(*this) ? 0 : old_value.size());
 }
 

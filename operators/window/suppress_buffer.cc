@@ -4,7 +4,8 @@ namespace weir::internal {
 
 using state::KeyValueStore;
 
-SuppressBuffer::SuppressBuffer(KeyValueStore& store) : store_(store) {
+SuppressBuffer::SuppressBuffer(KeyValueStore& store, std::size_t initial_bytes)
+    : store_(store), initial_bytes_(initial_bytes) {
   changelog_headers_.add("v", ByteView("\3"));  // the version of the layout
 }
 
@@ -16,14 +17,15 @@ Status SuppressBuffer::load(Timestamp released_through) {
       taken_.emplace(rows->key());
     } else {
       order_.emplace(update.buffer_time, rows->key());
-      bytes_ += rows->key().size() + update.payload_bytes();
+      bytes_ += rows->key().size() + size_of(update);
     }
   }
   return rows->status();
 }
 
 Status SuppressBuffer::put(ByteView key, BufferedUpdate update) {
-  WEIR_TRY_ASSIGN(KeyValueStore::Entry* const entry, store_.find_or_load(key, KeyValueStore::hash(key)));
+  WEIR_TRY_ASSIGN(KeyValueStore::Entry* const entry,
+                  store_.find_or_load(key, KeyValueStore::hash(key)));
   NullableBytes stored = KeyValueStore::value(*entry);
   if (const auto taken = taken_.find(key); taken != taken_.end()) {
     taken_.erase(taken);
@@ -36,9 +38,9 @@ Status SuppressBuffer::put(ByteView key, BufferedUpdate update) {
     WEIR_TRY_ASSIGN(const BufferedUpdate earlier, BufferedUpdate::decode(stored.view(), headers_));
     update.buffer_time = earlier.buffer_time;
     update.forwarded_value = earlier.forwarded_value;
-    bytes_ -= earlier.payload_bytes();
+    bytes_ -= size_of(earlier);
   }
-  bytes_ += update.payload_bytes();
+  bytes_ += size_of(update);
   row_.clear();
   update.encode(row_);
   WEIR_TRY(store_.put(entry, ByteView(row_), update.context.timestamp));
@@ -61,7 +63,7 @@ Result<SuppressBuffer::Taken> SuppressBuffer::take_first(Timestamp released_thro
   std::string key = std::move(order_.extract(order_.begin()).value().second);
   WEIR_TRY(read_row(key));
   WEIR_TRY_ASSIGN(const BufferedUpdate update, BufferedUpdate::decode(row_, headers_));
-  bytes_ -= key.size() + update.payload_bytes();
+  bytes_ -= key.size() + size_of(update);
   if (update.buffer_time <= released_through && store_.needs_early_commit()) {
     taken_.insert(key);
   } else {

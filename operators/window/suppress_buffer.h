@@ -20,7 +20,8 @@ namespace weir::internal {
 // Errors: those of the store, kCorrupt. Threading: confined to the task.
 class SuppressBuffer {
  public:
-  explicit SuppressBuffer(state::KeyValueStore& store);
+  // `initial_bytes` are counted for an update that has no forwarded value.
+  SuppressBuffer(state::KeyValueStore& store, std::size_t initial_bytes);
 
   // Rows with a buffer time up to `released_through` have been taken already.
   Status load(Timestamp released_through);
@@ -44,8 +45,12 @@ class SuppressBuffer {
 
  private:
   Status read_row(ByteView key);
+  std::size_t size_of(const BufferedUpdate& update) const {
+    return update.payload_bytes() + (update.forwarded_value.is_null() ? initial_bytes_ : 0);
+  }
 
   state::KeyValueStore& store_;
+  std::size_t initial_bytes_;
   std::set<std::pair<Timestamp, std::string>> order_;
   std::set<std::string, std::less<>> taken_;  // keys whose rows are still in the store
   std::size_t bytes_ = 0;

@@ -1,4 +1,5 @@
-#include "operators/plan/plan.h"
+#include "operators/window/suppress_plan.h"
+
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/suppress_node.h>
@@ -13,13 +14,18 @@ namespace {
 
 class SuppressFactory final : public NodeFactory {
  public:
-  SuppressFactory(SuppressOptions options, MakeSuppressNode make_node) : options_(std::move(options)), make_node_(make_node) {}
+  SuppressFactory(SuppressOptions options, MakeSuppressNode make_node)
+      : options_(std::move(options)), make_node_(make_node) {}
 
-  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override { return make_node_(slot, wiring, options_); }
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    return make_node_(slot, wiring, options_);
+  }
   std::int64_t result_delay_ms() const override {
-    const bool adds_size = options_.until_window_closes && options_.windows->kind != WindowKind::kSession;
+    const bool adds_size =
+        options_.until_window_closes && options_.windows->kind != WindowKind::kSession;
     return options_.delay_ms + (adds_size ? options_.windows->size_ms : 0);
   }
+  bool is_final() const { return options_.until_window_closes; }
 
  private:
   SuppressOptions options_;
@@ -51,12 +57,23 @@ std::string_view suppress_mistake(const SuppressOptions& options, const PlanNode
     return options.delay_ms < 0 ? "the time limit is negative: use 0 or more" : "";
   }
   if (options.windows == nullptr || options.windows->kind == WindowKind::kUnlimited) {
-    return "the table has no windows that close: aggregate with windowed_by() first, or use until_time_limit()";
+    return "the table has no windows that close: aggregate with windowed_by() first, or use "
+           "until_time_limit()";
   }
-  return options.emits_early ? "early results are not final: remove emit_early_when_full(), or use until_time_limit()" : "";
+  return options.emits_early ? "early results are not final: remove emit_early_when_full(), or use "
+                               "until_time_limit()"
+                             : "";
 }
 
 }  // namespace
+
+bool feeds_final_suppress(const Plan& plan, NodeId id) {
+  const PlanNode& node = plan.nodes[id];
+  const auto* factory = dynamic_cast<const SuppressFactory*>(node.factory.get());
+  return (factory != nullptr && factory->is_final()) ||
+         std::ranges::any_of(node.children,
+                             [&](NodeId child) { return feeds_final_suppress(plan, child); });
+}
 
 Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes types) {
   constexpr std::string_view kPrefix = "KTABLE-SUPPRESS-";
@@ -65,25 +82,32 @@ Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes 
   const std::string name = is_named ? options.name : plan.next_name(kPrefix);
   const std::string store = is_named ? name + "-store" : plan.store_name({}, kPrefix);
   if (!is_named && plan.requires_names()) {
-    plan.mistake(fmt::format("suppress '{}' has a generated name: call Suppressed::named(), or build with require_names = false", name));
+    plan.mistake(
+        fmt::format("suppress '{}' has a generated name: call Suppressed::named(), or build with "
+                    "require_names = false",
+                    name));
   }
   if (types.has_windowed_keys) {
     options.windows = upstream_windows(plan.plan(), table.node);
   }
-  if (const std::string_view text = suppress_mistake(options, plan.plan().nodes[table.node]); !text.empty()) {
+  if (const std::string_view text = suppress_mistake(options, plan.plan().nodes[table.node]);
+      !text.empty()) {
     plan.mistake(fmt::format("suppress '{}': {}", name, text));
     return table;
   }
   if (options.until_window_closes && options.windows->validate().ok()) {
     const WindowShape& windows = *options.windows;
-    options.delay_ms = windows.grace_ms + (windows.kind == WindowKind::kSession ? windows.size_ms : 0);
+    options.delay_ms =
+        windows.grace_ms + (windows.kind == WindowKind::kSession ? windows.size_ms : 0);
   }
   types.store.value = type_info<Bytes>();
   types.store.layout.value = compose_layout("suppressed", {types.store.layout.value});
-  types.store.schema.parameters = options.until_window_closes ? "updates until their window closes" : "updates until a time limit";
+  types.store.schema.parameters = options.until_window_closes ? "updates until their window closes"
+                                                              : "updates until a time limit";
 
   plan.request_old_values(table.node, PlanBuilder::Materialize::kIfNeeded);
-  const NodeId node = plan.add_node({table.node}, name, std::make_shared<SuppressFactory>(std::move(options), types.make_node));
+  const NodeId node = plan.add_node(
+      {table.node}, name, std::make_shared<SuppressFactory>(std::move(options), types.make_node));
   plan.add_store(node, store, types.store, false);
   plan.plan().stores.back().is_buffer = true;
   // A windowed key is stored in the partition of the record's key, not in that of its own bytes.

@@ -185,7 +185,7 @@ void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
 }
 
 Timestamp WindowAggregator::closing_time() {
-  if (!emits_on_close()) {
+  if (shape_.kind == WindowKind::kUnlimited) {
     return kNoTimestamp;
   }
   flush_buffered(kNoTimestamp, true);

@@ -1,3 +1,4 @@
+#include "operators/window/suppress_plan.h"
 #include "operators/window/window_aggregator.h"
 
 #include <weir/operators/internal/window_node.h>
@@ -30,6 +31,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
     input.takes_null_values = false;
   }
   takes_null_values_ = input.takes_null_values;
+  has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
   const std::string& store = slot.stores.front();
   logic_ = make_window_logic(
       {.site = site_,

@@ -71,11 +71,11 @@ Status add_table(const Grouped& input, const Params& params, Aggregate aggregate
     write_table(
         aggregate(input, VersionedStore<Text, A>{"agg-store", std::chrono::milliseconds(*history)}),
         params);
+  } else if (store == "none" || store == "rocksdb" || store == "memory" ||
+             store.starts_with("lru:")) {
+    write_table(aggregate(input, KvStore<Text, A>{store == "none" ? "" : "agg-store"}), params);
   } else {
-    WEIR_TRY_ASSIGN(const StoreName name,
-                    store.starts_with("lru:") ? StoreName::kGiven : store_name(params, "store"));
-    write_table(aggregate(input, KvStore<Text, A>{name == StoreName::kGiven ? "agg-store" : ""}),
-                params);
+    return unknown(fmt::format("store '{}'", store));
   }
   return {};
 }
@@ -183,7 +183,12 @@ Result<Topology> build_cogroup(const Description& description) {
   const auto aggregate = [&](const auto& streams, auto store, auto... merge) {
     return streams.aggregate(store, init, merge...);
   };
-  const auto two = input("a").cogroup(append("a")).cogroup(input("b"), append("b"));
+  const auto one = input("a").cogroup(append("a"));
+  if (description.params.number("inputs") == 1) {
+    WEIR_TRY(add_table<Text>(one, description.params, aggregate, merge_texts));
+    return std::move(builder).build();
+  }
+  const auto two = one.cogroup(input("b"), append("b"));
   if (description.params.number("inputs") == 3) {
     WEIR_TRY(add_table<Text>(two.cogroup(input("c"), append("c")), description.params, aggregate,
                              merge_texts));

@@ -379,6 +379,10 @@ class CaseRun {
 // The serde of a row's "what", empty when there is none.
 std::string serde_of(const BytesRow& row) {
   constexpr std::string_view kSerde = "serde ";
+  // Java types that all correspond to std::optional<Bytes>.
+  if (row.what == "serde bytearray" || row.what == "serde bytebuffer" || row.what == "serde void") {
+    return "bytes";
+  }
   return row.what.starts_with(kSerde) ? row.what.substr(kSerde.size()) : "";
 }
 

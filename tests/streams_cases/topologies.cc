@@ -129,15 +129,6 @@ std::vector<Params> Params::objects(const std::string& name) const {
   return list;
 }
 
-Status Params::refuse(std::initializer_list<const char*> names) const {
-  for (const char* name : names) {
-    if (const Json* value = find(name); value != nullptr) {
-      return not_supported(fmt::format("{}: {}", prefix_ + name, value->dump()));
-    }
-  }
-  return {};
-}
-
 std::vector<std::string> Params::not_asked() const {
   std::vector<std::string> names;
   collect(names);
@@ -165,21 +156,6 @@ Error not_supported(std::string_view what) {
 
 Error unknown(std::string_view what) {
   return {Errc::kUnsupported, fmt::format("unknown {}", what)};
-}
-
-Result<StoreName> store_name(const Params& params, const std::string& parameter,
-                             std::string_view otherwise) {
-  const std::string kind = params.text(parameter, otherwise);
-  if (kind == "none") {
-    return StoreName::kGenerated;
-  }
-  if (kind == "rocksdb" || kind == "memory") {
-    return StoreName::kGiven;
-  }
-  if (kind.starts_with("lru:") || kind.starts_with("versioned:")) {
-    return not_supported(fmt::format("{}: {}", parameter, kind));
-  }
-  return unknown(fmt::format("{} '{}'", parameter, kind));
 }
 
 Result<Built> build_topology(const TopologyRow& row) {

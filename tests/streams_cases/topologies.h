@@ -36,8 +36,6 @@ class Params {
   std::optional<Params> object(const std::string& name) const;
   std::vector<Params> objects(const std::string& name) const;
 
-  // kUnsupported when one of the names is there: for what the operators cannot do yet.
-  Status refuse(std::initializer_list<const char*> names) const;
   // Names that nobody asked for ("window.size").
   std::vector<std::string> not_asked() const;
 
@@ -72,13 +70,6 @@ struct OpBuilder {
   std::string_view op;
   Result<Topology> (*build)(const Description& description);
 };
-
-// With which store a table is kept: "store" and its siblings.
-enum class StoreName { kGiven, kGenerated };
-// `parameter` is "none", "rocksdb" or "memory"; the last two are one, since the driver's stores are
-// all in memory. Errors: kUnsupported.
-Result<StoreName> store_name(const Params& params, const std::string& parameter,
-                             std::string_view otherwise = "rocksdb");
 
 struct Built {
   Topology topology;

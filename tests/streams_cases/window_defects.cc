@@ -121,7 +121,8 @@ class Pipeline {
           .delay = suppress.value("limit", rules.grace + (is_session() ? rules.size : 0)),
           .records_max = suppress.value("maxRecords", INT64_MAX),
           .bytes_max = suppress.value("maxBytes", INT64_MAX),
-          .emits_early = suppress.value("full", "") == "emitEarly"});
+          .emits_early = suppress.value("full", "") == "emitEarly",
+          .initial = is_session() ? "" : rules.initial.value_or("")});
     }
   }
 

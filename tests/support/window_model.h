@@ -133,7 +133,8 @@ class Aggregation {
   bool is_visible(const Window& window) const {
     const Time at = position(window);
     if (rules_.kind != Kind::kSession) {
-      return !is_expired(at) || (rules_.is_cached && times_.size() > 1);
+      const bool keeps_longer = rules_.has_kafka_defects && rules_.on_close && !rules_.is_in_memory;
+      return !is_expired(at + (keeps_longer ? 1 : 0)) || (rules_.is_cached && times_.size() > 1);
     }
     if (rules_.has_kafka_defects) {
       return !is_expired(at) || (rules_.is_cached && !rules_.on_close);
@@ -243,6 +244,14 @@ class Aggregation {
     write({merged, rules_.add(value, input_), merged.end});
   }
 
+  // Kafka goes by the last window before the left one, which misses late records once it is closed.
+  static Time after_previous_record(std::vector<Update> earlier, Time left) {
+    if (earlier.size() > 1 && earlier.back().window.start == left) {
+      earlier.pop_back();
+    }
+    return earlier.empty() ? -1 : earlier.back().time + 1;
+  }
+
   void slide() {
     const Time time = input_.time;
     const Time left = std::max<Time>(0, time - rules_.size);
@@ -254,7 +263,7 @@ class Aggregation {
     const bool is_repeated = has_left && before->time >= time;
     const bool needs_right =
         !row_at(time + 1).has_value() && !nearby.empty() && nearby.back().time > time;
-    const Time after_previous = before.has_value() && !is_repeated ? before->time + 1 : -1;
+    const Time after_previous = is_repeated ? -1 : after_previous_record(earlier, left);
     const bool needs_previous = after_previous >= left + (rules_.has_kafka_defects ? 0 : 1) &&
                                 !row_at(after_previous).has_value();
 
@@ -303,6 +312,7 @@ class Suppression {
     std::int64_t records_max = INT64_MAX;
     std::int64_t bytes_max = INT64_MAX;
     bool emits_early = false;
+    std::string initial = {};  // counts toward the size of a new key
   };
   struct Held {
     Update update;
@@ -312,7 +322,7 @@ class Suppression {
     Time since = 0;
   };
 
-  explicit Suppression(const Options& options) : options_(options) {}
+  explicit Suppression(Options options) : options_(std::move(options)) {}
 
   std::vector<Held> process(Held next) {
     const Window& window = next.update.window;
@@ -342,8 +352,9 @@ class Suppression {
     for (const auto& [window, entry] : held_) {
       const Value old =
           entry.update.old_value == entry.forwarded ? Value() : entry.update.old_value;
-      bytes += entry.fixed_bytes + std::ssize(entry.update.value.value_or("") +
-                                              entry.forwarded.value_or("0") + old.value_or(""));
+      bytes += entry.fixed_bytes +
+               std::ssize(entry.update.value.value_or("") +
+                          entry.forwarded.value_or(options_.initial) + old.value_or(""));
     }
     return std::ssize(held_) > options_.records_max || bytes > options_.bytes_max;
   }

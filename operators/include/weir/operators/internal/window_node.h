@@ -66,7 +66,9 @@ class WindowNodeBase : public Node, public WindowTypes {
  public:
   bool init() override { return logic_->init(); }
   void advance_time(Timestamp time, Flow& flow) override { logic_->advance_time(time, flow); }
-  Timestamp closing_time() override { return logic_->closing_time(); }
+  Timestamp closing_time() override {
+    return has_final_results_ ? logic_->closing_time() : kNoTimestamp;
+  }
   void flush_buffered(Timestamp stream_time, bool early) override {
     logic_->flush_buffered(stream_time, early);
   }
@@ -84,6 +86,7 @@ class WindowNodeBase : public Node, public WindowTypes {
 
  private:
   RawReceiver* raw_ = nullptr;
+  bool has_final_results_ = false;
 };
 
 template <class Key, class A>

@@ -3,10 +3,11 @@
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/murmur2.h>
+#include <weir/state/list_serde.h>
 
-// Byte-format rows for windowed keys, the partitioner and offset metadata.
+// Byte-format rows for windowed keys, lists, the partitioner and offset metadata.
 
-namespace weir::streams_cases::key_formats {
+namespace weir::streams_cases::record_formats {
 namespace {
 
 // Writes the key, reads it and writes it again.
@@ -17,6 +18,23 @@ Json windowed_bytes(const Json& input) {
   std::string second;
   Serde<Key>::write(Serde<Key>::read(first).value(), second);
   return {{"hex", hex_or_null(second)}};
+}
+
+// Null unless the list can be read back and every truncation is rejected.
+template <class T, class List = KafkaList<T>>
+Json list_bytes(const Json& input) {
+  List list;
+  for (const Json& element : input) {
+    list.elements.push_back(element.is_null() ? std::nullopt : std::optional(element.get<T>()));
+  }
+  std::string bytes;
+  Serde<List>::write(list, bytes);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    if (Serde<List>::read(ByteView(bytes).substr(0, size)).ok()) {
+      return nullptr;
+    }
+  }
+  return Serde<List>::read(bytes).value() == list ? Json{{"hex", hex_or_null(bytes)}} : Json();
 }
 
 Json partitions_of(const BytesRow& row) {
@@ -38,6 +56,18 @@ std::optional<Json> bytes_of(const BytesRow& row) {
   if (row.what == "windowed key, session") {
     return windowed_bytes<SessionWindowed<std::string>>(row.input);
   }
+  if (row.what.starts_with("serde list<integer>")) {
+    return list_bytes<std::int32_t>(row.input);
+  }
+  if (row.what.starts_with("serde list<long>")) {
+    return list_bytes<std::int64_t>(row.input);
+  }
+  if (row.what.starts_with("serde list<string>")) {
+    return list_bytes<std::string>(row.input);
+  }
+  if (row.what.starts_with("serde list<uuid>")) {
+    return list_bytes<std::string, KafkaList<std::string, 36>>(row.input);
+  }
   if (row.what == "murmur2") {
     return partitions_of(row);
   }
@@ -48,7 +78,8 @@ std::optional<Json> bytes_of(const BytesRow& row) {
   metadata.partition_time = row.input;
   if (const std::size_t equals = row.what.find('='); equals != std::string::npos) {
     const std::size_t name = row.what.rfind(' ') + 1;
-    metadata.processors[row.what.substr(name, equals - name)] = std::stoll(row.what.substr(equals + 1));
+    metadata.processors[row.what.substr(name, equals - name)] =
+        std::stoll(row.what.substr(equals + 1));
   }
   return Json{{"text", encode_commit_metadata(metadata)}};
 }
@@ -56,4 +87,4 @@ std::optional<Json> bytes_of(const BytesRow& row) {
 const bool kRegistered = register_family({.bytes = bytes_of});
 
 }  // namespace
-}  // namespace weir::streams_cases::key_formats
+}  // namespace weir::streams_cases::record_formats
