@@ -104,6 +104,9 @@ Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes 
   types.store.layout.value = compose_layout("suppressed", {types.store.layout.value});
   types.store.schema.parameters = options.until_window_closes ? "updates until their window closes"
                                                               : "updates until a time limit";
+  if (options.windows != nullptr) {
+    types.store.schema.parameters += " in " + options.windows->describe();
+  }
 
   plan.request_old_values(table.node, PlanBuilder::Materialize::kIfNeeded);
   const NodeId node = plan.add_node(

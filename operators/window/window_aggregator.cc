@@ -26,8 +26,11 @@ void WindowAggregator::fail(Error error, FailureKind kind) {
   throw_returned(site_.task.status().error());
 }
 
-// With a shorter grace period than in the previous run, windows may expire before they are emitted.
 bool WindowAggregator::init() {
+  if (open_from_ == kNoTimestamp && !can_lag() && rows_.observed_time() >= 0) {
+    open_from_ = shape_.open_from(rows_.observed_time());  // a renamed store has no committed time
+  }
+  // With a shorter grace period than in the previous run, windows may expire before their emission.
   if (emits_on_close()) {
     rows_.retain_from(open_from_);
   }

@@ -81,10 +81,17 @@ void skip_count_name(PlanBuilder& plan, const WindowOptions& options) {
   }
 }
 
-void add_late_sink(PlanBuilder& plan, NodeId node) {
+void apply_window_options(PlanBuilder& plan, NodeId node) {
   const auto* factory =
       dynamic_cast<const WindowFactoryBase*>(plan.plan().nodes[node].factory.get());
-  if (factory != nullptr && factory->options().late_topic.has_value()) {
+  if (factory == nullptr) {
+    return;
+  }
+  if (factory->options().emit == Emit::kOnClose) {
+    // Only the task's time tells which rows were emitted, so they cannot move to another partition.
+    plan.plan().stores.back().is_keyed_by_record = false;
+  }
+  if (factory->options().late_topic.has_value()) {
     // Only declares the topic. The aggregation writes to it.
     plan.add_sink(*factory->options().late_topic, node, std::make_shared<const PassFactory>());
   }
@@ -114,7 +121,7 @@ Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration
     } else {
       plan.plan().nodes[nodes[i]].stores.push_back(name);
     }
-    add_late_sink(plan, nodes[i]);
+    apply_window_options(plan, nodes[i]);
   }
   return {parts.front().input.plan,
           plan.add_processor("COGROUPKSTREAM-MERGE-", std::move(nodes), std::move(merge))};

@@ -306,7 +306,7 @@ class CaseRun {
             as_restored(internal, untimed));
   }
   // Kafka also logs a write that its store has rejected as expired and counted as dropped.
-  Json accepted_writes(const Event& event, const Json& written) const {
+  Json accepted_writes(const Event& event, const Json& written) {
     Json accepted = Json::array();
     for (const Json& record : event.internal) {
       const auto is_its_store = [&](const internal::PlanStore& store) {
@@ -319,6 +319,8 @@ class CaseRun {
       if (event.dropped == 0 || std::ranges::none_of(topology_->plan().stores, is_its_store) ||
           std::any_of(written.begin(), written.end(), has_its_key)) {
         accepted.push_back(record);
+      } else {
+        written_topics_.insert(record.at(0).get<std::string>());
       }
     }
     return accepted;

@@ -208,7 +208,10 @@ TEST(Windows, TablesWithTheSameWindowsCanBeJoined) {
   const Topology topology = build([](const Grouped& in) {
     const auto windowed = in.windowed_by(TimeWindows::tumbling(kTen, kNoGrace));
     const auto counts = windowed.count(kStore);
-    print(counts.join(windowed.count({"other"}), [](Long a, Long b) { return a + b; })
+    print(counts
+              .join(
+                  windowed.count({"other"}), [](Long a, Long b) { return a + b; },
+                  KvStore<Windowed<Text>, Long>{"sums"})
               .suppress(Suppressed::until_window_closes().named("held")));
   });
   EXPECT_EQ(replay(topology, {1, 2, 15}), (Texts{"k 0 10 4", "k 10 20 2"}));

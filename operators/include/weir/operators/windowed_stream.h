@@ -101,7 +101,7 @@ class WindowedStream {
         input_.repartition,
         std::make_shared<internal::WindowFactory<K, V, A, ResultKey>>(
             options_, std::move(functions), std::move(adder)));
-    internal::add_late_sink(plan, node);
+    internal::apply_window_options(plan, node);
     return Results<R>({input_.plan, node});
   }
 

@@ -26,8 +26,8 @@ StoreDeclaration declare_window_store(PlanBuilder& plan, const WindowOptions& op
 // Skips a generated name where Kafka Streams does for a count with an unnamed store.
 void skip_count_name(PlanBuilder& plan, const WindowOptions& options);
 
-// Adds the sink for late records if the node is a windowed aggregation that has one.
-void add_late_sink(PlanBuilder& plan, NodeId node);
+// Completes the plan of a windowed aggregation that has its store. Ignores other nodes.
+void apply_window_options(PlanBuilder& plan, NodeId node);
 
 // A grouped stream as the input of an aggregation.
 struct GroupInput {
