@@ -23,6 +23,7 @@ class Deadline {
 
 // Repeats `attempt(timeout)` while it fails with kUnavailable or kTimedOut, for up to `total`. The
 // timeout starts short and doubles, because librdkafka reports a rejected login only as a timeout.
+// Threading: blocks the calling thread and shares nothing.
 template <class Attempt>
 auto with_retries(Duration total, const Attempt& attempt) {
   const Deadline deadline(total);
