@@ -134,6 +134,10 @@ class Talk {
     } else {
       processing.skips_applied = true;
     }
+    if (options_.common.is_cluster()) {
+      // A restart after a crash waits this long for its predecessor to leave the group.
+      processing.member.emplace().session_timeout = std::chrono::seconds(10);
+    }
     processing.dead_letter_topic = dead_letters_;
     processing.state_dir = log_->state_directory();
     WEIR_TRY_ASSIGN(processor_, SessionProcessor::open(
@@ -163,7 +167,7 @@ class Talk {
     log::ProducerOptions producing;
     producing.batch_size = 64 << 10;
     WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
-                    log::Producer::open(*log_->embedded(), producing));
+                    log::Producer::open(log_->backend(), producing));
     Chat chat(options_.seed, options_.sessions, options_.nonsense);
     const MonotonicTime began = system_clock().monotonic();
     std::uint64_t sent = 0;

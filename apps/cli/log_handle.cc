@@ -2,6 +2,7 @@
 
 #include "apps/cli/properties_file.h"
 
+#include <weir/log/kafka_backend.h>
 #include <weir/operators/session_status.h>
 #include <weir/runtime/file_system.h>
 
@@ -25,6 +26,15 @@ Result<std::unique_ptr<log::EmbeddedLog>> open_directory(const std::string& data
   return log::EmbeddedLog::open(data, options);
 }
 
+Result<std::unique_ptr<log::KafkaBackend>> open_cluster(const LogLocation& location) {
+  log::KafkaOptions options;
+  if (!location.command_config.empty()) {
+    WEIR_TRY_ASSIGN(options.properties, read_properties_file(location.command_config));
+    options.properties.erase("bootstrap.servers");  // the command line takes precedence
+  }
+  return log::KafkaBackend::open(location.bootstrap_server, options);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, Access access) {
@@ -34,7 +44,10 @@ Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, 
   }
   std::unique_ptr<LogHandle> handle(new LogHandle());
   if (location.is_cluster()) {
-    return Error(Errc::kUnsupported, "this build cannot connect to Kafka; use --data");
+    WEIR_TRY_ASSIGN(auto cluster, open_cluster(location));
+    // A checkpoint is valid only for the cluster whose changelog it was built from.
+    handle->state_directory_ = join_path("./weir-state", state_folder_of(cluster->cluster_id()));
+    handle->backend_ = std::move(cluster);
   } else {
     WEIR_TRY_ASSIGN(auto directory, open_directory(location.data, access));
     handle->embedded_ = directory.get();

@@ -192,7 +192,7 @@ class Run {
     }
     log::ProducerOptions options;
     options.batch_size = 64 << 10;
-    WEIR_TRY_ASSIGN(producer_, log::Producer::open(*log_->embedded(), options));
+    WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
     has_feeder_ = true;
     return stop_ ? Status() : feeder_->preload(*producer_);
   }

@@ -191,8 +191,6 @@ int version(const CommonOptions& common);
 // Opens the log, runs `command` and closes the log. Reports any error and returns the exit code.
 int with_log(const CommonOptions& common, Access access,
              const std::function<Status(LogHandle&)>& command);
-int with_log(const CommonOptions& common, Access access,
-             const std::function<Status(log::EmbeddedLog&)>& command);
 
 inline constexpr const char* kProgram = "weir";
 

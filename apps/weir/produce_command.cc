@@ -113,7 +113,7 @@ Status send_all(LogHandle& log, const ProduceOptions& options,
                                                    topic.error().message(), options.topic));
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
-                  log::Producer::open(*log.embedded(), producer_options));
+                  log::Producer::open(log.backend(), producer_options));
   return run.execute(*producer);
 }
 

@@ -19,13 +19,4 @@ int with_log(const CommonOptions& common, Access access,
   return kOk;
 }
 
-int with_log(const CommonOptions& common, Access access, const std::function<Status(log::EmbeddedLog&)>& command) {
-  return with_log(common, access, [&](LogHandle& log) -> Status {
-    if (log.embedded() == nullptr) {
-      return Error(Errc::kInvalidArgument, "this command needs a data directory; use --data");
-    }
-    return command(*log.embedded());
-  });
-}
-
 }  // namespace weir::cli
