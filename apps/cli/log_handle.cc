@@ -47,6 +47,7 @@ Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, 
     WEIR_TRY_ASSIGN(auto cluster, open_cluster(location));
     // A checkpoint is valid only for the cluster whose changelog it was built from.
     handle->state_directory_ = join_path("./weir-state", state_folder_of(cluster->cluster_id()));
+    handle->cluster_id_ = cluster->cluster_id();
     handle->backend_ = std::move(cluster);
   } else {
     WEIR_TRY_ASSIGN(auto directory, open_directory(location.data, access));

@@ -31,6 +31,8 @@ class LogHandle {
   log::EmbeddedLog* embedded() { return embedded_; }
   // Where applications keep their local state. The directory may not exist yet.
   const std::string& state_directory() const { return state_directory_; }
+  // Empty for a data directory.
+  const std::string& cluster_id() const { return cluster_id_; }
   // Marks a data directory as cleanly closed. Idempotent.
   Status close() { return embedded_ != nullptr ? embedded_->close() : Status(); }
 
@@ -40,6 +42,7 @@ class LogHandle {
   std::unique_ptr<Backend> backend_;
   log::EmbeddedLog* embedded_ = nullptr;
   std::string state_directory_;
+  std::string cluster_id_;
 };
 
 }  // namespace weir::cli

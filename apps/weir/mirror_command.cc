@@ -28,9 +28,11 @@ bool is_topic_pattern(const std::string& text) {
 
 // These topics refer to offsets of their own log, so a copy of them would be wrong.
 bool is_bookkeeping(const TopicDescription& topic) {
-  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition", "-session-lane-map"};
+  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition",
+                         "-session-lane-map"};
   return topic.internal || topic.name.starts_with('_') ||
-         std::ranges::any_of(suffixes, [&](const char* suffix) { return topic.name.ends_with(suffix); });
+         std::ranges::any_of(suffixes,
+                             [&](const char* suffix) { return topic.name.ends_with(suffix); });
 }
 
 Result<std::set<std::string>> matching_topics(Admin& admin, const std::string& pattern) {
@@ -53,7 +55,8 @@ Result<std::set<std::string>> select_topics(Admin& admin, const MirrorOptions& o
   for (const std::string& pattern : options.topics) {
     WEIR_TRY_ASSIGN(std::set<std::string> names, matching_topics(admin, pattern));
     if (names.empty() && !options.follow) {
-      return Error(Errc::kUnknownTopic, fmt::format("no source topic matches '{}'; see `weir topic list`", pattern));
+      return Error(Errc::kUnknownTopic,
+                   fmt::format("no source topic matches '{}'; see `weir topic list`", pattern));
     }
     all.merge(names);
   }
@@ -64,20 +67,31 @@ Error mirror_error(const std::string& topic, const Error& error) {
   const char* advice = "";
   if (error.code() == Errc::kFenced || error.code() == Errc::kInvalidProducerEpoch) {
     advice = "; unless another mirror has taken over, run the command again to resume";
-  } else if (is_retriable(error.code())) {
+  } else if (is_retriable(error.code()) || error.code() == Errc::kInvalidTxnState) {
     advice = "; run the command again to resume";
   }
-  return {error.code(), fmt::format("cannot mirror topic {}: {}{}", topic, error.message(), advice)};
+  return {error.code(),
+          fmt::format("cannot mirror topic {}: {}{}", topic, error.message(), advice)};
+}
+
+// A transaction that times out is fenced in the same way as one that another mirror replaced.
+bool was_aborted_by_outage(const Error& error, Duration elapsed) {
+  return error.code() == Errc::kInvalidTxnState ||
+         (error.code() == Errc::kFenced && elapsed >= SinkOptions().transaction_timeout);
 }
 
 // Runs the mirrors of one command: one after another, or in turns when following.
 // Threading: confined to its owner; other threads only request the stop and read copied_.
 class MirrorRun {
  public:
-  MirrorRun(const CommonOptions& common, const MirrorContext& context) : common_(common), context_(context) {}
+  MirrorRun(const CommonOptions& common, const MirrorContext& context)
+      : common_(common), context_(context) {}
 
   Status execute(const std::set<std::string>& topics) {
-    const StopSignal signal([this] { stop_ = true; bell_.ring(); });
+    const StopSignal signal([this] {
+      stop_ = true;
+      bell_.ring();
+    });
     add(topics);
     Status done = copy_all();
     for (auto& [topic, copy] : copies_) {
@@ -179,7 +193,11 @@ class MirrorRun {
       WEIR_TRY(copy.mirror->refresh());
     }
     const std::uint64_t before = copy.records;
-    WEIR_TRY(step(topic, copy, Duration::zero()));
+    const Status stepped = step(topic, copy, Duration::zero());
+    if (!stepped.ok() && was_aborted_by_outage(stepped.error(), system_clock().monotonic() - now)) {
+      return Error(Errc::kTimedOut, stepped.error().message());
+    }
+    WEIR_TRY(stepped);
     if (copy.is_complete || copy.records > before) {
       copy.failing_since.reset();
     }
@@ -190,7 +208,8 @@ class MirrorRun {
     const MonotonicTime now = system_clock().monotonic();
     // Reopening either skips deleted records or reports exactly which were lost.
     const bool was_overtaken = copy.mirror && error.code() == Errc::kOffsetOutOfRange;
-    if ((!is_retriable(error.code()) && !was_overtaken) || now - copy.failing_since.value_or(now) > kMirrorRetryMax) {
+    if ((!is_retriable(error.code()) && !was_overtaken) ||
+        now - copy.failing_since.value_or(now) > kMirrorRetryMax) {
       return mirror_error(topic, error);
     }
     if (!copy.failing_since && !common_.quiet) {
@@ -204,7 +223,8 @@ class MirrorRun {
   }
 
   Status discover_topics() {
-    if (stop_ || system_clock().monotonic() < discover_at_ || std::ranges::none_of(context_.options.topics, is_topic_pattern)) {
+    if (stop_ || system_clock().monotonic() < discover_at_ ||
+        std::ranges::none_of(context_.options.topics, is_topic_pattern)) {
       return {};
     }
     const auto topics = select_topics(context_.source.admin(), context_.options);
@@ -221,10 +241,14 @@ class MirrorRun {
     for (const auto& [topic, copy] : copies_) {
       const std::string target = context_.target_name(topic);
       if (common_.format == Format::kJson) {
-        out.line(fmt::format(R"({{"topic":{},"to":{},"records":{},"totalRecords":{},"complete":{}}})",
-                             json_string(topic), json_string(target), copy.records, copy.total_records, copy.is_complete));
+        out.line(
+            fmt::format(R"({{"topic":{},"to":{},"records":{},"totalRecords":{},"complete":{}}})",
+                        json_string(topic), json_string(target), copy.records, copy.total_records,
+                        copy.is_complete));
       } else {
-        out.line(fmt::format("Copied {} from {} to {} ({} in total).", count_with_noun(copy.records, "record"), topic, target, copy.total_records));
+        out.line(fmt::format("Copied {} from {} to {} ({} in total).",
+                             count_with_noun(copy.records, "record"), topic, target,
+                             copy.total_records));
       }
     }
   }
@@ -240,15 +264,26 @@ class MirrorRun {
 
 bool is_same_log(const LogLocation& a, const LogLocation& b) {
   std::error_code missing;
-  return a.is_cluster() == b.is_cluster() && (a.name() == b.name() || (!a.is_cluster() && std::filesystem::equivalent(a.data, b.data, missing)));
+  return a.is_cluster() == b.is_cluster() &&
+         (a.name() == b.name() ||
+          (!a.is_cluster() && std::filesystem::equivalent(a.data, b.data, missing)));
 }
 
-Status check_mirror_names(const MirrorOptions& options, const LogLocation& from, const LogLocation& to) {
-  if (!options.to_topic.empty() && (options.topics.size() > 1 || is_topic_pattern(options.topics.front()))) {
-    return Error(Errc::kInvalidArgument, "--to-topic requires a single topic name; mirror each topic separately");
+Status check_mirror_names(const MirrorOptions& options, const LogLocation& from,
+                          const LogLocation& to) {
+  if (!options.to_topic.empty() &&
+      (options.topics.size() > 1 || is_topic_pattern(options.topics.front()))) {
+    return Error(Errc::kInvalidArgument,
+                 "--to-topic requires a single topic name; mirror each topic separately");
   }
-  if (is_same_log(from, to) && (options.to_topic.empty() || options.to_topic == options.topics.front())) {
-    return Error(Errc::kInvalidArgument, fmt::format("{} is both the source and the target; specify --from-data, --from-bootstrap-server, --to-data, --to-bootstrap-server or another --to-topic", from.name()));
+  if (is_same_log(from, to) &&
+      (options.to_topic.empty() || options.to_topic == options.topics.front())) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format(
+            "{} is both the source and the target; specify --from-data, --from-bootstrap-server, "
+            "--to-data, --to-bootstrap-server or another --to-topic",
+            from.name()));
   }
   return {};
 }
@@ -259,7 +294,8 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
   const LogLocation& to = options.to.name().empty() ? common : options.to;
   WEIR_TRY(check_mirror_names(options, from, to));
   WEIR_TRY_ASSIGN(const TopicConfig config, parse_pairs(options.config));
-  WEIR_TRY_ASSIGN(const Compression compression, parse_compression("mirror", {{"compression.type", options.compression}}));
+  WEIR_TRY_ASSIGN(const Compression compression,
+                  parse_compression("mirror", {{"compression.type", options.compression}}));
   std::optional<Timestamp> from_time;
   if (options.from_time) {
     WEIR_TRY_ASSIGN(from_time, parse_time(*options.from_time));
@@ -270,7 +306,16 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
     source.reset();
   }
   WEIR_TRY_ASSIGN(const auto target, LogHandle::open(to, Access::kCreate));
-  const MirrorContext context{(source ? source : target)->backend(), target->backend(), options, config, compression, from_time, common.quiet};
+  if (source && to.is_cluster() && source->cluster_id() == target->cluster_id()) {
+    WEIR_TRY(check_mirror_names(options, from, from));  // two addresses of one cluster
+  }
+  const MirrorContext context{(source ? source : target)->backend(),
+                              target->backend(),
+                              options,
+                              config,
+                              compression,
+                              from_time,
+                              common.quiet};
   const Status copied = MirrorRun(common, context).execute(topics);
   const Status closed = target->close();
   return copied.ok() ? closed : copied;

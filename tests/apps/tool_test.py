@@ -29,8 +29,8 @@ class Verb:
 VERBS = [
     Verb("topic", "create", good=("new",), without=("topic", "--help"), writes=True, wrong=[
         (("a b",), ("a b", "A-Z a-z 0-9")), (("x", "--partitions", "many"), ("--partitions", "many")),
-        (("x", "--partitions", "0"), ("--partitions", "1 to 100000")),
-        (("x", "--partitions", "99999999999"), ("--partitions", "99999999999", "1 to 100000")),
+        (("x", "--partitions", "0"), ("--partitions", "100000")),
+        (("x", "--partitions", "99999999999"), ("--partitions", "99999999999", "100000")),
         (("x", "--config", "foo", "--config", "a=1", "--config", "bar"), ("'foo', 'bar'", "name=value")),
         (("x", "--config", "retention.msx=1"), ("retention.msx", "retention.ms")),
         (("x", "--config", "retention.ms"), ("retention.ms", "name=value"))]),

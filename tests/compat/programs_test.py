@@ -172,6 +172,11 @@ class Mirror(OnKafka):
         self.source = ("--data", self.data)
         self.check_recreated_topics()
 
+    def test_two_addresses_of_one_cluster_are_the_same_log(self):
+        self.create(self.kafka, 1)
+        self.target = ("--bootstrap-server", f"{self.cluster.bootstrap},{self.cluster.bootstrap}")
+        self.assert_fails(2, "both the source and the target", arguments=self.arguments("--append"))
+
     def test_a_second_mirror_fences_the_first(self):
         self.create(self.kafka, 2)
         expected = self.put(cases.sample(0, 20))
