@@ -15,7 +15,7 @@ class Option;
 namespace weir::cli {
 
 // A grace period that accepts records in any order.
-inline constexpr std::chrono::milliseconds kUnlimitedGrace = std::chrono::years(100'000'000);
+inline constexpr std::chrono::milliseconds kUnlimitedGrace = std::chrono::years(10'000'000);
 
 // Adds an option that takes a positive whole number with the unit s, m, h, d or w.
 CLI::Option* add_duration_option(CLI::App& app, const std::string& name,
