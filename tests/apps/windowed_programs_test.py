@@ -121,7 +121,7 @@ class Orders(Case):
         self.assertEqual(self.orders("--application-id", "replay", "--threads", "2",
                                      "--config", "processing.guarantee=exactly_once_v2"), expected)
         stored, self.data = self.data, self.data + "-other"
-        self.assertEqual(self.orders("--from-dir", stored), expected)
+        self.assertEqual(self.orders("--from-dir", stored + "/log"), expected)
 
     def test_sorted_history_needs_no_long_grace(self):
         customers, orders, payments = (sorted(events, key=lambda event: event["time"])
