@@ -58,7 +58,9 @@ Status OutputQueue::send_directly(const std::vector<OutputRecord>& outputs) {
     WEIR_TRY(sink_->check(handles_.at(output.topic), output.partition, output.ref()));
   }
   Status sent = send(outputs);
-  const bool is_rejected = !sent.ok() && refused(sent.error()).kind == Outcome::Kind::kDead;
+  // Any other error may report the loss of earlier records.
+  const bool is_rejected = !sent.ok() && (sent.error().code() == Errc::kTimedOut ||
+                                          refused(sent.error()).kind == Outcome::Kind::kDead);
   return is_rejected ? std::move(sent) : remember(std::move(sent));
 }
 

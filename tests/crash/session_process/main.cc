@@ -8,6 +8,7 @@
 #include "tests/crash/pipeline/killer_backend.h"
 #include "tests/crash/pipeline/killer_files.h"
 #include "tests/crash/support/session_talk.h"
+#include "tests/runtime/lane/handler_gate.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/log/producer.h>
@@ -159,7 +160,7 @@ class Talker {
     }
     if (blocks()) {
       const std::uint64_t hash = session_hash(record.event_id);
-      std::this_thread::sleep_for(std::chrono::milliseconds(hash % 100 == 0 ? 60 : hash % 8));
+      testing::block_handler_for(std::chrono::milliseconds(hash % 100 == 0 ? 60 : hash % 8));
     }
     const std::int64_t succeeded = count->value_or(0) + 1;
     const std::string text = answer_text(number, succeeded);

@@ -1,5 +1,6 @@
 // in_lanes() with state and handlers that block, on real threads and under both guarantees.
 #include "tests/operators/session/exactly_once_fixture.h"
+#include "tests/runtime/lane/handler_gate.h"
 
 #include <weir/operators/app.h>
 #include <weir/operators/store_reader.h>
@@ -8,7 +9,6 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <thread>
 
 namespace weir::blocking_lanes_test {
 namespace {
@@ -25,7 +25,7 @@ using Lane = decltype(kBot)::Context;
 bool eventually(const std::function<bool()>& condition) {
   const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(60);
   while (!condition() && system_clock().monotonic() < deadline) {
-    std::this_thread::sleep_for(std::chrono::milliseconds(2));
+    testing::block_handler_for(std::chrono::milliseconds(2));
   }
   return condition();
 }
