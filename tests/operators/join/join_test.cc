@@ -172,6 +172,26 @@ TEST_F(Joins, DeletesAForeignKeyResultThatChangesWhileItsPartnerIsDeleted) {
   EXPECT_THAT(results(), ElementsAre("a=deleted"));
 }
 
+TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
+  create_topics();
+  const auto windowed = [&](Topic<Text, Text> topic) {
+    return builder_.from(topic)
+        .group_by_key()
+        .windowed_by(TimeWindows::tumbling(milliseconds(10), kNoGrace))
+        .reduce(WindowStore<Text, Text>{topic.name}, both);
+  };
+  windowed(kLeft)
+      .left_join(windowed(kRight), maybe_both)
+      .to_stream()
+      .select_key([](const Windowed<Text>& window, const auto& /*value*/) { return window.key; })
+      .to(kOut);
+  send("right", "a", "1", 1);
+  send("left", "a", "2", 2);
+  send("left", "a", "3", 12);
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("a=2+1", "a=3+none"));
+}
+
 TEST_F(Joins, SkipsOnlyTheResultWhoseJoinerThrows) {
   create_topics();
   options_.processing_exception_handler = "continue";

@@ -129,7 +129,7 @@ JoinFunction join_function(F function, bool needs_key) {
 
 template <class LeftKey, class RightKey>
 constexpr void require_same_join_key() {
-  static_assert(std::same_as<LeftKey, RightKey>,
+  static_assert(std::is_same_v<LeftKey, RightKey>,
                 "both sides of a join need the same key type: convert the key with select_key(), "
                 "or return the table's key type from the key function");
 }
