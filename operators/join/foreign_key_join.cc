@@ -266,6 +266,7 @@ Handle add_foreign_key_join(const JoinInput& left, const JoinInput& right, const
     return left.handle;
   }
   planner.require_name("topics and its store");
+  planner.require_partitioning_by_key(right.handle.node);
   PlanBuilder& builder = planner.builder();
   builder.request_old_values(left.handle.node, PlanBuilder::Materialize::kIfNeeded);
   builder.request_old_values(right.handle.node, PlanBuilder::Materialize::kIfNeeded);

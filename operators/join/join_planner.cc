@@ -94,6 +94,19 @@ void JoinPlanner::connect_table(NodeId reader, NodeId table) const {
   }
 }
 
+void JoinPlanner::require_partitioning_by_key(NodeId table) const {
+  for (const NodeId holder : row_holders(plan(), table)) {
+    const PlanNode& owner = node(holder);
+    if (!owner.stores.empty() && !owner.is_versioned &&
+        plan().store(owner.stores.front()).schema.is_timed()) {
+      refuse(
+          fmt::format("looks up repartitioned keys in windowed store '{}': join "
+                      "to_stream().repartition().to_table() of that table instead",
+                      owner.stores.front()));
+    }
+  }
+}
+
 void JoinPlanner::keep_null_keys(NodeId id) const {
   for (const NodeId upstream : upstream_of(id)) {
     node(upstream).keeps_null_keys = true;

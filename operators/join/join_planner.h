@@ -41,6 +41,9 @@ class JoinPlanner {
   NodeId partition_by_key(const JoinInput& stream, std::string_view suffix) const;
   // Gives `reader` access to the stores of `table`, and creates those that were deferred.
   void connect_table(NodeId reader, NodeId table) const;
+  // Refuses to look up a windowed aggregation with records that are partitioned by the whole
+  // windowed key, because the aggregation is partitioned by the key without its window.
+  void require_partitioning_by_key(NodeId table) const;
   // Lets null keys pass the repartitions upstream of a node (KIP-962).
   void keep_null_keys(NodeId id) const;
   // A node and those that its records come from, also through repartition topics.

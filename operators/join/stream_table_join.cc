@@ -225,6 +225,9 @@ Handle add_stream_table_join(const JoinInput& stream, const JoinInput& table,
   for (const NodeId id : planner.upstream_of(table.handle.node)) {
     planner.node(id).feeds_joined_table = planner.node(id).kind == NodeKind::kSource;
   }
+  if (stream.key_changed) {
+    planner.require_partitioning_by_key(table.handle.node);
+  }
   if (is_left) {
     planner.keep_null_keys(join);
   }

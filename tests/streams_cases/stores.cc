@@ -90,6 +90,10 @@ Json sorted_rows(Json rows) {
     if (row.size() == 4 && row[3].is_array() && row[3].size() == 2 && row[3][1].is_null()) {
       row[3] = Json(row[3][0]);
     }
+    // Kafka's in-memory join windows keep record headers, which no join reads.
+    if (row.size() == 5 && row[2].is_string() && row[3] == row[1] && row[4].is_array()) {
+      row.erase(4);
+    }
     // Kafka stores no timestamp with the rows of a join window.
     if (row.size() == 4 && row[2].is_string() && row[3] == -1) {
       row[3] = row[1];

@@ -192,6 +192,17 @@ TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
   EXPECT_THAT(results(), ElementsAre("a=2+1", "a=3+none"));
 }
 
+TEST_F(Joins, RefusesRepartitionedLookupsInAWindowedTable) {
+  const auto windowed = builder_.from(kRight)
+                            .group_by_key()
+                            .windowed_by(TimeWindows::tumbling(milliseconds(10), kNoGrace))
+                            .reduce(WindowStore<Text, Text>{"w"}, both);
+  builder_.from(kLeft)
+      .select_key([](const Text& /*value*/) { return Windowed<Text>(); })
+      .join(windowed, both, {"j"});
+  EXPECT_THAT(refusal(), HasSubstr("repartitioned keys in windowed store 'w'"));
+}
+
 TEST_F(Joins, SkipsOnlyTheResultWhoseJoinerThrows) {
   create_topics();
   options_.processing_exception_handler = "continue";
@@ -272,8 +283,8 @@ TEST_F(Joins, ReadsAGlobalTableWhileItsThreadUpdatesIt) {
   }
   const TopicPartition out{"out", PartitionId(0)};
   while (world_.memory.records(out).size() < kRecords && app_->error().ok()) {
-    world_.clock.advance(milliseconds(1));
-    std::this_thread::sleep_for(milliseconds(1));
+    world_.clock.advance(std::chrono::microseconds(10));
+    std::this_thread::yield();
   }
   ASSERT_TRUE(succeeds(app_->error()));
   ASSERT_TRUE(succeeds(app_->stop(std::chrono::minutes(1))));

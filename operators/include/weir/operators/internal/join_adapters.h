@@ -94,9 +94,9 @@ class TableOutlet final : public ErasedEmitter {
     wiring.set_emitter(slot.id, emitter_);
     if constexpr (Serdeable<V>) {
       if (!slot.stores.empty()) {
-        auto store = std::make_unique<TableStoreNode<K, V>>(NodeSite{wiring.task(), slot.name},
-                                                            wiring.store(slot.stores.front()),
-                                                            slot.sends_old_values, false);
+        StoreCache& cache = wiring.store(slot.stores.front());
+        auto store = std::make_unique<TableStoreNode<K, V>>(
+            NodeSite{wiring.task(), slot.name}, cache, slot.sends_old_values, cache.is_caching());
         emitter_.add(*store, nullptr);
         wiring.set_emitter(slot.id, store->emitter());
         store_ = std::move(store);
