@@ -56,7 +56,7 @@ def peak_mebibytes(pid: int) -> float:
 
 def java(folder: str, main_class: str) -> list[str]:
     return [kafka.JAVA, "-Xmx512m", f"-Djava.io.tmpdir={folder}", "-cp", f"{folder}:{kafka.JARS}/*",
-            f"-Dlog4j2.configurationFile={kafka.HERE}/log4j2.properties", main_class]
+            f"-Dlog4j2.configurationFile={HERE}/log4j2.properties", main_class]
 
 
 def measure(program: list[str], pipeline: str, folder: str, options: argparse.Namespace) -> dict[str, float]:
