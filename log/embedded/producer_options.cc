@@ -1,8 +1,7 @@
-#include "log/client/producer_core.h"
+#include "log/embedded/producer_impl.h"
 
 #include <weir/log/producer.h>
 #include <weir/log/settings.h>
-#include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
 

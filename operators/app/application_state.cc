@@ -16,7 +16,6 @@ namespace weir {
 
 namespace {
 
-using internal::layout_or_serde;
 using internal::StateDirectory;
 
 std::string path_of(const ApplicationFolder& folder) {
@@ -38,6 +37,13 @@ Error no_application(FileSystem& files, const ApplicationFolder& folder) {
   }
   return {Errc::kNotFound, fmt::format("no application {} has state in {}; {}",
                                        folder.application_id, folder.state_dir, there)};
+}
+
+std::string layout_or_serde(const std::string& layout, const std::string& serde) {
+  if (!layout.empty() || serde.empty()) {
+    return layout;
+  }
+  return serde == "aggregate" || serde == "protobuf" ? serde : internal::named_layout(serde);
 }
 
 ApplicationPlan public_plan(internal::RecordedPlan recorded) {
@@ -184,7 +190,7 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
   for (const internal::RecordedState& state : internal::states_of(*plan)) {
     WEIR_TRY(registry.end_move(state.changelog));
   }
-  return registry.reset_plan(folder.application_id, plan->generation);
+  return registry.erase_plan(folder.application_id);
 }
 
 Result<std::optional<std::string>> application_holder(FileSystem& files,

@@ -5,7 +5,6 @@
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
 #include "operators/app/task_manager.h"
-#include "operators/app/task_membership.h"
 #include "operators/commit/committer.h"
 
 #include <memory>
@@ -23,21 +22,19 @@ class Worker final : public Runner {
  public:
   // Borrows `core` and `registry`.
   Worker(AppCore& core, StoreRegistry& registry, std::size_t index);
-  // Creates the thread's group member and producers.
+  // Creates the thread's producers. They are never recreated, so that a fenced instance cannot
+  // fence its successor.
   Status open();
 
   void step(Duration timeout) override;
   void wake() override { inputs_.wake(); }
-  bool is_stopped() const override { return is_stopped_; }
+  bool is_stopped() const override { return phase_ == Phase::kStopped; }
 
  private:
-  Status open_committer();
+  enum class Phase { kCreating, kRestoring, kRunning, kStopped };
+
   Status run(Duration timeout);
-  Status create_tasks();
   Status restore(Duration timeout);
-  Status revoke(const std::set<TaskId>& ids);
-  void lose_tasks();
-  Status close_windows();
   Status process(Duration timeout);
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
@@ -45,7 +42,7 @@ class Worker final : public Runner {
   Status commit_last();
   Error explain_fence(Error error) const;
   void handle(Error error);
-  void close_tasks(bool keep_stores = false);
+  void close_tasks();
   void stop(const AppCore::Directive& directive);
 
   Counter commits_;
@@ -55,10 +52,9 @@ class Worker final : public Runner {
   std::vector<MetricsRegistry::Handle> metric_handles_;
   AppCore& core_;
   const std::size_t index_;
-  bool is_stopped_ = false;
-  bool was_fenced_ = false;  // the producer may be unusable
-  std::uint64_t generation_ = 0;
-  TaskMembership membership_;
+  Phase phase_ = Phase::kCreating;
+  Assignment assignment_;
+  std::unique_ptr<Group> group_;
   std::unique_ptr<Committer> committer_;
   TaskManager tasks_;
   TaskInputs inputs_;

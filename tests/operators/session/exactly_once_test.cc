@@ -171,9 +171,8 @@ TEST_F(ExactlyOnce, APrefixTransactionWaitsForAStuckSession) {
 TEST_F(ExactlyOnce, T73_ABulkTransactionPassesAStuckSessionForGood) {
   world.options.transaction = SessionTransaction::kBulk;
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
-  world.options.lanes.retry.backoff_max = std::chrono::seconds(2);
   open();
-  world.send("a", "s");
+  world.send("a", "r");
   for (int i = 0; i < 20; ++i) {
     world.send("c");
     world.send("e", i % 5 == 0 ? "x" : "");
@@ -198,9 +197,8 @@ TEST_F(ExactlyOnce, T73_ASessionIsNotTakenForAnotherThatIsStuck) {
   const std::string alike = "u2525190";
   world.options.transaction = SessionTransaction::kBulk;
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
-  world.options.lanes.retry.backoff_max = std::chrono::seconds(2);
   open();
-  world.send(stuck, "s");
+  world.send(stuck, "r");
   world.send(alike);
   run(60);
   EXPECT_EQ(world.read("answers")[alike], Lines::mapped_type{"1:1"});
@@ -307,7 +305,6 @@ TEST_F(ExactlyOnce, T72_AnOlderGenerationCommitsNothing) {
 
 // What the older one had done and not committed is done by the newer one.
 TEST_F(ExactlyOnce, ANewerProcessorFencesTheOneBefore) {
-  world.options.transactional_id = "bots-1";
   world.options.lanes.commit_interval = std::chrono::milliseconds(500);
   open();
   run();

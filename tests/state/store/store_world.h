@@ -19,7 +19,6 @@ struct StoreCase {
   StoreMode mode = StoreMode::kHot;
   std::size_t hot_bytes_max = 1U << 30U;
   bool rocksdb = false;
-  StoreSchema schema = {};
 };
 
 // One store with all that it stands on; can crash and come back.
@@ -38,10 +37,8 @@ class StoreWorld {
     if (case_.mode != StoreMode::kMemory) {
       open_checkpoints();
     }
-    const StoreOptions options{.name = "counts",
-                               .mode = case_.mode,
-                               .hot_bytes_max = case_.hot_bytes_max,
-                               .schema = case_.schema};
+    const StoreOptions options{
+        .name = "counts", .mode = case_.mode, .hot_bytes_max = case_.hot_bytes_max};
     auto opened = KeyValueStore::open(options, checkpoints.get(), &executor, clock);
     ASSERT_TRUE(opened.ok()) << opened.error().to_string();
     store = std::move(opened).value();
