@@ -39,14 +39,17 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
 endif()
 
 weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers)
-weir_library(log DEPENDS runtime
+weir_library(log DEPENDS runtime EXCLUDE "/log/kafka/[^/]*$|/kafka_backend\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
+file(GLOB kafka_sources CONFIGURE_DEPENDS log/kafka/*.cc)
+weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
+  BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
 weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
 weir_proto(state state/checkpoint/position_record.proto)
-weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf)
+weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
 weir_proto(operators operators/plan/recorded_plan.proto)
 
 # weir::weir and <weir/weir.h>: everything that an application on the embedded log needs.

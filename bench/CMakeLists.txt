@@ -12,6 +12,12 @@ target_include_directories(weir_bench PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_bench PRIVATE weir::runtime weir::log weir::state weir::operators Boost::headers
                                          RocksDB::rocksdb-shared TBB::tbb CLI11::CLI11 nlohmann_json::nlohmann_json weir_warnings)
 
+if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/kafka_streams/pipelines.cc)
+  add_executable(kafka_pipelines kafka_streams/pipelines.cc)
+  weir_compile_fast(kafka_pipelines)
+  target_link_libraries(kafka_pipelines PRIVATE weir::kafka weir::operators weir_warnings)
+endif()
+
 if(WEIR_BUILD_TESTS)
   add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
   set_tests_properties(bench PROPERTIES LABELS rocksdb TIMEOUT 600 COST 1000)  # the longest one: it starts first

@@ -1,6 +1,9 @@
 // Measures Weir: a figure a line. What the jobs are, and how they are measured: README.md.
 #include "bench/jobs.h"
+#include "bench/join_job.h"
 #include "bench/runner.h"
+#include "bench/session_pool_job.h"
+#include "bench/windows_job.h"
 
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/logger.h>
@@ -45,9 +48,13 @@ const std::array kJobs{
     Job{"count", "the count operator alone", count_cases},
     Job{"word-count", "lines to counts through every topic, as shipped", word_count_cases},
     Job{"averages", "quotes to average prices, as shipped", averages_cases},
+    Job{"windows", "windowed counts through App", windows_cases},
+    Job{"join", "a stream-table join through App", join_cases},
     Job{"queries", "latency of live queries under full load", query_cases},
     Job{"app-restart", "first output after a restart with 5 million keys", app_restart_cases},
     Job{"sessions", "lanes in memory: order per session with retries", sessions_cases},
+    Job{"session-pool", "blocking handlers, reply latency and memory of a session processor",
+        session_pool_cases},
 };
 
 struct Options {

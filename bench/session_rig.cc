@@ -76,6 +76,7 @@ Status SessionRig::open(const SessionOptions& options, const Clock& clock, Group
   parts.make_worker = [this](std::uint32_t) -> std::unique_ptr<LaneWorker> {
     return std::move(made_);
   };
+  parts.make_writer = [] { return std::make_unique<CheckingWorker>(0, nullptr, MonotonicTime()); };
   parts.start_offset = [](const TopicPartition&) { return Offset(0); };
   WEIR_TRY_ASSIGN(engine_, SessionEngine::open(options, std::move(parts), {"messages"}));
   return {};

@@ -12,6 +12,11 @@ find_package(zstd REQUIRED)
 find_package(PkgConfig REQUIRED)
 # Not called lz4: its variables would be taken for those of RocksDB's module.
 pkg_check_modules(weir_lz4 REQUIRED IMPORTED_TARGET liblz4)
+pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
+# Debian ships neither a CMake nor a pkg-config file for cctz.
+find_library(WEIR_CCTZ_LIBRARY cctz REQUIRED)
+add_library(weir_cctz::cctz UNKNOWN IMPORTED)
+set_target_properties(weir_cctz::cctz PROPERTIES IMPORTED_LOCATION "${WEIR_CCTZ_LIBRARY}")
 set(weir_saved_module_path "${CMAKE_MODULE_PATH}")
 find_package(RocksDB REQUIRED)
 set(CMAKE_MODULE_PATH "${weir_saved_module_path}")

@@ -30,7 +30,7 @@ LIBRARIES = ("runtime", "log", "state", "operators")
 SEES_INTERNALS = ("bench", "tests")
 
 # Parts of log/, lowest first: each may include itself and what stands before it.
-LOG_ORDER = ["record", "segment", "durability", "partition", "compaction", "dump", "verify", "metadata", "coordinator", "broker", "client", "embedded", "stored"]
+LOG_ORDER = ["record", "segment", "durability", "partition", "compaction", "dump", "verify", "metadata", "coordinator", "broker", "client", "embedded", "stored", "kafka"]
 
 # first part of a third-party path -> (name, the library folders that may include it);
 # apps, bench and tests may include all of them.
@@ -42,6 +42,7 @@ THIRD_PARTY = {
     "rocksdb": ("RocksDB", {"state"}),
     "google/protobuf": ("Protocol Buffers", {"state", "operators"}),
     "librdkafka": ("librdkafka", {"log"}),
+    "cctz": ("cctz", {"operators"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state"}),
 }
@@ -49,7 +50,10 @@ PUBLIC_THIRD_PARTY = {"fmt/core.h"}
 # The header for applications. It may include every library, and no library may include it.
 UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
 # Opt-in public headers and the third-party header that each may include.
-OPT_IN = {pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp"}
+OPT_IN = {
+    pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp",
+    pathlib.Path("operators/include/weir/operators/asio_session.h"): "boost/asio.hpp",
+}
 
 INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*([<"])([^>"]+)[>"]', re.MULTILINE)
 SKIPPED_FOLDERS = {"data", "package", "released", "__pycache__"}

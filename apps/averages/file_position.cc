@@ -96,13 +96,7 @@ Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
   WEIR_TRY(source->assign({name}));
   WEIR_TRY(source->seek(0, std::max(from, range.log_start)));
   while (source->position(0) < range.log_end) {
-    const Offset before = source->position(0);
-    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(std::chrono::seconds(60)));
-    if (blocks.empty() && source->position(0) == before) {
-      return Error(Errc::kTimedOut,
-                   fmt::format("{} returned no records at offset {}; run `weir log verify`",
-                               name.to_string(), before.value()));
-    }
+    WEIR_TRY_ASSIGN(const auto blocks, cli::poll_before(*source, 0, range.log_end));
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(block.status);
       for (const RecordView& record : block.records) {

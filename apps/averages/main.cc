@@ -4,10 +4,14 @@
 #include "apps/averages/partitioning.h"
 #include "apps/averages/pipeline.h"
 #include "apps/averages/quote_feeder.h"
+#include "apps/averages/window_pipeline.h"
+#include "apps/cli/exit_codes.h"
 #include "apps/cli/program.h"
 #include "apps/cli/stream_program.h"
+#include "apps/cli/window_text.h"
 
 #include <CLI/CLI.hpp>
+#include <fmt/core.h>
 
 #include <map>
 
@@ -40,16 +44,7 @@ void add_csv_options(CLI::App& app, CsvOptions& csv) {
   option("--encoding", csv.encoding, "NAME", "Character encoding, such as windows-1252");
 }
 
-int run(int argc, char** argv) {
-  cli::StreamOptions options;
-  options.application_id = "averages";
-  options.input = "quotes";
-  options.output = "averages";
-  QuoteFeeder::Options quotes;
-  CLI::App app("Computes the exact average price of each symbol in a CSV file or a topic",
-               kProgram);
-  cli::add_stream_options(app, options, "symbols");
-  app.set_version_flag("--version", "averages " WEIR_VERSION);
+void add_file_options(CLI::App& app, QuoteFeeder::Options& quotes) {
   app.add_option("file,--quotes", quotes.path,
                  "CSV file of prices to send to the input topic, or - for stdin")
       ->type_name("FILE|-")
@@ -68,10 +63,63 @@ int run(int argc, char** argv) {
                                                                   {"stop", BadLines::kStop}})
               .description(""));
   add_csv_options(app, quotes.csv);
+}
+
+void add_window_options(CLI::App& app, WindowOptions& windows) {
+  cli::add_duration_option(app, "--window", windows.size,
+                           "Average over windows of this size, such as 30d");
+  cli::add_duration_option(app, "--advance", windows.advance,
+                           "Start a window this often, for a moving average (default: its size)")
+      ->needs("--window");
+}
+
+// By default, each kind of window has its own application and output topic.
+Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOptions& options,
+                   cli::StreamProgram& program) {
+  constexpr int kOverlapMax = 10'000;
+  if (windows.advance.count() == 0) {
+    windows.advance = windows.size;
+  }
+  if (windows.advance > windows.size || windows.advance * kOverlapMax < windows.size) {
+    return Error(Errc::kInvalidArgument,
+                 "--advance must be at most --window and at least 1/10000 of it");
+  }
+  const std::string name = fmt::format(
+      "averages-{}{}", cli::duration_text(windows.size),
+      windows.advance == windows.size ? ""
+                                      : fmt::format("-{}", cli::duration_text(windows.advance)));
+  if (app.count("--application-id") == 0) {
+    options.application_id = name;
+  }
+  if (app.count("--output") == 0) {
+    options.output = name;
+  }
+  program.topology = [&options, windows](Admin&, const ApplicationFolder&) -> Result<Topology> {
+    return average_windows(options.input, options.output, windows);
+  };
+  program.store = kWindowStore;
+  program.table = make_window_table();
+  return {};
+}
+
+int run(int argc, char** argv) {
+  cli::StreamOptions options;
+  options.application_id = "averages";
+  options.input = "quotes";
+  options.output = "averages";
+  QuoteFeeder::Options quotes;
+  CLI::App app("Computes the exact average price of each symbol in a CSV file or a topic",
+               kProgram);
+  cli::add_stream_options(app, options, "symbols");
+  app.set_version_flag("--version", "averages " WEIR_VERSION);
+  add_file_options(app, quotes);
+  WindowOptions windows;
+  add_window_options(app, windows);
   app.footer(
       "A file without a header has the columns symbol, date, price.\n"
       "Examples:\n  averages quotes.csv --until-end\n"
       "  averages AAPL.csv --price-column 'Adj Close' --until-end\n"
+      "  averages AAPL.csv --window 30d --advance 1d --until-end\n"
       "  averages quotes.csv --follow\n"
       "  averages --application-id again --until-end      # reprocess the whole topic");
   int code = 0;
@@ -90,10 +138,13 @@ int run(int argc, char** argv) {
                              .open_feeder = {},
                              .store = "means",
                              .table = std::make_unique<AverageTable>()};
+  if (windows.size.count() != 0) {
+    if (const Status used = use_windows(app, windows, options, program); !used.ok()) {
+      return cli::report(kProgram, used.error());
+    }
+  }
   if (!quotes.path.empty()) {
-    program.open_feeder = [&quotes](log::EmbeddedLog& log) {
-      return QuoteFeeder::open(log, quotes);
-    };
+    program.open_feeder = [&quotes](Backend& log) { return QuoteFeeder::open(log, quotes); };
   }
   return cli::run_stream_program(std::move(program), options);
 }

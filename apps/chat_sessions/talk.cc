@@ -3,9 +3,9 @@
 #include "apps/chat_sessions/bot.h"
 #include "apps/chat_sessions/chat.h"
 #include "apps/chat_sessions/oracle.h"
-#include "apps/cli/data_directory.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/log_handle.h"
 #include "apps/cli/output.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/status_server.h"
@@ -43,7 +43,7 @@ class Talk {
         bot_({.seed = options.seed, .fail_rate = options.fail_rate}, system_clock()) {}
 
   Status execute() {
-    WEIR_TRY_ASSIGN(log_, cli::open_for_writing(options_.common.data));
+    WEIR_TRY_ASSIGN(log_, cli::LogHandle::open(options_.common, cli::Access::kCreate));
     WEIR_TRY(prepare_topic(options_.topic));
     WEIR_TRY(prepare_topic(answers_));
     WEIR_TRY(count_sent());
@@ -71,12 +71,12 @@ class Talk {
       return closed.error();
     }
     WEIR_TRY(sent());
-    WEIR_TRY_ASSIGN(
-        verdict_,
-        check(*log_, {.messages = options_.topic,
-                      .answers = answers_,
-                      .dead_letters = dead_letters_,
-                      .owns = [this](ByteView session) { return owner_.owns(session); }}));
+    WEIR_TRY_ASSIGN(verdict_, check(log_->backend(), {.messages = options_.topic,
+                                                      .answers = answers_,
+                                                      .dead_letters = dead_letters_,
+                                                      .owns = [this](ByteView session) {
+                                                        return owner_.owns(session);
+                                                      }}));
     print();
     return log_->close();
   }
@@ -94,13 +94,15 @@ class Talk {
     if (!topic.ok()) {
       return admin.create_topic({name, options_.partitions, ordered}).status();
     }
-    return topic->config.contains("weir.ordered") ? Status() : admin.alter_topic(name, ordered, {});
+    return options_.common.is_cluster() || topic->config.contains("weir.ordered")
+               ? Status()
+               : admin.alter_topic(name, ordered, {});
   }
 
   // How far each session of this seed was sent by earlier runs: this one goes on behind it. A crash
   // keeps a prefix of a partition, so also of each session, but not of all together.
   Status count_sent() {
-    WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(*log_, options_.topic));
+    WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log_->backend(), options_.topic));
     return reader->update_to_end([this](const RecordView& record) -> Status {
       if (owner_.owns(record.key.view_or_empty())) {
         ++sent_before_[std::string(record.key.view())];
@@ -119,6 +121,7 @@ class Talk {
     processing.topics = {options_.topic};
     processing.outputs = {answers_};
     processing.lanes.workers = options_.workers;
+    processing.lanes.workers_max = std::max(options_.workers, options_.workers_max);
     processing.lanes.commit_interval = std::chrono::milliseconds(200);
     processing.lanes.retry.backoff_base = std::chrono::milliseconds(options_.back_off_ms);
     processing.lanes.retry.attempts_max = options_.attempts_max;
@@ -131,10 +134,14 @@ class Talk {
     } else {
       processing.skips_applied = true;
     }
+    if (options_.common.is_cluster()) {
+      // A restart after a crash waits this long for its predecessor to leave the group.
+      processing.member.emplace().session_timeout = std::chrono::seconds(10);
+    }
     processing.dead_letter_topic = dead_letters_;
     processing.state_dir = log_->state_directory();
     WEIR_TRY_ASSIGN(processor_, SessionProcessor::open(
-                                    *log_, system_clock(), std::move(processing),
+                                    log_->backend(), system_clock(), std::move(processing),
                                     [this](const SessionRecord& record, SessionContext& session) {
                                       return bot_(record, session);
                                     }));
@@ -160,7 +167,7 @@ class Talk {
     log::ProducerOptions producing;
     producing.batch_size = 64 << 10;
     WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
-                    log::Producer::open(*log_, producing));
+                    log::Producer::open(log_->backend(), producing));
     Chat chat(options_.seed, options_.sessions, options_.nonsense);
     const MonotonicTime began = system_clock().monotonic();
     std::uint64_t sent = 0;
@@ -276,7 +283,7 @@ class Talk {
   const std::string answers_;
   const std::string dead_letters_;
   Chat owner_{options_.seed, 1, 0};  // only for its names
-  std::unique_ptr<log::EmbeddedLog> log_;
+  std::unique_ptr<cli::LogHandle> log_;
   Bot bot_;
   std::unique_ptr<SessionProcessor> processor_;
   std::unique_ptr<cli::StatusServer> server_;                   // of the processor

@@ -21,6 +21,7 @@ struct TalkOptions {
   std::uint64_t rate = 0;  // messages a second; 0: as fast as they are taken
   std::int32_t partitions = 4;
   std::uint32_t workers = 2;
+  std::uint32_t workers_max = 64;
   std::string topic = "chat";
   std::string group = "travel-bot";
   std::string guarantee = "at_least_once";  // or exactly_once_v2

@@ -19,6 +19,7 @@ int exit_code(const Error& error) {
     case Errc::kNotFound:
       return kNotFound;
     case Errc::kTimedOut:
+    case Errc::kUnavailable:
       return kTimedOut;
     case Errc::kCorrupt:
       return kDamage;

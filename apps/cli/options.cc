@@ -17,6 +17,13 @@
 #include <vector>
 
 namespace weir::cli {
+namespace {
+
+CLI::Validator not_empty(const char* message) {
+  return {[message](const std::string& text) { return std::string(text.empty() ? message : ""); }, ""};
+}
+
+}  // namespace
 
 std::string default_data_directory() {
   const char* from_environment = std::getenv("WEIR_DATA");
@@ -24,15 +31,24 @@ std::string default_data_directory() {
                                                                   : "./weir-data";
 }
 
+void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix, const std::string& role) {
+  CLI::Option* data = app.add_option(prefix + "data", location.data, "Data directory" + role)
+      ->type_name("DIR")->check(not_empty("the path is empty; specify a directory"));
+  CLI::Option* servers = app.add_option(prefix + "bootstrap-server", location.bootstrap_server,
+                 "Comma-separated Kafka brokers" + role)
+      ->type_name("HOST:PORT")->check(not_empty("the address is empty; specify HOST:PORT"))->excludes(data);
+  app.add_option(prefix + "command-config", location.command_config,
+                 "File of Kafka client properties, such as TLS and SASL settings")
+      ->type_name("FILE")->check(not_empty("the path is empty; specify a file"))->needs(servers);
+}
+
 void add_common_options(CLI::App& app, CommonOptions& options) {
   options.data = default_data_directory();
-  app.add_option("--data", options.data, "Data directory (default $WEIR_DATA, else ./weir-data)")
-      ->type_name("DIR")
-      ->check(CLI::Validator(
-          [](const std::string& folder) {
-            return folder.empty() ? "the path is empty; specify a directory" : std::string();
-          },
-          ""));
+  add_location_options(app, options, "--", " to use");
+  app.get_option("--data")->description("Data directory (default $WEIR_DATA, else ./weir-data)");
+  app.add_option("--state-dir", options.state_dir,
+                 "Local application state (default: DATA/state, or ./weir-state/CLUSTER_ID)")
+      ->type_name("DIR")->check(not_empty("the path is empty; specify a directory"));
   app.add_option("-o,--output-format", options.format,
                  "Output format; json prints one object per line")
       ->type_name("text|json")
@@ -61,11 +77,11 @@ std::string unknown_command_message(CLI::App& app, int argc, char** argv) {
   CLI::App* at = &app;
   for (int i = 1; i < argc; ++i) {
     const std::string_view argument = argv[i];
-    if (argument == "--data" || argument == "-o" || argument == "--output-format") {
-      ++i;  // and its value
-      continue;
-    }
     if (argument.starts_with('-')) {
+      const CLI::Option* option = app.get_option_no_throw(argv[i]);
+      if (option != nullptr && option->get_items_expected_min() > 0) {
+        ++i;  // skip its value
+      }
       continue;
     }
     const std::vector<CLI::App*> commands = subcommands_of(*at);

@@ -14,9 +14,20 @@ class App;
 
 namespace weir::cli {
 
+// Selects a log: a Kafka cluster if bootstrap_server is set, otherwise a data directory.
+struct LogLocation {
+  std::string data;
+  std::string bootstrap_server = {};
+  std::string command_config = {};  // file of Kafka client properties
+  std::string state_dir = {};       // empty: the log's default
+
+  bool is_cluster() const { return !bootstrap_server.empty(); }
+  // Empty if no log is selected.
+  const std::string& name() const { return is_cluster() ? bootstrap_server : data; }
+};
+
 // What every program and command takes, anywhere on the line.
-struct CommonOptions {
-  std::string data;  // --data, else $WEIR_DATA, else ./weir-data
+struct CommonOptions : LogLocation {
   Format format = Format::kText;
   bool verbose = false;
   bool quiet = false;
@@ -24,7 +35,9 @@ struct CommonOptions {
 
 // $WEIR_DATA, else ./weir-data.
 std::string default_data_directory();
-// Adds --data, -o, -v and -q.
+// Adds `prefix`data, `prefix`bootstrap-server and `prefix`command-config. `role` ends their help.
+void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix, const std::string& role);
+// Adds --data, --bootstrap-server, --command-config, --state-dir, -o, -v and -q.
 void add_common_options(CLI::App& app, CommonOptions& options);
 // Parses; true to go on, else *exit_code is what the program returns (help 0, mistakes 2).
 bool parse(CLI::App& app, int argc, char** argv, CommonOptions& options, int* exit_code);

@@ -20,10 +20,10 @@ bool writes(const ApplicationPlan& plan, const std::string& topic) {
   });
 }
 
-// Whether the application reads this very topic. One that was read from a folder (--from-dir) has
+// Whether the application reads exactly these topics. One that was read from a folder (--from-dir) has
 // the same name in the plan, but its offsets are committed for another.
-Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::string& topic) {
-  if (plan.input_topics != std::vector<std::string>{topic}) {
+Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::vector<std::string>& topics) {
+  if (!std::ranges::is_permutation(plan.input_topics, topics)) {
     return false;
   }
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> committed,
@@ -31,7 +31,7 @@ Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::st
   const std::vector<std::string> internal = plan.internal_topics();
   bool reads_others = false;
   for (const auto& [partition, offset] : committed) {
-    if (partition.topic == topic) {
+    if (contains(topics, partition.topic)) {
       return true;
     }
     reads_others = reads_others || !contains(internal, partition.topic);
@@ -41,9 +41,9 @@ Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::st
 
 }  // namespace
 
-Status check_output(Admin& admin, const ApplicationFolder& application, const std::string& input,
+Status check_output(Admin& admin, const ApplicationFolder& application, const std::vector<std::string>& inputs,
                     const std::string& output) {
-  if (input == output) {
+  if (contains(inputs, output)) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} is the input and cannot also receive the results; choose "
                              "another --output",
@@ -60,13 +60,13 @@ Status check_output(Admin& admin, const ApplicationFolder& application, const st
     if (!plan.ok() || !writes(*plan, output)) {
       continue;  // a damaged plan is for its own application, and `weir app list`, to tell
     }
-    WEIR_TRY_ASSIGN(const bool is_same, reads_only(admin, *plan, input));
+    WEIR_TRY_ASSIGN(const bool is_same, reads_only(admin, *plan, inputs));
     if (!is_same) {
       return Error(Errc::kInvalidArgument,
                    fmt::format("topic {} holds the results of application {} over another input "
                                "({}), which would be mixed with those of {}; choose another "
                                "--output",
-                               output, id, fmt::join(plan->input_topics, ", "), input));
+                               output, id, fmt::join(plan->input_topics, ", "), fmt::join(inputs, ", ")));
     }
   }
   return {};

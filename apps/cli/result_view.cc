@@ -1,11 +1,21 @@
 #include "apps/cli/result_view.h"
 
+#include "apps/cli/window_text.h"
+
 namespace weir::cli {
 
 Status ResultView::load() {
   table_.clear();
   WEIR_TRY_ASSIGN(const auto reader, StoreReader::open(log_, posix_file_system(), store_));
   Status loaded;
+  if (reader->schema().is_timed()) {
+    WEIR_TRY(reader->scan_timed({}, [&](const StoreReader::TimedRow& row) {
+      loaded =
+          table_.load(window_key(row.key, row.start, row.end.value_or(kNoTimestamp)), row.value);
+      return loaded.ok();
+    }));
+    return loaded;
+  }
   WEIR_TRY(reader->scan({}, std::nullopt, [&](const StoreReader::Row& row) {
     loaded = table_.load(row.key, row.value);
     return loaded.ok();

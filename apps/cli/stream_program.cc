@@ -1,8 +1,10 @@
 #include "apps/cli/stream_program.h"
 
-#include "apps/cli/data_directory.h"
+#include "apps/cli/bell.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/history_config.h"
+#include "apps/cli/log_handle.h"
 #include "apps/cli/output.h"
 #include "apps/cli/output_topic.h"
 #include "apps/cli/progress.h"
@@ -11,7 +13,6 @@
 #include "apps/cli/stored_report.h"
 #include "apps/cli/terminal.h"
 
-#include <weir/log/embedded_log.h>
 #include <weir/operators/app.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_settings.h>
@@ -35,28 +36,6 @@ constexpr auto kRedrawInterval = std::chrono::milliseconds(250);
 constexpr auto kDrainTime = std::chrono::seconds(60);
 constexpr std::size_t kRowsOnTerminal = 20;
 
-// Wakes the main loop for a signal, the end of the input or an error.
-class Bell {
- public:
-  void ring() {
-    const MutexLock lock(mutex_);
-    rung_ = true;
-    changed_.notify_all();
-  }
-  void wait(Duration timeout) {
-    const MutexLock lock(mutex_);
-    if (!rung_) {
-      changed_.wait_for(mutex_, timeout);
-    }
-    rung_ = false;
-  }
-
- private:
-  Mutex mutex_;
-  CondVar changed_;
-  bool rung_ WEIR_GUARDED_BY(mutex_) = false;
-};
-
 // A value that a source cannot deserialize stops the application.
 Error with_next_step(const Error& error) {
   std::string message = escaped(error.message());
@@ -70,18 +49,23 @@ Error with_next_step(const Error& error) {
 class Run {
  public:
   Run(StreamProgram program, const StreamOptions& options)
-      : program_(std::move(program)), options_(options) {}
+      : program_(std::move(program)), options_(options), inputs_(options.other_inputs) {
+    inputs_.insert(inputs_.begin(), options.input);
+  }
 
   Status execute() {
     // From here to the end: whenever the signal comes, the directory is closed.
     const StopSignal signal([this] {
       stop_ = true;
+      if (has_feeder_) {
+        feeder_->stop();
+      }
       bell_.ring();
     });
     if (!options_.from_dir.empty()) {
       WEIR_TRY(open_stored());
     }
-    WEIR_TRY_ASSIGN(log_, open_for_writing(options_.common.data));
+    WEIR_TRY_ASSIGN(log_, LogHandle::open(options_.common, Access::kCreate));
     Status done = execute_on_log();
     Status closed = log_->close();
     return done.ok() ? closed : done;
@@ -93,11 +77,12 @@ class Run {
  private:
   Status open_stored() {
     WEIR_TRY_ASSIGN(stored_, log::StoredLog::open(options_.from_dir));
-    WEIR_TRY_ASSIGN(const TopicDescription input, stored_->admin().describe_topic(options_.input));
     std::vector<TopicPartition> partitions;
-    partitions.reserve(static_cast<std::size_t>(input.partitions));
-    for (std::int32_t i = 0; i < input.partitions; ++i) {
-      partitions.push_back({options_.input, PartitionId(i)});
+    for (const std::string& input : inputs_) {
+      WEIR_TRY_ASSIGN(const TopicDescription topic, stored_->admin().describe_topic(input));
+      for (std::int32_t i = 0; i < topic.partitions; ++i) {
+        partitions.push_back({input, PartitionId(i)});
+      }
     }
     WEIR_TRY_ASSIGN(
         losses_, report_stored(program_.name.c_str(), *stored_, partitions, options_.common.quiet));
@@ -106,22 +91,25 @@ class Run {
 
   Result<std::unique_ptr<Backend>> make_overlay() {
     return stored_ == nullptr ? Result<std::unique_ptr<Backend>>(nullptr)
-                              : log::read_topics_from(*stored_, {options_.input}, *log_);
+                              : log::read_topics_from(*stored_, inputs_, log_->backend());
   }
 
   Status execute_on_log() {
     WEIR_TRY_ASSIGN(AppOptions app_options, read_app_options());
     WEIR_TRY_ASSIGN(const std::unique_ptr<Backend> overlay, make_overlay());
-    Backend& backend = overlay != nullptr ? *overlay : *log_;
+    Backend& backend = overlay != nullptr ? *overlay : log_->backend();
     const ApplicationFolder application{.state_dir = app_options.state_dir,
                                         .application_id = options_.application_id};
-    WEIR_TRY(check_output(backend.admin(), application, options_.input, options_.output));
-    WEIR_TRY(check_input(backend.admin(), application));
+    WEIR_TRY(check_output(backend.admin(), application, inputs_, options_.output));
+    for (const std::string& input : inputs_) {
+      WEIR_TRY(check_input(backend.admin(), application, input));
+    }
     WEIR_TRY(open_feeder());
     // Keeps the last value of each key, however old it is.
     WEIR_TRY(make_topic(options_.output, {{"cleanup.policy", "compact"}}));
     view_.emplace(
-        *log_, StoreReader::Options{app_options.state_dir, options_.application_id, program_.store},
+        log_->backend(),
+        StoreReader::Options{app_options.state_dir, options_.application_id, program_.store},
         *program_.table);
     if (stdout_is_terminal() && options_.common.format == Format::kText) {
       WEIR_TRY(view_->follow(options_.output));
@@ -157,18 +145,18 @@ class Run {
 
   // An input that was read before may be gone for now. One that never was is a mistake, which to
   // wait for has no end.
-  Status check_input(Admin& admin, const ApplicationFolder& application) {
+  Status check_input(Admin& admin, const ApplicationFolder& application, const std::string& input) {
     const std::vector<std::string> known = known_inputs(application);
-    if (std::ranges::find(known, options_.input) != known.end()) {
+    if (std::ranges::find(known, input) != known.end()) {
       return {};
     }
     if (!program_.open_feeder && options_.until_end) {
-      WEIR_TRY(admin.describe_topic(options_.input).status());
+      WEIR_TRY(admin.describe_topic(input).status());
     }
     if (!known.empty() && !options_.common.quiet) {
       say("{}: application {} previously read {}, and records from {} are added to those results; "
           "for separate results, choose another --application-id and --output\n",
-          program_.name, options_.application_id, fmt::join(known, ", "), options_.input);
+          program_.name, options_.application_id, fmt::join(known, ", "), input);
     }
     return {};
   }
@@ -176,10 +164,13 @@ class Run {
   // Says so when it is there with another number of partitions than was asked for.
   Status make_topic(const std::string& name, const TopicConfig& config) {
     Admin& admin = log_->admin();
-    const Result<TopicDescription> made =
-        admin.create_topic({name, options_.partitions.value_or(1), config});
-    if (made.ok() || made.error().code() != Errc::kTopicExists) {
-      return made.status();
+    // An existing topic must not require the permission to create one.
+    if (!admin.describe_topic(name).ok()) {
+      const Result<TopicDescription> made =
+          admin.create_topic({name, options_.partitions.value_or(1), config});
+      if (made.ok() || made.error().code() != Errc::kTopicExists) {
+        return made.status();
+      }
     }
     WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(name));
     if (!options_.common.quiet &&
@@ -195,12 +186,15 @@ class Run {
     if (!program_.open_feeder) {
       return {};
     }
-    WEIR_TRY_ASSIGN(feeder_, program_.open_feeder(*log_));
-    WEIR_TRY(make_topic(options_.input, history_config()));
+    WEIR_TRY_ASSIGN(feeder_, program_.open_feeder(log_->backend()));
+    for (const std::string& input : inputs_) {
+      WEIR_TRY(make_topic(input, history_config()));
+    }
     log::ProducerOptions options;
     options.batch_size = 64 << 10;
-    WEIR_TRY_ASSIGN(producer_, log::Producer::open(*log_, options));
-    return {};
+    WEIR_TRY_ASSIGN(producer_, log::Producer::open(log_->backend(), options));
+    has_feeder_ = true;
+    return stop_ ? Status() : feeder_->preload(*producer_);
   }
 
   Result<AppOptions> read_app_options() {
@@ -214,6 +208,9 @@ class Run {
     }
     settings["application.id"] = options_.application_id;
     settings["num.stream.threads"] = std::to_string(options_.threads);
+    if (!options_.common.state_dir.empty()) {
+      settings.erase("state.dir");
+    }
     settings.try_emplace("state.dir", log_->state_directory());
     return AppOptions::parse(settings);
   }
@@ -229,7 +226,7 @@ class Run {
     return counted("records processed", [this, &app, &admin, begins]() mutable {
       std::int64_t count = 0;
       for (const auto& [partition, offset] : app.committed_offsets()) {
-        if (partition.topic != options_.input) {
+        if (std::ranges::count(inputs_, partition.topic) == 0) {
           continue;
         }
         if (!begins.contains(partition)) {
@@ -315,14 +312,16 @@ class Run {
 
   StreamProgram program_;
   const StreamOptions& options_;
+  std::vector<std::string> inputs_;
   std::unique_ptr<log::StoredLog> stored_;
   StoredLosses losses_;
-  std::unique_ptr<log::EmbeddedLog> log_;
+  std::unique_ptr<LogHandle> log_;
   std::unique_ptr<Feeder> feeder_;
   std::unique_ptr<log::Producer> producer_;
   std::optional<ResultView> view_;
   std::map<std::string, std::string> http_settings_;
   Bell bell_;
+  std::atomic<bool> has_feeder_{false};  // the signal thread may use feeder_
   std::atomic<bool> stop_{false};
   Mutex mutex_;
   bool feeding_ WEIR_GUARDED_BY(mutex_) = true;

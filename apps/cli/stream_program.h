@@ -31,6 +31,7 @@ struct StreamOptions {
   std::optional<std::size_t> top;
   std::string http;                 // [HOST:]PORT; empty: none
   std::vector<std::string> config;  // of the application, "k=v"
+  std::vector<std::string> other_inputs;  // further input topics
 };
 
 // Adds the options above, whose present values are the defaults. `rows`: what --top counts.
@@ -40,6 +41,8 @@ void add_stream_options(CLI::App& app, StreamOptions& options, const std::string
 class Feeder {
  public:
   virtual ~Feeder() = default;
+  // Runs before the application starts, until it is done or stop() is called.
+  virtual Status preload(log::Producer& /*producer*/) { return {}; }
   // Until the end of the input or stop(); returns when all of it is acknowledged.
   virtual Status run(log::Producer& producer, const std::string& topic) = 0;
   virtual void stop() = 0;
@@ -52,7 +55,7 @@ struct StreamProgram {
   // Called after the input topic has been created.
   std::function<Result<Topology>(Admin&, const ApplicationFolder&)> topology;
   // Null: nothing is fed.
-  std::function<Result<std::unique_ptr<Feeder>>(log::EmbeddedLog&)> open_feeder;
+  std::function<Result<std::unique_ptr<Feeder>>(Backend&)> open_feeder;
   std::string store;  // the store that the table shows
   std::unique_ptr<ResultTable> table;
 };

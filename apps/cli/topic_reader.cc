@@ -4,6 +4,20 @@
 
 namespace weir::cli {
 
+Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment, Offset end) {
+  constexpr auto kWaitMax = std::chrono::seconds(90);
+  const MonotonicTime deadline = system_clock().monotonic() + kWaitMax;
+  while (system_clock().monotonic() < deadline) {
+    WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source.poll(std::chrono::milliseconds(100)));
+    if (!blocks.empty() || source.position(assignment) >= end) {
+      return blocks;
+    }
+  }
+  return Error(Errc::kTimedOut,
+               fmt::format("no records arrived for {} seconds at offset {} of {}; check that the log is available and that no transaction is left open",
+                           kWaitMax.count(), source.position(assignment).value(), end.value()));
+}
+
 Result<std::unique_ptr<TopicReader>> TopicReader::open(Backend& log, const std::string& topic) {
   std::unique_ptr<TopicReader> reader(new TopicReader(log));
   WEIR_TRY_ASSIGN(const TopicDescription description, log.admin().describe_topic(topic));
@@ -21,6 +35,11 @@ Result<std::unique_ptr<TopicReader>> TopicReader::open(Backend& log, const std::
 
 Result<bool> TopicReader::update(const Take& take) {
   WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(Duration::zero()));
+  WEIR_TRY(deliver(blocks, take));
+  return !blocks.empty();
+}
+
+Status TopicReader::deliver(const std::vector<RecordBlock>& blocks, const Take& take) const {
   for (const RecordBlock& block : blocks) {
     WEIR_TRY(block.status);
     for (const RecordView& record : block.records) {
@@ -31,20 +50,24 @@ Result<bool> TopicReader::update(const Take& take) {
       }
     }
   }
-  return !blocks.empty();
+  return {};
 }
 
-Status TopicReader::update_to_end(const Take& take) {
+Status TopicReader::update_to_end(const Take& take, Offset PartitionOffsets::*end) {
   std::vector<Offset> ends;
   for (const TopicPartition& partition : partitions_) {
     WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));
-    ends.push_back(at.last_stable);
+    ends.push_back(at.*end);
   }
   for (std::uint32_t i = 0; i < ends.size();) {
     if (source_->position(i) >= ends[i]) {
       ++i;
     } else {
-      WEIR_TRY(update(take).status());
+      Result<std::vector<RecordBlock>> blocks = poll_before(*source_, i, ends[i]);
+      if (!blocks.ok()) {
+        return std::move(blocks).error().with_context(partitions_[i].to_string());
+      }
+      WEIR_TRY(deliver(*blocks, take));
     }
   }
   return {};

@@ -7,9 +7,11 @@ constexpr weir::Topic<std::string, std::string> kReplies{"replies"};
 constexpr weir::Lanes<std::string, std::string, std::int64_t> kBot{"bot"};
 
 weir::Status answer_chats() {
+  weir::SessionProcessorOptions pool;
+  pool.lanes.workers_max = 64;  // threads are added while handlers block
   weir::StreamBuilder builder;
   builder.from(kChat)
-      .in_lanes(kBot,
+      .in_lanes(kBot, pool,
                 [](const weir::Record<std::string, std::string>& message, auto& lane) {
                   if (message.value.empty()) {
                     return weir::Outcome::dead({weir::Errc::kInvalidRecord, "says nothing"});

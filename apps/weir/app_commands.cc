@@ -1,5 +1,4 @@
 #include "apps/cli/columns.h"
-#include "apps/cli/data_directory.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
@@ -43,11 +42,40 @@ std::int32_t task_count(const ApplicationPlan& plan) {
   return tasks;
 }
 
+// The group of its tasks, then those of its lanes.
+std::vector<std::string> groups_of(const ApplicationPlan& plan) {
+  std::vector<std::string> groups{plan.application_id};
+  for (const ApplicationPlan::Lanes& lanes : plan.lanes) {
+    groups.push_back(lanes.group);
+  }
+  return groups;
+}
+
+Result<std::optional<std::string>> remote_instances(LogHandle& log, const ApplicationPlan& plan) {
+  for (const std::string& group : groups_of(plan)) {
+    WEIR_TRY_ASSIGN(auto members, remote_members(log, group));
+    if (members) {
+      return members;
+    }
+  }
+  return std::optional<std::string>();
+}
+
+Result<std::optional<std::string>> find_holder(LogHandle& log, const ApplicationPlan& plan) {
+  WEIR_TRY_ASSIGN(auto local, application_holder(posix_file_system(), {log.state_directory(), plan.application_id}));
+  if (local) {
+    return local;
+  }
+  return remote_instances(log, plan);
+}
+
 // One row of `app list`; a plan that cannot be read is a row too.
-Status list_one(log::EmbeddedLog& log, const CommonOptions& common, const std::string& id,
+Status list_one(LogHandle& log, const CommonOptions& common, const std::string& id,
                 Columns& columns, Output& out) {
   const ApplicationFolder folder{log.state_directory(), id};
-  const Result<ApplicationPlan> plan = read_application_plan(posix_file_system(), folder);
+  const Result<ApplicationPlan> plan =
+      path_exists(posix_file_system(), join_path(folder.state_dir, id)) && log.embedded() != nullptr
+          ? read_application_plan(posix_file_system(), folder) : read_application_plan(log.backend(), posix_file_system(), folder);
   if (!plan.ok()) {
     if (common.format == Format::kJson) {
       out.line(fmt::format(R"({{"application":{},"error":{}}})", json_string(id),
@@ -58,7 +86,7 @@ Status list_one(log::EmbeddedLog& log, const CommonOptions& common, const std::s
     return plan.status();
   }
   WEIR_TRY_ASSIGN(const std::optional<std::string> holder,
-                  application_holder(posix_file_system(), folder));
+                  find_holder(log, *plan));
   std::vector<std::string> stores;
   for (const ApplicationPlan::Store& store : plan->stores) {
     stores.push_back(store.name);
@@ -76,9 +104,9 @@ Status list_one(log::EmbeddedLog& log, const CommonOptions& common, const std::s
   return {};
 }
 
-Status list(log::EmbeddedLog& log, const CommonOptions& common) {
+Status list(LogHandle& log, const CommonOptions& common) {
   WEIR_TRY_ASSIGN(const std::vector<std::string> ids,
-                  list_applications(posix_file_system(), log.state_directory()));
+                  list_applications(log.backend(), posix_file_system(), log.state_directory()));
   Columns columns({"APPLICATION", "STATE", "TASKS", "INPUTS", "STORES"});
   Output out;
   Status first;
@@ -105,15 +133,6 @@ struct Description {
   std::vector<std::pair<std::string, std::vector<GroupLag>>> lags;  // by group
 };
 
-// The group of its tasks, then those of its lanes.
-std::vector<std::string> groups_of(const ApplicationPlan& plan) {
-  std::vector<std::string> groups{plan.application_id};
-  for (const ApplicationPlan::Lanes& lanes : plan.lanes) {
-    groups.push_back(lanes.group);
-  }
-  return groups;
-}
-
 std::map<std::string, std::string> topic_kinds(const ApplicationPlan& plan) {
   std::map<std::string, std::string> kinds;
   for (const ApplicationPlan::SubTopology& sub_topology : plan.sub_topologies) {
@@ -139,13 +158,13 @@ std::map<std::string, std::string> topic_kinds(const ApplicationPlan& plan) {
   return kinds;
 }
 
-Result<Description> read_description(log::EmbeddedLog& log, const std::string& id) {
+Result<Description> read_description(LogHandle& log, const std::string& id) {
   const ApplicationFolder folder{log.state_directory(), id};
   Description all;
-  WEIR_TRY_ASSIGN(all.plan, read_application_plan(log, posix_file_system(), folder));
-  WEIR_TRY_ASSIGN(all.holder, application_holder(posix_file_system(), folder));
+  WEIR_TRY_ASSIGN(all.plan, read_application_plan(log.backend(), posix_file_system(), folder));
+  WEIR_TRY_ASSIGN(all.holder, find_holder(log, all.plan));
   for (const std::string& group : groups_of(all.plan)) {
-    WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(log, group));
+    WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(log.backend(), group));
     all.lags.emplace_back(group, std::move(lags));
   }
   for (const auto& [name, kind] : topic_kinds(all.plan)) {
@@ -162,7 +181,7 @@ Result<Description> read_description(log::EmbeddedLog& log, const std::string& i
 }
 
 // Partitions with records but no committed offset, which the table of offsets omits.
-Status print_unstarted(Output& out, log::EmbeddedLog& log, const Description& all) {
+Status print_unstarted(Output& out, LogHandle& log, const Description& all) {
   std::set<TopicPartition> started;
   for (const auto& [group, lags] : all.lags) {
     for (const GroupLag& lag : lags) {
@@ -178,7 +197,7 @@ Status print_unstarted(Output& out, log::EmbeddedLog& log, const Description& al
       }
       WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
       WEIR_TRY_ASSIGN(const std::int64_t lag,
-                      log::lag_between(log, partition, at.log_start, at.high_watermark));
+                      log::lag_between(log.backend(), partition, at.log_start, at.high_watermark));
       if (lag > 0) {
         out.line(fmt::format("No committed offset: {}\tLag: {}", partition.to_string(), lag));
       }
@@ -267,7 +286,7 @@ void print_json(Output& out, const Description& all) {
       sub_topologies, stores, lanes, topics, committed_offsets_json(all)));
 }
 
-Status describe(log::EmbeddedLog& log, const CommonOptions& common, const std::string& id) {
+Status describe(LogHandle& log, const CommonOptions& common, const std::string& id) {
   WEIR_TRY_ASSIGN(const Description all, read_description(log, id));
   Output out;
   if (common.format == Format::kJson) {
@@ -315,7 +334,7 @@ Result<Reset::Offsets> plan_group_reset(Admin& admin, const std::string& group,
   return reset;
 }
 
-Result<Reset> plan_reset(log::EmbeddedLog& log, const ApplicationPlan& plan,
+Result<Reset> plan_reset(LogHandle& log, const ApplicationPlan& plan,
                          const OffsetTarget& target) {
   Reset reset;
   Admin& admin = log.admin();
@@ -344,18 +363,18 @@ Result<Reset> plan_reset(log::EmbeddedLog& log, const ApplicationPlan& plan,
 }
 
 // Interrupted at any point it can be run again: the plan that it follows goes last.
-Status execute_reset(log::EmbeddedLog& log, const ApplicationFolder& folder, const Reset& reset) {
+Status execute_reset(LogHandle& log, const ApplicationFolder& folder, const Reset& reset) {
   for (const std::string& topic : reset.topics) {
     WEIR_TRY(log.admin().delete_topic(topic));
   }
   for (const Reset::Offsets& offsets : reset.groups) {
     if (!offsets.moves.empty()) {
-      WEIR_TRY(commit_offset_moves(log, offsets.group, offsets.moves));
+      WEIR_TRY(commit_offset_moves(log.backend(), offsets.group, offsets.moves));
     }
     WEIR_TRY(log.admin().delete_group_offsets(offsets.group, offsets.forgotten));
   }
   FileSystem& files = posix_file_system();
-  WEIR_TRY(forget_application_plan(log, files, folder));
+  WEIR_TRY(forget_application_plan(log.backend(), files, folder));
   const bool has_folder = path_exists(files, join_path(folder.state_dir, folder.application_id));
   return has_folder ? remove_application_state(files, folder) : Status();
 }
@@ -398,16 +417,20 @@ void print_reset(const CommonOptions& common, const AppResetOptions& options,
        fmt::format("remove state {}", folder));
 }
 
-Status reset_application(log::EmbeddedLog& log, const CommonOptions& common,
+Status reset_application(LogHandle& log, const CommonOptions& common,
                          const AppResetOptions& options) {
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   const ApplicationFolder folder{log.state_directory(), options.application};
   FileSystem& files = posix_file_system();
-  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log, files, folder));
+  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log.backend(), files, folder));
   const Result<std::unique_ptr<FileLock>> lock =
       lock_application(files, folder, fmt::format("weir app reset in process {}", ::getpid()));
   if (!lock.ok() && lock.error().code() != Errc::kNotFound) {  // kNotFound: state was deleted
     return lock.status();
+  }
+  WEIR_TRY_ASSIGN(const auto instances, remote_instances(log, plan));
+  if (instances) {
+    return Error(Errc::kLocked, fmt::format("application {} is running ({}); stop every instance first. A killed instance counts until its session times out", options.application, *instances));
   }
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
   if (options.execute) {
@@ -422,21 +445,24 @@ Status reset_application(log::EmbeddedLog& log, const CommonOptions& common,
   if (!options.execute && !common.quiet) {
     say("{}: nothing was changed; add --execute to do this\n", kProgram);
   }
+  if (options.execute && common.is_cluster() && !common.quiet) {
+    say("{}: before restarting, also delete {} from the state directory of every other instance\n", kProgram, options.application);
+  }
   return {};
 }
 
 }  // namespace
 
 int app_list(const CommonOptions& common) {
-  return with_log(common, Access::kRead, [&](log::EmbeddedLog& log) { return list(log, common); });
+  return with_log(common, Access::kRead, [&](LogHandle& log) { return list(log, common); });
 }
 int app_describe(const CommonOptions& common, const std::string& application) {
   return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return describe(log, common, application); });
+                  [&](LogHandle& log) { return describe(log, common, application); });
 }
 int app_reset(const CommonOptions& common, const AppResetOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](log::EmbeddedLog& log) { return reset_application(log, common, options); });
+                  [&](LogHandle& log) { return reset_application(log, common, options); });
 }
 
 }  // namespace weir::cli

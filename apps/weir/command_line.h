@@ -51,7 +51,7 @@ class CommandLine {
 };
 
 void define_topic_commands(CommandLine& line);
-void define_record_commands(CommandLine& line);       // produce, consume, replay
+void define_record_commands(CommandLine& line);       // produce, consume, replay, mirror
 void define_application_commands(CommandLine& line);  // group, app, dlq, session, state
 void define_log_commands(CommandLine& line);
 void define_reference_commands(CommandLine& line);  // config, version, help, completion

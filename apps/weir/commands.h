@@ -1,10 +1,9 @@
 #pragma once
 
+#include "apps/cli/log_handle.h"
 #include "apps/cli/options.h"
 #include "apps/weir/offset_moves.h"
 #include "apps/weir/record_text.h"
-
-#include <weir/log/embedded_log.h>
 
 #include <cstdint>
 #include <functional>
@@ -21,6 +20,7 @@ struct TopicCreateOptions {
   std::int32_t partitions = 1;
   std::vector<std::string> config;  // "k=v"
   bool if_not_exists = false;
+  std::int32_t replication_factor = -1;
 };
 int topic_create(const CommonOptions& common, const TopicCreateOptions& options);
 int topic_list(const CommonOptions& common);
@@ -96,6 +96,22 @@ struct ReplayOptions {
 };
 int replay(const CommonOptions& common, const ReplayOptions& options);
 
+struct MirrorOptions {
+  std::vector<std::string> topics;  // names or shell patterns
+  LogLocation from;                 // a side that is not set uses the common options
+  LogLocation to;
+  std::string to_topic;  // empty: the source's name
+  std::string id = "default";
+  std::optional<std::int32_t> partitions;
+  std::vector<std::string> config;  // of new topics, "k=v"
+  std::string compression = "none";
+  std::optional<std::string> from_time;
+  bool follow = false;
+  bool append = false;
+  bool accept_loss = false;
+};
+int mirror(const CommonOptions& common, const MirrorOptions& options);
+
 int group_list(const CommonOptions& common);
 struct GroupDescribeOptions {
   std::string group;
@@ -150,6 +166,8 @@ struct StateOptions {
   std::optional<std::string> key;   // get
   std::optional<std::string> from;  // scan
   std::optional<std::string> to;
+  std::optional<std::string> from_time;
+  std::optional<std::string> to_time;
 };
 int state_get(const CommonOptions& common, const StateOptions& options);
 int state_scan(const CommonOptions& common, const StateOptions& options);
@@ -170,15 +188,9 @@ int log_seal(const CommonOptions& common, const std::string& directory);
 int log_recover(const CommonOptions& common, const std::string& directory);
 int version(const CommonOptions& common);
 
-enum class Access {
-  kRead,    // beside a holder too
-  kWrite,   // of a directory that exists
-  kCreate,  // which is made if needed
-};
-// Opens the data directory, runs `command`, closes; reports what went wrong and returns the exit
-// code.
+// Opens the log, runs `command` and closes the log. Reports any error and returns the exit code.
 int with_log(const CommonOptions& common, Access access,
-             const std::function<Status(log::EmbeddedLog&)>& command);
+             const std::function<Status(LogHandle&)>& command);
 
 inline constexpr const char* kProgram = "weir";
 

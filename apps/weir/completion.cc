@@ -1,6 +1,5 @@
 #include "apps/weir/completion.h"
 
-#include "apps/cli/data_directory.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/weir/command_line.h"
@@ -36,7 +35,7 @@ if [[ $funcstack[1] == _weir ]]; then _weir "$@"; else compdef _weir weir; fi
 )sh";
 
 Result<std::vector<std::string>> stored_names(const std::string& data, const std::string& kind) {
-  WEIR_TRY_ASSIGN(const auto opened, open_for_reading(data));
+  WEIR_TRY_ASSIGN(const auto opened, LogHandle::open({data}, Access::kRead));
   if (kind == "GROUP") {
     return opened->admin().list_groups();
   }
@@ -108,6 +107,7 @@ class CompletionCursor {
     if (option_->check_lname("data")) {
       data_ = value;
     }
+    is_remote_ = is_remote_ || option_->check_lname("bootstrap-server");
   }
 
   std::vector<std::string> option_names() const {
@@ -124,7 +124,7 @@ class CompletionCursor {
 
   std::vector<std::string> values_of(const CLI::Option& option) const {
     const std::string type = option.get_type_name();
-    if (type == "TOPIC" || type == "GROUP" || type == "APP") {
+    if (!is_remote_ && (type == "TOPIC" || type == "GROUP" || type == "APP")) {
       const Result<std::vector<std::string>> names = stored_names(data_, type);
       return names.ok() ? *names : std::vector<std::string>();
     }
@@ -140,6 +140,7 @@ class CompletionCursor {
   const CLI::App* command_;
   const CLI::Option* option_ = nullptr;  // the most recent one
   bool expects_value_ = false;
+  bool is_remote_ = false;  // the shell must not wait for a cluster
   std::size_t positionals_ = 0;
   std::string data_ = default_data_directory();
 };

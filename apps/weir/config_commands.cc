@@ -6,6 +6,7 @@
 #include <weir/log/settings.h>
 #include <weir/operators/app.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/session_settings.h>
 
 #include <fmt/core.h>
 
@@ -20,6 +21,7 @@ int config_list(const CommonOptions& common, const std::string& kind) {
       {"producer", log::producer_settings()},
       {"consumer", log::consumer_settings()},
       {"app", describe_settings<AppOptions>(app_properties())},
+      {"session", describe_session_options()},
       {"http", describe_http_settings()}};
   Columns columns({"KIND", "NAME", "DEFAULT", "RANGE", "MEANING"});
   Output out;

@@ -18,13 +18,16 @@ namespace {
 
 // How often an idle follower checks its topic and its output.
 constexpr Duration kFollowInterval = std::chrono::milliseconds(200);
+constexpr Duration kFetchWait = std::chrono::milliseconds(10);
+// How often a follower, or a reader that receives nothing, asks a cluster about the topic.
+constexpr Duration kClusterCheckInterval = std::chrono::seconds(2);
 
 // Prints the records of a plan and commits what reached stdout.
 // Threading: confined to its owner; the signal thread only sets stop_.
 class ConsumeRun final : private GroupListener {
  public:
   ConsumeRun(const CommonOptions& common, const ConsumeOptions& options,
-             const log::ConsumerOptions& settings, log::EmbeddedLog& log)
+             const log::ConsumerOptions& settings, LogHandle& log)
       : common_(common),
         options_(options),
         settings_(settings),
@@ -32,14 +35,14 @@ class ConsumeRun final : private GroupListener {
         may_hint_(common.format == Format::kText && !common.quiet) {}
 
   Status execute() {
-    WEIR_TRY_ASSIGN(plan_, plan_consume(log_, options_, settings_));
+    WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     note_failure(plan_.failure);
     if (!settings_.group_id.empty()) {
       WEIR_TRY(check_group_may_move(log_, settings_.group_id));
     }
     log::ConsumerOptions manual = settings_;
     manual.auto_commit = false;
-    WEIR_TRY_ASSIGN(consumer_, log::Consumer::open(log_, manual));
+    WEIR_TRY_ASSIGN(consumer_, log::Consumer::open(log_.backend(), manual));
     const StopSignal signal([this] {
       stop_ = true;
       consumer_->wakeup();
@@ -64,7 +67,8 @@ class ConsumeRun final : private GroupListener {
     if (commits() && !plan_.initial_commit.empty()) {
       WEIR_TRY(consumer_->commit(plan_.initial_commit));
     }
-    if (options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok()) {
+    is_member_ = options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
+    if (is_member_) {
       return consumer_->subscribe({options_.topic}, this);
     }
     return assign_planned();
@@ -92,7 +96,9 @@ class ConsumeRun final : private GroupListener {
       }
     }
   }
-  void on_revoked(std::span<const TopicPartition> /*partitions*/) override {}
+  void on_revoked(std::span<const TopicPartition> /*partitions*/) override {
+    commit().ignore("the next owner repeats what was not committed");
+  }
   void on_lost(std::span<const TopicPartition> /*partitions*/) override {}
 
   // Damage in one partition does not stop the others: reading ends when polls only fail.
@@ -103,16 +109,14 @@ class ConsumeRun final : private GroupListener {
       if (done) {
         break;
       }
-      const auto records = consumer_->poll(options_.follow ? kFollowInterval : Duration::zero());
+      const auto records = consumer_->poll(options_.follow ? kFollowInterval : kFetchWait);
       if (records.ok()) {
         failed_polls = 0;
         WEIR_TRY(print(*records));
       } else {
         ++failed_polls;
       }
-      if (options_.follow) {
-        WEIR_TRY(follow_topic());
-      }
+      WEIR_TRY(check_topic());
       note_failure(records.status());
     }
     return {};
@@ -129,6 +133,28 @@ class ConsumeRun final : private GroupListener {
       }
     }
     return true;
+  }
+
+  // A follower waits for an unavailable cluster; any other reader fails.
+  Status check_topic() {
+    if (log_.embedded() != nullptr) {
+      return options_.follow ? follow_topic() : Status();
+    }
+    if (system_clock().monotonic() < next_check_) {
+      return {};
+    }
+    const Status checked = options_.follow ? follow_topic() : check_partitions();
+    next_check_ = system_clock().monotonic() + kClusterCheckInterval;
+    return options_.follow && !checked.ok() && is_retriable(checked.error().code()) ? Status() : checked;
+  }
+
+  Status check_partitions() {
+    if (std::exchange(printed_at_check_, printed_) == printed_) {
+      for (const auto& [partition, range] : plan_.ranges) {
+        WEIR_TRY(log_.admin().offsets(partition).status());
+      }
+    }
+    return {};
   }
 
   // Fails if the topic is gone, and starts reading partitions that were added.
@@ -155,7 +181,7 @@ class ConsumeRun final : private GroupListener {
       say("{}: topic {} now has {} partitions; reading all of them\n", kProgram, options_.topic,
           now->partitions);
     }
-    return assign_planned();
+    return is_member_ ? Status() : assign_planned();
   }
 
   Status print(const log::ConsumerRecords& records) {
@@ -166,7 +192,11 @@ class ConsumeRun final : private GroupListener {
     if (options_.follow && records.empty()) {
       out_.check_reader();
     }
-    return system_clock().monotonic() >= next_commit_ ? commit() : Status();
+    Status committed = system_clock().monotonic() >= next_commit_ ? commit() : Status();
+    if (is_member_ && !committed.ok() && (committed.error().code() == Errc::kTimedOut || committed.error().code() == Errc::kFenced)) {
+      return {};  // a rebalance or an outage; the next commit includes these records
+    }
+    return committed;
   }
 
   void print_batch(const log::ConsumerBatch& batch) {
@@ -213,8 +243,9 @@ class ConsumeRun final : private GroupListener {
   const CommonOptions& common_;
   const ConsumeOptions& options_;
   const log::ConsumerOptions& settings_;
-  log::EmbeddedLog& log_;
+  LogHandle& log_;
   bool may_hint_;
+  bool is_member_ = false;
   ConsumePlan plan_;
   Status failure_;  // the first one
   std::unique_ptr<log::Consumer> consumer_;
@@ -223,6 +254,8 @@ class ConsumeRun final : private GroupListener {
   log::ConsumerOffsets unprinted_;            // the first record that was polled but not printed
   std::map<TopicPartition, Offset> settled_;  // the start position, then the last commit
   MonotonicTime next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
+  MonotonicTime next_check_ = system_clock().monotonic() + kClusterCheckInterval;
+  std::uint64_t printed_at_check_ = 0;
   std::atomic<bool> stop_{false};
 };
 
@@ -235,7 +268,7 @@ int consume(const CommonOptions& common, const ConsumeOptions& options) {
   }
   return with_log(
       common, settings->group_id.empty() ? Access::kRead : Access::kWrite,
-      [&](log::EmbeddedLog& log) { return ConsumeRun(common, options, *settings, log).execute(); });
+      [&](LogHandle& log) { return ConsumeRun(common, options, *settings, log).execute(); });
 }
 
 }  // namespace weir::cli

@@ -1,6 +1,7 @@
 #include "apps/weir/consume_plan.h"
 
 #include "apps/cli/iso_time.h"
+#include "apps/cli/topic_reader.h"
 
 #include <fmt/core.h>
 
@@ -15,10 +16,7 @@ Result<std::vector<Offset>> record_offsets(RecordSource& source, Offset from, Of
   WEIR_TRY(source.seek(0, from));
   std::vector<Offset> offsets;
   while (source.position(0) < to) {
-    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source.poll(Duration::zero()));
-    if (blocks.empty()) {
-      break;
-    }
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, poll_before(source, 0, to));
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(block.status);
       for (const RecordView& record : block.records) {

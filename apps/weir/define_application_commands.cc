@@ -167,6 +167,10 @@ void define_session(CommandLine& line) {
 void add_store_name(CLI::App& command, StateOptions& options) {
   add_application_id(command, options.application);
   command.add_option("store", options.store, "Store name")->required();
+  as_time(command.add_option("--from-time", options.from_time,
+                             "Earliest window start, session end or version"));
+  as_time(command.add_option("--to-time", options.to_time,
+                             "Latest window start, session end or version"));
 }
 
 void define_state(CommandLine& line) {

@@ -25,6 +25,10 @@ void define_topic_create(CommandLine& line, CLI::App& topic) {
       ->check(CLI::Range(1, kPartitionsMax))
       ->capture_default_str();
   repeatable(command.add_option("--config", options.config, "Topic setting"), "K=V");
+  command
+      .add_option("--replication-factor", options.replication_factor,
+                  "Replicas on Kafka (default: the broker's)")
+      ->check(CLI::Range(1, INT16_MAX));
   command.add_flag("--if-not-exists", options.if_not_exists,
                    "Succeed without changes if the topic exists");
 }

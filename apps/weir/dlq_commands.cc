@@ -43,10 +43,10 @@ std::string letter_json(const StoredDeadLetter& letter) {
       letter.is_value_omitted, letter.is_redriven);
 }
 
-Status show(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions& options) {
+Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
   bool is_found = false;
   Output out;
-  WEIR_TRY(read_dead_letters(log, options.topic, {}, [&](const StoredDeadLetter& letter) -> Status {
+  WEIR_TRY(read_dead_letters(log.backend(), options.topic, {}, [&](const StoredDeadLetter& letter) -> Status {
     if (letter.partition.partition.value() != options.partition ||
         letter.record.offset.value() != options.offset) {
       return {};
@@ -76,12 +76,12 @@ Status show(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions
   return {};
 }
 
-Status list(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions& options) {
+Status list(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
   Output out;
   Columns columns(
       {"PARTITION", "OFFSET", "SESSION", "REASON", "ATTEMPTS", "SOURCE", "REDRIVEN", "ERROR"});
   WEIR_TRY(read_dead_letters(
-      log, options.topic, filter_of(options), [&](const StoredDeadLetter& letter) -> Status {
+      log.backend(), options.topic, filter_of(options), [&](const StoredDeadLetter& letter) -> Status {
         if (common.format == Format::kJson) {
           out.line(letter_json(letter));
         } else {
@@ -98,7 +98,7 @@ Status list(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions
   return {};
 }
 
-Status redrive(log::EmbeddedLog& log, const CommonOptions& common, const DlqOptions& options) {
+Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
   // Letters that went and are not yet noted as gone would go twice: it comes to its end.
   std::optional<StopSignal> signal;
   if (options.execute) {
@@ -113,7 +113,7 @@ Status redrive(log::EmbeddedLog& log, const CommonOptions& common, const DlqOpti
   WEIR_TRY_ASSIGN(
       const RedriveResult result,
       redrive_dead_letters(
-          log, redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
+          log.backend(), redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
             if (!held.empty()) {
               say("{}: the record at offset {} of partition {} is held back (session {}): {}\n",
                   kProgram, letter.record.offset.value(), letter.partition.partition.value(),
@@ -144,17 +144,17 @@ Status redrive(log::EmbeddedLog& log, const CommonOptions& common, const DlqOpti
 
 int dlq_list(const CommonOptions& common, const DlqOptions& options) {
   return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return list(log, common, options); });
+                  [&](LogHandle& log) { return list(log, common, options); });
 }
 
 int dlq_show(const CommonOptions& common, const DlqOptions& options) {
   return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return show(log, common, options); });
+                  [&](LogHandle& log) { return show(log, common, options); });
 }
 
 int dlq_redrive(const CommonOptions& common, const DlqOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](log::EmbeddedLog& log) { return redrive(log, common, options); });
+                  [&](LogHandle& log) { return redrive(log, common, options); });
 }
 
 }  // namespace weir::cli

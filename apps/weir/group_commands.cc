@@ -1,5 +1,4 @@
 #include "apps/cli/columns.h"
-#include "apps/cli/data_directory.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
@@ -78,9 +77,24 @@ std::string group_lag_json(const std::string& group, const GroupLag& one) {
       json_string(one.committed.metadata));
 }
 
-Status check_group_may_move(log::EmbeddedLog& log, const std::string& group) {
+Result<std::optional<std::string>> remote_members(LogHandle& log, const std::string& group) {
+  std::optional<std::string> members;
+  if (log.embedded() != nullptr) {
+    return members;
+  }
+  const Result<GroupDescription> found = log.admin().describe_group(group);
+  if (!found.ok() && found.error().code() != Errc::kNotFound) {
+    return found.error();
+  }
+  if (found.ok() && !found->members.empty()) {
+    members = escaped(fmt::format("group {} has {}, one on {}", group, count_with_noun(found->members.size(), "member"), found->members.front().host));
+  }
+  return members;
+}
+
+Status check_group_may_move(LogHandle& log, const std::string& group) {
   const ApplicationFolder folder{log.state_directory(), group};
-  Result<ApplicationPlan> plan = read_application_plan(log, posix_file_system(), folder);
+  Result<ApplicationPlan> plan = read_application_plan(log.backend(), posix_file_system(), folder);
   if (!plan.ok()) {
     return plan.error().code() == Errc::kNotFound ? Status() : plan.status();
   }
@@ -239,7 +253,21 @@ void print_moves(const CommonOptions& common, const GroupResetOptions& options,
   columns.print(out);
 }
 
-Status reset(log::EmbeddedLog& log, const CommonOptions& common, const GroupResetOptions& options) {
+// Offsets that have expired may be set even for an application with stores: it cannot start
+// without them.
+Status check_reset(LogHandle& log, const std::string& group, const std::vector<TopicPartition>& partitions) {
+  WEIR_TRY_ASSIGN(const auto members, remote_members(log, group));
+  if (members) {
+    return Error(Errc::kLocked, *members + "; stop its consumers before resetting their offsets");
+  }
+  WEIR_TRY_ASSIGN(const auto committed, log.admin().group_offsets(group));
+  const bool replaces = std::ranges::any_of(committed, [&](const PartitionOffset& entry) {
+    return std::ranges::count(partitions, entry.first) > 0;
+  });
+  return replaces ? check_group_may_move(log, group) : Status();
+}
+
+Status reset(LogHandle& log, const CommonOptions& common, const GroupResetOptions& options) {
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   if (!target) {
     return Error(Errc::kInvalidArgument,
@@ -256,11 +284,11 @@ Status reset(log::EmbeddedLog& log, const CommonOptions& common, const GroupRese
                     partitions_of(log.admin(), topic, options.partitions));
     partitions.insert(partitions.end(), some.begin(), some.end());
   }
-  WEIR_TRY(check_group_may_move(log, options.group));
+  WEIR_TRY(check_reset(log, options.group, partitions));
   WEIR_TRY_ASSIGN(const std::vector<OffsetMove> moves,
                   plan_offset_moves(log.admin(), options.group, partitions, *target));
   if (options.execute) {
-    WEIR_TRY(commit_offset_moves(log, options.group, moves));
+    WEIR_TRY(commit_offset_moves(log.backend(), options.group, moves));
   }
   print_moves(common, options, moves);
   if (!options.execute && !common.quiet) {
@@ -273,15 +301,15 @@ Status reset(log::EmbeddedLog& log, const CommonOptions& common, const GroupRese
 
 int group_list(const CommonOptions& common) {
   return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return list(log.admin(), common); });
+                  [&](LogHandle& log) { return list(log.admin(), common); });
 }
 int group_describe(const CommonOptions& common, const GroupDescribeOptions& options) {
-  return with_log(common, Access::kRead, [&](log::EmbeddedLog& log) {
-    return describe(log, common, options.group, options);
+  return with_log(common, Access::kRead, [&](LogHandle& log) {
+    return describe(log.backend(), common, options.group, options);
   });
 }
 int group_delete(const CommonOptions& common, const std::string& group) {
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
+  return with_log(common, Access::kWrite, [&](LogHandle& log) -> Status {
     WEIR_TRY(check_group_may_move(log, group));
     WEIR_TRY(remove(log.admin(), group));
     Output out;
@@ -293,7 +321,7 @@ int group_delete(const CommonOptions& common, const std::string& group) {
 }
 int group_reset(const CommonOptions& common, const GroupResetOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
-                  [&](log::EmbeddedLog& log) { return reset(log, common, options); });
+                  [&](LogHandle& log) { return reset(log, common, options); });
 }
 
 }  // namespace weir::cli

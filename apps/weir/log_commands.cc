@@ -1,6 +1,5 @@
 #include "apps/weir/log_commands.h"
 
-#include "apps/cli/data_directory.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
@@ -130,8 +129,8 @@ bool is_damaged(const log::PartitionRecovery& recovery) {
 // Opens the directory as its holder and closes it cleanly; what the start found.
 Result<log::RecoveryResult> open_and_close(const CommonOptions& common, const std::string& data) {
   const Progress progress(common, counted_reading());
-  WEIR_TRY_ASSIGN(const auto log, open_existing(data));
-  log::RecoveryResult recovery = log->recovery();
+  WEIR_TRY_ASSIGN(const auto log, LogHandle::open({data}, Access::kWrite));
+  log::RecoveryResult recovery = log->embedded()->recovery();
   WEIR_TRY(log->close());
   return recovery;
 }

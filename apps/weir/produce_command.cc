@@ -106,14 +106,14 @@ Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
   return log::ProducerOptions::parse(settings);
 }
 
-Status send_all(log::EmbeddedLog& log, const ProduceOptions& options,
+Status send_all(LogHandle& log, const ProduceOptions& options,
                 const log::ProducerOptions& producer_options, ProduceRun& run) {
   if (Result<TopicDescription> topic = log.admin().describe_topic(options.topic); !topic.ok()) {
     return Error(topic.error().code(), fmt::format("{}; create it with: weir topic create {}",
                                                    topic.error().message(), options.topic));
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
-                  log::Producer::open(log, producer_options));
+                  log::Producer::open(log.backend(), producer_options));
   return run.execute(*producer);
 }
 
@@ -129,7 +129,7 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
     return report(kProgram, parser.error());
   }
   ProduceRun run(common, options, *parser, producer_options->max_request_size);
-  const int code = with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) {
+  const int code = with_log(common, Access::kWrite, [&](LogHandle& log) {
     return send_all(log, options, *producer_options, run);
   });
   const Totals& totals = run.totals();

@@ -1,4 +1,4 @@
-#include "apps/cli/data_directory.h"
+#include "apps/cli/history_config.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
@@ -88,7 +88,7 @@ class SettingsCopy {
     if (altered.ok() || altered.error().code() != Errc::kInvalidConfig) {
       return altered;
     }
-    skip(key, value, "Weir does not support it");
+    skip(key, value, "the target log does not support it");
     return {};
   }
 
@@ -105,7 +105,7 @@ class SettingsCopy {
 class Copier final : public Target {
  public:
   // Makes the topic if it is absent. Errors: kInvalidArgument (it has fewer partitions).
-  static Result<std::unique_ptr<Target>> open(log::EmbeddedLog& log, const std::string& topic,
+  static Result<std::unique_ptr<Target>> open(Backend& log, const std::string& topic,
                                               const TopicDescription& source) {
     const std::int32_t partitions = source.partitions;
     std::unique_ptr<Copier> copier(new Copier());
@@ -321,9 +321,9 @@ int replay(const CommonOptions& common, const ReplayOptions& options) {
     }
     return replay.say_totals();
   }
-  const int code = with_log(common, Access::kCreate, [&](log::EmbeddedLog& log) -> Status {
+  const int code = with_log(common, Access::kCreate, [&](LogHandle& log) -> Status {
     WEIR_TRY_ASSIGN(const std::unique_ptr<Target> target,
-                    Copier::open(log, options.to, replay.topic()));
+                    Copier::open(log.backend(), options.to, replay.topic()));
     return replay.run(*target);
   });
   return code == kOk ? replay.say_totals() : code;

@@ -103,7 +103,7 @@ Result<std::optional<Told>> ask_or_read(const std::string& state, const std::str
 }
 
 // What cannot be read is named on stderr, and `code` tells of it: the other groups are fine.
-Result<std::vector<Told>> find_all(log::EmbeddedLog& log, const SessionCommandOptions& options,
+Result<std::vector<Told>> find_all(LogHandle& log, const SessionCommandOptions& options,
                                    int& code) {
   const std::string& state = log.state_directory();
   std::vector<Told> all;
@@ -250,7 +250,7 @@ int session_list(const CommonOptions& common, const SessionCommandOptions& optio
                      : report(kProgram, told.error());
   }
   int code = kOk;
-  const int done = with_log(common, Access::kRead, [&](log::EmbeddedLog& log) -> Status {
+  const int done = with_log(common, Access::kRead, [&](LogHandle& log) -> Status {
     WEIR_TRY_ASSIGN(std::vector<Told> all, find_all(log, options, code));
     code = std::max(code, print_all(common, options, std::move(all)));
     return {};

@@ -1,14 +1,13 @@
 #include "apps/cli/escape.h"
+#include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/serde_text.h"
 
-#include <weir/operators/application_state.h>
 #include <weir/operators/store_reader.h>
+#include <weir/runtime/endian.h>
 
 #include <fmt/core.h>
-
-#include <algorithm>
 
 namespace weir::cli {
 namespace {
@@ -41,21 +40,74 @@ void print_row(Output& out, const CommonOptions& common, const TypedStore& store
   }
 }
 
-Result<TypedStore> open_store(log::EmbeddedLog& log, const StateOptions& options) {
+Result<TypedStore> open_store(LogHandle& log, const StateOptions& options) {
   TypedStore store;
   WEIR_TRY_ASSIGN(store.reader,
-                  StoreReader::open(log, posix_file_system(),
+                  StoreReader::open(log.backend(), posix_file_system(),
                                     {log.state_directory(), options.application, options.store}));
-  WEIR_TRY_ASSIGN(
-      const ApplicationPlan plan,
-      read_application_plan(posix_file_system(), {log.state_directory(), options.application}));
-  if (const auto found =
-          std::ranges::find(plan.stores, options.store, &ApplicationPlan::Store::name);
-      found != plan.stores.end()) {
-    store.key_layout = found->key_layout;
-    store.value_layout = found->value_layout;
+  store.key_layout = store.reader->key_layout();
+  store.value_layout = store.reader->value_layout();
+  const state::StoreSchema& schema = store.reader->schema();
+  if (schema.is_timed() ? options.from || options.to : options.from_time || options.to_time) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("store {} is a {} store; select its rows by key or with {}",
+                             options.store, state::store_kind_name(schema.kind),
+                             schema.is_timed() ? "--from-time and --to-time" : "--from and --to"));
   }
   return store;
+}
+
+std::string row_time_text(Timestamp time) {
+  std::string bytes(sizeof(time), '\0');
+  store_be(bytes.data(), time);
+  return value_text("timestamp<1,1000>", bytes);
+}
+
+std::string timed_line(const CommonOptions& common, const TypedStore& store,
+                       const StoreReader::TimedRow& row) {
+  if (common.format == Format::kJson) {
+    return fmt::format(R"({{"key":{},"start":{},"end":{},"value":{},"timestamp":{}}})",
+                       field_json(store.key_layout, row.key), row.start,
+                       row.end ? std::to_string(*row.end) : "null",
+                       field_json(store.value_layout, row.value), row.timestamp);
+  }
+  return fmt::format("{}\t{}\t{}\t{}", escaped(value_text(store.key_layout, row.key)),
+                     row_time_text(row.start), row.end ? row_time_text(*row.end) : "-",
+                     escaped(value_text(store.value_layout, row.value)));
+}
+
+// Prints the windows, sessions or versions of one key or of all keys.
+Status print_timed(const CommonOptions& common, const TypedStore& store,
+                   const StateOptions& options) {
+  TimedQuery query;
+  if (options.from_time) {
+    WEIR_TRY_ASSIGN(query.times.from, parse_time(*options.from_time));
+  }
+  if (options.to_time) {
+    WEIR_TRY_ASSIGN(query.times.to, parse_time(*options.to_time));
+  }
+  if (options.key) {
+    if (const Result<std::string> key = value_bytes(store.key_layout, *options.key); key.ok()) {
+      query.key = *key;
+    }
+  }
+  Output out;
+  bool is_found = !options.key;
+  WEIR_TRY(store.reader->scan_timed(query, [&](const StoreReader::TimedRow& row) {
+    if (!options.key || query.key || value_text(store.key_layout, row.key) == *options.key) {
+      is_found = true;
+      out.line(timed_line(common, store, row));
+    }
+    return !out.broken();
+  }));
+  if (is_found) {
+    return {};
+  }
+  return Error(
+      Errc::kNotFound,
+      fmt::format(
+          "store {} of application {} has no key '{}' within its retention and the selected times",
+          options.store, options.application, escaped(*options.key)));
 }
 
 // A key that is otherwise given in hex is also found by the text that `scan` prints for it.
@@ -80,8 +132,11 @@ Result<std::optional<StoreReader::Row>> find_row(const TypedStore& store, const 
   return row;
 }
 
-Status get(log::EmbeddedLog& log, const CommonOptions& common, const StateOptions& options) {
+Status get(LogHandle& log, const CommonOptions& common, const StateOptions& options) {
   WEIR_TRY_ASSIGN(const TypedStore store, open_store(log, options));
+  if (store.reader->schema().is_timed()) {
+    return print_timed(common, store, options);
+  }
   WEIR_TRY_ASSIGN(const std::optional<StoreReader::Row> row, find_row(store, *options.key));
   if (!row) {
     return Error(Errc::kNotFound,
@@ -97,8 +152,11 @@ Status get(log::EmbeddedLog& log, const CommonOptions& common, const StateOption
   return {};
 }
 
-Status scan(log::EmbeddedLog& log, const CommonOptions& common, const StateOptions& options) {
+Status scan(LogHandle& log, const CommonOptions& common, const StateOptions& options) {
   WEIR_TRY_ASSIGN(const TypedStore store, open_store(log, options));
+  if (store.reader->schema().is_timed()) {
+    return print_timed(common, store, options);
+  }
   std::string from;
   std::optional<std::string> to;
   if (options.from) {
@@ -118,12 +176,11 @@ Status scan(log::EmbeddedLog& log, const CommonOptions& common, const StateOptio
 }  // namespace
 
 int state_get(const CommonOptions& common, const StateOptions& options) {
-  return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return get(log, common, options); });
+  return with_log(common, Access::kRead, [&](LogHandle& log) { return get(log, common, options); });
 }
 int state_scan(const CommonOptions& common, const StateOptions& options) {
   return with_log(common, Access::kRead,
-                  [&](log::EmbeddedLog& log) { return scan(log, common, options); });
+                  [&](LogHandle& log) { return scan(log, common, options); });
 }
 
 }  // namespace weir::cli

@@ -32,9 +32,10 @@ std::string config_text(const TopicConfig& config) {
 }
 
 std::string topic_json(const TopicDescription& topic, const std::string& partitions) {
-  return fmt::format(R"({{"topic":{},"id":{},"partitions":{},"internal":{},"config":{}}})",
-                     json_string(topic.name), json_string(topic.id.to_string()), partitions,
-                     topic.internal, config_json(topic.config));
+  return fmt::format(
+      R"({{"topic":{},"id":{},"partitions":{},"internal":{},"config":{},"replicationFactor":{}}})",
+      json_string(topic.name), json_string(topic.id.to_string()), partitions, topic.internal,
+      config_json(topic.config), topic.replication_factor);
 }
 
 // Reports unreadable partitions and describes the others. Returns the exit code.
@@ -79,9 +80,9 @@ int topic_create(const CommonOptions& common, const TopicCreateOptions& options)
   if (!config.ok()) {
     return report(kProgram, config.error());
   }
-  return with_log(common, Access::kCreate, [&](log::EmbeddedLog& log) -> Status {
-    const Result<TopicDescription> created =
-        log.admin().create_topic({options.name, options.partitions, *config});
+  return with_log(common, Access::kCreate, [&](LogHandle& log) -> Status {
+    const Result<TopicDescription> created = log.admin().create_topic(
+        {options.name, options.partitions, *config, options.replication_factor});
     const bool existed =
         options.if_not_exists && !created.ok() && created.error().code() == Errc::kTopicExists;
     WEIR_TRY_ASSIGN(const TopicDescription topic,
@@ -98,7 +99,7 @@ int topic_create(const CommonOptions& common, const TopicCreateOptions& options)
 }
 
 int topic_list(const CommonOptions& common) {
-  return with_log(common, Access::kRead, [&](log::EmbeddedLog& log) -> Status {
+  return with_log(common, Access::kRead, [&](LogHandle& log) -> Status {
     WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, log.admin().list_topics());
     Output out;
     for (const TopicDescription& topic : topics) {
@@ -111,7 +112,7 @@ int topic_list(const CommonOptions& common) {
 
 int topic_describe(const CommonOptions& common, const std::string& name) {
   int code = kOk;
-  const int opened = with_log(common, Access::kRead, [&](log::EmbeddedLog& log) -> Status {
+  const int opened = with_log(common, Access::kRead, [&](LogHandle& log) -> Status {
     Admin& admin = log.admin();
     std::vector<TopicDescription> topics;
     if (name.empty()) {
@@ -139,7 +140,7 @@ int topic_alter(const CommonOptions& common, const TopicAlterOptions& options) {
                                   "nothing to change; specify --partitions, --config or "
                                   "--delete-config"));
   }
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
+  return with_log(common, Access::kWrite, [&](LogHandle& log) -> Status {
     Admin& admin = log.admin();
     if (!config->empty() || !options.delete_config.empty()) {
       WEIR_TRY(admin.alter_topic(options.name, *config, options.delete_config));
@@ -167,7 +168,7 @@ int topic_delete_records(const CommonOptions& common, const DeleteRecordsOptions
                           "up to the high watermark",
                           options.before)));
   }
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
+  return with_log(common, Access::kWrite, [&](LogHandle& log) -> Status {
     const TopicPartition partition{options.name, PartitionId(options.partition)};
     WEIR_TRY(log.admin().delete_records(partition, Offset(options.before)));
     WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
@@ -182,7 +183,13 @@ int topic_delete_records(const CommonOptions& common, const DeleteRecordsOptions
 }
 
 int topic_compact(const CommonOptions& common, const std::string& name) {
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
+  if (common.is_cluster()) {
+    return report(kProgram, Error(Errc::kInvalidArgument,
+                                  "Kafka compacts topics only in the background; to compact "
+                                  "sooner, lower max.compaction.lag.ms with `weir topic alter`"));
+  }
+  return with_log(common, Access::kWrite, [&](LogHandle& handle) -> Status {
+    log::EmbeddedLog& log = *handle.embedded();
     {
       // A closed log ends the pass that is under way; what it has not replaced stays as it was.
       std::atomic<bool> is_stopped{false};

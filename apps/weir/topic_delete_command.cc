@@ -15,15 +15,15 @@ namespace {
 
 // One line for each application that depends on the topic. An unreadable plan must not prevent a
 // deletion, so it is skipped.
-std::string dependency_warnings(log::EmbeddedLog& log, const std::string& topic) {
+std::string dependency_warnings(LogHandle& log, const std::string& topic) {
   const std::string& state_dir = log.state_directory();
   std::string warnings;
-  const auto applications = list_applications(log, posix_file_system(), state_dir);
+  const auto applications = list_applications(log.backend(), posix_file_system(), state_dir);
   if (!applications.ok()) {
     return warnings;
   }
   for (const std::string& id : *applications) {
-    const auto plan = read_application_plan(log, posix_file_system(), {state_dir, id});
+    const auto plan = read_application_plan(log.backend(), posix_file_system(), {state_dir, id});
     if (!plan.ok()) {
       continue;
     }
@@ -46,7 +46,7 @@ bool was_typed_at_terminal() {
 }
 
 // Runs before the directory is locked, so that an unanswered prompt blocks no other program.
-Status confirm_deletion(log::EmbeddedLog& log, const std::string& topic) {
+Status confirm_deletion(LogHandle& log, const std::string& topic) {
   const std::string warnings = dependency_warnings(log, topic);
   if (warnings.empty() || !log.admin().describe_topic(topic).ok()) {
     return {};
@@ -66,14 +66,14 @@ Status confirm_deletion(log::EmbeddedLog& log, const std::string& topic) {
 int topic_delete(const CommonOptions& common, const TopicDeleteOptions& options) {
   const bool asks = !options.yes && was_typed_at_terminal();
   if (asks) {
-    const int code = with_log(common, Access::kRead, [&](log::EmbeddedLog& log) {
+    const int code = with_log(common, Access::kRead, [&](LogHandle& log) {
       return confirm_deletion(log, options.name);
     });
     if (code != kOk) {
       return code;
     }
   }
-  return with_log(common, Access::kWrite, [&](log::EmbeddedLog& log) -> Status {
+  return with_log(common, Access::kWrite, [&](LogHandle& log) -> Status {
     const Status deleted = log.admin().delete_topic(options.name);
     if (!deleted.ok() && (!options.if_exists || deleted.error().code() != Errc::kUnknownTopic)) {
       return deleted.error();

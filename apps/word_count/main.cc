@@ -46,7 +46,7 @@ int run(int argc, char** argv) {
                              .store = "counts",
                              .table = std::make_unique<WordTable>()};
   if (!text.empty()) {
-    program.open_feeder = [&](log::EmbeddedLog&) { return TextFeeder::open(text, encoding); };
+    program.open_feeder = [&](Backend&) { return TextFeeder::open(text, encoding); };
   }
   return cli::run_stream_program(std::move(program), options);
 }

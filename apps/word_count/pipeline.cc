@@ -13,6 +13,7 @@ Topology count_words(std::string_view input, std::string_view output) {
   builder.from(Topic<std::string, std::string>::named(input))
       .flat_map_values([](const std::string& line) { return words(line); })
       .group_by([](const std::string& word) { return word; })
+      .pre_aggregate()
       .count(KvStore<std::string, std::int64_t>{"counts"})
       .to_stream()
       .to(Topic<std::string, std::int64_t>::named(output));

@@ -1,3 +1,5 @@
+#include "log/client/next_blocks.h"
+
 #include <weir/log/lag.h>
 
 #include <algorithm>
@@ -19,7 +21,8 @@ Result<std::int64_t> lag_between(Backend& backend, const TopicPartition& partiti
     return !block.status.ok() || (!block.records.empty() && block.records.front().offset < end);
   };
   while (source->position(0) < end) {
-    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(Duration::zero()));
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks,
+                    next_blocks(backend, *source, partition));
     // No blocks: an open transaction is next.
     if (blocks.empty() || std::ranges::any_of(blocks, is_unread)) {
       return end.value() - position.value();

@@ -1,6 +1,7 @@
 #include "log/client/commit_queue.h"
 #include "log/client/fetches.h"
 #include "log/client/membership.h"
+#include "log/client/next_blocks.h"
 #include "log/client/offset_reset.h"
 
 #include <weir/log/consumer.h>
@@ -185,7 +186,7 @@ Result<std::optional<OffsetAndTimestamp>> Consumer::offset_for_time(RecordSource
   }
   WEIR_TRY(reader.assign({partition}));
   WEIR_TRY(reader.seek(0, *found));
-  WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, reader.poll(Duration::zero()));
+  WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, next_blocks(backend_, reader, partition));
   for (const RecordBlock& block : blocks) {
     WEIR_TRY(block.status);
     if (!block.records.empty()) {

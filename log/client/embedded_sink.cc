@@ -2,8 +2,6 @@
 
 #include "log/partition/await.h"
 
-#include <weir/runtime/timestamp_bounds.h>
-
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,14 +9,8 @@
 
 namespace weir::log {
 
-inline bool EmbeddedSink::Target::is_small(const RecordRef& record) const {
-  const std::size_t payload =
-      record.key.size() + record.value.size() + record.headers.encoded().size();
-  return payload + 2 * kBatchHeaderBytes <=
-         static_cast<std::size_t>(settings.batch_bytes_max()) / 2;
-}
-
 inline bool EmbeddedSink::Target::is_timely(Timestamp time) const {
+  const PartitionSettings& settings = batch.settings();
   return (time <= not_in_future && settings.timestamp_before_max_ms == INT64_MAX) ||
          settings.timestamp_type != TimestampType::kCreateTime;
 }
@@ -45,23 +37,11 @@ Result<EmbeddedSink::Target*> EmbeddedSink::target(Topic& topic, PartitionId par
       return Error(Errc::kUnknownTopic,
                    fmt::format("topic {} was deleted and recreated; open it again", name.topic));
     }
-    const PartitionSettings settings = log->settings();
-    slot = std::make_unique<Target>(Target{std::move(log), settings, make_builder(settings),
-                                           kNoOffset, kNoLeaderEpoch, false, INT64_MIN});
+    slot = std::make_unique<Target>(
+        Target{BatchAccumulator(std::move(log), options_.batch_bytes, options_.compression),
+               kNoOffset, kNoLeaderEpoch, false, INT64_MIN});
   }
   return slot.get();
-}
-
-Compression EmbeddedSink::compression_of(const PartitionSettings& settings) const {
-  return settings.compression.value_or(options_.compression);
-}
-
-// A full batch must be one that the topic takes, also if it does not compress.
-BatchBuilder EmbeddedSink::make_builder(const PartitionSettings& settings) const {
-  const Compression compression = compression_of(settings);
-  const std::size_t batch_bytes = BatchBuilder::batch_bytes_within(
-      static_cast<std::size_t>(settings.batch_bytes_max()), compression.codec);
-  return BatchBuilder(std::min(options_.batch_bytes, batch_bytes), compression);
 }
 
 bool EmbeddedSink::has(SinkTopic topic, PartitionId partition) const {
@@ -77,11 +57,9 @@ Status EmbeddedSink::check(SinkTopic topic, PartitionId partition, const RecordR
   if (!to.ok()) {
     return {};
   }
-  if ((*to)->settings.cleanup.compacts) {
-    WEIR_TRY(check_keys(**to, {&record, 1}));
-  }
+  WEIR_TRY((*to)->batch.check_keys({&record, 1}));
   WEIR_TRY(check_time(**to, record.timestamp));
-  return check_size(**to, record);
+  return (*to)->batch.check_size(record);
 }
 
 Status EmbeddedSink::send(SinkTopic topic, PartitionId partition,
@@ -113,17 +91,15 @@ Status EmbeddedSink::send_now(SinkTopic topic, PartitionId partition,
                     partition.value(), topic));
   }
   WEIR_TRY_ASSIGN(Target * to, target(topics_[topic], partition));
-  if (to->settings.cleanup.compacts) {
-    WEIR_TRY(check_keys(*to, records));
-  }
+  WEIR_TRY(to->batch.check_keys(records));
   if (!to->open) {
     to->open = true;
     open_targets_.emplace_back(topic, partition);
   }
   for (const RecordRef& record : records) {
-    const bool is_plain = record.timestamp != kNoTimestamp && to->is_small(record) &&
+    const bool is_plain = record.timestamp != kNoTimestamp && to->batch.is_small(record) &&
                           (!options_.checks_timestamps || to->is_timely(record.timestamp));
-    if (is_plain && to->builder.append(record)) [[likely]] {
+    if (is_plain && to->batch.add(record)) [[likely]] {
       continue;
     }
     if (record.timestamp == kNoTimestamp) {
@@ -140,98 +116,48 @@ Status EmbeddedSink::send_now(SinkTopic topic, PartitionId partition,
   return {};
 }
 
-// Kafka's rule: compaction would take a record without a key away.
-Status EmbeddedSink::check_keys(const Target& target, std::span<const RecordRef> records) {
-  for (const RecordRef& record : records) {
-    if (record.key.is_null()) {
-      return Error(Errc::kInvalidRecord,
-                   fmt::format("{} is compacted (cleanup.policy): every record needs a key",
-                               target.log->options().name.to_string()));
-    }
-  }
-  return {};
-}
-
-// The topic's limit is for what is stored. A record that may be over it has a batch of its own:
-// that is sealed to see, for one that the log refuses takes all open batches with it.
-Status EmbeddedSink::check_size(const Target& target, const RecordRef& record) const {
-  if (target.is_small(record)) {
-    return {};
-  }
-  const auto limit = static_cast<std::size_t>(target.settings.batch_bytes_max());
-  const Compression compression = compression_of(target.settings);
-  std::size_t size = BatchBuilder::batch_size_of(record);
-  const char* form = "";
-  if (size <= BatchBuilder::batch_bytes_within(limit, compression.codec)) {
-    return {};
-  }
-  if (compression.codec != Codec::kNone && size <= INT32_MAX) {
-    BatchBuilder alone(size, compression);
-    alone.append(record);
-    size = alone.seal().size();
-    form = "compressed ";
-    if (size <= limit) {
-      return {};
-    }
-  }
-  return Error(
-      Errc::kRecordTooLarge,
-      fmt::format("a record of {} {}bytes does not fit {} ({} {}); split it or raise the setting "
-                  "of the topic",
-                  size, form, target.log->options().name.to_string(),
-                  target.settings.batch_limit_name(), limit));
-}
-
-// The log judges a batch as a whole: an odd record would take the others with it.
 Status EmbeddedSink::check_time(Target& target, Timestamp time) const {
   if (target.is_timely(time)) {
     return {};
   }
-  const TimestampBounds bounds{target.settings.timestamp_before_max_ms,
-                               target.settings.timestamp_after_max_ms};
   const Timestamp now = directory_.clock().now();
   target.not_in_future = now;
-  return bounds.check(target.log->options().name.topic, time, now, now);
+  return target.batch.check_timestamp(time, now);
 }
 
 Status EmbeddedSink::add(Target& target, const RecordRef& record) {
-  WEIR_TRY(check_size(target, record));
-  if (target.builder.append(record)) [[likely]] {
+  WEIR_TRY(target.batch.check_size(record));
+  if (target.batch.add(record)) [[likely]] {
     return {};
   }
   WEIR_TRY(append(target));
-  const bool taken = target.builder.append(record);
+  const bool taken = target.batch.add(record);
   WEIR_ASSERT(taken);  // the first record of a batch always fits
   return {};
 }
 
 Status EmbeddedSink::append(Target& target) {
   WEIR_TRY(wait_for_room());
-  const std::size_t bytes = target.builder.size_bytes();
+  const std::size_t bytes = target.batch.size_bytes();
   BatchBuilder::Producer producer;
   if (session_) {
     if (Status added = add_to_transaction(target); !added.ok()) {
       failure_ = std::move(added);
       return failure_;
     }
-    producer = session_->stamp(target.log->options().name, target.builder.count());
+    producer = session_->stamp(target.batch.name(), target.batch.count());
   }
-  Result<Partition::Appended> appended =
-      target.log->append(target.builder.seal(producer), AppendOrigin::kSink);
+  Result<Partition::Appended> appended = target.batch.write(producer, AppendOrigin::kSink);
   if (!appended.ok()) {
     failure_ = std::move(appended).error().with_context(
-        fmt::format("append to {}", target.log->options().name.to_string()));
+        fmt::format("append to {}", target.batch.name().to_string()));
     return failure_;
   }
   target.end = appended->next_offset;
   target.epoch = appended->leader_epoch;
-  // Settings may change while the log is open: what was just sealed is the last of the old form.
-  if (PartitionSettings now = target.log->settings(); now != target.settings) {
-    target.settings = now;
-    target.builder = make_builder(now);
-  }
-  if (options_.acks_all && target.settings.durability == DurabilityMode::kFsync) {
-    unacknowledged_.push_back({target.log, target.end, bytes});
+  target.batch.refresh_settings();
+  if (options_.acks_all && target.batch.settings().durability == DurabilityMode::kFsync) {
+    unacknowledged_.push_back({target.batch.log(), target.end, bytes});
     unacknowledged_bytes_ += bytes;
   }
   return {};
@@ -240,7 +166,7 @@ Status EmbeddedSink::append(Target& target) {
 // Whatever is open now is added with it, so that a transaction over many partitions costs few
 // records of its state.
 Status EmbeddedSink::add_to_transaction(const Target& target) {
-  if (session_->has(target.log->options().name)) {
+  if (session_->has(target.batch.name())) {
     return {};
   }
   std::vector<TopicPartition> partitions;
@@ -284,7 +210,7 @@ Status EmbeddedSink::take_failure() {
 void EmbeddedSink::append_all() {
   for (const auto& [topic, partition] : open_targets_) {
     Target& to = *topics_[topic].targets[static_cast<std::size_t>(partition.value())];
-    if (failure_.ok() && !to.builder.empty()) {
+    if (failure_.ok() && !to.batch.empty()) {
       append(to).ignore("failure_ keeps it");
     }
   }
@@ -299,7 +225,7 @@ Result<std::vector<FlushedPartition>> EmbeddedSink::flush() {
       break;
     }
     if (to.end != kNoOffset && options_.acks_all) {
-      failure_ = await_high_watermark(to.log, to.end, options_.block_max);
+      failure_ = await_high_watermark(to.batch.log(), to.end, options_.block_max);
     }
     if (to.end != kNoOffset) {
       flushed.push_back({topic, partition, to.end, to.epoch});
@@ -367,7 +293,7 @@ void EmbeddedSink::forget_sent() {
   for (const auto& [topic, partition] : open_targets_) {
     std::unique_ptr<Target>& target =
         topics_[topic].targets[static_cast<std::size_t>(partition.value())];
-    if (target == nullptr || !target->builder.empty()) {
+    if (target == nullptr || !target->batch.empty()) {
       target.reset();  // with records that nobody shall see
     } else {
       target->end = kNoOffset;

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "log/broker/log_directory.h"
+#include "log/client/batch_accumulator.h"
 #include "log/client/transaction_session.h"
-#include "log/record/batch_builder.h"
 
 #include <weir/runtime/backend.h>
 
@@ -43,16 +43,12 @@ class EmbeddedSink : public RecordSink {
 
  private:
   struct Target {
-    std::shared_ptr<Partition> log;  // opened at the first send
-    PartitionSettings settings;      // in force at the last append
-    BatchBuilder builder;
+    BatchAccumulator batch;
     Offset end = kNoOffset;  // behind what was appended since the last flush
     LeaderEpoch epoch;
     bool open = false;                    // listed in open_targets_
     Timestamp not_in_future = INT64_MIN;  // the clock has passed it
 
-    // So far from the topic's limit that no exact size is needed: no codec doubles a record.
-    bool is_small(const RecordRef& record) const;
     // Known to be within the topic's bounds without a look at the clock, as most are.
     bool is_timely(Timestamp time) const;
   };
@@ -67,10 +63,6 @@ class EmbeddedSink : public RecordSink {
   };
 
   Result<Target*> target(Topic& topic, PartitionId partition);
-  Compression compression_of(const PartitionSettings& settings) const;
-  BatchBuilder make_builder(const PartitionSettings& settings) const;
-  static Status check_keys(const Target& target, std::span<const RecordRef> records);
-  Status check_size(const Target& target, const RecordRef& record) const;
   Status check_time(Target& target, Timestamp time) const;
   bool has(SinkTopic topic, PartitionId partition) const;
   Status send_now(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records);

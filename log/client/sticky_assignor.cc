@@ -126,6 +126,9 @@ void Sticky::keep_equal() {
     }
   }
   for (std::size_t m = 0; m < members_.size(); ++m) {
+    // Keeping the lowest partition numbers sheds evenly across topics.
+    std::ranges::stable_sort(owned[m], {},
+                             [this](std::size_t p) { return partitions_[p].partition; });
     std::size_t quota = least;
     if (owned[m].size() > least && more > 0) {
       ++quota;

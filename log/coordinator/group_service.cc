@@ -415,8 +415,9 @@ void GroupService::tell(const GroupNote& note) {
       WEIR_DEBUG("group is empty group={} generation={}", note.group, note.generation);
       return;
     case GroupNote::Kind::kMemberRemoved:
-      WEIR_INFO("member removed group={} generation={} member={} members={} reason=\"{}\"",
-                note.group, note.generation, note.member_id, note.members, note.detail);
+      WEIR_LOG(note.detail == "it left" ? LogLevel::kDebug : LogLevel::kInfo,
+               "member removed group={} generation={} member={} members={} reason=\"{}\"",
+               note.group, note.generation, note.member_id, note.members, note.detail);
       return;
     case GroupNote::Kind::kMemberFenced:
       WEIR_INFO("member fenced group={} generation={} member={} reason=\"{}\"", note.group,

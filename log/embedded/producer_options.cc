@@ -1,7 +1,8 @@
-#include "log/embedded/producer_impl.h"
+#include "log/client/producer_core.h"
 
 #include <weir/log/producer.h>
 #include <weir/log/settings.h>
+#include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
 

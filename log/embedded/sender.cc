@@ -1,7 +1,9 @@
+#include "log/client/producer_core.h"
 #include "log/client/sender_lanes.h"
-#include "log/embedded/producer_impl.h"
 
 #include <weir/log/sender.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -49,13 +51,7 @@ Status check_record(const ProducerRecord& record) {
                     "the partition; use a Producer instead",
                     record.topic, record.key.is_null() ? "has no key" : "names its partition"));
   }
-  if (record.timestamp < 0 && record.timestamp != kNoTimestamp) {
-    return Error(Errc::kInvalidTimestamp,
-                 fmt::format("timestamp {} of a record for topic {} is negative; it is "
-                             "milliseconds since 1970",
-                             record.timestamp, record.topic));
-  }
-  return {};
+  return check_not_negative(record);
 }
 
 }  // namespace
@@ -297,10 +293,14 @@ Status Sender::Impl::close(Duration timeout) {
 Sender::Sender(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Sender::~Sender() = default;
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is public API
 Result<std::unique_ptr<Sender>> Sender::open(EmbeddedLog& log, SenderOptions options) {
+  return open(static_cast<Backend&>(log), std::move(options));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): as the other overload
+Result<std::unique_ptr<Sender>> Sender::open(Backend& backend, SenderOptions options) {
   WEIR_TRY(check_options(options));
-  WEIR_TRY_ASSIGN(std::unique_ptr<Producer> producer, Producer::open(log, options.producer));
+  WEIR_TRY_ASSIGN(std::unique_ptr<Producer> producer, Producer::open(backend, options.producer));
   return std::unique_ptr<Sender>(new Sender(std::make_unique<Impl>(std::move(producer), options)));
 }
 

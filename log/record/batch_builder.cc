@@ -319,6 +319,16 @@ std::size_t BatchBuilder::batch_size_of(const RecordRef& record) {
   return kBatchHeaderBytes + record_size(record, 0, 0);
 }
 
+std::size_t BatchBuilder::sealed_size_of(const RecordRef& record, const Compression& compression) {
+  const std::size_t size = batch_size_of(record);
+  if (compression.codec == Codec::kNone || size > INT32_MAX) {
+    return size;
+  }
+  BatchBuilder alone(size, compression);
+  alone.append(record);
+  return alone.seal().size();
+}
+
 SharedBytes build_control_batch(ByteView key, ByteView value, Timestamp timestamp,
                                 const BatchBuilder::Producer& producer) {
   RecordRef record;

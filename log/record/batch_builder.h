@@ -8,6 +8,10 @@
 
 namespace weir::log {
 
+inline std::size_t payload_bytes(const RecordRef& record) {
+  return record.key.size() + record.value.size() + record.headers.encoded().size();
+}
+
 // Encodes records once, into the aligned buffer that is then appended, read and decoded in place.
 //
 //   BatchBuilder builder(64 << 10);
@@ -51,6 +55,8 @@ class BatchBuilder {
   // Encoded size of `record` alone in an uncompressed batch: what max.message.bytes and
   // max.request.size judge.
   static std::size_t batch_size_of(const RecordRef& record);
+  // The same after compression, which it performs to find out.
+  static std::size_t sealed_size_of(const RecordRef& record, const Compression& compression);
 
  private:
   bool make_room(const RecordRef& record);

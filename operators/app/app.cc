@@ -1,7 +1,9 @@
 #include "operators/app/app_core.h"
 #include "operators/app/drain_watch.h"
-#include "operators/app/guarantee.h"
+#include "operators/app/global_runner.h"
 #include "operators/app/lanes_runner.h"
+#include "operators/app/lanes_setup.h"
+#include "operators/app/peer_watcher.h"
 #include "operators/app/repartition_purger.h"
 #include "operators/app/worker.h"
 
@@ -23,8 +25,10 @@ class App::Impl {
   Impl(Topology topology, AppOptions options, Backend& backend, Environment environment)
       : core_(std::move(topology), std::move(options), backend, environment),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
-                                                            core_.plan().stores)),
-        purger_(core_) {}
+                                                            core_.plan().all_stores())),
+        purger_(core_) {
+    internal::declare_lanes_state(core_.plan(), *registry_);
+  }
   ~Impl() { leave(); }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
@@ -48,6 +52,7 @@ class App::Impl {
   internal::RepartitionPurger purger_;                 // stepped with the first runner
   std::vector<std::unique_ptr<internal::Runner>> runners_;
   std::vector<std::thread> threads_;
+  MetricsRegistry::Handle restore_metrics_;
 };
 
 Status App::Impl::check_options() const {
@@ -56,6 +61,11 @@ Status App::Impl::check_options() const {
     return Error(Errc::kInvalidConfig,
                  fmt::format("application.id '{}' is not legal: use 1 to 249 of [A-Za-z0-9._-]",
                              options.application_id));
+  }
+  if (!options.group_instance_id.empty() && !internal::is_legal_name(options.group_instance_id)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("group.instance.id '{}' is not legal: use only [A-Za-z0-9._-]",
+                             options.group_instance_id));
   }
   // Values that were set without parse() follow the same rules.
   std::map<std::string, std::string> as_text;
@@ -72,7 +82,6 @@ Status App::Impl::check_options() const {
 Status App::Impl::open() {
   WEIR_TRY(check_options());
   WEIR_TRY(core_.open());
-  WEIR_TRY(internal::fence_earlier_runs(core_.backend(), core_.options().application_id));
   const auto count = static_cast<std::size_t>(core_.options().num_stream_threads);
   for (std::size_t i = 0; i < count; ++i) {
     auto worker = std::make_unique<internal::Worker>(core_, *registry_, i);
@@ -80,8 +89,25 @@ Status App::Impl::open() {
     runners_.push_back(std::move(worker));
   }
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
-    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, count + i));
+    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, *registry_, count + i));
   }
+  runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
+  if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
+    auto globals = std::make_unique<internal::GlobalRunner>(core_, *registry_);
+    WEIR_TRY_ASSIGN(core_.global_stores(), globals->load());
+    runners_.push_back(std::move(globals));
+  }
+  restore_metrics_ = core_.metrics_registry().add([this](std::vector<MetricSample>& samples) {
+    for (const RestoreProgress& one : core_.stores().progress()) {
+      samples.push_back({"weir_store_restore_remaining_offsets",
+                         metric_labels({{"store", one.store},
+                                        {"partition", std::to_string(one.partition.value())},
+                                        {"role", one.is_standby ? "standby" : "active"}}),
+                         static_cast<double>(one.end.value() - one.position.value()),
+                         MetricKind::kGauge,
+                         "Changelog offsets that a restoring or standby store has yet to read."});
+    }
+  });
   return {};
 }
 
@@ -210,6 +236,31 @@ Result<std::unique_ptr<DrainWatch>> App::watch_drain() {
   WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> watch,
                   internal::StagedDrainWatch::make(impl_->core()));
   return watch;
+}
+
+Result<std::unique_ptr<DrainWatch>> App::finish_input() {
+  internal::AppCore& core = impl_->core();
+  const auto drain = [this, &core]() -> Result<std::unique_ptr<DrainWatch>> {
+    const std::string& id = core.options().application_id;
+    if (const auto view = core.peers().describe(id);
+        view.ok() && view->is_stable && !view->is_local()) {
+      return Error(Errc::kUnsupported,
+                   fmt::format("application {} can close its windows only if one instance runs all "
+                               "tasks; stop the other instances",
+                               id));
+    }
+    return watch_drain();
+  };
+  return core.end_of_input().watch(core.plan(), core.first_lanes_slot(), drain,
+                                   [this] { return error(); });
+}
+
+Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) const {
+  return internal::locate_key(impl_->core(), store, key);
+}
+
+std::vector<RestoreProgress> App::restore_progress() const {
+  return impl_->core().stores().progress();
 }
 
 std::map<TopicPartition, Offset> App::committed_offsets() const {

@@ -2,6 +2,7 @@
 
 #include "operators/app/assignor.h"
 #include "operators/app/internal_topic_manager.h"
+#include "operators/commit/expired_offsets.h"
 #include "operators/upgrade/input_repartition.h"
 
 #include <weir/runtime/assert.h>
@@ -19,6 +20,22 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kTopicCheckInterval = std::chrono::milliseconds(100);
+
+// `inputs`: the partition counts of the task's source topics.
+TaskSpec task_spec(TaskId id, const std::map<std::string, std::int32_t>& inputs) {
+  TaskSpec spec{id, {}};
+  std::int32_t most = 0;
+  for (const auto& [name, partitions] : inputs) {
+    if (id.partition.value() < partitions) {
+      spec.inputs.push_back({name, id.partition});
+    }
+    if (partitions > most) {
+      most = partitions;
+      spec.lead = {name, id.partition};
+    }
+  }
+  return spec;
+}
 
 }  // namespace
 
@@ -48,10 +65,11 @@ Status AppCore::open() {
   WEIR_TRY(topology_.status());
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
+  WEIR_TRY(peers_.open(directory_->process_id()));
   topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
   {
     const MutexLock lock(mutex_);
-    slots_.resize(first_lanes_slot() + lanes_.size());
+    slots_.resize(watcher_slot() + 1);
     for (Slot& slot : slots_) {
       slot.released = wanted_generation_;
     }
@@ -62,12 +80,33 @@ Status AppCore::open() {
 
 Status AppCore::close() {
   topics_.reset();
+  stores_.clear();
   if (directory_ == nullptr) {
     return {};
   }
   Status closed = directory_->close();
   directory_.reset();
   return closed;
+}
+
+Result<std::unique_ptr<StoreLifecycle>> AppCore::open_store(const StorePool::Id& id) {
+  const auto& [name, partition] = id;
+  return StoreLifecycle::open(
+      {.store = {.name = name,
+                 .mode = store_mode_of(options_),
+                 .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes),
+                 .schema = plan().store(name).schema},
+       .changelog = {internal_topic_name(options_.application_id, changelog_name(name)), partition},
+       .database = directory_->database(),
+       .executor = &environment_.executor,
+       .checkpoint_interval = std::chrono::milliseconds(options_.checkpoint_interval_ms),
+       .checkpoint_bytes = static_cast<std::uint64_t>(options_.checkpoint_changelog_bytes)},
+      environment_.clock);
+}
+
+std::vector<RecordedState> AppCore::states() const {
+  const MutexLock lock(mutex_);
+  return states_;
 }
 
 // ---- threads ---------------------------------------------------------------------------------
@@ -92,8 +131,7 @@ void AppCore::running(std::size_t worker, std::uint64_t generation) {
   bool changed = false;
   {
     const MutexLock lock(mutex_);
-    slots_[worker].running = generation;
-    changed = settle_state();
+    changed = std::exchange(slots_[worker].running, generation) != generation && settle_state();
   }
   log_state(changed);
 }
@@ -139,6 +177,17 @@ void AppCore::publish_commit(const std::vector<std::pair<TopicPartition, Offset>
   const MutexLock lock(mutex_);
   for (const auto& [partition, offset] : offsets) {
     committed_[partition][slot] = offset;
+  }
+}
+
+void AppCore::advance_commits(std::span<const PartitionOffset> offsets, std::size_t slot) {
+  const MutexLock lock(mutex_);
+  for (const auto& [partition, committed] : offsets) {
+    if (const auto found = readers_.find(partition.topic);
+        found != readers_.end() && found->second.contains(slot)) {
+      Offset& known = committed_[partition][slot];
+      known = std::max(known, committed.offset);
+    }
   }
 }
 
@@ -266,15 +315,16 @@ void AppCore::topic_gone(const std::string& topic) {
   log_state(changed);
 }
 
+bool AppCore::is_current(const std::string& topic, const Uuid& id) const {
+  const MutexLock lock(mutex_);
+  const auto known = known_inputs_.find(topic);
+  return known == known_inputs_.end() || known->second.is_zero() || known->second == id;
+}
+
 void AppCore::check_input(const std::string& topic, const Uuid& id) {
-  {
-    const MutexLock lock(mutex_);
-    const auto known = known_inputs_.find(topic);
-    if (known == known_inputs_.end() || known->second.is_zero() || known->second == id) {
-      return;
-    }
+  if (!is_current(topic, id)) {
+    topic_gone(topic);
   }
-  topic_gone(topic);
 }
 
 void AppCore::request_rebalance() {
@@ -366,7 +416,7 @@ void AppCore::check_missing_topics() {
   }
 }
 
-// By slot: threads share the tasks, lanes have their own.
+// By slot. Any thread may receive any task from the group; lanes have their own.
 std::vector<std::vector<TaskId>> AppCore::spread(const std::vector<TaskId>& tasks) const {
   std::vector<TaskId> of_threads;
   std::vector<std::vector<TaskId>> of_lanes(lanes_.size());
@@ -376,9 +426,11 @@ std::vector<std::vector<TaskId>> AppCore::spread(const std::vector<TaskId>& task
                            : of_lanes[static_cast<std::size_t>(lanes - lanes_.begin())])
         .push_back(id);
   }
-  std::vector<std::vector<TaskId>> by_slot =
-      assign_tasks(std::move(of_threads), first_lanes_slot());
+  std::vector<std::vector<TaskId>> by_slot = peers_.has_groups()
+                                                 ? std::vector(first_lanes_slot(), of_threads)
+                                                 : assign_tasks(of_threads, first_lanes_slot());
   std::ranges::move(of_lanes, std::back_inserter(by_slot));
+  by_slot.push_back(std::move(of_threads));
   return by_slot;
 }
 
@@ -393,13 +445,7 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
       Assignment& assignment = slots_[worker].assignment;
       assignment = {.generation = wanted_generation_, .tasks = {}};
       for (const TaskId& id : by_slot[worker]) {
-        TaskSpec spec{id, {}};
-        for (const auto& [name, partitions] : topics.inputs[id.sub_topology]) {
-          if (id.partition.value() < partitions) {
-            spec.inputs.push_back({name, id.partition});
-          }
-        }
-        assignment.tasks.push_back(std::move(spec));
+        assignment.tasks.push_back(task_spec(id, topics.inputs[id.sub_topology]));
       }
     }
     for (const auto& [name, topic] : known) {
@@ -415,8 +461,21 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
              options_.num_stream_threads, topics.missing_inputs.size());
 }
 
+Status AppCore::load_states() {
+  WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> recorded, directory_->read_plan());
+  std::vector<RecordedState> states = states_of(recorded.value_or(RecordedPlan()));
+  for (const RecordedState& state : states) {
+    WEIR_TRY(check_offsets_exist(backend_, state.group, {state.changelog}));
+  }
+  const MutexLock lock(mutex_);
+  states_ = std::move(states);
+  return {};
+}
+
 Status AppCore::rebalance() {
+  WEIR_TRY(stores_.retire_all());
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare());
+  WEIR_TRY(load_states());
   assign(prepared.topics, prepared.known);
   return {};
 }

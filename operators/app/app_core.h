@@ -1,8 +1,12 @@
 #pragma once
 
+#include "operators/app/end_of_input.h"
 #include "operators/app/state_directory.h"
 #include "operators/app/topic_plan.h"
+#include "operators/instances/peers.h"
+#include "operators/instances/store_pool.h"
 #include "operators/task/task_id.h"
+#include "operators/upgrade/plan_comparison.h"
 
 #include <weir/operators/app.h>
 #include <weir/runtime/thread_annotations.h>
@@ -24,10 +28,11 @@ class InternalTopicManager;
 struct TaskSpec {
   TaskId id;
   std::vector<TopicPartition> inputs;  // on the log
+  TopicPartition lead = {};            // the input whose owner in the group runs the task
 };
 
-// Which tasks a thread runs. A new generation begins when the topics have changed: every thread
-// commits and closes its tasks, then the tasks are spread anew.
+// The tasks that a thread may run. A new generation begins when the topics have changed: every thread
+// commits and closes its tasks, then the tasks are assigned again.
 struct Assignment {
   std::uint64_t generation = 0;
   std::vector<TaskSpec> tasks;
@@ -50,6 +55,13 @@ class AppCore {
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
+  StorePool& stores() { return stores_; }
+  // Set before the threads start.
+  std::vector<state::KeyValueStore*>& global_stores() { return global_stores_; }
+  EndOfInput& end_of_input() { return end_of_input_; }
+  Peers& peers() { return peers_; }
+  const std::string& process_id() const { return peers_.process_id(); }
+  GroupOptions member_options(const std::string& role) const { return peers_.member_options(role); }
   MetricsRegistry& metrics_registry() { return registry_; }
   MonotonicTime now() const { return environment_.clock.monotonic(); }
   bool is_repartition(const std::string& topic_on_log) const {
@@ -60,6 +72,9 @@ class AppCore {
   std::size_t first_lanes_slot() const {
     return static_cast<std::size_t>(options_.num_stream_threads);
   }
+  std::size_t watcher_slot() const { return first_lanes_slot() + lanes_.size(); }
+  // The partitioned stores and stateful lanes.
+  std::vector<RecordedState> states() const;
 
   // Opens the state directory and makes the first assignment. Errors: as App::start().
   Status open();
@@ -76,6 +91,7 @@ class AppCore {
   // `adopted`: the generation whose tasks the thread has.
   Directive directive(std::size_t worker, std::uint64_t adopted);
   void released(std::size_t worker, std::uint64_t generation);
+  // Generation 0: the thread is rebalancing or restoring.
   void running(std::size_t worker, std::uint64_t generation);
   // The thread has closed its tasks for good.
   void stopped(std::size_t worker, Status outcome);
@@ -88,12 +104,15 @@ class AppCore {
   void topic_gone(const std::string& topic);
   // The topic has this id now: if its tasks read another one, that one is gone.
   void check_input(const std::string& topic, const Uuid& id);
+  bool is_current(const std::string& topic, const Uuid& id) const;
   // The internal topics must be looked at again.
   void request_rebalance();
 
   // `slot`: who has committed them; 0 for all tasks.
   void publish_commit(const std::vector<std::pair<TopicPartition, Offset>>& offsets,
                       std::size_t slot = 0);
+  // The same for offsets that were read from the log and may be outdated.
+  void advance_commits(std::span<const PartitionOffset> offsets, std::size_t slot);
   // What tasks and lanes that read a partition have all committed.
   std::map<TopicPartition, Offset> committed_offsets() const;
   // The same of one partition; nullopt while it is not known of all.
@@ -123,6 +142,8 @@ class AppCore {
     bool stopped = false;
   };
 
+  Result<std::unique_ptr<StoreLifecycle>> open_store(const StorePool::Id& id);
+  Status load_states();
   Status rebalance();
   void assign(const TopicPlan& topics, const KnownTopics& known);
   std::optional<Offset> least(const TopicPartition& partition,
@@ -139,10 +160,14 @@ class AppCore {
   const AppOptions options_;
   Backend& backend_;
   Environment environment_;
+  Peers peers_{backend_, options_};
   std::set<std::string> repartition_topics_;
   std::vector<std::size_t> lanes_;
   std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log
   std::unique_ptr<StateDirectory> directory_;
+  StorePool stores_{[this](const StorePool::Id& id) { return open_store(id); }};
+  std::vector<state::KeyValueStore*> global_stores_;
+  EndOfInput end_of_input_;
   MetricsRegistry registry_;
 
   // Only of the thread that supervises.
@@ -162,6 +187,7 @@ class AppCore {
   Status stop_outcome_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t wanted_generation_ WEIR_GUARDED_BY(mutex_) = 1;
   std::uint64_t assigned_generation_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   std::vector<Slot> slots_ WEIR_GUARDED_BY(mutex_);
   std::map<std::string, Uuid> known_inputs_ WEIR_GUARDED_BY(mutex_);
   std::set<std::string> missing_ WEIR_GUARDED_BY(mutex_);  // never made, or deleted

@@ -16,6 +16,7 @@ namespace weir {
 
 namespace {
 
+using internal::layout_or_serde;
 using internal::StateDirectory;
 
 std::string path_of(const ApplicationFolder& folder) {
@@ -37,13 +38,6 @@ Error no_application(FileSystem& files, const ApplicationFolder& folder) {
   }
   return {Errc::kNotFound, fmt::format("no application {} has state in {}; {}",
                                        folder.application_id, folder.state_dir, there)};
-}
-
-std::string layout_or_serde(const std::string& layout, const std::string& serde) {
-  if (!layout.empty() || serde.empty()) {
-    return layout;
-  }
-  return serde == "aggregate" || serde == "protobuf" ? serde : internal::named_layout(serde);
 }
 
 ApplicationPlan public_plan(internal::RecordedPlan recorded) {
@@ -190,7 +184,7 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
   for (const internal::RecordedState& state : internal::states_of(*plan)) {
     WEIR_TRY(registry.end_move(state.changelog));
   }
-  return registry.erase_plan(folder.application_id);
+  return registry.reset_plan(folder.application_id, plan->generation);
 }
 
 Result<std::optional<std::string>> application_holder(FileSystem& files,

@@ -33,10 +33,11 @@ std::vector<std::set<std::string>> drain_stages(const Plan& plan) {
           std::any_of(sub_topology.source_topics.begin(), sub_topology.source_topics.end(),
                       [&](const std::string& topic) { return stage.contains(topic); });
       for (const std::string& topic : sub_topology.sink_topics) {
-        // Paths of different lengths may lead to a repartition topic.
+        // Paths of different lengths may lead to a repartition topic, and a foreign-key join may
+        // need a second round trip.
         if (reads_stage && read.contains(topic) &&
             (!seen.contains(topic) ||
-             (plan.is_repartition_topic(topic) && stages.size() < read.size()))) {
+             (plan.is_repartition_topic(topic) && stages.size() < 2 * read.size()))) {
           next.insert(topic);
         }
       }

@@ -4,23 +4,14 @@
 #include <utility>
 
 namespace weir::internal {
-namespace {
-
-// An application id cannot contain a slash, so no other application has this prefix.
-std::string thread_id_prefix(const std::string& application_id) {
-  return application_id + "/thread-";
-}
-
-}  // namespace
 
 Committer::Options committer_options(const Plan& plan, const AppOptions& options,
-                                     std::size_t thread) {
+                                     const std::string& transactional_id, bool is_shared_log) {
   const std::string& id = options.application_id;
-  Committer::Options result{
-      .producer = {
-          .client_id = id,
-          .transactional_id = thread_id_prefix(id) + std::to_string(thread),
-          .transaction_timeout = std::chrono::milliseconds(options.transaction_timeout_ms)}};
+  Committer::Options result{.producer = {.client_id = id,
+                                         .transactional_id = transactional_id,
+                                         .transaction_timeout = std::chrono::milliseconds(
+                                             options.transaction_timeout_ms)}};
   if (is_exactly_once(options)) {
     return result;
   }
@@ -31,7 +22,8 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
   for (const RepartitionTopic& topic : plan.repartition_topics) {
     internal.insert(internal_topic_name(id, topic.name));
   }
-  if (internal.empty()) {
+  // Before version 2.10, librdkafka loses its partitions if a plain commit meets a rebalance.
+  if (internal.empty() && !is_shared_log) {
     result.producer.transactional_id.clear();
   }
   result.joins = [topics = std::move(internal)](const std::string& topic) {
@@ -39,12 +31,6 @@ Committer::Options committer_options(const Plan& plan, const AppOptions& options
   };
   result.requires_transactions = false;
   return result;
-}
-
-Status fence_earlier_runs(Backend& backend, const std::string& application_id) {
-  return fence_producers(backend, [&](const TransactionListing& producer) -> Result<bool> {
-    return producer.transactional_id.starts_with(thread_id_prefix(application_id));
-  });
 }
 
 }  // namespace weir::internal

@@ -18,10 +18,6 @@ inline bool reads_committed(const AppOptions& options) {
 }
 
 Committer::Options committer_options(const Plan& plan, const AppOptions& options,
-                                     std::size_t thread);
-
-// Fences all stream threads of earlier runs, however many there were, and aborts their open
-// transactions. Call it before reading changelogs or committed offsets.
-Status fence_earlier_runs(Backend& backend, const std::string& application_id);
+                                     const std::string& transactional_id, bool is_shared_log);
 
 }  // namespace weir::internal

@@ -42,7 +42,7 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
     record.stores.push_back({store.name, std::string(store.key.serde),
                              std::string(store.value.serde),
                              internal_topic_name(id, changelog_name(store.name)), store.layout.key,
-                             store.layout.value});
+                             store.layout.value, store.schema});
   }
   for (const RepartitionTopic& topic : plan.repartition_topics) {
     record.repartitions.push_back(
@@ -193,7 +193,8 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
     }
   }
   WEIR_TRY_ASSIGN(const KnownTopics known, list_topics());
-  for (const TopicSpec& spec : specs) {
+  for (TopicSpec& spec : specs) {
+    spec.replication_factor = static_cast<std::int32_t>(options_.replication_factor);
     if (!known.contains(spec.name)) {
       WEIR_TRY(create_if_missing(log_.admin(), spec));
     }

@@ -1,6 +1,7 @@
 #include "operators/app/lanes_runner.h"
 
 #include "operators/app/lanes_setup.h"
+#include "operators/query/store_registry.h"
 
 #include <weir/operators/session_status.h>
 #include <weir/runtime/logger.h>
@@ -14,11 +15,14 @@ namespace weir::internal {
 namespace {
 
 constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
+// After this time, unassigned partitions are assumed to belong to other instances.
+constexpr Duration kAssignmentWait = std::chrono::seconds(30);
 
 }  // namespace
 
-LanesRunner::LanesRunner(AppCore& core, std::size_t slot)
+LanesRunner::LanesRunner(AppCore& core, StoreRegistry& registry, std::size_t slot)
     : core_(core),
+      registry_(registry),
       slot_(slot),
       sub_topology_(core.plan().sub_topologies[core.lanes()[slot - core.first_lanes_slot()]]),
       dropped_metric_(core.metrics_registry().add(
@@ -86,10 +90,18 @@ void LanesRunner::follow(const AppCore::Directive& directive) {
 
 Status LanesRunner::open() {
   const PlanNode& lanes = core_.plan().nodes[*sub_topology_.lanes];
-  WEIR_TRY_ASSIGN(processor_, SessionProcessor::open(
-                                  core_.backend(), core_.environment().clock,
-                                  lanes_options(core_.plan(), sub_topology_, core_.options()),
-                                  lanes_handler(lanes, dropped_)));
+  SessionProcessorOptions options = lanes_options(core_.plan(), sub_topology_, core_.options());
+  options.member = core_.member_options("lanes");
+  const SessionHost host{.application_id = core_.options().application_id,
+                         .process_id = core_.process_id(),
+                         .database = core_.directory().database(),
+                         .executor = &core_.environment().executor,
+                         .registry = registry_.is_lanes(lanes.name) ? &registry_ : nullptr,
+                         .query_name = lanes.name};
+  WEIR_TRY_ASSIGN(processor_,
+                  open_sessions(core_.backend(), core_.environment().clock, std::move(options),
+                                lanes_handlers(lanes, dropped_), host));
+  opened_at_ = core_.now();
   session_metrics_ = core_.metrics_registry().add(
       [processor = processor_.get()](std::vector<MetricSample>& samples) {
         collect_session_metrics(processor->status({.stuck_max = 0}), samples);
@@ -151,10 +163,13 @@ Status LanesRunner::publish() {
 
 // Everything is committed: no commit will tell that the log is well again.
 bool LanesRunner::has_caught_up() const {
-  return published_.size() == inputs_.size() &&
-         std::ranges::all_of(published_, [&](const auto& entry) {
+  const auto owned = processor_->positions();
+  return (owned.size() == inputs_.size() || core_.now() - opened_at_ >= kAssignmentWait) &&
+         std::ranges::all_of(owned, [&](const auto& entry) {
+           const auto committed = published_.find(entry.first);
            const Result<PartitionOffsets> log = core_.backend().admin().offsets(entry.first);
-           return log.ok() && entry.second >= log->high_watermark;
+           return log.ok() && committed != published_.end() &&
+                  committed->second >= log->high_watermark;
          });
 }
 

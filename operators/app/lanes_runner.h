@@ -22,8 +22,8 @@ namespace weir::internal {
 // Threading: as Runner; handlers run on the processor's workers.
 class LanesRunner final : public Runner {
  public:
-  // Borrows `core`. `slot`: its number among the application's threads, behind those of tasks.
-  LanesRunner(AppCore& core, std::size_t slot);
+  // Borrows `core` and `registry`. `slot`: its number among the application's threads, behind those of tasks.
+  LanesRunner(AppCore& core, StoreRegistry& registry, std::size_t slot);
   ~LanesRunner() override;
   LanesRunner(const LanesRunner&) = delete;
   LanesRunner& operator=(const LanesRunner&) = delete;
@@ -46,6 +46,7 @@ class LanesRunner final : public Runner {
   bool has_caught_up() const;
 
   AppCore& core_;
+  StoreRegistry& registry_;
   const std::size_t slot_;
   const SubTopology& sub_topology_;
   std::uint64_t generation_ = 0;
@@ -58,6 +59,7 @@ class LanesRunner final : public Runner {
   std::uint64_t published_commits_ = 0;
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};
+  MonotonicTime opened_at_{};
   bool is_stopped_ = false;
 
   Mutex wake_mutex_;

@@ -1,7 +1,9 @@
 #include "operators/app/lanes_setup.h"
 
 #include "operators/app/guarantee.h"
+#include "operators/query/store_registry.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -20,18 +22,24 @@ Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted) {
   return outcome;
 }
 
-// Nobody reads what the handler forwards.
-class SilentContext final : public SessionContext {
- public:
-  explicit SilentContext(SessionContext& inner) : inner_(inner) {}
-  Result<NullableBytes> get(ByteView name) override { return inner_.get(name); }
-  Status put(ByteView name, NullableBytes value) override { return inner_.put(name, value); }
-  Status emit(std::uint32_t /*output*/, const RecordRef& /*record*/) override { return {}; }
-  bool is_stop_requested() const override { return inner_.is_stop_requested(); }
+bool drop_if_null(const LanesStage& stage, const RecordView& record,
+                  std::atomic<std::uint64_t>& dropped) {
+  const bool is_dropped = (record.key.is_null() && !stage.accepts_null_key) ||
+                          (record.value.is_null() && !stage.accepts_null_value);
+  if (is_dropped) {
+    dropped.fetch_add(1, std::memory_order_relaxed);
+  }
+  return is_dropped;
+}
 
- private:
-  SessionContext& inner_;
-};
+SessionTask run_lane_coroutine(const LanesStage& stage, const SessionRecord& record,
+                               AsyncSessionContext& session, std::atomic<std::uint64_t>& dropped) {
+  if (drop_if_null(stage, record.record, dropped)) {
+    co_return Outcome::ok();
+  }
+  Outcome outcome = co_await stage.async_handler(record, session);
+  co_return as_of_the_handler(std::move(outcome), stage.options.lanes.retry.on_exhausted);
+}
 
 }  // namespace
 
@@ -58,6 +66,14 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   options.lanes.has_threads = !app.manual_stepping;
   options.lanes.commit_interval = std::chrono::milliseconds(app.commit_interval_ms);
   options.internal_durability = app.internal_durability;
+  options.replication_factor = static_cast<std::int32_t>(app.replication_factor);
+  options.transaction_timeout = std::chrono::milliseconds(app.transaction_timeout_ms);
+  options.checkpoint_interval = std::chrono::milliseconds(app.checkpoint_interval_ms);
+  options.checkpoint_changelog_bytes = static_cast<std::uint64_t>(app.checkpoint_changelog_bytes);
+  if (app.store_mode != "memory" &&
+      options.state_bytes_max == SessionProcessorOptions().state_bytes_max) {
+    options.state_bytes_max = static_cast<std::size_t>(app.store_hot_max_bytes);
+  }
   // An internal topic is always read whole: its first records are this application's own.
   options.auto_offset_reset =
       plan.is_repartition_topic(source) ? "earliest" : app.auto_offset_reset;
@@ -75,14 +91,29 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   return options;
 }
 
-SessionHandler lanes_handler(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped) {
-  return [stage = lanes.lanes, is_heard = !lanes.children.empty(), &dropped](
-             const SessionRecord& record, SessionContext& session) {
-    SilentContext silent(session);
-    SessionContext& context = is_heard ? session : silent;
-    return as_of_the_handler(stage->handler(record, context, dropped),
-                             stage->options.lanes.retry.on_exhausted);
-  };
+SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped) {
+  if (lanes.lanes->async_handler) {
+    return {.coroutine = [stage = lanes.lanes, &dropped](const SessionRecord& record,
+                                                         AsyncSessionContext& session) {
+      return run_lane_coroutine(*stage, record, session, dropped);
+    }};
+  }
+  return {.blocking = [stage = lanes.lanes, &dropped](const SessionRecord& record,
+                                                      SessionContext& session) {
+    return drop_if_null(*stage, record.record, dropped)
+               ? Outcome::ok()
+               : as_of_the_handler(stage->handler(record, session),
+                                   stage->options.lanes.retry.on_exhausted);
+  }};
+}
+
+void declare_lanes_state(const Plan& plan, StoreRegistry& registry) {
+  for (const PlanNode& node : plan.nodes) {
+    if (node.lanes != nullptr && !node.lanes->state_serde.empty()) {
+      registry.declare_lanes(node.name, node.lanes->state_types,
+                             {node.lanes->session_layout, node.lanes->state_layout});
+    }
+  }
 }
 
 }  // namespace weir::internal

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/plan/plan.h"
+#include "operators/session/session_host.h"
 
 #include <weir/operators/app.h>
 #include <weir/operators/lanes.h>
@@ -18,6 +19,8 @@ namespace weir::internal {
 SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_topology,
                                       const AppOptions& app);
 // `dropped` counts nulls where the type has none, and outlives the handler.
-SessionHandler lanes_handler(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped);
+SessionHandlers lanes_handlers(const PlanNode& lanes, std::atomic<std::uint64_t>& dropped);
+// Makes the state of all lanes available to queries under their names.
+void declare_lanes_state(const Plan& plan, StoreRegistry& registry);
 
 }  // namespace weir::internal

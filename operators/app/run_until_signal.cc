@@ -1,4 +1,5 @@
 #include <weir/operators/app.h>
+#include <weir/operators/session.h>
 
 #include <atomic>
 #include <chrono>
@@ -12,18 +13,34 @@ namespace {
 constexpr auto kStopDeadline = std::chrono::seconds(10);
 constexpr auto kLookInterval = std::chrono::milliseconds(100);
 
+// Releases `stopping` at the first signal and ends the process at the second.
+std::unique_ptr<SignalWatch> release_at_signal(std::binary_semaphore& stopping) {
+  return watch_termination_signals(
+      [&stopping, asked = std::make_shared<std::atomic<bool>>()](int signal) {
+        if (asked->exchange(true)) {
+          constexpr int kSignalExit = 128;
+          std::_Exit(kSignalExit + signal);
+        }
+        stopping.release();
+      });
+}
+
 }  // namespace
+
+Status run_until_signal(SessionProcessor& processor) {
+  std::binary_semaphore stopping(0);
+  const auto signals = release_at_signal(stopping);
+  Status ran;
+  while (ran.ok() && !stopping.try_acquire()) {
+    ran = processor.run_once(kLookInterval);
+  }
+  Status closed = processor.close(SessionEngine::Close::kDrainRunning, kStopDeadline);
+  return ran.ok() ? std::move(closed) : std::move(ran);
+}
 
 Status run_until_signal(Topology topology, AppOptions options, Backend& backend) {
   std::binary_semaphore stopping(0);
-  std::atomic<bool> asked = false;
-  const auto signals = watch_termination_signals([&](int signal) {
-    if (asked.exchange(true)) {
-      constexpr int kSignalExit = 128;
-      std::_Exit(kSignalExit + signal);
-    }
-    stopping.release();
-  });
+  const auto signals = release_at_signal(stopping);
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
   App app(std::move(topology), std::move(options), backend,
           {system_clock(), posix_file_system(), *executor});

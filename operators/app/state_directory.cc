@@ -1,5 +1,7 @@
 #include "operators/app/state_directory.h"
 
+#include <weir/runtime/rng.h>
+
 #include <fmt/core.h>
 
 #include <unistd.h>
@@ -40,11 +42,26 @@ Result<std::unique_ptr<StateDirectory>> StateDirectory::open(FileSystem& files,
                     directory->path_));
   }
   directory->lock_ = std::move(lock).value();
+  if (directory->process_id_.empty()) {
+    WEIR_TRY(directory->load_process_id());
+  }
   if (store_mode_of(options) != state::StoreMode::kMemory) {
     WEIR_TRY_ASSIGN(directory->database_,
                     state::open_rocksdb_checkpoints(files, database_path(directory->path_), {}));
   }
   return directory;
+}
+
+Status StateDirectory::load_process_id() {
+  const std::string path = join_path(path_, "process.id");
+  if (path_exists(files_, path)) {
+    WEIR_TRY_ASSIGN(process_id_, read_file(files_, path));
+  }
+  if (Uuid::parse(process_id_).ok()) {
+    return {};
+  }
+  process_id_ = Rng(entropy_seed()).uuid().to_string();
+  return replace_file(files_, path, process_id_);
 }
 
 StateDirectory::~StateDirectory() {

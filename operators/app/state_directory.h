@@ -16,6 +16,7 @@ namespace weir::internal {
 
 // The folder of one application id: <state.dir>/<application.id>/
 //   lock         held while the application runs
+//   process.id   identifies the instance across restarts
 //   plan.binpb   RecordedPlan
 //   rocksdb/     one database, a column family for each store partition
 // Threading: thread-safe; write_plan() from one thread at a time.
@@ -31,6 +32,8 @@ class StateDirectory {
   static std::string database_path(const std::string& folder);
   static std::string lock_path(const std::string& folder);
 
+  // group.instance.id if it is set, otherwise the contents of process.id.
+  const std::string& process_id() const { return process_id_; }
   // nullopt: never recorded. Errors: kCorrupt, kUnsupported, kIo.
   Result<std::optional<RecordedPlan>> read_plan();
   // The readable plans of all applications in state.dir.
@@ -50,13 +53,16 @@ class StateDirectory {
   StateDirectory(FileSystem& files, const AppOptions& options)
       : files_(files),
         state_dir_(options.state_dir),
-        path_(path_of(state_dir_, options.application_id)) {}
+        path_(path_of(state_dir_, options.application_id)),
+        process_id_(options.group_instance_id) {}
+  Status load_process_id();
   Status for_each_checkpoint(const std::string& store,
                              const std::function<Status(state::CheckpointStore&)>& visit);
 
   FileSystem& files_;
   const std::string state_dir_;
   const std::string path_;
+  std::string process_id_;
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<state::CheckpointDatabase> database_;
 };

@@ -11,28 +11,53 @@
 
 namespace weir::internal {
 
-Status TaskInputs::open(Group& group, std::span<const TaskSpec> specs,
-                        std::span<const std::unique_ptr<Task>> tasks) {
+Status TaskInputs::open(Group& group, std::span<const std::pair<const TaskSpec*, Task*>> tasks) {
   std::vector<TopicPartition> partitions;
-  for (const TaskSpec& spec : specs) {
-    partitions.insert(partitions.end(), spec.inputs.begin(), spec.inputs.end());
-  }
-  SourceOptions reading{.read_committed = reads_committed(core_.options())};
-  for (const RepartitionTopic& topic : core_.plan().repartition_topics) {
-    reading.read_committed_topics.push_back(
-        internal_topic_name(core_.options().application_id, topic.name));
+  for (const auto& [spec, task] : tasks) {
+    partitions.insert(partitions.end(), spec->inputs.begin(), spec->inputs.end());
   }
   WEIR_TRY_ASSIGN(const auto offsets, group.committed_stable(partitions));
-  WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source, core_.backend().make_source(reading));
-  WEIR_TRY(source->assign(partitions));
-  {
+  save_fetch_offsets();
+  auto offset = offsets.begin();
+  for (const auto& [spec, task] : tasks) {
+    for (const TopicPartition& partition : spec->inputs) {
+      WEIR_TRY(add(*task, partition, *offset++));
+    }
+  }
+  renew_at_ = core_.now();
+  return assign();
+}
+
+Status TaskInputs::remove(const std::set<TaskId>& tasks) {
+  save_fetch_offsets();
+  std::erase_if(inputs_, [&](const Input& input) { return tasks.contains(input.task->id()); });
+  return assign();
+}
+
+void TaskInputs::save_fetch_offsets() {
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    inputs_[i].fetch_offset = source_->position(i);
+  }
+}
+
+Status TaskInputs::assign() {
+  if (source_ == nullptr) {
+    SourceOptions reading{.read_committed = reads_committed(core_.options())};
+    for (const RepartitionTopic& topic : core_.plan().repartition_topics) {
+      reading.read_committed_topics.push_back(
+          internal_topic_name(core_.options().application_id, topic.name));
+    }
+    WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source, core_.backend().make_source(reading));
     const MutexLock lock(source_mutex_);
     source_ = std::move(source);
   }
-  for (std::size_t t = 0; t < tasks.size(); ++t) {
-    for (const TopicPartition& partition : specs[t].inputs) {
-      WEIR_TRY(add(*tasks[t], partition, offsets[inputs_.size()]));
-    }
+  std::erase_if(inputs_, [](const Input& input) { return input.gone; });
+  std::vector<TopicPartition> partitions;
+  std::ranges::transform(inputs_, std::back_inserter(partitions), &Input::partition);
+  WEIR_TRY(source_->assign(std::move(partitions)));
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    inputs_[i].paused = false;
+    WEIR_TRY(source_->seek(i, inputs_[i].fetch_offset));
   }
   return {};
 }
@@ -47,7 +72,9 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
   const std::size_t fifo =
       task.add_input(partition, metadata.ok() ? metadata->partition_time : kNoTimestamp);
   task.fifos().set_position(fifo, start, start > last.offset ? kNoLeaderEpoch : last.leader_epoch);
-  WEIR_TRY(source_->seek(static_cast<std::uint32_t>(inputs_.size()), start));
+  if (metadata.ok()) {
+    task.times().restore(metadata->processors);
+  }
   // A reset to the latest offset must be committed: repeating it after a crash would skip records.
   const bool commits_start =
       offset_reset_of(core_.options().auto_offset_reset) == OffsetReset::kLatest;
@@ -55,7 +82,8 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
                      .fifo = fifo,
                      .partition = partition,
                      .committed = commits_start ? last.offset : start,
-                     .end_at_start = log.high_watermark});
+                     .end_at_start = log.high_watermark,
+                     .fetch_offset = start});
   return {};
 }
 
@@ -102,13 +130,15 @@ void TaskInputs::wake() {
 Duration TaskInputs::poll_timeout(Duration timeout) const {
   const MonotonicTime expired =
       core_.now() - std::chrono::milliseconds(core_.options().max_task_idle_ms);
+  const Duration fetch_wait = std::chrono::milliseconds(core_.backend().is_shared() ? 10 : 0);
   for (const Input& input : inputs_) {
     const PartitionGroup& fifos = input.task->fifos();
     if (fifos.is_ready()) {
       return Duration::zero();
     }
     if (!fifos.empty() && fifos.is_waiting_for(input.fifo)) {
-      timeout = std::min(timeout, Duration(input.idle_since.value_or(expired) - expired));
+      timeout =
+          std::min(timeout, input.idle_since ? Duration(*input.idle_since - expired) : fetch_wait);
     }
   }
   return std::max(timeout, Duration::zero());
@@ -140,7 +170,19 @@ Status TaskInputs::poll(Duration timeout) {
       fifos.set_awaited(inputs_[i].fifo, is_awaited(i));
     }
   }
+  update_lagging();
   return {};
+}
+
+void TaskInputs::update_lagging() {
+  for (const Input& input : inputs_) {
+    input.task->set_lagging(false);
+  }
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (!inputs_[i].gone && (inputs_[i].paused || !source_->at_end(i))) {
+      inputs_[i].task->set_lagging(true);
+    }
+  }
 }
 
 bool TaskInputs::is_awaited(std::uint32_t index) {
@@ -165,6 +207,7 @@ bool TaskInputs::is_awaited(std::uint32_t index) {
 void TaskInputs::mark_gone(Input& input) {
   input.gone = true;
   input.task->fifos().reset(input.fifo);
+  input.task->fifos().set_awaited(input.fifo, false);
   core_.topic_gone(input.partition.topic);
 }
 
@@ -186,14 +229,22 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
   return Error(block.status.error()).with_context("read " + input.partition.to_string());
 }
 
-bool TaskInputs::has_uncommitted() const {
-  return std::ranges::any_of(inputs_, &Input::has_moved);
+// Kafka expires the offsets of topics that the group does not subscribe to, even while it runs.
+bool TaskInputs::is_renewal_due() const {
+  return core_.backend().is_shared() && core_.now() >= renew_at_;
 }
 
-std::vector<PartitionOffset> TaskInputs::uncommitted() {
+bool TaskInputs::has_uncommitted() const {
+  return is_renewal_due() || std::ranges::any_of(inputs_, &Input::has_moved);
+}
+
+std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
+  is_renewing_ = is_renewal_due();
+  const bool needs_one = at_least_one && !has_uncommitted();
   std::vector<PartitionOffset> offsets;
   for (Input& input : inputs_) {
-    if (!input.has_moved()) {
+    const bool is_wanted = input.has_moved() || is_renewing_ || (needs_one && offsets.empty());
+    if (input.gone || !is_wanted) {
       continue;
     }
     // The offset of a deleted topic would abort the transaction, and its records cannot be reread.
@@ -209,12 +260,15 @@ std::vector<PartitionOffset> TaskInputs::uncommitted() {
     offsets.push_back({input.partition,
                        {input.position(), fifos.leader_epoch(input.fifo),
                         encode_commit_metadata({.partition_time = fifos.partition_time(input.fifo),
-                                                .processors = {}})}});
+                                                .processors = input.task->times().values()})}});
   }
   return offsets;
 }
 
 void TaskInputs::committed() {
+  if (is_renewing_) {
+    renew_at_ = core_.now() + std::chrono::hours(1);
+  }
   for (const Input& input : inputs_) {
     input.task->set_catching_up(false);
   }

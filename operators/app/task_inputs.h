@@ -22,10 +22,11 @@ class TaskInputs {
  public:
   explicit TaskInputs(AppCore& core) : core_(core) {}
 
-  // Seeks to the committed offsets. tasks[i] reads specs[i] and lives until close().
-  // Errors: kUnstableOffset, kOffsetOutOfRange (see is_start_refused()), the log's.
-  Status open(Group& group, std::span<const TaskSpec> specs,
-              std::span<const std::unique_ptr<Task>> tasks);
+  // Adds the inputs of tasks at their committed offsets. A task lives until remove() or close().
+  // Errors: kUnstableOffset (nothing was added), kOffsetOutOfRange (see is_start_refused()), the
+  // log's.
+  Status open(Group& group, std::span<const std::pair<const TaskSpec*, Task*>> tasks);
+  Status remove(const std::set<TaskId>& tasks);
   void close();
   void wake();
   // There is no valid offset and auto.offset.reset is none.
@@ -36,7 +37,8 @@ class TaskInputs {
 
   bool has_uncommitted() const;
   // The positions that changed since the last commit, without those of deleted topics.
-  std::vector<PartitionOffset> uncommitted();
+  // With `at_least_one`, an unchanged position is returned if there is no other.
+  std::vector<PartitionOffset> uncommitted(bool at_least_one);
   // Call after uncommitted() was committed.
   void committed();
 
@@ -52,11 +54,18 @@ class TaskInputs {
     Offset committed = kNoOffset;
     // An earlier run may have processed the records below this offset without committing them.
     Offset end_at_start;
+    Offset fetch_offset;  // while the assignment changes
 
     Offset position() const { return task->fifos().position(fifo); }
-    bool has_moved() const { return !gone && position() != committed; }
+    bool has_moved() const {
+      return !gone && (position() != committed || task->times().has_changed());
+    }
   };
 
+  void save_fetch_offsets();
+  Status assign();
+  void update_lagging();
+  bool is_renewal_due() const;
   Status add(Task& task, const TopicPartition& partition,
              const std::optional<CommittedOffset>& committed);
   Result<Offset> start_of(const TopicPartition& partition,
@@ -70,6 +79,8 @@ class TaskInputs {
 
   AppCore& core_;
   std::vector<Input> inputs_;  // by assignment index
+  MonotonicTime renew_at_{};
+  bool is_renewing_ = false;
   bool is_start_refused_ = false;
   Mutex source_mutex_;  // held by wake() and while source_ is replaced
   std::unique_ptr<RecordSource> source_;

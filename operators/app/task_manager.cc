@@ -1,5 +1,7 @@
 #include "operators/app/task_manager.h"
 
+#include "operators/app/guarantee.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -13,6 +15,7 @@ namespace {
 
 constexpr std::size_t kRecordsPerTurn = 32'768;
 constexpr std::size_t kWarmKeys = 32'768;
+constexpr Duration kProgressLogInterval = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -22,67 +25,111 @@ TaskManager::TaskManager(AppCore& core, StoreRegistry& registry)
                                                      core.options().num_stream_threads);
 }
 
-Result<StoreLifecycle*> TaskManager::open_store(const std::string& name, PartitionId partition) {
+Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
   const AppOptions& options = core_.options();
-  const TopicPartition changelog{internal_topic_name(options.application_id, changelog_name(name)),
-                                 partition};
-  std::unique_ptr<StoreLifecycle>& store = open_stores_[changelog];
-  if (store == nullptr) {
-    StoreLifecycle::Options given{
-        .store = {.name = name,
-                  .mode = store_mode_of(options),
-                  .hot_bytes_max = static_cast<std::size_t>(options.store_hot_max_bytes)},
-        .changelog = changelog,
-        .database = core_.directory().database(),
-        .executor = &core_.environment().executor,
-        .checkpoint_interval = std::chrono::milliseconds(options.checkpoint_interval_ms),
-        .checkpoint_bytes = static_cast<std::uint64_t>(options.checkpoint_changelog_bytes)};
-    WEIR_TRY_ASSIGN(store, StoreLifecycle::open(std::move(given), core_.environment().clock));
-  }
-  return store.get();
-}
-
-Status TaskManager::create(std::span<const TaskSpec> specs, RecordSink& sink) {
-  for (const TaskSpec& spec : specs) {
-    TaskParts parts{.plan = &core_.plan(),
-                    .id = spec.id,
-                    .application_id = core_.options().application_id,
-                    .sink = &sink,
-                    .cache_budget = &cache_budget_,
-                    .clock = &core_.environment().clock,
-                    .errors = error_policies_of(core_.options()),
-                    .stores = {}};
-    for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
-      WEIR_TRY_ASSIGN(StoreLifecycle * store, open_store(name, spec.id.partition));
-      WEIR_TRY(store->attach(sink));
-      stores_.push_back(store);
-      parts.stores.push_back(&store->store());
+  TaskParts parts{.plan = &core_.plan(),
+                  .id = spec.id,
+                  .application_id = options.application_id,
+                  .sink = &sink,
+                  .cache_budget = &cache_budget_,
+                  .clock = &core_.environment().clock,
+                  .errors = error_policies_of(options),
+                  .stores = {},
+                  .global_stores = core_.global_stores(),
+                  .idle_advance_ms = options.idle_advance_ms,
+                  .timestamp_after_max_ms = options.timestamp_after_max_ms,
+                  .exposes_aborted_output = !is_exactly_once(options)};
+  Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
+  for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
+    WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
+    if (store == nullptr) {
+      destroy(owned, Stores::kKeep);
+      restoring_.pop_back();
+      return {};
     }
-    WEIR_TRY_ASSIGN(std::unique_ptr<Task> task, Task::make(std::move(parts)));
-    register_metrics(*task);
-    tasks_.push_back(std::move(task));
+    owned.stores.push_back(store);
+    WEIR_TRY(store->attach(sink));
+    parts.stores.push_back(&store->store());
   }
-  slices_.assign(tasks_.size(), {});
-  return restorer_.emplace().begin(core_.backend(), stores_);
+  WEIR_TRY_ASSIGN(owned.task, Task::make(std::move(parts)));
+  register_metrics(owned);
+  return {};
 }
 
-Result<std::optional<std::uint64_t>> TaskManager::restore(Duration timeout) {
+Status TaskManager::create(std::span<const TaskSpec* const> specs, RecordSink& sink) {
+  for (const TaskSpec* spec : specs) {
+    if (std::ranges::count(running_, spec, &Owned::spec) == 0) {
+      WEIR_TRY(create(*spec, sink));
+    }
+  }
+  std::vector<StoreLifecycle*> stores;
+  for (const Owned& owned : restoring_) {
+    stores.insert(stores.end(), owned.stores.begin(), owned.stores.end());
+  }
+  next_progress_log_ = core_.now() + kProgressLogInterval;
+  WEIR_TRY(restorer_.emplace().begin(core_.backend(), stores));
+  report_progress();
+  return {};
+}
+
+Result<bool> TaskManager::restore(Duration timeout) {
   WEIR_TRY_ASSIGN(const bool done, restorer_->step(timeout));
-  if (!done) {
-    return std::optional<std::uint64_t>();
-  }
-  for (StoreLifecycle* store : stores_) {
-    registry_.publish(store->store(), store->changelog().partition, store->partitions());
-  }
-  const std::uint64_t records = restorer_->restored_records();
-  restorer_.reset();
-  return std::optional(records);
+  report_progress();
+  return done;
 }
 
-void TaskManager::register_metrics(Task& task) {
+void TaskManager::report_progress() {
+  std::size_t index = 0;
+  std::int64_t remaining = 0;
+  for (const Owned& owned : restoring_) {
+    for (const StoreLifecycle* store : owned.stores) {
+      const StoreLifecycle::Tail& tail = restorer_->tail(index++);
+      core_.stores().report(*store, tail, false);
+      remaining += std::max<std::int64_t>(0, tail.end.value() - tail.start.next_offset.value());
+    }
+  }
+  if (core_.now() >= next_progress_log_) {
+    next_progress_log_ = core_.now() + kProgressLogInterval;
+    WEIR_INFO("restoring stores tasks={} records={} remaining_offsets={}", restoring_.size(),
+              restorer_->restored_records(), remaining);
+  }
+}
+
+std::vector<std::pair<const TaskSpec*, Task*>> TaskManager::restored_tasks() const {
+  std::vector<std::pair<const TaskSpec*, Task*>> tasks;
+  tasks.reserve(restoring_.size());
+  for (const Owned& owned : restoring_) {
+    tasks.emplace_back(owned.spec, owned.task.get());
+  }
+  return tasks;
+}
+
+std::uint64_t TaskManager::activate() {
+  for (Owned& owned : std::exchange(restoring_, {})) {
+    for (StoreLifecycle* store : owned.stores) {
+      registry_.publish(store->store(), store->changelog().partition, store->partitions());
+    }
+    running_.push_back(std::move(owned));
+  }
+  index_running();
+  return std::exchange(restorer_, std::nullopt)->restored_records();
+}
+
+void TaskManager::index_running() {
+  tasks_.clear();
+  stores_.clear();
+  next_task_ = 0;
+  for (const Owned& owned : running_) {
+    tasks_.push_back(owned.task.get());
+    stores_.insert(stores_.end(), owned.stores.begin(), owned.stores.end());
+  }
+}
+
+void TaskManager::register_metrics(Owned& owned) {
+  Task& task = *owned.task;
   const std::string labels = fmt::format("task=\"{}\"", task.id().to_string());
   const auto add = [&](const char* name, const Counter& counter, std::string_view help) {
-    metric_handles_.push_back(core_.metrics_registry().add(name, labels, counter, help));
+    owned.metrics.push_back(core_.metrics_registry().add(name, labels, counter, help));
   };
   add("weir_task_processed_records_total", task.processed_counter(),
       "Records that a task has processed.");
@@ -94,30 +141,51 @@ void TaskManager::register_metrics(Task& task) {
     std::ranges::move(
         store->metrics().register_in(core_.metrics_registry(),
                                      fmt::format("{},store=\"{}\"", labels, store->options().name)),
-        std::back_inserter(metric_handles_));
+        std::back_inserter(owned.metrics));
   }
 }
 
-void TaskManager::close_tasks() {
-  metric_handles_.clear();
-  restorer_.reset();
-  tasks_.clear();
-  next_task_ = 0;
-  for (StoreLifecycle* store : std::exchange(stores_, {})) {
+void TaskManager::destroy(Owned& owned, Stores stores) {
+  owned.metrics.clear();
+  owned.task.reset();
+  for (StoreLifecycle* store : owned.stores) {
     registry_.withdraw(store->name(), store->changelog().partition);
+    if (stores == Stores::kRollBack) {
+      store->store().roll_back();
+    }
+    stores == Stores::kClose ? core_.stores().discard(*store) : core_.stores().release(*store);
   }
+}
+
+void TaskManager::destroy_all(std::vector<Owned>& all, Stores stores) {
+  restorer_.reset();
+  for (Owned& owned : std::exchange(all, {})) {
+    destroy(owned, stores);
+  }
+  index_running();
+}
+
+void TaskManager::remove(const std::set<TaskId>& ids) {
+  const auto is_removed = [&](const Owned& owned) { return ids.contains(owned.spec->id); };
+  for (Owned& owned : running_) {
+    if (is_removed(owned)) {
+      destroy(owned, Stores::kKeep);
+    }
+  }
+  std::erase_if(running_, is_removed);
+  destroy_all(restoring_, Stores::kKeep);
 }
 
 void TaskManager::roll_back() {
-  close_tasks();
-  for (const auto& [changelog, store] : open_stores_) {
-    store->store().roll_back();
-  }
+  destroy_all(restoring_, Stores::kKeep);
+  destroy_all(running_, store_mode_of(core_.options()) == state::StoreMode::kDirect
+                            ? Stores::kClose
+                            : Stores::kRollBack);
 }
 
 void TaskManager::close() {
-  close_tasks();
-  open_stores_.clear();
+  destroy_all(restoring_, Stores::kClose);
+  destroy_all(running_, Stores::kClose);
 }
 
 bool TaskManager::wants_commit() const {
@@ -129,7 +197,7 @@ bool TaskManager::wants_commit() const {
 Status TaskManager::process(CommitPacer& pacer) {
   for (std::size_t turn = 0; turn < tasks_.size() && pacer.room() > 0; ++turn) {
     Task& task = *tasks_[next_task_];
-    SliceSize& slice = slices_[next_task_];
+    SliceSize& slice = running_[next_task_].slice;
     next_task_ = (next_task_ + 1) % tasks_.size();
     WEIR_TRY(task.punctuate_wall_clock());
     if (task.fifos().is_ready() && task.fifos().lacks_input()) {

@@ -26,16 +26,25 @@ class TaskManager {
   TaskManager(const TaskManager&) = delete;
   TaskManager& operator=(const TaskManager&) = delete;
 
-  // Creates one task per spec and begins to restore the stores. `sink` outlives the tasks.
-  Status create(std::span<const TaskSpec> specs, RecordSink& sink);
-  // Returns the number of restored records when the stores are ready; they then serve queries.
-  Result<std::optional<std::uint64_t>> restore(Duration timeout);
-  // Discards the tasks and their uncommitted state. The next create() reuses the stores.
+  // Creates the tasks that do not exist yet and begins to restore their stores. A task whose store
+  // another thread still holds is left for a later call. The specs and `sink` outlive the tasks.
+  // Requires: !is_restoring().
+  Status create(std::span<const TaskSpec* const> specs, RecordSink& sink);
+  bool is_restoring() const { return !restoring_.empty(); }
+  // Returns true when the stores of the new tasks are ready.
+  Result<bool> restore(Duration timeout);
+  std::vector<std::pair<const TaskSpec*, Task*>> restored_tasks() const;
+  // Adds them to tasks(), and their stores to the queries. Returns the number of restored records.
+  std::uint64_t activate();
+  // Closes these tasks, which must be committed, and those that are being restored.
+  void remove(const std::set<TaskId>& ids);
+  // Discards all tasks and their uncommitted state. The stores stay open in the pool.
   void roll_back();
   // Also closes the stores, without a checkpoint.
   void close();
 
-  std::span<const std::unique_ptr<Task>> tasks() const { return tasks_; }
+  // The running tasks and their stores.
+  std::span<Task* const> tasks() const { return tasks_; }
   std::span<StoreLifecycle* const> stores() const { return stores_; }
 
   // Gives each task a turn, until a commit is due.
@@ -49,20 +58,32 @@ class TaskManager {
   Status checkpoint(MonotonicTime deadline);
 
  private:
-  Result<StoreLifecycle*> open_store(const std::string& name, PartitionId partition);
-  void register_metrics(Task& task);
-  void close_tasks();
+  struct Owned {
+    const TaskSpec* spec = nullptr;
+    std::vector<StoreLifecycle*> stores = {};  // borrowed from the pool
+    std::unique_ptr<Task> task = nullptr;
+    SliceSize slice = {};
+    std::vector<MetricsRegistry::Handle> metrics = {};
+  };
+  enum class Stores { kKeep, kRollBack, kClose };
+
+  Status create(const TaskSpec& spec, RecordSink& sink);
+  void register_metrics(Owned& owned);
+  void report_progress();
+  void destroy(Owned& owned, Stores stores);
+  void destroy_all(std::vector<Owned>& all, Stores stores);
+  void index_running();
 
   AppCore& core_;
   StoreRegistry& registry_;
   CacheBudget cache_budget_;
-  std::map<TopicPartition, std::unique_ptr<StoreLifecycle>> open_stores_;  // by changelog
-  std::vector<StoreLifecycle*> stores_;                                    // of tasks_
-  std::vector<std::unique_ptr<Task>> tasks_;
-  std::vector<SliceSize> slices_;  // by task
+  std::vector<Owned> running_;
+  std::vector<Owned> restoring_;
+  std::vector<Task*> tasks_;             // of running_
+  std::vector<StoreLifecycle*> stores_;  // of running_
   std::size_t next_task_ = 0;
   std::optional<Restorer> restorer_;
-  std::vector<MetricsRegistry::Handle> metric_handles_;
+  MonotonicTime next_progress_log_{};
 };
 
 }  // namespace weir::internal

@@ -85,6 +85,31 @@ class Counts {
     return count == 0 ? std::nullopt : std::optional(count);
   }
 
+  // The topics that feed the same stores as `topic`, including itself.
+  std::vector<std::string> copartitioned_with(const std::string& topic) const {
+    for (const SubTopology& reader : plan_.sub_topologies) {
+      if (!reader.stores.empty() && std::ranges::count(reader.source_topics, topic) > 0) {
+        return reader.source_topics;
+      }
+    }
+    return {topic};
+  }
+
+  // The count that a co-partitioned topic already has, or else the largest count of their writers.
+  std::optional<std::int32_t> derive(const std::string& topic, bool leaves_out_internal) const {
+    std::optional<std::int32_t> largest;
+    bool waits = false;
+    for (const std::string& peer : copartitioned_with(topic)) {
+      if (counts_.contains(peer)) {
+        return of(peer);
+      }
+      const std::optional<std::int32_t> count = count_of_writers(peer, leaves_out_internal);
+      waits = waits || !plan_.is_repartition_topic(peer) || (!count && !leaves_out_internal);
+      largest = std::max(largest, count);
+    }
+    return waits ? std::nullopt : largest;
+  }
+
   bool step(bool leaves_out_internal) {
     bool found = false;
     for (const RepartitionTopic& topic : plan_.repartition_topics) {
@@ -92,7 +117,7 @@ class Counts {
         continue;
       }
       if (const std::optional<std::int32_t> count =
-              count_of_writers(topic.name, leaves_out_internal)) {
+              derive(topic.name, leaves_out_internal)) {
         counts_[topic.name] = *count;
         found = true;
       }
@@ -105,6 +130,15 @@ class Counts {
   const KnownTopics& known_;
   std::map<std::string, std::int32_t> counts_;
 };
+
+// The versions of a key share a changelog key, so compaction must wait until they have expired.
+void protect_history(const state::StoreSchema& schema, TopicConfig& config) {
+  constexpr std::int64_t kMarginMs = 86'400'000;
+  if (schema.kind == state::StoreKind::kVersioned) {
+    const std::int64_t lag_ms = std::min(schema.retention_ms, INT64_MAX - kMarginMs) + kMarginMs;
+    config.emplace("min.compaction.lag.ms", std::to_string(lag_ms));
+  }
+}
 
 class Planner {
  public:
@@ -161,13 +195,14 @@ class Planner {
       inputs.clear();
     }
     if (!sub_topology.stores.empty()) {
-      WEIR_TRY(check_copartitioned(inputs));
+      WEIR_TRY(check_copartitioned(sub_topology, inputs));
     }
     for (const std::string& store : sub_topology.stores) {
       if (tasks > 0) {
         out_.internal_topics.push_back(
             changelog_spec(internal_topic_name(application_id_, changelog_name(store)),
                            ChangelogKind::kStore, tasks, durability_));
+        protect_history(plan_.store(store).schema, out_.internal_topics.back().config);
       }
     }
     out_.tasks.push_back(tasks);
@@ -176,14 +211,21 @@ class Planner {
   }
 
   // Records of one key must reach one store partition, whichever topic they come from.
-  static Status check_copartitioned(const std::map<std::string, std::int32_t>& inputs) {
+  Status check_copartitioned(const SubTopology& sub_topology,
+                             const std::map<std::string, std::int32_t>& inputs) const {
+    const bool has_join = std::ranges::any_of(
+        sub_topology.nodes, [&](NodeId id) { return !plan_.nodes[id].join_inputs.empty(); });
+    const char* remedy =
+        has_join ? "joined and must have equally many: call repartition() without a partition count "
+                   "on one side (for a table: from(topic).repartition().to_table()); if partitions "
+                   "were added to an input, set weir.upgrade.accept=repartition:<input>"
+                 : "aggregated together and must have equally many: call repartition() before the "
+                   "aggregation";
     for (const auto& [topic, count] : inputs) {
       if (count != inputs.begin()->second) {
         return Error(Errc::kInvalidConfig,
-                     fmt::format("topics {} ({} partitions) and {} ({} partitions) are aggregated "
-                                 "together and must have equally many: call repartition() before "
-                                 "the aggregation",
-                                 inputs.begin()->first, inputs.begin()->second, topic, count));
+                     fmt::format("topics {} ({} partitions) and {} ({} partitions) are {}",
+                                 inputs.begin()->first, inputs.begin()->second, topic, count, remedy));
       }
     }
     return {};

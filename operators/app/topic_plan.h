@@ -32,7 +32,8 @@ struct TopicPlan {
 };
 
 // Partition counts and settings that the internal topics should have. Pure. A repartition topic
-// without an explicit count keeps its own, or takes that of the state that it feeds.
+// without an explicit count keeps its own, or takes that of the state that it feeds or of the topics
+// that it is joined with.
 // Errors: kInvalidConfig: two counts that must be equal are not; names both topics.
 Result<TopicPlan> plan_topics(const Plan& plan, const std::string& application_id,
                               const KnownTopics& known, const std::string& durability);

@@ -14,13 +14,16 @@ namespace weir::internal {
 
 namespace {
 
-constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
+constexpr Duration kTaskRetryInterval = std::chrono::milliseconds(100);
+// How long running tasks wait for a restore that has no records.
+constexpr Duration kRestoreWait = std::chrono::milliseconds(2);
 
 }  // namespace
 
 bool is_fatal(Errc code) {
   switch (code) {
     case Errc::kFenced:
+    case Errc::kUnauthorized:
     case Errc::kCorrupt:
     case Errc::kReadOnly:
     case Errc::kClosed:
@@ -41,6 +44,14 @@ bool is_fatal(Errc code) {
 Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
     : core_(core),
       index_(index),
+      membership_(core, index,
+                  {.revoked =
+                       [this](const std::set<TaskId>& ids) {
+                         if (Status revoked = revoke(ids); !revoked.ok()) {
+                           handle(std::move(revoked).error());
+                         }
+                       },
+                   .lost = [this] { lose_tasks(); }}),
       tasks_(core, registry),
       inputs_(core),
       pacer_(std::chrono::milliseconds(core.options().commit_interval_ms),
@@ -57,10 +68,17 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
 }
 
 Status Worker::open() {
-  WEIR_TRY_ASSIGN(group_, core_.backend().make_group(core_.options().application_id));
+  WEIR_TRY(membership_.open());
+  return open_committer();
+}
+
+Status Worker::open_committer() {
+  Committer::Options options = committer_options(
+      core_.plan(), core_.options(), core_.peers().producer_id(Peers::thread_role(index_)),
+      core_.backend().is_shared());
+  options.is_member = core_.peers().has_groups();
   WEIR_TRY_ASSIGN(committer_,
-                  Committer::open(core_.backend(), *group_,
-                                  committer_options(core_.plan(), core_.options(), index_)));
+                  Committer::open(core_.backend(), membership_.group(), std::move(options)));
   return {};
 }
 
@@ -69,22 +87,24 @@ void Worker::step(Duration timeout) {
     return;
   }
   core_.supervise();
-  AppCore::Directive directive = core_.directive(index_, assignment_.generation);
+  AppCore::Directive directive = core_.directive(index_, generation_);
   if (directive.stop) {
     stop(directive);
     return;
   }
-  if (directive.generation != assignment_.generation) {
+  if (directive.generation != generation_) {
     if (Status committed = commit_last(); !committed.ok()) {
       handle(std::move(committed).error());
     }
     close_tasks();
+    membership_.leave();
     if (!directive.assignment.has_value()) {
       core_.released(index_, directive.generation);
       core_.wait_for_news(timeout);
       return;
     }
-    assignment_ = std::move(*directive.assignment);
+    generation_ = directive.generation;
+    membership_.set_candidates(std::move(directive.assignment->tasks));
   }
   if (core_.now() < retry_at_) {
     core_.wait_for_news(std::min(timeout, Duration(retry_at_ - core_.now())));
@@ -94,35 +114,111 @@ void Worker::step(Duration timeout) {
 }
 
 Status Worker::run(Duration timeout) {
-  if (phase_ == Phase::kCreating) {
-    // If the transaction did commit, the restore reads it from the changelogs.
-    WEIR_TRY(committer_->settle());
-    WEIR_TRY(tasks_.create(assignment_.tasks, *committer_));
-    phase_ = Phase::kRestoring;
+  WEIR_TRY(membership_.poll());
+  timeout = membership_.limit(timeout);
+  const auto is_complete = [this, owned = membership_.owned().size()] {
+    return membership_.is_settled() && tasks_.tasks().size() == owned;
+  };
+  const bool was_complete = is_complete();
+  if (tasks_.is_restoring()) {
+    WEIR_TRY(restore(tasks_.tasks().empty() ? timeout : std::min(timeout, kRestoreWait)));
+    timeout = Duration::zero();
+  } else if (membership_.is_settled() && !was_complete) {
+    WEIR_TRY(create_tasks());
+    timeout = tasks_.is_restoring() ? Duration::zero() : std::min(timeout, kRestoreWait);
+  }
+  core_.running(index_, is_complete() ? generation_ : 0);
+  if (was_complete) {
+    WEIR_TRY(close_windows());
+  } else if (is_complete()) {
     return {};
   }
-  return phase_ == Phase::kRestoring ? restore(timeout) : process(timeout);
+  if (!tasks_.tasks().empty()) {
+    return process(timeout);
+  }
+  if (was_complete) {
+    failing_since_.reset();
+  }
+  core_.wait_for_news(timeout);
+  return {};
+}
+
+Status Worker::create_tasks() {
+  if (tasks_.tasks().empty()) {
+    // If the transaction did commit, the restore reads it from the changelogs. Only a member that
+    // owns tasks replaces a fenced producer, so a zombie cannot fence its successor.
+    const Status settled = committer_->settle().status();
+    WEIR_TRY(was_fenced_ && core_.peers().has_groups() ? open_committer() : settled);
+    was_fenced_ = false;
+  }
+  return tasks_.create(membership_.owned(), *committer_);
 }
 
 Status Worker::restore(Duration timeout) {
-  WEIR_TRY_ASSIGN(const std::optional<std::uint64_t> restored, tasks_.restore(timeout));
-  if (!restored.has_value()) {
+  WEIR_TRY_ASSIGN(const bool is_restored, tasks_.restore(timeout));
+  if (!is_restored) {
     return {};
   }
-  if (*restored != 0) {
-    restored_records_.add(*restored);
-    WEIR_INFO("stores restored thread={} records={}", index_, *restored);
+  if (!tasks_.tasks().empty() && has_uncommitted()) {
+    WEIR_TRY(commit());
   }
   pacer_.begin_interval(core_.now());
   busy_since_ = core_.environment().clock.now();
-  WEIR_TRY(inputs_.open(*group_, assignment_.tasks, tasks_.tasks()));
-  WEIR_TRY(committer_->commit({}, inputs_.uncommitted()));  // offsets that were reset
+  const auto started = tasks_.restored_tasks();
+  const Status opened = inputs_.open(membership_.group(), started);
+  if (!opened.ok() && opened.error().code() == Errc::kUnstableOffset) {
+    core_.wait_for_news(timeout);  // the previous owner's transaction ends within its timeout
+    return {};
+  }
+  WEIR_TRY(Status(opened));
+  if (const std::uint64_t restored = tasks_.activate(); restored != 0) {
+    restored_records_.add(restored);
+    WEIR_INFO("stores restored thread={} records={}", index_, restored);
+  }
+  WEIR_TRY(committer_->commit({}, inputs_.uncommitted(false)));  // offsets that were reset
   inputs_.committed();
-  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+  for (const auto& [spec, task] : started) {
     WEIR_TRY(task->init());
   }
-  phase_ = Phase::kRunning;
-  core_.running(index_, assignment_.generation);
+  return {};
+}
+
+Status Worker::revoke(const std::set<TaskId>& ids) {
+  for (Task* task : tasks_.tasks()) {
+    if (ids.contains(task->id())) {
+      WEIR_TRY(task->close());
+    }
+  }
+  if (!tasks_.tasks().empty()) {
+    WEIR_TRY(commit());
+    WEIR_TRY(inputs_.remove(ids));
+  }
+  tasks_.remove(ids);
+  return {};
+}
+
+void Worker::lose_tasks() {
+  WEIR_WARN(
+      "thread lost its tasks and rejoins the group; see session.timeout.ms and "
+      "max.poll.interval.ms thread={}",
+      index_);
+  committer_->settle().status().ignore("create_tasks() retries it");
+  was_fenced_ = true;
+  close_tasks(true);
+}
+
+Status Worker::close_windows() {
+  const auto round = core_.end_of_input().pending(index_, generation_);
+  if (!round.has_value()) {
+    return {};
+  }
+  for (Task* task : tasks_.tasks()) {
+    WEIR_TRY(task->close_windows(round->stage));
+  }
+  if (!tasks_.tasks().empty()) {
+    WEIR_TRY(commit());
+  }
+  core_.end_of_input().complete(index_, *round);
   return {};
 }
 
@@ -135,7 +231,7 @@ Duration Worker::poll_timeout(Duration timeout) const {
     return Duration::zero();
   }
   const Timestamp now = core_.environment().clock.now();
-  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+  for (Task* task : tasks_.tasks()) {
     const Timestamp left = task->next_wall_clock_punctuation() - now;
     if (left < std::chrono::duration_cast<std::chrono::milliseconds>(timeout).count()) {
       timeout = std::chrono::milliseconds(std::max<Timestamp>(0, left));
@@ -145,10 +241,6 @@ Duration Worker::poll_timeout(Duration timeout) const {
 }
 
 Status Worker::process(Duration timeout) {
-  if (assignment_.tasks.empty()) {
-    core_.wait_for_news(timeout);
-    return {};
-  }
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
   const MonotonicTime began = core_.now();
   if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {
@@ -169,10 +261,15 @@ Status Worker::process(Duration timeout) {
 }
 
 Status Worker::commit() {
-  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+  for (Task* task : tasks_.tasks()) {
     WEIR_TRY(task->flush_results());
   }
-  if (Status done = committer_->commit(tasks_.stores(), inputs_.uncommitted()); !done.ok()) {
+  // The group fences only a transaction that has offsets, so a punctuator's needs one too.
+  const bool writes =
+      committer_->is_open() || std::ranges::any_of(tasks_.stores(), [](auto* store) {
+        return !store->store().scope_empty();
+      });
+  if (Status done = committer_->commit(tasks_.stores(), inputs_.uncommitted(writes)); !done.ok()) {
     commit_failures_.add(1);
     return done;
   }
@@ -184,10 +281,10 @@ Status Worker::commit() {
 }
 
 Status Worker::commit_last() {
-  if (phase_ != Phase::kRunning) {
+  if (tasks_.tasks().empty()) {
     return {};
   }
-  for (const std::unique_ptr<Task>& task : tasks_.tasks()) {
+  for (Task* task : tasks_.tasks()) {
     WEIR_TRY(task->close());
   }
   return commit();
@@ -198,22 +295,28 @@ Error Worker::explain_fence(Error error) const {
   if (!is_fence(error.code())) {
     return error;
   }
-  if (!committer_->is_fenced() &&
+  if ((core_.peers().has_groups() || !committer_->is_fenced()) &&
       core_.environment().clock.now() - busy_since_ >= core_.options().transaction_timeout_ms) {
     return {Errc::kTimedOut,
             fmt::format(
                 "a transaction exceeded transaction.timeout.ms={}; raise it if this repeats: {}",
                 core_.options().transaction_timeout_ms, error.message())};
   }
+  if (core_.peers().has_groups()) {
+    return {Errc::kUnavailable,
+            "a commit was fenced by a rebalance, or by an instance with the same process.id: " +
+                error.message()};
+  }
   return {Errc::kFenced, fmt::format("application {} was fenced by another instance or a consumer "
-                                     "in its group; run one instance per application.id: {}",
+                                     "in its group; this log supports one instance: {}",
                                      core_.options().application_id, error.message())};
 }
 
 void Worker::handle(Error error) {
-  const Result<bool> settled = committer_->settle();  // on failure, run() retries it
+  committer_->settle().status().ignore("create_tasks() retries it");
   const bool is_record = std::ranges::any_of(tasks_.tasks(), &Task::failed_on_record);
   if (!is_record) {
+    was_fenced_ = was_fenced_ || is_fence(error.code());
     error = explain_fence(std::move(error));
   }
   const MonotonicTime now = core_.now();
@@ -230,7 +333,7 @@ void Worker::handle(Error error) {
   WEIR_WARN("tasks resume from their last commit thread={} error=\"{}\"", index_,
             error.to_string());
   revivals_.add(1);
-  retry_at_ = now + kRetryInterval;
+  retry_at_ = now + kTaskRetryInterval;
   if (error.code() == Errc::kTimedOut) {
     pacer_.timed_out();
   }
@@ -240,25 +343,17 @@ void Worker::handle(Error error) {
     core_.request_rebalance();
   }
   // Any other error may come from the stores themselves, so they are reopened.
-  if (phase_ == Phase::kRunning && settled.ok() && is_retriable(error.code()) &&
-      store_mode_of(core_.options()) != state::StoreMode::kDirect) {
-    inputs_.close();
-    tasks_.roll_back();
-    phase_ = Phase::kCreating;
-  } else {
-    close_tasks();
-  }
+  close_tasks(is_retriable(error.code()));
 }
 
-void Worker::close_tasks() {
+void Worker::close_tasks(bool keep_stores) {
   inputs_.close();
-  tasks_.close();
-  phase_ = Phase::kCreating;
+  keep_stores ? tasks_.roll_back() : tasks_.close();
 }
 
 void Worker::stop(const AppCore::Directive& directive) {
   Status outcome;
-  if (!directive.abort && phase_ == Phase::kRunning) {
+  if (!directive.abort) {
     outcome = commit_last();
     if (outcome.ok()) {
       outcome = tasks_.checkpoint(directive.deadline);
@@ -266,8 +361,11 @@ void Worker::stop(const AppCore::Directive& directive) {
   }
   close_tasks();
   committer_.reset();
-  group_.reset();
-  phase_ = Phase::kStopped;
+  // After a clean stop the destructor leaves, so that no rebalance meets another thread's commit.
+  if (core_.state() == AppState::kError) {
+    membership_.leave();
+  }
+  is_stopped_ = true;
   core_.stopped(index_, std::move(outcome));
 }
 

@@ -5,6 +5,7 @@
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
 #include "operators/app/task_manager.h"
+#include "operators/app/task_membership.h"
 #include "operators/commit/committer.h"
 
 #include <memory>
@@ -22,19 +23,21 @@ class Worker final : public Runner {
  public:
   // Borrows `core` and `registry`.
   Worker(AppCore& core, StoreRegistry& registry, std::size_t index);
-  // Creates the thread's producers. They are never recreated, so that a fenced instance cannot
-  // fence its successor.
+  // Creates the thread's group member and producers.
   Status open();
 
   void step(Duration timeout) override;
   void wake() override { inputs_.wake(); }
-  bool is_stopped() const override { return phase_ == Phase::kStopped; }
+  bool is_stopped() const override { return is_stopped_; }
 
  private:
-  enum class Phase { kCreating, kRestoring, kRunning, kStopped };
-
+  Status open_committer();
   Status run(Duration timeout);
+  Status create_tasks();
   Status restore(Duration timeout);
+  Status revoke(const std::set<TaskId>& ids);
+  void lose_tasks();
+  Status close_windows();
   Status process(Duration timeout);
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
@@ -42,7 +45,7 @@ class Worker final : public Runner {
   Status commit_last();
   Error explain_fence(Error error) const;
   void handle(Error error);
-  void close_tasks();
+  void close_tasks(bool keep_stores = false);
   void stop(const AppCore::Directive& directive);
 
   Counter commits_;
@@ -52,9 +55,10 @@ class Worker final : public Runner {
   std::vector<MetricsRegistry::Handle> metric_handles_;
   AppCore& core_;
   const std::size_t index_;
-  Phase phase_ = Phase::kCreating;
-  Assignment assignment_;
-  std::unique_ptr<Group> group_;
+  bool is_stopped_ = false;
+  bool was_fenced_ = false;  // the producer may be unusable
+  std::uint64_t generation_ = 0;
+  TaskMembership membership_;
   std::unique_ptr<Committer> committer_;
   TaskManager tasks_;
   TaskInputs inputs_;

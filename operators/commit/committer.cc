@@ -13,6 +13,8 @@ Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& grou
                                                    Options options) {
   auto committer = std::make_unique<Committer>(nullptr);
   committer->group_ = &group;
+  committer->is_member_ = options.is_member;
+  committer->flushes_first_ = backend.is_shared();
   if (!options.producer.transactional_id.empty()) {
     WEIR_TRY(committer->open_transactional(backend, options));
   }
@@ -123,6 +125,9 @@ Status Committer::send_offsets(std::span<const PartitionOffset> offsets,
   if (offsets.empty()) {
     return {};
   }
+  if (is_member_ && member.generation < 0) {
+    return Error(Errc::kFenced, fmt::format("no longer a member of group {}", member.group_id));
+  }
   if (transactional_ == nullptr) {
     return group_->commit(offsets);
   }
@@ -177,8 +182,9 @@ Status Committer::commit(std::span<StoreLifecycle* const> stores,
     WEIR_TRY(store->write_changelog());
   }
   std::vector<FlushedPartition> flushed;
-  if (has_changes) {
-    WEIR_TRY_ASSIGN(flushed, flush());  // stores need the end offsets of their changelogs
+  // Stores need the end offsets of their changelogs, and a member needs its newest generation.
+  if (has_changes || flushes_first_) {
+    WEIR_TRY_ASSIGN(flushed, flush());
   }
   WEIR_TRY(send_offsets(offsets, group_ != nullptr ? group_->metadata() : GroupMetadata()));
   WEIR_TRY(end(true));
@@ -196,6 +202,15 @@ Result<bool> Committer::settle() {
   return outcome == TransactionOutcome::kCommitted;
 }
 
+Status fence_producer(Backend& backend, const std::string& transactional_id) {
+  // The shortest timeout that the client allows is within any transaction.max.timeout.ms.
+  const std::chrono::milliseconds timeout(backend.is_shared() ? 1000 : 1);
+  return backend
+      .make_sink(
+          {.client_id = {}, .transactional_id = transactional_id, .transaction_timeout = timeout})
+      .status();
+}
+
 Status fence_producers(Backend& backend,
                        const std::function<Result<bool>(const TransactionListing&)>& is_stale) {
   WEIR_TRY_ASSIGN(const std::vector<TransactionListing> producers,
@@ -203,10 +218,7 @@ Status fence_producers(Backend& backend,
   for (const TransactionListing& producer : producers) {
     WEIR_TRY_ASSIGN(const bool fences, is_stale(producer));
     if (fences) {
-      // The shortest timeout is within any transaction.max.timeout.ms.
-      WEIR_TRY(backend.make_sink({.client_id = {},
-                                  .transactional_id = producer.transactional_id,
-                                  .transaction_timeout = std::chrono::milliseconds(1)}));
+      WEIR_TRY(fence_producer(backend, producer.transactional_id));
     }
   }
   return {};

@@ -36,6 +36,9 @@ class Committer final : public RecordSink {
     TopicFilter joins = {};  // the topics that join the transaction; empty: all
     // If false, a backend that does not implement transactions is used without them.
     bool requires_transactions = true;
+    // The group was joined: offsets are refused while it has no generation, because Kafka would
+    // accept them from anyone.
+    bool is_member = false;
   };
 
   // Fences the previous user of the transactional id and aborts its open transaction. `group`
@@ -55,6 +58,7 @@ class Committer final : public RecordSink {
   // Ends the transaction that an error left open: resolves a commit with an unknown outcome, and
   // aborts otherwise. Returns whether it committed. Errors: kFenced (final), the log's.
   Result<bool> settle();
+  bool is_open() const { return state_ == State::kOpen; }
   bool is_undecided() const { return state_ == State::kUndecided; }
   // A newer producer has the transactional id.
   bool is_fenced() const { return state_ == State::kFenced; }
@@ -91,10 +95,14 @@ class Committer final : public RecordSink {
   std::vector<Route> routes_;  // by handle
   std::map<std::string, SinkTopic> handles_;
   State state_ = State::kIdle;
+  bool is_member_ = false;
+  bool flushes_first_ = false;
   bool has_plain_records_ = false;  // since the last flush
 };
 
-// Fences every transactional id that `is_stale` selects, which aborts its open transaction.
+// Fences a transactional id, which aborts its open transaction.
+Status fence_producer(Backend& backend, const std::string& transactional_id);
+// Fences every transactional id that the log lists and `is_stale` selects.
 Status fence_producers(Backend& backend,
                        const std::function<Result<bool>(const TransactionListing&)>& is_stale);
 

@@ -8,6 +8,9 @@
 namespace weir::internal {
 
 Status Restorer::begin(Backend& backend, std::span<StoreLifecycle* const> stores) {
+  if (stores.empty()) {
+    return {};
+  }
   std::vector<TopicPartition> changelogs;
   for (StoreLifecycle* store : stores) {
     WEIR_TRY_ASSIGN(const StoreLifecycle::Tail tail, store->prepare_restore(backend));
@@ -28,7 +31,9 @@ Status Restorer::finish_if_done(std::uint32_t index) {
   if (!part.is_done()) {
     return {};
   }
-  source_->pause(index);
+  if (mode_ == Mode::kToEnd) {
+    source_->pause(index);
+  }
   return part.store->store().finish_restore(part.tail.start);
 }
 
@@ -41,13 +46,16 @@ Status Restorer::apply(const RecordBlock& block) {
   }
   part.tail.start.next_offset = block.next_offset;
   part.tail.start.leader_epoch = block.leader_epoch;
+  if (mode_ == Mode::kFollow) {
+    part.tail.end = std::max({part.tail.end, block.next_offset, block.last_stable_offset});
+  }
   WEIR_TRY(part.store->store().restore(block.records, part.tail.start));
   restored_ += block.records.size();
   return finish_if_done(block.assignment);
 }
 
 Result<bool> Restorer::step(Duration timeout) {
-  if (!std::ranges::all_of(parts_, &Part::is_done)) {
+  if (mode_ == Mode::kFollow || !std::ranges::all_of(parts_, &Part::is_done)) {
     WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(timeout));
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(apply(block));

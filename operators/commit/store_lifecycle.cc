@@ -1,5 +1,7 @@
 #include "operators/commit/store_lifecycle.h"
 
+#include "operators/upgrade/log_scan.h"
+
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -33,7 +35,17 @@ Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
   WEIR_TRY_ASSIGN(
       const state::ChangelogFacts facts,
       state::changelog_facts(backend.admin(), changelog(), position, false, clock_.now()));
-  const state::CheckpointDecision decision = state::judge_checkpoint(position, facts);
+  state::CheckpointDecision decision = state::judge_checkpoint(position, facts);
+  // After a clean shutdown, only a transaction marker follows the checkpoint.
+  if (!is_validated_ && decision.verdict == state::CheckpointVerdict::kValid &&
+      (facts.topic_id.is_zero() || position->changelog_topic_id.is_zero()) &&
+      facts.readable_end.value() > position->next_offset.value() + 1) {
+    WEIR_TRY_ASSIGN(const bool matches, matches_changelog(backend, position->next_offset));
+    if (!matches) {
+      decision = {state::CheckpointVerdict::kRebuild,
+                  "the changelog was recreated: its records differ from the checkpoint"};
+    }
+  }
   Tail tail{.start = {facts.topic_id, facts.log_start, kNoLeaderEpoch, clock_.now()},
             .end = facts.readable_end};
   switch (decision.verdict) {
@@ -53,7 +65,35 @@ Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
                 name(), changelog().partition.value(), decision.reason);
       return rewrite_changelog(backend);
   }
+  is_validated_ = true;
   return tail;
+}
+
+// Stands in for a topic id: the store must hold the last record before its position.
+Result<bool> StoreLifecycle::matches_changelog(Backend& backend, Offset next_offset) {
+  constexpr std::int64_t kOffsetsSearched = 8;
+  const state::StoreOptions options{
+      .name = name(), .mode = state::StoreMode::kMemory, .schema = options_.store.schema};
+  WEIR_TRY_ASSIGN(const auto last, state::KeyValueStore::open(options, nullptr, nullptr, clock_));
+  const auto keep_last = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+    if (record.offset >= next_offset) {
+      return false;
+    }
+    WEIR_TRY(last->clear());
+    if (!record.value.is_null()) {
+      WEIR_TRY(last->restore({&record, 1}, state::StorePosition()));
+    }
+    return true;
+  };
+  WEIR_TRY(scan_committed(backend, changelog(), Offset(next_offset.value() - kOffsetsSearched),
+                          keep_last)
+               .status());
+  WEIR_TRY_ASSIGN(const auto row, last->scan({}, std::nullopt));
+  if (!row->valid()) {
+    return true;
+  }
+  WEIR_TRY_ASSIGN(const auto stored, store_->get_committed(row->key()));
+  return stored.has_value() && stored->value == row->value();
 }
 
 // Needs no transaction: after a crash it is repeated with the same records.

@@ -58,12 +58,14 @@ class StoreLifecycle {
 
  private:
   StoreLifecycle(Options options, const Clock& clock);
+  Result<bool> matches_changelog(Backend& backend, Offset next_offset);
   Result<Tail> rewrite_changelog(Backend& backend);
 
   const Options options_;
   const Clock& clock_;
   std::unique_ptr<state::CheckpointStore> checkpoint_;
   std::unique_ptr<state::KeyValueStore> store_;
+  bool is_validated_ = false;
   RecordSink* sink_ = nullptr;
   SinkTopicInfo topic_;  // the changelog in sink_
   MonotonicTime last_checkpoint_;

@@ -38,6 +38,23 @@ std::vector<std::string> in_hash_set_order(std::vector<std::string> topics) {
   return ordered;
 }
 
+std::vector<std::string> stores_of(const PlanNode& node) {
+  if (node.read_stores.empty()) {
+    return node.stores;
+  }
+  std::vector<std::string> stores = node.read_stores;
+  stores.insert(stores.end(), node.stores.begin(), node.stores.end());
+  return in_hash_set_order(std::move(stores));
+}
+
+std::string describe_global_table(const PlanGlobalTable& table, std::size_t number) {
+  return fmt::format(
+      "  Sub-topology: {0} for global store (will not generate tasks)\n"
+      "    Source: {1} (topics: [{2}])\n      --> {3}\n"
+      "    Processor: {3} (stores: [{4}])\n      --> none\n      <-- {1}\n",
+      number, table.source_name, table.topic, table.name, table.store.name);
+}
+
 // The nodes of one sub-topology with their neighbours, in Kafka's order: larger sub-tree first,
 // then by name. Kafka keeps neighbours in trees that are filled while the sizes still grow, node by
 // node in the order of a Java HashMap; so do we. (InternalTopologyBuilder.describeSubtopology)
@@ -56,13 +73,22 @@ class Describer {
 
   std::string text() const {
     std::string out = "Topologies:\n ";
-    for (std::size_t i = 0; i < plan_.sub_topologies.size(); ++i) {
-      fmt::format_to(std::back_inserter(out), "  Sub-topology: {}\n", i);
-      for (const NodeId id : ordered(plan_.sub_topologies[i].nodes)) {
+    std::size_t number = 0;
+    auto global = plan_.global_tables.begin();
+    const auto append_globals_before = [&](std::size_t node) {
+      for (; global != plan_.global_tables.end() && global->nodes_before <= node; ++global) {
+        out += describe_global_table(*global, number++);
+      }
+    };
+    for (const SubTopology& part : plan_.sub_topologies) {
+      append_globals_before(part.nodes.front());
+      fmt::format_to(std::back_inserter(out), "  Sub-topology: {}\n", number++);
+      for (const NodeId id : ordered(part.nodes)) {
         append_node(id, out);
       }
       out += "\n";
     }
+    append_globals_before(SIZE_MAX);
     return out;
   }
 
@@ -130,7 +156,7 @@ class Describer {
         break;
       case NodeKind::kProcessor:
         fmt::format_to(end, "    Processor: {} (stores: [{}])\n", node.name,
-                       fmt::join(node.stores, ", "));
+                       fmt::join(stores_of(node), ", "));
         break;
       case NodeKind::kLanes:
         fmt::format_to(end, "    Lanes: {} ({})\n", node.name, order_behind(node));

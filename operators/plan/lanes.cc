@@ -37,12 +37,6 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
                     "from the topology, and select_key() chooses the session",
                     name));
   }
-  if (!stage->state_serde.empty() && options.lanes.dispatch == SessionDispatch::kSpread) {
-    mistake(
-        fmt::format("lanes '{}' have state and session.dispatch=spread, which moves sessions "
-                    "away from it: choose session.dispatch=local, or lanes without state",
-                    name));
-  }
   if (options.processing_guarantee != ProcessingGuarantee::kAtLeastOnce) {
     mistake(
         fmt::format("lanes '{}' have processing.guarantee=exactly_once_v2 in their own options: "
@@ -50,7 +44,8 @@ NodeId PlanBuilder::add_lanes(std::string_view name, NodeId parent, bool key_cha
                     name));
   }
   const PlanNode& from = plan_->nodes[parent];
-  if (key_changed || from.kind != NodeKind::kSource || from.topics.size() != 1) {
+  if (key_changed || from.kind != NodeKind::kSource || from.topics.size() != 1 ||
+      from.factory->timestamp_extractor()) {
     parent = add_repartition_nodes(fmt::format("{}-sessions", name), false, 0, parent, before);
   }
   const NodeId node = add_node({parent}, std::string(name), nullptr);
@@ -125,7 +120,7 @@ void PlanBuilder::keep_nodes(const std::vector<bool>& is_kept) {
     }
   }
   for (PlanNode& node : kept) {
-    for (std::vector<NodeId>* ids : {&node.parents, &node.children}) {
+    for (std::vector<NodeId>* ids : {&node.parents, &node.children, &node.join_inputs}) {
       std::ranges::transform(*ids, ids->begin(), [&](NodeId id) { return new_ids[id]; });
     }
   }

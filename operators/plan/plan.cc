@@ -63,6 +63,9 @@ void add_node_to(SubTopology& group, NodeId id, const PlanNode& node) {
   group.nodes.push_back(id);
   for (const std::string& topic : node.topics) {
     add_unique(node.kind == NodeKind::kSource ? group.source_topics : group.sink_topics, topic);
+    if (node.feeds_joined_table) {
+      add_unique(group.table_topics, topic);
+    }
   }
   for (const std::string& store : node.stores) {
     add_unique(group.stores, store);
@@ -88,7 +91,20 @@ bool Plan::is_repartition_topic(std::string_view topic) const {
 const PlanStore* Plan::find_store(std::string_view name) const {
   const auto found = std::find_if(stores.begin(), stores.end(),
                                   [&](const PlanStore& store) { return store.name == name; });
-  return found == stores.end() ? nullptr : &*found;
+  if (found != stores.end()) {
+    return &*found;
+  }
+  const auto global = std::ranges::find_if(
+      global_tables, [&](const PlanGlobalTable& table) { return table.store.name == name; });
+  return global == global_tables.end() ? nullptr : &global->store;
+}
+
+std::vector<PlanStore> Plan::all_stores() const {
+  std::vector<PlanStore> all = stores;
+  for (const PlanGlobalTable& table : global_tables) {
+    all.push_back(table.store);
+  }
+  return all;
 }
 
 const PlanStore& Plan::store(std::string_view name) const {
@@ -107,6 +123,9 @@ std::vector<SubTopology> cut_into_sub_topologies(const Plan& plan) {
     for (const std::string& store : plan.nodes[id].stores) {
       groups.join(store_owner.emplace(store, id).first->second, id);
     }
+    for (const std::string& store : plan.nodes[id].read_stores) {
+      groups.join(store_owner.emplace(store, id).first->second, id);
+    }
   }
   std::vector<SubTopology> cut;
   std::map<std::uint32_t, std::size_t> number_of_root;
@@ -118,6 +137,14 @@ std::vector<SubTopology> cut_into_sub_topologies(const Plan& plan) {
     add_node_to(cut[found->second], id, plan.nodes[id]);
   }
   return cut;
+}
+
+bool has_versioned_input(const NodeSlot& slot) {
+  return slot.plan->nodes[slot.parents.front()].is_versioned;
+}
+
+bool keeps_null_keys(const NodeSlot& slot) {
+  return slot.plan->nodes[slot.id].keeps_null_keys;
 }
 
 bool is_legal_name(std::string_view name) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/runtime/result.h>
@@ -22,6 +23,9 @@ struct PlanStore {
   RecordLayout layout = {};
   // Entries have the keys of the input records. False if a processor chooses the keys.
   bool is_keyed_by_record = true;
+  state::StoreSchema schema = {};
+  // Holds records that an operator delays, not the rows of a table.
+  bool is_buffer = false;
 };
 
 // One node of the logical plan. Topics are named as in describe(): internal ones without the
@@ -45,6 +49,14 @@ struct PlanNode {
   bool sends_old_values = false;
   // A store that the table gets when something asks for its old values.
   std::optional<PlanStore> deferred_store;
+  // Its changes come from a versioned store and may be out of order.
+  bool is_versioned = false;
+
+  // Joins.
+  std::vector<NodeId> join_inputs;  // the nodes that the operator reads, left first
+  std::vector<std::string> read_stores;  // stores of other nodes
+  bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
+  bool feeds_joined_table = false;       // kSource
 };
 
 struct RepartitionTopic {
@@ -61,6 +73,20 @@ struct SubTopology {
   std::vector<std::string> sink_topics;
   std::vector<std::string> stores;
   std::optional<NodeId> lanes;
+  // Source topics that a stream is joined with. On equal timestamps their records go first.
+  std::vector<std::string> table_topics;
+};
+
+// A topic of which every instance keeps a full copy. It belongs to no sub-topology.
+struct PlanGlobalTable {
+  std::string topic;
+  PlanStore store;
+  SerdeFactory key = nullptr;
+  SerdeFactory value = nullptr;
+  // For describe().
+  std::string source_name;
+  std::string name;
+  std::size_t nodes_before = 0;
 };
 
 // What the DSL built. Immutable once a Topology holds it.
@@ -71,7 +97,10 @@ struct Plan {
   std::vector<RepartitionTopic> repartition_topics;
   std::vector<SubTopology> sub_topologies;
   std::vector<StateUpgrade> upgrades;
+  std::vector<PlanGlobalTable> global_tables;
 
+  // `stores` and those of the global tables.
+  std::vector<PlanStore> all_stores() const;
   bool is_repartition_topic(std::string_view topic) const;
   const PlanStore* find_store(std::string_view name) const;  // null when there is none
   const PlanStore& store(std::string_view name) const;

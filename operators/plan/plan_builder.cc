@@ -56,6 +56,7 @@ NodeId PlanBuilder::add_node(std::vector<NodeId> parents, std::string name, Fact
   }
   PlanNode node;
   node.name = std::move(name);
+  node.is_versioned = !parents.empty() && plan_->nodes[parents.front()].is_versioned;
   node.parents = std::move(parents);
   node.factory = std::move(factory);
   plan_->nodes.push_back(std::move(node));
@@ -93,6 +94,11 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
           "topic '{}' is read with two different types (<{}, {}> and <{}, {}>; a "
           "table and a stream of std::optional values are the same)",
           *shared, node.key.serde, node.value.serde, source.key.serde, source.value.serde));
+    } else if (source.factory->timestamp_extractor() || node.factory->timestamp_extractor()) {
+      mistake(
+          fmt::format("topic '{}' is read twice and has a timestamp extractor: read it once "
+                      "and reuse the stream",
+                      *shared));
     } else {
       return id;
     }
@@ -251,7 +257,13 @@ void PlanBuilder::add_store(NodeId node, const std::string& name, const StoreDec
   if (plan_->find_store(name) != nullptr) {
     mistake(fmt::format("store '{}' is used by two operators", name));
   }
+  if (store.schema.retention_ms < 0) {
+    mistake(fmt::format("store '{}' has a retention of {} ms: use 0 or more", name,
+                        store.schema.retention_ms));
+  }
   plan_->stores.push_back({name, store.key, store.value, store.layout});
+  plan_->stores.back().schema = store.schema;
+  plan_->nodes[node].is_versioned = store.schema.kind == state::StoreKind::kVersioned;
   plan_->nodes[node].stores.push_back(name);
 }
 
@@ -268,6 +280,16 @@ void PlanBuilder::connect_store(NodeId node, const StoreDeclaration& store) {
     mistake(fmt::format("store '{}' is used with two different types (<{}, {}> and <{}, {}>)", name,
                         present->key.serde, present->value.serde, store.key.serde,
                         store.value.serde));
+  }
+  if (std::ranges::count(plan_->stores, name, &PlanStore::name) == 0) {
+    mistake(fmt::format("store '{}' belongs to a global table: do not pass it to process(), and "
+                        "read it with context.global_store()", name));
+  }
+  if (present->schema != store.schema) {
+    mistake(
+        fmt::format("store '{}' is declared with two different kinds or retentions: use one "
+                    "handle for it",
+                    name));
   }
   plan_->nodes[node].stores.push_back(name);
 }
@@ -314,10 +336,25 @@ NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclar
 
 // Kept in a store if it was given a name, else only if something asks for old values.
 void PlanBuilder::keep_table(NodeId node, const std::string& name, const StoreDeclaration& store) {
-  if (store.name.empty()) {
+  if (store.name.empty() && store.schema.is_timed()) {
+    add_store(node, name, store, true);
+  } else if (store.name.empty()) {
     plan_->nodes[node].deferred_store = PlanStore{name, store.key, store.value, store.layout};
+    plan_->nodes[node].is_versioned = false;
   } else {
     add_store(node, name, store, false);
+  }
+}
+
+void PlanBuilder::add_deferred_store(NodeId node) {
+  const PlanNode& table = plan_->nodes[node];
+  if (table.stores.empty() && table.deferred_store.has_value()) {
+    const PlanStore& store = *table.deferred_store;
+    if (store.value.serde.empty()) {
+      mistake(fmt::format("table '{}' must be stored, but its values have no serde: specialize "
+                          "weir::Serde for them", table.name));
+    }
+    add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
   }
 }
 
@@ -364,8 +401,7 @@ bool PlanBuilder::request_old_values(NodeId node, Materialize materialize) {
     if (materialize == Materialize::kNever) {
       return false;
     }
-    const PlanStore store = *table.deferred_store;
-    add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
+    add_deferred_store(node);
   } else if (table.stores.empty()) {
     for (const NodeId parent : table.parents) {
       if (!request_old_values(parent, materialize)) {
@@ -413,6 +449,10 @@ NodeId PlanBuilder::add_table_aggregation(GroupId group, bool is_reduce,
   const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
   add_store(node, name, store, generated);
   return node;
+}
+
+bool PlanBuilder::is_versioned(NodeId table) const {
+  return plan_->nodes[table].is_versioned;
 }
 
 void PlanBuilder::add_upgrade(StateUpgrade upgrade) {
@@ -467,7 +507,7 @@ std::shared_ptr<const Plan> PlanBuilder::build() {
       mistake(fmt::format("two operators are named '{}'", plan_->nodes[id].name));
     }
   }
-  if (plan_->nodes.empty()) {
+  if (plan_->nodes.empty() && plan_->global_tables.empty()) {
     mistake("the topology reads no topic: call from() or table_from()");
   }
   for (PlanNode& node : plan_->nodes) {

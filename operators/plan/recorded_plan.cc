@@ -2,6 +2,8 @@
 
 #include "recorded_plan.pb.h"
 
+#include <weir/state/field_codec.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -33,6 +35,40 @@ void write_store(const RecordedPlan::Store& from, File::Store& to) {
   to.set_key_layout(from.key_layout);
   to.set_value_layout(from.value_layout);
   to.set_changelog_topic(from.changelog_topic);
+  if (from.schema != state::StoreSchema()) {
+    File::Schema& schema = *to.mutable_schema();
+    schema.set_kind(static_cast<std::uint32_t>(from.schema.kind));
+    schema.set_retention_ms(from.schema.retention_ms);
+    schema.set_extra_retention_ms(from.schema.extra_retention_ms);
+    schema.set_window_size_ms(from.schema.window_size_ms);
+    schema.set_is_aligned(from.schema.is_aligned);
+    schema.set_has_strict_retention(from.schema.has_strict_retention);
+    schema.set_parameters(from.schema.parameters);
+  }
+}
+
+Result<RecordedPlan::Store> read_store(const File::Store& from) {
+  RecordedPlan::Store to{from.name(),        from.key_serde(),
+                         from.value_serde(), from.changelog_topic(),
+                         from.key_layout(),  from.value_layout()};
+  if (!from.has_schema()) {
+    return to;
+  }
+  const File::Schema& schema = from.schema();
+  if (schema.kind() > static_cast<std::uint32_t>(state::StoreKind::kKeyValueWithHeaders)) {
+    return Error(Errc::kUnsupported,
+                 fmt::format("store {} in the recorded plan has the unknown kind {}; use the newer "
+                             "version of Weir that wrote it",
+                             from.name(), schema.kind()));
+  }
+  to.schema = {.kind = static_cast<state::StoreKind>(schema.kind()),
+               .retention_ms = schema.retention_ms(),
+               .extra_retention_ms = schema.extra_retention_ms(),
+               .window_size_ms = schema.window_size_ms(),
+               .is_aligned = schema.is_aligned(),
+               .has_strict_retention = schema.has_strict_retention(),
+               .parameters = schema.parameters()};
+  return to;
 }
 
 void write_lanes(const RecordedPlan::Lanes& from, File::Lanes& to) {
@@ -86,6 +122,18 @@ const RecordedPlan::Repartition* RecordedPlan::find_repartition(const std::strin
   return found == repartitions.end() ? nullptr : &*found;
 }
 
+std::uint64_t RecordedPlan::generation_of(const std::string& changelog) const {
+  const auto found = created_in.find(changelog);
+  return found == created_in.end() ? 0 : found->second;
+}
+
+std::string layout_or_serde(const std::string& layout, const std::string& serde) {
+  if (!layout.empty() || serde.empty()) {
+    return layout;
+  }
+  return serde == "aggregate" || serde == "protobuf" ? serde : named_layout(serde);
+}
+
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
   file.set_format(kFormat);
@@ -118,6 +166,12 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
     move.set_changelog_topic(changelog);
     move.mutable_to_source_topics()->Assign(sources.begin(), sources.end());
   }
+  file.set_generation(plan.generation);
+  for (const auto& [changelog, generation] : plan.created_in) {
+    File::Creation& creation = *file.add_creations();
+    creation.set_changelog_topic(changelog);
+    creation.set_generation(generation);
+  }
   return file.SerializeAsString();
 }
 
@@ -140,8 +194,7 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
                                    strings(sub_topology.stores()), sub_topology.tasks()});
   }
   for (const File::Store& store : file.stores()) {
-    plan.stores.push_back({store.name(), store.key_serde(), store.value_serde(),
-                           store.changelog_topic(), store.key_layout(), store.value_layout()});
+    WEIR_TRY_ASSIGN(plan.stores.emplace_back(), read_store(store));
   }
   for (const File::SourceTopic& topic : file.source_topics()) {
     WEIR_TRY_ASSIGN(RecordedPlan::SourceTopic source, read_source(topic));
@@ -167,6 +220,10 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
   }
   for (const File::Move& move : file.moves()) {
     plan.moves[move.changelog_topic()] = strings(move.to_source_topics());
+  }
+  plan.generation = file.generation();
+  for (const File::Creation& creation : file.creations()) {
+    plan.created_in[creation.changelog_topic()] = creation.generation();
   }
   return plan;
 }

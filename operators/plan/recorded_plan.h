@@ -3,6 +3,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
+#include <weir/state/store_schema.h>
 
 #include <cstdint>
 #include <map>
@@ -29,6 +30,7 @@ struct RecordedPlan {
     std::string changelog_topic;
     std::string key_layout = {};
     std::string value_layout = {};
+    state::StoreSchema schema = {};
     friend bool operator==(const Store&, const Store&) = default;
   };
   struct SourceTopic {
@@ -61,17 +63,24 @@ struct RecordedPlan {
   std::vector<SourceTopic> source_topics;
   std::vector<Lanes> lanes;
   std::vector<Repartition> repartitions;
+  // Grows whenever state is created or starts anew, also across resets.
+  std::uint64_t generation = 0;
+  std::map<std::string, std::uint64_t> created_in;  // the generation by changelog; absent: 0
   // Only during a migration:
   std::set<std::string> obsolete_topics;                  // to be deleted
   std::map<std::string, std::string> conversions;         // target layout by changelog
   std::map<std::string, std::vector<std::string>> moves;  // target source topics by changelog
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
+  std::uint64_t generation_of(const std::string& changelog) const;
   const SourceTopic* find_source(const std::string& name) const;
   const Repartition* find_repartition(const std::string& topic) const;
 };
 
 inline constexpr const char* kRecordedPlanFile = "plan.binpb";
+
+// The layout, or its closest equivalent in a plan of version 0.1.
+std::string layout_or_serde(const std::string& layout, const std::string& serde);
 
 std::string encode_recorded_plan(const RecordedPlan& plan);
 // Errors: kCorrupt, kUnsupported (a newer format).

@@ -1,5 +1,7 @@
 #include "operators/query/partitioned_rows.h"
 
+#include "operators/session/session_keys.h"
+
 #include <weir/runtime/murmur2.h>
 
 #include <algorithm>
@@ -24,9 +26,15 @@ struct PartitionedRows::Cursor {
 Result<std::optional<PartitionedRows::Row>> PartitionedRows::get(ByteView key) {
   WEIR_TRY_ASSIGN(const std::int32_t count, partitions());
   const std::int32_t first = count == 0 ? 0 : partition_for_key(key, count).value();
+  const std::string value_key =
+      session_value_.has_value() ? session_key(key, SessionKeyKind::kValue, *session_value_) : "";
   std::optional<Row> row;
   for (std::int32_t i = 0; i < count && !row.has_value(); ++i) {
-    WEIR_TRY_ASSIGN(row, get_in((first + i) % count, key));
+    WEIR_TRY_ASSIGN(
+        row, get_in((first + i) % count, session_value_.has_value() ? ByteView(value_key) : key));
+  }
+  if (row.has_value()) {
+    row->key = key;
   }
   return row;
 }
@@ -35,7 +43,13 @@ Status PartitionedRows::refill(Cursor& cursor) {
   if (!cursor.page.empty() || cursor.limit == 0 || cursor.rest.empty()) {
     return {};
   }
-  WEIR_TRY_ASSIGN(cursor.page, read_page(cursor.partition, cursor.rest, cursor.limit));
+  const auto read = [&](const state::KeyRange& keys, std::size_t limit) {
+    return read_page(cursor.partition, keys, limit);
+  };
+  WEIR_TRY_ASSIGN(cursor.page,
+                  session_value_.has_value()
+                      ? read_session_page(read, *session_value_, cursor.rest, cursor.limit)
+                      : read(cursor.rest, cursor.limit));
   if (cursor.page.size() < cursor.limit) {
     cursor.limit = 0;
   } else {

@@ -17,6 +17,9 @@ class PartitionedRows {
 
   virtual ~PartitionedRows() = default;
 
+  // Presents a store of session state as a table from session to its value `name`.
+  void select_session_value(std::string name) { session_value_ = std::move(name); }
+
   // Tries the default partition of the key first. The others follow, because producers and
   // processors can place a key anywhere.
   Result<std::optional<Row>> get(ByteView key);
@@ -36,6 +39,8 @@ class PartitionedRows {
   // Returns false if `visit` ended the scan.
   Result<bool> merge(std::int32_t count, const state::KeyRange& range,
                      const ReadOnlyByteStore::Visitor& visit);
+
+  std::optional<std::string> session_value_;
 };
 
 }  // namespace weir::internal

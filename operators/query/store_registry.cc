@@ -1,5 +1,9 @@
 #include "operators/query/store_registry.h"
 
+#include "operators/session/session_keys.h"
+
+#include <weir/runtime/murmur2.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -20,8 +24,24 @@ void StoreRegistry::mark_stream_thread() {
 StoreRegistry::StoreRegistry(std::string application_id, const std::vector<PlanStore>& stores)
     : application_id_(std::move(application_id)) {
   for (const PlanStore& store : stores) {
-    stores_.emplace(store.name, Entry{.types = {store.key, store.value}, .layout = store.layout});
+    declare(store.name, {{store.key, store.value}, store.layout, store.schema});
   }
+}
+
+void StoreRegistry::declare_lanes(const std::string& name, const StoreTypes& types,
+                                  const RecordLayout& layout) {
+  declare(name, {.types = types, .layout = layout, .session_value = std::string(kTypedStateName)});
+}
+
+void StoreRegistry::declare(const std::string& name, Declaration declaration) {
+  const MutexLock lock(mutex_);
+  stores_.emplace(name, Entry{std::move(declaration)});
+}
+
+bool StoreRegistry::is_lanes(const std::string& name) const {
+  const MutexLock lock(mutex_);
+  const auto found = stores_.find(name);
+  return found != stores_.end() && found->second.declared.session_value.has_value();
 }
 
 void StoreRegistry::open() {
@@ -38,8 +58,13 @@ void StoreRegistry::close(const Status& cause) {
 
 void StoreRegistry::publish(state::KeyValueStore& store, PartitionId partition,
                             std::int32_t partitions) {
+  publish(store.options().name, store, partition, partitions);
+}
+
+void StoreRegistry::publish(const std::string& name, state::KeyValueStore& store,
+                            PartitionId partition, std::int32_t partitions) {
   const MutexLock lock(mutex_);
-  Entry& entry = stores_.at(store.options().name);
+  Entry& entry = stores_.at(name);
   entry.partitions = partitions;
   entry.slots[partition.value()].store = &store;
   changed_.notify_all();
@@ -55,25 +80,63 @@ void StoreRegistry::withdraw(const std::string& name, PartitionId partition) {
   }
 }
 
+void StoreRegistry::set_remote(const std::string& name, std::int32_t partitions,
+                               std::map<std::int32_t, std::string> owners) {
+  const MutexLock lock(mutex_);
+  if (const auto found = stores_.find(name); found != stores_.end()) {
+    found->second.partitions = partitions;
+    found->second.owners = std::move(owners);
+    changed_.notify_all();
+  }
+}
+
 std::vector<StoreDescription> StoreRegistry::describe() const {
   const MutexLock lock(mutex_);
   std::vector<StoreDescription> described;
   for (const auto& [name, entry] : stores_) {
     const auto ready = std::ranges::count_if(
         entry.slots, [](const auto& slot) { return slot.second.store != nullptr; });
-    described.push_back({.name = name,
-                         .key_type = entry.layout.key,
-                         .value_type = entry.layout.value,
-                         .partitions = entry.partitions,
-                         .is_ready = ready > 0 && ready == entry.partitions});
+    std::vector<std::int32_t> remote;
+    for (const auto& [partition, owner] : entry.owners) {
+      if (entry.is_remote(partition)) {
+        remote.push_back(partition);
+      }
+    }
+    described.push_back(
+        {.name = name,
+         .key_type = entry.declared.layout.key,
+         .value_type = entry.declared.layout.value,
+         .partitions = entry.partitions,
+         .is_ready = entry.partitions > 0 && ready + std::ssize(remote) == entry.partitions,
+         .schema = entry.declared.schema,
+         .remote_partitions = remote});
   }
   return described;
 }
 
-Result<StoreTypes> StoreRegistry::types(const std::string& name) const {
+bool StoreRegistry::Entry::is_remote(std::int32_t partition) const {
+  const auto slot = slots.find(partition);
+  return owners.contains(partition) && (slot == slots.end() || slot->second.store == nullptr);
+}
+
+Status StoreRegistry::check_local(const std::string& name, ByteView key) const {
+  const MutexLock lock(mutex_);
+  const Entry& entry = stores_.at(name);
+  const std::int32_t home = partition_for_key(key, std::max(entry.partitions, 1)).value();
+  if (!entry.is_remote(home)) {
+    return {};
+  }
+  return Error(Errc::kFenced,
+               fmt::format("the key belongs to partition {} of store {}, which instance {} owns; "
+                           "query the instance that App::locate() returns",
+                           home, name, entry.owners.at(home)));
+}
+
+Result<const StoreRegistry::Declaration*> StoreRegistry::declaration(
+    const std::string& name) const {
   const MutexLock lock(mutex_);
   if (const auto found = stores_.find(name); found != stores_.end()) {
-    return found->second.types;
+    return &found->second.declared;
   }
   std::string known;
   for (const auto& [other, entry] : stores_) {
@@ -106,7 +169,7 @@ Status StoreRegistry::await(const std::string& name, Duration timeout,
 }
 
 Result<std::int32_t> StoreRegistry::partitions(const std::string& name, Duration timeout) {
-  WEIR_TRY(types(name));
+  WEIR_TRY(declaration(name));
   const MutexLock lock(mutex_);
   const Entry& entry = stores_.at(name);
   WEIR_TRY(await(name, timeout, [&] { return entry.partitions > 0; }));
@@ -125,9 +188,15 @@ Status StoreRegistry::read(const std::string& name, std::int32_t partition, Dura
   state::KeyValueStore* store = nullptr;
   {
     const MutexLock lock(mutex_);
-    Slot& slot = stores_.at(name).slots[partition];
-    WEIR_TRY(await(name, is_stream_thread && slot.was_withdrawn ? Duration::zero() : timeout,
-                   [&] { return slot.store != nullptr; }));
+    const bool is_open = closed_because_.empty();
+    Entry& entry = stores_.at(name);
+    Slot& slot = entry.slots[partition];
+    WEIR_TRY(await(name, is_stream_thread && slot.was_withdrawn ? Duration::zero() : timeout, [&] {
+      return slot.store != nullptr || (entry.is_remote(partition) && is_open);
+    }));
+    if (slot.store == nullptr) {
+      return {};
+    }
     store = slot.store;
     ++slot.readers;
     pin.reset(&slot);

@@ -18,7 +18,20 @@ namespace weir::internal {
 // Threading: thread-safe. Stream threads publish and withdraw; any thread reads.
 class StoreRegistry {
  public:
+  struct Declaration {
+    StoreTypes types;
+    RecordLayout layout = {};
+    state::StoreSchema schema = {};
+    std::optional<std::string> session_value = {};  // see PartitionedRows
+  };
+
   StoreRegistry(std::string application_id, const std::vector<PlanStore>& stores);
+
+  // Does nothing if the name is taken.
+  void declare(const std::string& name, Declaration declaration);
+  // Declares the state of lanes as a table from session to state.
+  void declare_lanes(const std::string& name, const StoreTypes& types, const RecordLayout& layout);
+  bool is_lanes(const std::string& name) const;
 
   // Queries fail with kClosed before open() and after close(). `cause` is the application's error.
   void open();
@@ -28,15 +41,25 @@ class StoreRegistry {
   // after this thread has released its own tasks.
   static void mark_stream_thread();
   void publish(state::KeyValueStore& store, PartitionId partition, std::int32_t partitions);
+  void publish(const std::string& name, state::KeyValueStore& store, PartitionId partition,
+               std::int32_t partitions);
   // Waits for reads in progress. Does nothing if the partition is not published.
   void withdraw(const std::string& name, PartitionId partition);
 
+  // Replaces the partitions that other instances own. Ignores an unknown store; a published
+  // partition is always local.
+  void set_remote(const std::string& name, std::int32_t partitions,
+                  std::map<std::int32_t, std::string> owners);
+
   std::vector<StoreDescription> describe() const;
-  // Errors: kNotFound.
-  Result<StoreTypes> types(const std::string& name) const;
+  // Errors: kFenced if another instance owns the default partition of `key`.
+  Status check_local(const std::string& name, ByteView key) const;
+  // Valid as long as the registry. Errors: kNotFound.
+  Result<const Declaration*> declaration(const std::string& name) const;
   // Waits up to `timeout` until the count is known. Errors: kNotFound, kClosed, kTimedOut.
   Result<std::int32_t> partitions(const std::string& name, Duration timeout);
-  // Calls `reader` while the partition cannot be withdrawn. Requires: partitions() includes it.
+  // Calls `reader` while the partition cannot be withdrawn, unless it is remote.
+  // Requires: partitions() includes it.
   Status read(const std::string& name, std::int32_t partition, Duration timeout,
               const std::function<Status(state::KeyValueStore&)>& reader);
 
@@ -47,10 +70,12 @@ class StoreRegistry {
     bool was_withdrawn = false;
   };
   struct Entry {
-    StoreTypes types;
-    RecordLayout layout;
+    Declaration declared;
     std::int32_t partitions = 0;
     std::map<std::int32_t, Slot> slots = {};
+    std::map<std::int32_t, std::string> owners = {};
+
+    bool is_remote(std::int32_t partition) const;
   };
 
   Status await(const std::string& name, Duration timeout, const std::function<bool()>& is_ready)

@@ -37,13 +37,6 @@ class SessionWait {
   std::atomic<bool> is_over_{false};
 };
 
-class SessionTaskAccess {
- public:
-  static std::coroutine_handle<SessionTask::promise_type> handle(SessionTask& task) {
-    return task.handle_;
-  }
-};
-
 void SessionMailbox::set_waker(std::function<void()> waker) {
   const MutexLock lock(mutex_);
   waker_ = std::move(waker);
@@ -112,20 +105,15 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
   // False: the handler waits.
   bool resume() {
     state_ = State::kRunning;
-    if (!task_.has_value()) {
-      task_.emplace(all_.handler_(record_, *this));
+    if (task_.has_value()) {
+      resume_waiting_coroutine();
+    } else {
+      task_.emplace(all_.handler_(record_, *this)).start();
     }
-    const auto handle = SessionTaskAccess::handle(*task_);
-    handle.resume();
-    return handle.done();
+    return task_->is_done();
   }
-  Outcome outcome() {
-    SessionTask::promise_type& promise = SessionTaskAccess::handle(*task_).promise();
-    if (!promise.exception) {
-      return std::move(promise.result);
-    }
-    return outcome_of(promise.exception);
-  }
+  // Rethrows the handler's exception.
+  Outcome outcome() { return task_->await_resume(); }
   Outcome outcome_of(const std::exception_ptr& thrown) const {
     try {
       std::rethrow_exception(thrown);
@@ -215,7 +203,7 @@ void AsyncAttempts::go_on(Open& open, const OnEnded& ended) {
     if (open.resume()) {
       outcome = open.outcome();
     }
-  } catch (...) {  // a handler that is no coroutine, or has none
+  } catch (...) {
     outcome = open.outcome_of(std::current_exception());
   }
   if (!outcome.has_value()) {

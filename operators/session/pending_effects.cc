@@ -1,6 +1,8 @@
 #include "operators/session/pending_effects.h"
 
-#include <numeric>
+#include <algorithm>
+#include <ranges>
+#include <unordered_set>
 #include <utility>
 
 namespace weir::internal {
@@ -9,6 +11,7 @@ namespace {
 
 // Of an entry of the map beside what it holds.
 constexpr std::size_t kEntryBytes = 48;
+constexpr std::size_t kSkippedMax = 65'536;
 
 NullableBytes view_of(const std::optional<std::string>& bytes) {
   return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
@@ -27,80 +30,144 @@ RecordRef StateWrite::ref() const {
   return {.key = ByteView(key), .value = view_of(value), .timestamp = timestamp, .headers = {}};
 }
 
-std::size_t RecordEffects::bytes() const {
-  const std::size_t sent = std::accumulate(
-      outputs.begin(), outputs.end(), std::size_t{0}, [](std::size_t sum, const auto& output) {
-        return sum + sizeof(output) + view_of(output.key).size() + view_of(output.value).size() +
-               output.headers.view().encoded().size();
-      });
-  return std::accumulate(state.begin(), state.end(), sent + sizeof(*this) + kEntryBytes,
-                         [](std::size_t sum, const auto& write) {
-                           return sum + sizeof(write) + write.key.size() +
-                                  view_of(write.value).size();
-                         });
+std::size_t OutputRecord::bytes() const {
+  return sizeof(*this) + view_of(key).size() + view_of(value).size() +
+         headers.view().encoded().size();
 }
 
-void PendingEffects::add(Offset offset, RecordEffects effects) {
-  if (effects.outputs.empty() && effects.state.empty()) {
+std::size_t StateWrite::bytes() const {
+  return sizeof(*this) + kEntryBytes + key.size() + view_of(value).size();
+}
+
+std::size_t RecordEffects::bytes() const {
+  std::size_t sum = sizeof(*this) + kEntryBytes;
+  for (const OutputRecord& output : outputs) {
+    sum += output.bytes();
+  }
+  for (const StateWrite& write : state) {
+    sum += write.bytes();
+  }
+  return sum;
+}
+
+void PendingEffects::insert(Offset offset, RecordEffects effects) {
+  RecordEffects& kept = records_.try_emplace(records_.end(), offset)->second;
+  if (kept.sequence != 0) {
+    forget(kept);
+  }
+  kept = std::move(effects);
+  kept.sequence = ++sequence_;
+  std::size_t total = state_bytes();
+  for (StateWrite& write : kept.state) {
+    write.is_latest = true;
+    total += write.bytes();
+    if (const auto [at, is_new] = latest_.try_emplace(write.key, &write); !is_new) {
+      auto node = latest_.extract(at);
+      node.mapped()->is_latest = false;
+      total -= node.mapped()->bytes();
+      node.key() = write.key;
+      node.mapped() = &write;
+      latest_.insert(std::move(node));
+    }
+  }
+  state_bytes_.store(total, std::memory_order_relaxed);
+  bytes_.store(bytes() + kept.bytes(), std::memory_order_relaxed);
+}
+
+void PendingEffects::forget(RecordEffects& effects) {
+  for (StateWrite& write : effects.state) {
+    if (std::exchange(write.is_latest, false)) {
+      latest_.erase(write.key);
+      state_bytes_.store(state_bytes() - write.bytes(), std::memory_order_relaxed);
+    }
+  }
+  bytes_.store(bytes() - effects.bytes(), std::memory_order_relaxed);
+}
+
+bool PendingEffects::add(Offset offset, RecordEffects effects) {
+  const MutexLock lock(mutex_);
+  if (skipped_.erase(offset) > 0) {
+    return false;
+  }
+  insert(offset, std::move(effects));
+  return true;
+}
+
+void PendingEffects::add_skipped(Offset offset, RecordEffects effects) {
+  const MutexLock lock(mutex_);
+  if (records_.contains(offset) || taken_.contains(offset, effects)) {
     return;
   }
-  bytes_.fetch_add(effects.bytes(), std::memory_order_relaxed);
-  const MutexLock lock(mutex_);
-  const auto [kept, is_new] = records_.try_emplace(offset);
-  if (!is_new) {
-    bytes_.fetch_sub(kept->second.bytes(), std::memory_order_relaxed);
+  if (skipped_.size() == kSkippedMax) {
+    skipped_.erase(skipped_.begin());
   }
-  kept->second = std::move(effects);
+  skipped_.insert(offset);
+  insert(offset, std::move(effects));
 }
 
-PendingEffects::Records PendingEffects::take(const CommitReach& reach) {
-  Records taken;
+bool PendingEffects::read(StateWrite& entry) const {
   const MutexLock lock(mutex_);
-  for (auto at = records_.begin(); at != records_.end();) {
-    const bool is_below = at->first < reach.end;
-    if (!is_below && (!reach.ahead.has_value() || at->first > reach.ahead->last())) {
-      break;
-    }
+  const auto found = latest_.find(entry.key);
+  if (found == latest_.end()) {
+    return false;
+  }
+  entry.value = found->second->value;
+  entry.timestamp = found->second->timestamp;
+  return true;
+}
+
+PendingEffects::Records PendingEffects::take(CommitReach reach) {
+  Records taken;
+  const Offset last =
+      reach.ahead.has_value() ? std::max(reach.end, reach.ahead->last()) : reach.end;
+  const MutexLock lock(mutex_);
+  for (auto at = records_.begin(); at != records_.end() && at->first <= last;) {
     const auto next = std::next(at);
-    if (is_below || reach.ahead->contains(at->first, at->second.lane_hash)) {
+    if (reach.contains(at->first, at->second)) {
       taken.insert(taken.end(), records_.extract(at));
     }
     at = next;
   }
+  taken_ = std::move(reach);
   return taken;
 }
 
 void PendingEffects::put_back(Records records) {
   const MutexLock lock(mutex_);
   records_.merge(records);
+  for (auto& [offset, replaced] : records) {
+    forget(replaced);
+  }
 }
 
-void PendingEffects::settle(const Records& records) {
-  std::size_t bytes = 0;
+void PendingEffects::settle(Records records) {
+  const MutexLock lock(mutex_);
+  for (auto& [offset, effects] : records) {
+    forget(effects);
+  }
+}
+
+std::vector<RecordRef> last_writes(const PendingEffects::Records& records) {
+  // Unordered null sessions share their state, so the order of offsets is not enough.
+  std::vector<std::pair<std::uint64_t, const RecordEffects*>> ordered;
   for (const auto& [offset, effects] : records) {
-    bytes += effects.bytes();
+    if (!effects.state.empty()) {
+      ordered.emplace_back(effects.sequence, &effects);
+    }
   }
-  bytes_.fetch_sub(bytes, std::memory_order_relaxed);
-}
-
-void PendingEffects::begin(Offset offset) {
-  const MutexLock lock(mutex_);
-  running_.emplace(offset, false);
-}
-
-bool PendingEffects::skip(Offset offset) {
-  const MutexLock lock(mutex_);
-  if (const auto found = running_.find(offset); found != running_.end()) {
-    found->second = true;
-    return true;
+  std::ranges::sort(ordered);
+  std::unordered_set<ByteView> known;
+  std::vector<RecordRef> changes;
+  for (const auto& [sequence, effects] : std::views::reverse(ordered)) {
+    for (const StateWrite& write : std::views::reverse(effects->state)) {
+      if (known.insert(write.key).second) {
+        changes.push_back(write.ref());
+      }
+    }
   }
-  return !records_.contains(offset);
-}
-
-bool PendingEffects::end(Offset offset) {
-  const MutexLock lock(mutex_);
-  const auto found = running_.extract(offset);
-  return found.empty() || !found.mapped();
+  // On a log without transactions, the mark of skips_applied must follow the values it covers.
+  std::ranges::reverse(changes);
+  return changes;
 }
 
 }  // namespace weir::internal

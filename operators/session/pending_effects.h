@@ -9,13 +9,14 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 namespace weir::internal {
 
-// An output or a dead letter on its way. `topic` is a place in SessionProcessorOptions::outputs, or
-// a handle of SessionTopics once it is pending.
+// An output or a dead-letter record. `topic` is a handle of SessionTopics.
 struct OutputRecord {
   std::uint32_t topic = 0;
   PartitionId partition;
@@ -26,15 +27,18 @@ struct OutputRecord {
 
   // Borrows.
   RecordRef ref() const;
+  std::size_t bytes() const;
 };
 
 struct StateWrite {
   std::string key;
   std::optional<std::string> value;  // none: deletes
   Timestamp timestamp = kNoTimestamp;
+  bool is_latest = false;  // of its key in PendingEffects, whose mutex guards this
 
   // In the changelog. Borrows.
   RecordRef ref() const;
+  std::size_t bytes() const;
 };
 
 // What became of a finished record.
@@ -42,6 +46,7 @@ struct RecordEffects {
   std::uint64_t lane_hash = 0;  // lane_hash() of its session
   std::vector<OutputRecord> outputs;
   std::vector<StateWrite> state;
+  std::uint64_t sequence = 0;  // the order of PendingEffects::add()
 
   std::size_t bytes() const;
 };
@@ -51,39 +56,54 @@ struct RecordEffects {
 struct CommitReach {
   Offset end;
   std::optional<FinishedRecords> ahead;
+
+  bool contains(Offset offset, const RecordEffects& effects) const {
+    return offset < end || (ahead.has_value() && ahead->contains(offset, effects.lane_hash));
+  }
 };
 
-// Effects of a partition's finished records until a transaction passes them.
+// Effects of a partition's finished records until a transaction commits them.
 //
-// Threading: thread-safe: workers add, the polling thread takes.
-// Bounds:    none of its own; whoever dispatches records looks at bytes().
+// Threading: thread-safe: workers add and read, the polling thread takes.
+// Bounds:    none of its own; the engine throttles the partition according to bytes().
 class PendingEffects {
  public:
   using Records = std::map<Offset, RecordEffects>;
 
-  // In place of what an earlier attempt left.
-  void add(Offset offset, RecordEffects effects);
-  // In the partition's order. They count in bytes() until settle().
-  Records take(const CommitReach& reach);
-  // Their transaction came to nothing.
-  void put_back(Records records);
-  // Their transaction is committed.
-  void settle(const Records& records);
-  std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  // Replaces earlier effects of the record. Returns false and adds nothing after add_skipped().
+  bool add(Offset offset, RecordEffects effects);
+  // Adds the dead-letter record of a gap timeout, unless the handler has finished first.
+  void add_skipped(Offset offset, RecordEffects effects);
+  // Copies the latest uncommitted value and timestamp of `entry.key`. False if there is none.
+  bool read(StateWrite& entry) const;
 
-  // A record that was skipped as a gap while its handler ran has its dead letter: what the handler
-  // does after all must not count beside it.
-  void begin(Offset offset);
-  // False: the handler has ended meanwhile, and its effects count.
-  bool skip(Offset offset);
-  // False: it was skipped meanwhile.
-  bool end(Offset offset);
+  // The result stays visible to read() and must be passed to put_back() or settle().
+  Records take(CommitReach reach);
+  // Their transaction was aborted.
+  void put_back(Records records);
+  // Their transaction is committed and applied to the store.
+  void settle(Records records);
+
+  std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  // Of the latest write of each key.
+  std::size_t state_bytes() const { return state_bytes_.load(std::memory_order_relaxed); }
 
  private:
+  void insert(Offset offset, RecordEffects effects) WEIR_REQUIRES(mutex_);
+  void forget(RecordEffects& effects) WEIR_REQUIRES(mutex_);
+
   mutable Mutex mutex_;
   Records records_ WEIR_GUARDED_BY(mutex_);
-  std::map<Offset, bool> running_ WEIR_GUARDED_BY(mutex_);  // whether it was skipped
+  // Keys and values point into records_ or into the result of take().
+  std::unordered_map<ByteView, StateWrite*> latest_ WEIR_GUARDED_BY(mutex_);
+  std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;
+  CommitReach taken_ WEIR_GUARDED_BY(mutex_){kNoOffset, {}};
+  std::set<Offset> skipped_ WEIR_GUARDED_BY(mutex_);  // the newest 65,536
   std::atomic<std::size_t> bytes_{0};
+  std::atomic<std::size_t> state_bytes_{0};
 };
+
+// The last write of each key, in the order of those writes. Borrows from `records`.
+std::vector<RecordRef> last_writes(const PendingEffects::Records& records);
 
 }  // namespace weir::internal

@@ -17,7 +17,7 @@ class ScopedContext : public Base {
       : scope_(scope),
         clock_(clock),
         handler_timeout_(handler_timeout),
-        started_(clock.monotonic()) {}
+        started_(handler_timeout > Duration::zero() ? clock.monotonic() : MonotonicTime()) {}
   Result<NullableBytes> get(ByteView name) override { return scope_.get(name); }
   Status put(ByteView name, NullableBytes value) override { return scope_.put(name, value); }
   Status emit(std::uint32_t output, const RecordRef& record) override {

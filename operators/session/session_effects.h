@@ -1,13 +1,11 @@
 #pragma once
 
-#include "operators/session/session_partition.h"
-#include "operators/session/session_topics.h"
+#include "operators/session/session_shared.h"
 
-#include <weir/operators/session.h>
 #include <weir/runtime/lanes.h>
-#include <weir/state/key_value_store.h>
 
 #include <cstdint>
+#include <forward_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,12 +13,11 @@
 
 namespace weir::internal {
 
-// Effects of a worker's attempts (the port EffectScope). State goes into the partition's store at
-// once and stays pending until SessionTransactions has committed it, so the store is ahead of its
-// changelog. Outputs are pending too if they are transactional; otherwise they go to a sink.
+// Effects of a worker's attempts (the port EffectScope). An attempt reads its own writes, then the
+// partition's pending ones, then the store. Its writes become pending when it succeeds; so do its
+// outputs if they are transactional, and otherwise they go to the OutputQueue.
 //
-// Threading: confined to the worker's.
-// Bounds:    outputs wait in the sink's buffer; a full one blocks, then the attempt is tried again.
+// Threading: confined to the worker's thread.
 class SessionEffects {
  public:
   class Scope {
@@ -29,74 +26,49 @@ class SessionEffects {
     Status put(ByteView name, NullableBytes value);
     Status emit(std::uint32_t output, const RecordRef& record);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
-    // The effects of this record, or of a later one of its session, are in the store already.
+    // The assignment in which the attempt started has ended.
+    bool is_revoked() const { return !partition_->is_owned_in(attempt_.fence.epoch); }
+    // The effects of this record, or of a later one of its session, are in the state already.
     Result<bool> is_applied();
 
    private:
     friend class SessionEffects;
-    // One that the changelog would not take.
-    struct RefusedWrite {
-      std::string key;
-      Status why;
-    };
-    Scope(const SessionEffects* effects, std::shared_ptr<SessionPartition> partition,
-          const Attempt& attempt);
-    ByteView key_of(char kind, ByteView name);
-    Status write(ByteView key, NullableBytes value);
-    Status mark_applied();
+    Scope(const SessionShared& shared, std::shared_ptr<SessionPartition> partition,
+          const Attempt& attempt)
+        : shared_(&shared), partition_(std::move(partition)), attempt_(attempt) {}
+    bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
+    Result<NullableBytes> read(std::string key);
+    void write(std::string key, NullableBytes value);
 
-    const SessionEffects* effects_;
-    std::shared_ptr<SessionPartition> partition_;  // an attempt may outlive the hand-over
-    const RecordView* record_;
-    NullableBytes session_;
-    std::optional<state::AttemptScope> state_;
+    const SessionShared* shared_;
+    std::shared_ptr<SessionPartition> partition_;  // an attempt may outlive the assignment
+    Attempt attempt_;
     std::vector<OutputRecord> outputs_;
-    std::vector<StateWrite> writes_;
-    std::vector<RefusedWrite> refused_;  // by key, save those that a later write replaced
-    std::string key_;                    // session's part first; reused
-    std::size_t prefix_ = 0;
-    bool is_applied_ = false;  // the mark is not set back
+    std::vector<StateWrite> writes_;       // one per key
+    std::forward_list<StateWrite> reads_;  // one per key; get() returns views of them
+    bool is_applied_ = false;              // the mark is not set back
   };
 
-  // `outputs` are topics of `sink`, or of `topics` if `sink` is null and outputs are transactional.
-  // `topics` and `partitions` outlive it.
-  SessionEffects(std::unique_ptr<RecordSink> sink, SessionTopics& topics,
-                 std::vector<SinkTopicInfo> outputs, const SessionPartitions& partitions,
-                 const Clock& clock, const SessionProcessorOptions& options);
+  // `shared` outlives it.
+  explicit SessionEffects(SessionShared& shared) : shared_(shared) {}
 
   Scope begin_attempt(const Attempt& attempt);
-  // Errors: those of the store, then nothing was written; kRecordTooLarge, kTimedOut, others of the
-  // sink: outputs may be written again by the next attempt. kFenced: the partition was given up.
+  // Errors: a topic rejects a record or the state is full, and nothing was written; kFenced (the
+  // partition was revoked or the record was skipped); those of the sink.
   Status promote(Scope scope);
-  void discard(Scope scope) const;
-  // Exactly once: the letter counts with its record. False: the partition was given up meanwhile,
-  // and its next owner repeats the record.
-  bool add_letter(const DeadLetter& letter, std::vector<OutputRecord> records);
-
-  // Durable when ok. An error stays: what the sink lost cannot be told, so no later flush may say
-  // that all is durable.
-  Status flush();
-  std::uint64_t outputs_promoted() const { return outputs_promoted_; }
+  void discard(const Scope& /*scope*/) const {}
+  // Returns, once, the attempt whose effects have reached pending_bytes_max.
+  std::optional<Attempt> take_overflow() { return std::exchange(overflow_, std::nullopt); }
+  // Call before the worker becomes idle, so that it keeps no revoked store in memory.
+  void release_partitions() { cached_.clear(); }
 
  private:
-  const std::shared_ptr<SessionPartition>& partition(std::uint32_t number);
-  void forget_retired();
-  Status check_outputs(const Scope& scope) const;
-  void keep(Scope& scope);
-  Status promote_ahead();
-  Status send_outputs(const Scope& scope);
+  Status check_writes(const Scope& scope) const;
+  Status route_outputs(Scope& scope) const;
 
-  std::unique_ptr<RecordSink> sink_;
-  SessionTopics* topics_;
-  bool may_skip_gaps_;  // exactly once
-  std::vector<SinkTopicInfo> outputs_;
-  const SessionPartitions& partitions_;
-  const Clock& clock_;
-  bool skips_applied_;
+  SessionShared& shared_;
   std::vector<std::shared_ptr<SessionPartition>> cached_;  // by number
-  bool has_outputs_ = false;                               // since the last flush
-  std::uint64_t outputs_promoted_ = 0;
-  Status failed_;
+  std::optional<Attempt> overflow_;
 };
 static_assert(EffectScope<SessionEffects>);
 

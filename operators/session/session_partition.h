@@ -1,7 +1,7 @@
 #pragma once
 
-#include "operators/commit/store_lifecycle.h"
 #include "operators/session/pending_effects.h"
+#include "operators/session/session_store.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -28,16 +28,21 @@ inline bool is_exactly_once(const SessionProcessorOptions& options) {
 
 // What a worker needs of a partition between its assignment and its release.
 //
-// Threading: made and restored on the polling thread, then its worker's (SessionDispatch::kLocal);
-//            without state any worker's.
+// Threading: created and restored on the polling thread, then shared with all workers.
 struct SessionPartition {
   TopicPartition source;
   Uuid source_id;
-  std::unique_ptr<StoreLifecycle> state;  // null without has_state
-  SinkTopic changelog = 0;                // in SessionTopics
+  std::int32_t source_partitions = 0;
+  std::unique_ptr<SessionStore> state;  // null without has_state
+  SinkTopic changelog = 0;              // in SessionTopics
   PendingEffects pending;
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};
+  std::atomic<std::uint32_t> epoch{0};  // of this assignment, as in FencingToken
+
+  bool is_owned_in(std::uint32_t assignment_epoch) const {
+    return !is_retired && epoch == assignment_epoch;
+  }
 };
 
 // Partitions by number. Threading: thread-safe. Shared ownership: a handler that outlives the
@@ -54,6 +59,13 @@ class SessionPartitions {
   std::shared_ptr<SessionPartition> get(std::uint32_t number) const {
     const MutexLock lock(mutex_);
     return number < partitions_.size() ? partitions_[number] : nullptr;
+  }
+  // The assigned partitions that have a store.
+  std::vector<std::shared_ptr<SessionPartition>> with_state() const {
+    const MutexLock lock(mutex_);
+    std::vector<std::shared_ptr<SessionPartition>> found = partitions_;
+    std::erase_if(found, [](const auto& one) { return one == nullptr || one->state == nullptr; });
+    return found;
   }
   // What is still held of it is retired; its name stays, for letters that are on their way.
   void retire(std::uint32_t number) {

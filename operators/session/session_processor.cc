@@ -1,11 +1,12 @@
-#include "operators/commit/restorer.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/lane_map_topic.h"
+#include "operators/session/session_directory.h"
+#include "operators/session/session_rows.h"
+#include "operators/session/session_setup.h"
 #include "operators/session/session_transactions.h"
 #include "operators/session/session_worker.h"
-#include "operators/session/state_topics.h"
+#include "operators/session/session_writer.h"
 #include "operators/session/status_file.h"
-#include "operators/upgrade/session_changelog.h"
 
 #include <weir/operators/session.h>
 #include <weir/operators/session_status.h>
@@ -14,27 +15,26 @@
 
 #include <fmt/core.h>
 
-#include <array>
 #include <utility>
 
 namespace weir {
 namespace internal {
 namespace {
 
-constexpr Duration kRestorePoll = std::chrono::milliseconds(100);
 constexpr std::size_t kSpillPollBytes = 128U << 10U;
-constexpr Duration kRestoreMax = std::chrono::minutes(5);
 constexpr Duration kTransactionInterval = std::chrono::milliseconds(100);
 
 class SessionProcessorImpl final : public SessionProcessor {
  public:
-  SessionProcessorImpl(Backend& backend, const Clock& clock, SessionProcessorOptions options)
-      : backend_(backend), topics_(backend.admin(), clock) {
+  SessionProcessorImpl(Backend& backend, const Clock& clock, SessionProcessorOptions options,
+                       SessionHandlers handlers, SessionHost host)
+      : backend_(backend), shared_(backend.admin(), clock) {
+    shared_.handlers = std::move(handlers);
+    shared_.host = std::move(host);
     shared_.options = std::move(options);
     if (!shared_.options.classify) {
       shared_.options.classify = retry_thrown;
     }
-    shared_.clock = &clock;
     SessionOptions& lanes = shared_.options.lanes;
     if (has_transactions()) {
       lanes.writes_lane_map = true;  // what is committed ahead must be named until it is passed
@@ -44,17 +44,25 @@ class SessionProcessorImpl final : public SessionProcessor {
     }
   }
   // Handlers that still run are waited for.
-  ~SessionProcessorImpl() override { shared_.is_closing.store(true, std::memory_order_relaxed); }
+  ~SessionProcessorImpl() override {
+    shared_.is_closing.store(true, std::memory_order_relaxed);
+    metrics_handle_ = MetricsRegistry::Handle();
+    engine_.reset();
+    for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
+      partition->state->withdraw();
+    }
+  }
   SessionProcessorImpl(const SessionProcessorImpl&) = delete;
   SessionProcessorImpl& operator=(const SessionProcessorImpl&) = delete;
-  void set(SessionHandler handler) { shared_.handler = std::move(handler); }
-  void set(AsyncSessionHandler handler) { shared_.async_handler = std::move(handler); }
 
   Status start();
   Status run_once(Duration timeout) override {
     Status done = engine_->run_once(timeout);
     if (done.ok() && transactions_ != nullptr) {
       done = transactions_->failure();
+    }
+    if (done.ok() && options().has_state) {
+      done = maintain_stores();
     }
     if (done.ok()) {
       status_file_->step(*this);
@@ -69,6 +77,7 @@ class SessionProcessorImpl final : public SessionProcessor {
                              std::memory_order_relaxed);
     Status closed = engine_->close(mode, deadline);
     status_file_->write(status({.stuck_max = 0, .wait = Duration::zero()}));
+    directory_.close().ignore("the changelog has the state");
     return closed;
   }
   void wake() override { engine_->wake(); }
@@ -83,6 +92,19 @@ class SessionProcessorImpl final : public SessionProcessor {
     return engine_->positions();
   }
   std::optional<MonotonicTime> next_due() const override { return engine_->next_due(); }
+  Result<std::optional<std::string>> query_value(ByteView session, ByteView name,
+                                                 std::string_view topic) const override {
+    SessionRows rows;
+    WEIR_TRY(rows.open(shared_, topic, name));
+    return rows.value_of(session);
+  }
+  Status query_values(ByteView name, const SessionValueVisitor& visit,
+                      std::string_view topic) const override {
+    SessionRows rows;
+    WEIR_TRY(rows.open(shared_, topic, name));
+    return rows.scan({}, state::KeyOrder::kBytes,
+                     [&](const SessionRows::Row& row) { return visit(row.key, row.value); });
+  }
 
  private:
   const SessionProcessorOptions& options() const { return shared_.options; }
@@ -94,23 +116,21 @@ class SessionProcessorImpl final : public SessionProcessor {
   bool reads_committed() const {
     return is_exactly_once() || options().isolation_level == "read_committed";
   }
-  Status check_options() const;
-  // Makes dead-letter topics and changelogs that are missing; changelogs grow with their topic.
-  Status make_topics();
-  Status make_state_topics(const TopicDescription& input);
   Status make_group();
-  Result<std::unique_ptr<SessionWorker>> make_worker();
+  Status open_outputs();
+  Status open_sources(SessionEngine::Parts& parts);
   Status open_partition(std::uint32_t number, const TopicPartition& partition);
-  Status restore(SessionPartition& partition);
+  void release_partition(std::uint32_t number);
+  Status maintain_stores();
 
   Backend& backend_;
+  SessionDirectory directory_;  // unused within an application
   SessionShared shared_;
-  SessionTopics topics_;
   SessionTransactions* transactions_ = nullptr;  // owned by group_; null without transactions
   std::unique_ptr<CheckedGroup> group_;
   std::unique_ptr<RecordSource> source_;
-  std::unique_ptr<RecordSource> spill_source_;        // only with session.hot=spill
-  std::vector<std::unique_ptr<SessionWorker>> made_;  // until the engine has them
+  std::unique_ptr<RecordSource> spill_source_;  // only with session.hot=spill
+  std::unique_ptr<SessionWriter> writer_;       // until the engine takes it
   std::atomic<std::uint64_t> restored_{0};
   MetricsRegistry metrics_;
   CpuMeter cpu_;
@@ -121,79 +141,13 @@ class SessionProcessorImpl final : public SessionProcessor {
   MetricsRegistry::Handle metrics_handle_;       // uses the engine
 };
 
-Status SessionProcessorImpl::check_options() const {
-  const SessionProcessorOptions& given = options();
-  if (given.group.empty() || given.topics.empty()) {
-    return Error(Errc::kInvalidConfig, "a session processor needs group.id and a topic");
-  }
-  if (!shared_.handler && !shared_.async_handler) {
-    return Error(Errc::kInvalidConfig, "a session processor needs a handler");
-  }
-  if (given.has_state && given.lanes.dispatch == SessionDispatch::kSpread) {
-    return Error(Errc::kInvalidConfig,
-                 "session.dispatch=spread moves sessions between workers, their state stays with a "
-                 "partition's: choose session.dispatch=local, or has_state=false");
-  }
-  if (given.skips_applied && (!given.has_state || given.lanes.has_unordered_null_sessions)) {
-    return Error(Errc::kInvalidConfig,
-                 given.has_state ? "skips_applied keeps a mark for each session, and "
-                                   "session.null.session=unordered makes one of each record "
-                                   "without a key: choose one of them"
-                                 : "skips_applied looks into the state: it needs has_state");
-  }
-  const std::string& reset = given.auto_offset_reset;
-  if (reset != "earliest" && reset != "latest" && reset != "none") {
-    return Error(
-        Errc::kInvalidConfig,
-        fmt::format("auto.offset.reset is \"{}\": earliest, latest and none are possible", reset));
-  }
-  if (given.isolation_level != "read_uncommitted" && given.isolation_level != "read_committed") {
-    return Error(Errc::kInvalidConfig,
-                 fmt::format("isolation.level is \"{}\"; use read_uncommitted or read_committed",
-                             given.isolation_level));
-  }
-  for (const std::string& topic : given.topics) {
-    if (dead_letter_topic_of(given, topic) == topic) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("{} is both an input and the dead-letter topic: choose another "
-                               "errors.dead.letter.queue.topic.name",
-                               topic));
-    }
-  }
-  return {};
-}
-
-Status SessionProcessorImpl::make_topics() {
-  for (const std::string& topic : options().topics) {
-    WEIR_TRY_ASSIGN(const TopicDescription input, backend_.admin().describe_topic(topic));
-    if ((options().skips_applied || is_exactly_once()) && may_lose_records(input)) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("{} relies on stable offsets of {}, but a power cut "
-                               "can reassign them: the topic needs weir.durability=fsync",
-                               is_exactly_once() ? "exactly_once_v2" : "skips_applied", topic));
-    }
-    WEIR_TRY(prepare_session_changelog(backend_, options(), input));
-    WEIR_TRY(create_if_missing(
-        backend_.admin(),
-        {dead_letter_topic_of(options(), topic),
-         input.partitions,
-         {{"retention.ms", "-1"}, {"weir.durability", options().internal_durability}}}));
-    WEIR_TRY(make_state_topics(input));
-  }
-  return {};
-}
-
-Status SessionProcessorImpl::make_state_topics(const TopicDescription& input) {
-  WEIR_TRY(check_session_changelog(backend_, options(), input));
-  return is_exactly_once() ? ensure_lane_map_topic(backend_.admin(), options().group, input.name)
-                           : Status();
-}
-
 Status SessionProcessorImpl::make_group() {
-  WEIR_TRY_ASSIGN(std::unique_ptr<Group> group, backend_.make_group(options().group));
+  WEIR_TRY_ASSIGN(std::unique_ptr<Group> group,
+                  options().member.has_value()
+                      ? backend_.make_group_member(options().group, *options().member)
+                      : backend_.make_group(options().group));
   if (has_transactions()) {
-    auto transactions =
-        std::make_unique<SessionTransactions>(backend_, topics_, options(), std::move(group));
+    auto transactions = std::make_unique<SessionTransactions>(backend_, shared_, std::move(group));
     transactions_ = transactions.get();
     group = std::move(transactions);
   }
@@ -201,59 +155,22 @@ Status SessionProcessorImpl::make_group() {
   return {};
 }
 
-Result<std::unique_ptr<SessionWorker>> SessionProcessorImpl::make_worker() {
-  SinkOptions sink_options{.client_id = options().group, .transactional_id = {}};
-  std::unique_ptr<RecordSink> letters;
-  LetterSink* pending_letters = nullptr;
-  if (is_exactly_once()) {
-    auto pending = std::make_unique<LetterSink>(topics_);
-    pending_letters = pending.get();
-    letters = std::move(pending);
-  } else {
-    WEIR_TRY_ASSIGN(letters, backend_.make_sink(sink_options));
+Status SessionProcessorImpl::open_outputs() {
+  if (!has_transactional_outputs() && !options().outputs.empty()) {
+    // The queue checks timestamps when it takes a record.
+    WEIR_TRY_ASSIGN(auto sink, backend_.make_sink({.client_id = options().group,
+                                                   .checks_timestamps = false,
+                                                   .transactional_id = {}}));
+    shared_.output_queue = std::make_unique<OutputQueue>(std::move(sink), shared_.topics);
   }
-  std::unique_ptr<RecordSink> sink;
-  if (!has_transactional_outputs()) {
-    sink_options.checks_timestamps = false;  // SessionEffects does
-    WEIR_TRY_ASSIGN(sink, backend_.make_sink(sink_options));
-  }
-  std::vector<SinkTopicInfo> outputs;
   for (const std::string& topic : options().outputs) {
-    WEIR_TRY_ASSIGN(const SinkTopicInfo output,
-                    sink != nullptr ? sink->open_topic(topic) : topics_.open(topic));
-    outputs.push_back(output);
-  }
-  return std::make_unique<SessionWorker>(
-      shared_,
-      SessionEffects(std::move(sink), topics_, std::move(outputs), shared_.partitions,
-                     *shared_.clock, options()),
-      DeadLetterWriter(std::move(letters), options(), shared_.partitions, *shared_.clock),
-      pending_letters);
-}
-
-Status SessionProcessorImpl::restore(SessionPartition& partition) {
-  const TopicPartition changelog{changelog_of(options(), partition.source.topic),
-                                 partition.source.partition};
-  const state::StoreOptions store{
-      .name = fmt::format("{}-{}", options().group, partition.source.topic),
-      .mode = state::StoreMode::kMemory,
-      .hot_bytes_max = options().state_bytes_max};
-  WEIR_TRY_ASSIGN(partition.state,
-                  StoreLifecycle::open({.store = store, .changelog = changelog}, *shared_.clock));
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topics_.open(changelog.topic));
-  partition.changelog = topic.handle;
-  Restorer restorer;
-  WEIR_TRY(restorer.begin(backend_, std::array{partition.state.get()}));
-  const MonotonicTime deadline = shared_.clock->monotonic() + kRestoreMax;
-  for (bool is_done = false; !is_done;) {
-    WEIR_TRY_ASSIGN(is_done, restorer.step(kRestorePoll));
-    if (!is_done && shared_.clock->monotonic() >= deadline) {
-      return Error(Errc::kTimedOut,
-                   fmt::format("the state of {} was not read from {} in time",
-                               partition.source.to_string(), changelog.to_string()));
+    WEIR_TRY_ASSIGN(const SinkTopicInfo output, shared_.topics.open(topic));
+    shared_.outputs.push_back(output);
+    if (shared_.output_queue != nullptr) {
+      WEIR_TRY(shared_.output_queue->open_topic(output.handle));
     }
   }
-  restored_ += restorer.restored_records();
+  WEIR_TRY_ASSIGN(writer_, SessionWriter::open(backend_, shared_));
   return {};
 }
 
@@ -263,9 +180,15 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
   opened->source = partition;
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(partition.topic));
   opened->source_id = topic.id;
-  WEIR_TRY(make_state_topics(topic));
+  opened->source_partitions = topic.partitions;
+  WEIR_TRY(prepare_state_topics(backend_, options(), topic));
   if (options().has_state) {
-    WEIR_TRY(restore(*opened));
+    const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
+    WEIR_TRY_ASSIGN(const SinkTopicInfo known, shared_.topics.open(changelog.topic));
+    opened->changelog = known.handle;
+    opened->state = std::make_unique<SessionStore>(options(), shared_.host, shared_.clock);
+    WEIR_TRY_ASSIGN(const std::uint64_t records, opened->state->restore(backend_, changelog));
+    restored_ += records;
   }
   if (transactions_ != nullptr) {
     transactions_->own(opened);
@@ -274,20 +197,28 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
   return {};
 }
 
-Status SessionProcessorImpl::start() {
-  WEIR_TRY(check_options());
-  WEIR_TRY(make_topics());
-  WEIR_TRY(make_group());
-  WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = reads_committed()}));
-  for (std::uint32_t i = 0; i < options().lanes.workers; ++i) {
-    WEIR_TRY_ASSIGN(std::unique_ptr<SessionWorker> worker, make_worker());
-    made_.push_back(std::move(worker));
+void SessionProcessorImpl::release_partition(std::uint32_t number) {
+  const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(number);
+  if (transactions_ != nullptr) {
+    transactions_->release(partition->source);
   }
-  SessionEngine::Parts parts;
-  parts.clock = shared_.clock;
-  parts.group = group_.get();
+  shared_.partitions.retire(number);
+  if (partition->state != nullptr) {
+    partition->state->withdraw();
+    partition->state->checkpoint();
+  }
+}
+
+Status SessionProcessorImpl::maintain_stores() {
+  for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
+    WEIR_TRY(partition->state->maintain());
+  }
+  return options().lanes.state_ttl > Duration::zero() ? transactions_->expire_state() : Status();
+}
+
+Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
+  WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = reads_committed()}));
   parts.source = source_.get();
-  parts.make_worker = [this](std::uint32_t worker) { return std::move(made_[worker]); };
   parts.start_offset = [this](const TopicPartition& partition) -> Result<Offset> {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
     return log.log_start;  // CheckedGroup has answered for all
@@ -308,16 +239,36 @@ Status SessionProcessorImpl::start() {
     WEIR_TRY_ASSIGN(const TopicDescription found, backend_.admin().describe_topic(topic));
     return found.id;
   };
+  return {};
+}
+
+Status SessionProcessorImpl::start() {
+  WEIR_TRY(check_processor_options(options()));
+  if (!shared_.handlers.blocking && !shared_.handlers.coroutine) {
+    return Error(Errc::kInvalidConfig, "a session processor needs a handler");
+  }
+  WEIR_TRY(prepare_session_topics(backend_, options()));
+  if (shared_.host.application_id.empty() && has_transactions()) {
+    WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
+  }
+  WEIR_TRY(make_group());
+  WEIR_TRY(open_outputs());
+  SessionEngine::Parts parts;
+  WEIR_TRY(open_sources(parts));
+  parts.clock = &shared_.clock;
+  parts.group = group_.get();
+  parts.make_worker = [this](std::uint32_t /*worker*/) {
+    return std::make_unique<SessionWorker>(shared_);
+  };
+  parts.make_writer = [this] { return std::move(writer_); };
   parts.extractor = options().extractor;
   parts.on_assigned = [this](std::uint32_t number, const TopicPartition& partition) {
     return open_partition(number, partition);
   };
-  parts.on_released = [this](std::uint32_t number) {
-    if (transactions_ != nullptr) {
-      transactions_->release(shared_.partitions.get(number)->source);
-    }
-    shared_.partitions.retire(number);
+  parts.on_epoch = [this](std::uint32_t number, std::uint32_t epoch) {
+    shared_.partitions.get(number)->epoch = epoch;
   };
+  parts.on_released = [this](std::uint32_t number) { release_partition(number); };
   if (!options().state_dir.empty()) {
     parts.files = options().files != nullptr ? options().files : &posix_file_system();
     parts.running_records =
@@ -332,7 +283,7 @@ Status SessionProcessorImpl::start() {
   parts.cpu_share = [this] { return cpu_.share(); };
   WEIR_TRY_ASSIGN(engine_,
                   SessionEngine::open(options().lanes, std::move(parts), options().topics));
-  status_file_.emplace(options(), *shared_.clock);
+  status_file_.emplace(options(), shared_.clock);
   metrics_handle_ = metrics_.add(
       [this](std::vector<MetricSample>& samples) { collect_session_metrics(status({}), samples); });
   return {};
@@ -375,30 +326,33 @@ SessionCounts SessionProcessorImpl::counts() const {
           .restored = restored_};
 }
 
-template <class Handler>
+}  // namespace
+
 Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const Clock& clock,
                                                         SessionProcessorOptions options,
-                                                        Handler handler) {
-  auto processor = std::make_unique<SessionProcessorImpl>(backend, clock, std::move(options));
-  processor->set(std::move(handler));
+                                                        SessionHandlers handlers,
+                                                        SessionHost host) {
+  auto processor = std::make_unique<SessionProcessorImpl>(backend, clock, std::move(options),
+                                                          std::move(handlers), std::move(host));
   WEIR_TRY(processor->start());
   return std::unique_ptr<SessionProcessor>(std::move(processor));
 }
 
-}  // namespace
 }  // namespace internal
 
 Result<std::unique_ptr<SessionProcessor>> SessionProcessor::open(Backend& backend,
                                                                  const Clock& clock,
                                                                  SessionProcessorOptions options,
                                                                  SessionHandler handler) {
-  return internal::open_sessions(backend, clock, std::move(options), std::move(handler));
+  return internal::open_sessions(backend, clock, std::move(options),
+                                 {.blocking = std::move(handler)});
 }
 
 Result<std::unique_ptr<SessionProcessor>> open_async_sessions(Backend& backend, const Clock& clock,
                                                               SessionProcessorOptions options,
                                                               AsyncSessionHandler handler) {
-  return internal::open_sessions(backend, clock, std::move(options), std::move(handler));
+  return internal::open_sessions(backend, clock, std::move(options),
+                                 {.coroutine = std::move(handler)});
 }
 
 }  // namespace weir

@@ -11,9 +11,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ranges>
-#include <string_view>
-#include <unordered_set>
 #include <utility>
 
 namespace weir::internal {
@@ -23,14 +20,17 @@ namespace {
 // Another owner's transaction is aborted when its time is over (transaction.timeout.ms).
 constexpr Duration kStableMax = std::chrono::minutes(5);
 constexpr Duration kLookAgain = std::chrono::milliseconds(20);
+constexpr Duration kGenerationLagMax = std::chrono::seconds(10);
+
+// Whether a new transaction or a new assignment can succeed where a write has failed.
+bool is_transient(Errc code) {
+  return is_fence(code) || code == Errc::kInvalidTxnState ||
+         (is_retriable(code) && !is_shortage(code));
+}
 
 // Of a lane map with its offset; nothing above the offset: kNoOffset.
 Offset reach_of(const LaneMap& map) {
   return map.last >= map.base ? map.last : kNoOffset;
-}
-
-std::string exactly_once_id(const SessionProcessorOptions& options) {
-  return options.transactional_id.empty() ? options.group + "-sessions" : options.transactional_id;
 }
 
 Error fenced() {
@@ -47,56 +47,17 @@ Error took_too_long() {
 
 }  // namespace
 
-SessionTransactions::SessionTransactions(Backend& log, SessionTopics& topics,
-                                         const SessionProcessorOptions& options,
+SessionTransactions::SessionTransactions(Backend& log, SessionShared& shared,
                                          std::unique_ptr<Group> group)
-    : log_(log), topics_(topics), options_(options), group_(std::move(group)) {}
+    : log_(log),
+      options_(shared.options),
+      group_(std::move(group)),
+      producer_(log, *group_, shared) {}
 
 Status SessionTransactions::join(std::vector<std::string> topics, std::string user_data,
                                  GroupListener& listener) {
-  if (is_exactly_once(options_)) {
-    WEIR_TRY(open_committer(exactly_once_id(options_)));
-  }
+  WEIR_TRY(producer_.start());
   return group_->join(std::move(topics), std::move(user_data), listener);
-}
-
-Status SessionTransactions::open_committer(const std::string& transactional_id) {
-  if (transactional_id == transactional_id_) {
-    return {};
-  }
-  const SinkOptions producer{.client_id = options_.group,
-                             .checks_timestamps = false,  // SessionTopics has checked them
-                             .transactional_id = transactional_id};
-  WEIR_TRY_ASSIGN(
-      committer_,
-      Committer::open(log_, *group_,
-                      {.producer = producer, .requires_transactions = is_exactly_once(options_)}));
-  transactional_id_ = transactional_id;
-  handles_.clear();
-  return {};
-}
-
-// Aborts the transactions that departed members left open, instead of waiting for their timeout.
-Status SessionTransactions::take_over() {
-  const std::string prefix = options_.group + "/member/";
-  if (!is_exactly_once(options_)) {
-    WEIR_TRY(open_committer(prefix + group_->metadata().member_id));
-  }
-  return fence_producers(log_, [&](const TransactionListing& producer) -> Result<bool> {
-    const bool is_of_other_guarantee =
-        !is_exactly_once(options_) && producer.transactional_id == exactly_once_id(options_);
-    if (!producer.is_open ||
-        (!is_of_other_guarantee && !producer.transactional_id.starts_with(prefix))) {
-      return false;
-    }
-    WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(options_.group));
-    if (is_of_other_guarantee) {
-      return group.members.size() == 1;
-    }
-    return std::ranges::none_of(group.members, [&](const GroupMemberDescription& member) {
-      return prefix + member.member_id == producer.transactional_id;
-    });
-  });
 }
 
 void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
@@ -106,10 +67,14 @@ void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
 
 // --- What was committed before
 
-Status SessionTransactions::check_lane_map(const TopicPartition& partition,
-                                           const CommittedOffset& committed) {
-  Owned owned{.partition = {}, .committed = committed};
-  const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
+Status SessionTransactions::adopt(const TopicPartition& partition,
+                                  std::optional<CommittedOffset>& committed) {
+  Owned owned{.partition = {}, .committed = {}, .stored = committed};
+  if (committed.has_value()) {
+    WEIR_TRY(put_lane_map_back(log_, options_.group, partition, *committed));
+    owned.committed = *committed;
+  }
+  const Result<CommitMetadata> metadata = decode_commit_metadata(owned.committed.metadata);
   if (metadata.ok() && !metadata->lane_map.empty()) {
     WEIR_TRY_ASSIGN(const LaneMap map, decode_lane_map(metadata->lane_map));
     const std::uint16_t extractor = static_cast<std::uint16_t>(
@@ -137,7 +102,8 @@ Status SessionTransactions::check_lane_map(const TopicPartition& partition,
 Result<std::vector<std::optional<CommittedOffset>>> SessionTransactions::committed(
     std::span<const TopicPartition> partitions) {
   WEIR_TRY(settle());
-  WEIR_TRY(take_over());
+  WEIR_TRY(producer_.take_over());
+  refused_since_.reset();
   const Clock& clock = system_clock();  // a wait is real time, whatever the records' clock says
   const MonotonicTime deadline = clock.monotonic() + kStableMax;
   auto found = group_->committed_stable(partitions);
@@ -153,11 +119,7 @@ Result<std::vector<std::optional<CommittedOffset>>> SessionTransactions::committ
   }
   WEIR_TRY(found.status());
   for (std::size_t i = 0; i < partitions.size(); ++i) {
-    std::optional<CommittedOffset>& committed = (*found)[i];
-    if (committed.has_value()) {
-      WEIR_TRY(put_lane_map_back(log_, options_.group, partitions[i], *committed));
-    }
-    WEIR_TRY(check_lane_map(partitions[i], committed.value_or(CommittedOffset())));
+    WEIR_TRY(adopt(partitions[i], (*found)[i]));
   }
   return found;
 }
@@ -191,58 +153,32 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
     part.lane_map = take_lane_map(metadata);
     part.offset.metadata = encode_commit_metadata(metadata);
   }
-  part.records = owned.partition->pending.take(reach);
+  part.records = owned.partition->pending.take(std::move(reach));
+  part.changes = last_writes(part.records);
   if (part.records.empty() && part.offset == owned.committed) {
     return std::optional<Part>();
   }
   return std::optional<Part>(std::move(part));
 }
 
-Result<SinkTopic> SessionTransactions::handle(SinkTopic topic, PartitionId partition) {
-  if (topic >= handles_.size()) {
-    handles_.resize(topic + 1);
-  }
-  if (partition.value() >= handles_[topic].partitions) {
-    WEIR_TRY_ASSIGN(handles_[topic], committer_->open_topic(topics_.name(topic)));
-  }
-  return handles_[topic].handle;
-}
-
-Result<SinkTopic> SessionTransactions::handle(const TopicPartition& partition) {
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topics_.open(partition.topic));
-  return handle(topic.handle, partition.partition);
-}
-
 Status SessionTransactions::send_outputs(const Part& part) {
   for (const auto& [offset, effects] : part.records) {
     for (const OutputRecord& output : effects.outputs) {
-      WEIR_TRY_ASSIGN(const SinkTopic topic, handle(output.topic, output.partition));
+      WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(output.topic, output.partition));
       const RecordRef record = output.ref();
-      WEIR_TRY(committer_->send(topic, output.partition, {&record, 1}));
+      WEIR_TRY(producer_.committer().send(topic, output.partition, {&record, 1}));
     }
   }
   return {};
 }
 
-// The last value of each key: nobody sees those between.
 Status SessionTransactions::send_state(const Part& part) {
-  std::unordered_set<std::string_view> known;
-  std::vector<RecordRef> changes;
-  for (const auto& [offset, effects] : std::views::reverse(part.records)) {
-    for (const StateWrite& write : std::views::reverse(effects.state)) {
-      if (known.insert(write.key).second) {
-        changes.push_back(write.ref());
-      }
-    }
-  }
-  if (changes.empty()) {
+  if (part.changes.empty()) {
     return {};
   }
-  // On a log without transactions, the mark of skips_applied must follow the values it covers.
-  std::ranges::reverse(changes);
   const TopicPartition& changelog = part.partition->state->changelog();
-  WEIR_TRY_ASSIGN(const SinkTopic topic, handle(changelog));
-  return committer_->send(topic, changelog.partition, changes);
+  WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
+  return producer_.committer().send(topic, changelog.partition, part.changes);
 }
 
 Status SessionTransactions::send_lane_map(const Part& part) {
@@ -250,13 +186,14 @@ Status SessionTransactions::send_lane_map(const Part& part) {
     return {};
   }
   if (!is_exactly_once(options_)) {
-    WEIR_TRY(ensure_lane_map_topic(log_.admin(), options_.group, part.source.topic));
+    WEIR_TRY(ensure_lane_map_topic(log_.admin(), options_.group, part.source.topic,
+                                   options_.replication_factor));
   }
   const TopicPartition maps{lane_map_topic_of(options_.group, part.source.topic),
                             part.source.partition};
-  WEIR_TRY_ASSIGN(const SinkTopic topic, handle(maps));
+  WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(maps));
   const RecordRef record{.key = kLaneMapKey, .value = ByteView(part.lane_map), .headers = {}};
-  return committer_->send(topic, maps.partition, {&record, 1});
+  return producer_.committer().send(topic, maps.partition, {&record, 1});
 }
 
 Status SessionTransactions::send_effects(const Part& part) {
@@ -272,36 +209,80 @@ Status SessionTransactions::send_offsets(const std::vector<Part>& parts,
   for (const Part& part : parts) {
     offsets.emplace_back(part.source, part.offset);
   }
-  return committer_->send_offsets(offsets, member);
+  return producer_.committer().send_offsets(offsets, member);
+}
+
+// A checkpoint needs its position in the changelog.
+Status SessionTransactions::find_changelog_ends(std::vector<Part>& parts) {
+  std::vector<FlushedPartition> ends;
+  for (Part& part : parts) {
+    if (part.changes.empty() || !part.partition->state->has_checkpoints()) {
+      continue;
+    }
+    if (ends.empty()) {
+      WEIR_TRY_ASSIGN(ends, producer_.committer().flush());
+    }
+    const TopicPartition& changelog = part.partition->state->changelog();
+    WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
+    const auto found = std::ranges::find_if(ends, [&](const FlushedPartition& flushed) {
+      return flushed.topic == topic && flushed.partition == changelog.partition;
+    });
+    if (found == ends.end()) {
+      return Error(Errc::kInternal, "the log did not report the end of " + changelog.to_string());
+    }
+    part.changelog_end = *found;
+  }
+  return {};
 }
 
 Status SessionTransactions::write(std::vector<Part>& parts) {
-  if (Status begun = committer_->begin(); !begun.ok()) {
-    return is_retriable(begun.error().code()) ? std::move(begun) : fail(std::move(begun).error());
+  if (Status begun = producer_.committer().begin(); !begun.ok()) {
+    const Errc code = begun.error().code();
+    const bool may_recover =
+        is_retriable(code) || (is_fence(code) && !producer_.has_configured_id());
+    return may_recover ? std::move(begun) : fail(begun.error());
   }
   for (const Part& part : parts) {
-    if (Status sent = send_effects(part); !sent.ok()) {
-      // Else the processor ends, and whoever has its transactional id next aborts it.
-      const bool is_aborted = abort().ok() || (committer_->is_fenced() && failure_.ok());
-      return is_aborted && is_fence(sent.error().code()) ? sent : fail(std::move(sent).error());
+    if (const Status sent = send_effects(part); !sent.ok()) {
+      if (is_transient(sent.error().code())) {
+        return abort_after(sent.error());
+      }
+      abort().ignore("the next owner aborts it");
+      return fail(sent.error());
     }
   }
+  if (const Status flushed = find_changelog_ends(parts); !flushed.ok()) {
+    return abort_after(flushed.error());
+  }
   const GroupMetadata member = group_->metadata();
-  // Without an id it would pass for a consumer that needs no membership.
-  Status sent = member.member_id.empty()
+  // The log does not fence offsets that come without a member id and a generation.
+  Status sent = member.member_id.empty() || member.generation < 0
                     ? Error(Errc::kFenced, "no member of group " + options_.group + " any more")
                     : send_offsets(parts, member);
   if (!sent.ok()) {
     WEIR_TRY(abort());
-    return sent;
+    const Errc code = sent.error().code();
+    const bool is_retried =
+        code == Errc::kInvalidTxnState || (code == Errc::kFenced && may_be_rebalancing());
+    return is_retried ? Error(Errc::kTimedOut, sent.error().to_string()) : sent;
   }
+  refused_since_.reset();
   return end(parts);
+}
+
+// During a cooperative rebalance, Kafka refuses the offsets of a member that has yet to learn the
+// new generation. Rejoining at once would start another rebalance, with the same effect on the
+// other members. If the partitions are really lost, the next poll reports it.
+bool SessionTransactions::may_be_rebalancing() {
+  const MonotonicTime now = system_clock().monotonic();
+  refused_since_ = refused_since_.value_or(now);
+  return log_.is_shared() && now - *refused_since_ < kGenerationLagMax;
 }
 
 // Who is not a member any more gets its partitions anew; whose transactional id has another owner
 // must end. Offsets that come from no member are refused for the second reason alone.
 Status SessionTransactions::judge_fence(const std::vector<Part>& parts, Status refused) {
-  WEIR_TRY(committer_->begin());
+  WEIR_TRY(producer_.committer().begin());
   const Status sent = send_offsets(parts, {.group_id = options_.group, .member_id = {}});
   WEIR_TRY(abort());
   if (!sent.ok() && sent.error().code() == Errc::kFenced) {
@@ -311,54 +292,78 @@ Status SessionTransactions::judge_fence(const std::vector<Part>& parts, Status r
 }
 
 Status SessionTransactions::end(std::vector<Part>& parts) {
-  Status ended = committer_->end(true).status();
+  Status ended = producer_.committer().end(true).status();
   if (ended.ok()) {
-    mark_committed(parts);
-    return {};
+    return mark_committed(parts);
   }
-  if (committer_->is_undecided()) {
+  if (producer_.committer().is_undecided()) {
     undecided_ = std::exchange(parts, {});
     return ended;
   }
-  WEIR_TRY(abort());
-  const Errc code = ended.error().code();
-  const bool may_pass = is_exactly_once(options_)
-                            ? code == Errc::kConcurrentTransactions || code == Errc::kTimedOut
-                            : is_retriable(code);
-  return may_pass || is_fence(code) ? ended : fail(ended.error());
+  return abort_after(ended.error());
 }
 
-void SessionTransactions::mark_committed(std::vector<Part>& parts) {
-  for (Part& part : std::exchange(parts, {})) {
-    part.partition->pending.settle(part.records);
-    if (const auto at = owned_.find(part.source);
-        at != owned_.end() && at->second.partition == part.partition) {
-      at->second.committed = std::move(part.offset);
-      at->second.ahead = part.ahead;
-    }
+Status SessionTransactions::abort_after(const Error& error) {
+  WEIR_TRY(abort());
+  const Errc code = error.code();
+  if (code == Errc::kInvalidTxnState) {
+    return Error(Errc::kTimedOut, error.to_string());  // the engine retries this code
   }
+  const bool may_pass = is_transient(code) || (is_shortage(code) && !is_exactly_once(options_));
+  return may_pass ? Status(error) : fail(error);
+}
+
+Status SessionTransactions::mark_committed(std::vector<Part>& parts) {
+  Status applied;
+  for (Part& part : std::exchange(parts, {})) {
+    const auto at = owned_.find(part.source);
+    // The checkpoint of a released store may be in use by the next assignment.
+    const bool is_owned = at != owned_.end() && at->second.partition == part.partition;
+    if (is_owned && applied.ok() && !part.changes.empty()) {
+      applied = part.partition->state->apply(part.changes, part.changelog_end);
+    }
+    if (!is_owned || !applied.ok()) {
+      part.partition->pending.put_back(
+          std::move(part.records));  // running handlers still read them
+      continue;
+    }
+    part.partition->pending.settle(std::move(part.records));
+    at->second.stored = part.offset;
+    at->second.committed = std::move(part.offset);
+    at->second.ahead = part.ahead;
+  }
+  return applied.ok() ? Status() : fail(applied.error());
 }
 
 Status SessionTransactions::abort() {
-  Status aborted = committer_->settle().status();
-  return committer_->is_fenced() && is_exactly_once(options_) ? fail(fenced()) : aborted;
+  Status aborted = producer_.committer().settle().status();
+  return producer_.committer().is_fenced() && producer_.has_configured_id() ? fail(fenced())
+                                                                            : aborted;
 }
 
 Status SessionTransactions::settle() {
   WEIR_TRY(Status(failure_));
-  if (committer_ == nullptr || committer_->is_fenced()) {
-    undecided_.clear();
-    transactional_id_.clear();  // the next assignment creates a producer
+  if (!producer_.is_open()) {
     return {};
   }
   if (undecided_.empty()) {
-    return abort();
+    Status aborted = abort();
+    if (aborted.ok() || !is_fence(aborted.error().code()) || producer_.has_configured_id()) {
+      return aborted;
+    }
+    producer_.discard();
+    return {};
   }
-  const Result<bool> is_committed = committer_->settle();
+  const Result<bool> is_committed = producer_.committer().settle();
   if (!is_committed.ok()) {
-    return is_exactly_once(options_) ? fail(is_committed.error()) : is_committed.status();
+    // Once the producer is fenced, only a restore can tell what was committed.
+    const Errc code = is_committed.error().code();
+    return is_retriable(code) ? is_committed.status() : fail(is_committed.error());
   }
-  *is_committed ? mark_committed(undecided_) : put_back(undecided_);
+  if (*is_committed) {
+    return mark_committed(undecided_);
+  }
+  put_back(undecided_);
   return {};
 }
 
@@ -372,7 +377,8 @@ void SessionTransactions::put_back(std::vector<Part>& parts) {
 Status SessionTransactions::fail(const Error& error) {
   if (failure_.ok()) {
     const Errc code = error.code();
-    const bool is_mendable = is_retriable(code) || code == Errc::kInvalidArgument;
+    const bool is_mendable = is_retriable(code) || code == Errc::kInvalidArgument ||
+                             (is_fence(code) && !producer_.has_configured_id());
     failure_ = Error(is_mendable ? Errc::kIo : code,
                      fmt::format("the transactions of group {} cannot continue and uncommitted "
                                  "work is discarded; close and reopen the session processor: {}",
@@ -394,21 +400,56 @@ Status SessionTransactions::commit(std::span<const PartitionOffset> offsets) {
       parts.push_back(std::move(**part));
     }
   }
+  return commit_parts(parts);
+}
+
+// The unchanged offsets are committed again, so that the group fences a previous owner. A pending
+// write of an expired key is committed later and therefore survives.
+Status SessionTransactions::expire_state() {
+  if (!producer_.is_open() || !undecided_.empty() || !failure_.ok()) {
+    return settle().ok() ? Status() : failure_;
+  }
+  std::vector<Part> parts;
+  for (const auto& [source, owned] : owned_) {
+    if (owned.partition == nullptr || !owned.stored.has_value()) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(std::vector<StateWrite> expired, owned.partition->state->find_expired());
+    if (!expired.empty()) {
+      parts.push_back(
+          {source, owned.partition, *owned.stored, {}, owned.ahead, {}, std::move(expired)});
+    }
+  }
+  for (Part& part : parts) {
+    std::ranges::transform(part.expired, std::back_inserter(part.changes), &StateWrite::ref);
+  }
+  if (!parts.empty() && settle().ok()) {
+    commit_parts(parts).ignore("the next sweep finds the keys again");
+  }
+  return failure_;
+}
+
+Status SessionTransactions::commit_parts(std::vector<Part>& parts) {
   if (parts.empty()) {
     return {};
   }
+  if (!producer_.is_open()) {
+    put_back(parts);
+    return Error(Errc::kFenced, "the producer of group " + options_.group + " was fenced");
+  }
   const auto is_fenced = [this](const Status& status) {
     return !status.ok() && is_fence(status.error().code()) && failure_.ok() &&
-           !committer_->is_fenced();
+           !producer_.committer().is_fenced();
   };
   Status done = write(parts);
   if (is_fenced(done)) {
     done = write(parts);  // it took too long, perhaps
   }
-  if (is_fenced(done) && is_exactly_once(options_)) {
+  if (is_fenced(done) && producer_.has_configured_id()) {
     done = judge_fence(parts, std::move(done));
   } else if (!done.ok() && failure_.ok() && is_fence(done.error().code())) {
     done = Error(Errc::kFenced, done.error().message());  // the engine rejoins the group
+    producer_.discard();
   }
   put_back(parts);
   return done;

@@ -1,8 +1,6 @@
 #pragma once
 
-#include "operators/commit/committer.h"
-#include "operators/session/session_partition.h"
-#include "operators/session/session_topics.h"
+#include "operators/session/session_producer.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -27,8 +25,6 @@ namespace weir::internal {
 // Kinds:     SessionTransaction::kPrefix passes what is below the offset, kBulk also what the lane
 //            map names. A lane map that was committed goes on to be committed until the offset has
 //            passed all it names: what is finished is never done twice.
-// Ids:       exactly-once uses the configured transactional id. At-least-once needs no setting:
-//            its id is "<group>/member/<member id>", and the group's generation fences zombies.
 // Errors:    of commit(): what was not committed stays pending. A produce error, a newer owner of
 //            the transactional id and an end whose outcome cannot be found out are final:
 //            failure() keeps them, and the processor is opened anew.
@@ -36,13 +32,14 @@ namespace weir::internal {
 class SessionTransactions final : public Group {
  public:
   // All but `group` outlive it.
-  SessionTransactions(Backend& log, SessionTopics& topics, const SessionProcessorOptions& options,
-                      std::unique_ptr<Group> group);
+  SessionTransactions(Backend& log, SessionShared& shared, std::unique_ptr<Group> group);
 
   // Between its assignment and its release.
   void own(std::shared_ptr<SessionPartition> partition);
   void release(const TopicPartition& partition) { owned_.erase(partition); }
   const Status& failure() const { return failure_; }
+  // Deletes a slice of expired state in a transaction of its own, if a sweep is due.
+  Status expire_state();
 
   Status join(std::vector<std::string> topics, std::string user_data,
               GroupListener& listener) override;
@@ -61,6 +58,8 @@ class SessionTransactions final : public Group {
     std::shared_ptr<SessionPartition> partition;
     CommittedOffset committed;  // by the last transaction; its lane map reaches up to:
     Offset ahead = kNoOffset;
+    std::optional<CommittedOffset> stored =
+        {};  // as the group has it, without an external lane map
   };
   // A partition in a transaction.
   struct Part {
@@ -70,24 +69,27 @@ class SessionTransactions final : public Group {
     std::string lane_map;  // empty: none
     Offset ahead = kNoOffset;
     PendingEffects::Records records;
+    std::vector<StateWrite> expired = {};
+    std::vector<RecordRef> changes = {};  // borrow from `records` or `expired`
+    FlushedPartition changelog_end = {};
   };
 
-  Status open_committer(const std::string& transactional_id);
-  Status take_over();
-  Status check_lane_map(const TopicPartition& partition, const CommittedOffset& committed);
+  // Notes an offset that was read at an assignment and adds its lane map to it.
+  Status adopt(const TopicPartition& partition, std::optional<CommittedOffset>& committed);
   // Nothing: it is committed already.
   Result<std::optional<Part>> make_part(const PartitionOffset& offset);
-  // Of the sink, with that partition: a topic that grew is opened again.
-  Result<SinkTopic> handle(SinkTopic topic, PartitionId partition);
-  Result<SinkTopic> handle(const TopicPartition& partition);
   Status send_outputs(const Part& part);
   Status send_state(const Part& part);
   Status send_lane_map(const Part& part);
   Status send_effects(const Part& part);
   Status send_offsets(const std::vector<Part>& parts, const GroupMetadata& member);
+  Status find_changelog_ends(std::vector<Part>& parts);
+  Status commit_parts(std::vector<Part>& parts);
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
-  void mark_committed(std::vector<Part>& parts);
+  bool may_be_rebalancing();
+  Status abort_after(const Error& error);
+  Status mark_committed(std::vector<Part>& parts);
   Status judge_fence(const std::vector<Part>& parts, Status refused);
   Status abort();
   // What an earlier transaction left open.
@@ -96,14 +98,12 @@ class SessionTransactions final : public Group {
   Status fail(const Error& error);
 
   Backend& log_;
-  SessionTopics& topics_;
   const SessionProcessorOptions& options_;
   std::unique_ptr<Group> group_;
-  std::unique_ptr<Committer> committer_;  // under at-least-once, null until the first assignment
-  std::string transactional_id_;
+  SessionProducer producer_;
   std::map<TopicPartition, Owned> owned_;
-  std::vector<SinkTopicInfo> handles_;  // the sink's, by those of topics_; no partitions: none yet
-  std::vector<Part> undecided_;         // of a commit whose outcome is unknown
+  std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
+  std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since
   Status failure_;
 };
 

@@ -1,5 +1,8 @@
 #include "operators/session/session_worker.h"
 
+#include "operators/session/dead_letter_headers.h"
+
+#include <bit>
 #include <utility>
 
 namespace weir::internal {
@@ -8,21 +11,28 @@ namespace {
 
 class Context final : public ScopedContext<SessionContext> {
  public:
-  Context(SessionEffects::Scope& scope, const SessionShared& shared, const TraceContext* trace)
-      : ScopedContext(scope, *shared.clock, shared.options.lanes.handler_timeout), shared_(shared) {
+  Context(SessionEffects::Scope& scope, const SessionShared& shared, const TraceContext* trace,
+          RunId run, const std::atomic<std::uint64_t>& stopped_run)
+      : ScopedContext(scope, shared.clock, shared.options.lanes.handler_timeout),
+        shared_(shared),
+        run_(run),
+        stopped_run_(stopped_run) {
     set_trace(trace);
   }
 
   bool is_stop_requested() const override {
-    return shared_.is_closing.load(std::memory_order_relaxed) || is_overdue();
+    return shared_.is_closing.load(std::memory_order_relaxed) ||
+           stopped_run_ == std::bit_cast<std::uint64_t>(run_) || is_overdue();
   }
 
  private:
   const SessionShared& shared_;
+  const RunId run_;
+  const std::atomic<std::uint64_t>& stopped_run_;
 };
 
-void count(std::atomic<std::uint64_t>& counter, std::uint64_t by = 1) {
-  counter.fetch_add(by, std::memory_order_relaxed);
+void count(std::atomic<std::uint64_t>& counter) {
+  counter.fetch_add(1, std::memory_order_relaxed);
 }
 
 void count_end(SessionCounters& counters, const Outcome& outcome) {
@@ -37,17 +47,16 @@ void count_end(SessionCounters& counters, const Outcome& outcome) {
 
 }  // namespace
 
-SessionWorker::SessionWorker(SessionShared& shared, SessionEffects effects,
-                             DeadLetterWriter letters, LetterSink* letter_sink)
-    : shared_(shared),
-      effects_(std::move(effects)),
-      letters_(std::move(letters)),
-      letter_sink_(letter_sink),
-      spans_(shared.options.on_span, *shared.clock) {
-  if (shared_.async_handler) {
-    async_.emplace(*shared_.clock, shared_.options.lanes.handler_timeout, shared_.async_handler,
-                   shared_.options.classify);
+SessionWorker::SessionWorker(SessionShared& shared)
+    : shared_(shared), effects_(shared), spans_(shared.options.on_span, shared.clock) {
+  if (shared.handlers.coroutine) {
+    async_.emplace(shared.clock, shared.options.lanes.handler_timeout, shared.handlers.coroutine,
+                   shared.options.classify);
   }
+}
+
+void SessionWorker::signal_attempt_stop(RunId run) noexcept {
+  stopped_run_ = std::bit_cast<std::uint64_t>(run);
 }
 
 void SessionWorker::cancel(RunId run) {
@@ -67,7 +76,7 @@ std::optional<MonotonicTime> SessionWorker::next_due() const {
 }
 
 std::optional<Outcome> SessionWorker::begin(const Attempt& attempt, SessionEffects::Scope& scope) {
-  if (scope.partition()->is_retired.load(std::memory_order_acquire)) {
+  if (scope.is_revoked()) {
     // Its lanes have yet to hear of it, and its state is gone.
     return refused(Error(Errc::kFenced, scope.partition()->source.to_string() +
                                             " was revoked: the next owner handles the record"));
@@ -100,27 +109,29 @@ Outcome SessionWorker::handle(const Attempt& attempt, SessionEffects::Scope& sco
   const std::string event_id = event_id_of(source, *attempt.record);
   const std::optional<TraceContext> trace = begin_span(attempt, scope);
   const TraceContext* const traced = trace.has_value() ? &*trace : nullptr;
-  Context context(scope, shared_, traced);
-  return shared_.handler({.partition = source,
-                          .record = *attempt.record,
-                          .session = attempt.session,
-                          .attempt = attempt.number,
-                          .event_id = event_id,
-                          .fence = attempt.fence,
-                          .trace = traced},
-                         context);
+  Context context(scope, shared_, traced, attempt.run, stopped_run_);
+  return shared_.handlers.blocking({.partition = source,
+                                    .record = *attempt.record,
+                                    .session = attempt.session,
+                                    .attempt = attempt.number,
+                                    .event_id = event_id,
+                                    .fence = attempt.fence,
+                                    .trace = traced},
+                                   context);
 }
 
 void SessionWorker::run(LaneRuns& runs) {
   // Counts what becomes of attempts on its way to the lanes.
   class Counting final : public LaneRuns {
    public:
-    Counting(LaneRuns& runs, SessionCounters& counters, SessionSpans& spans)
-        : runs_(runs), counters_(counters), spans_(spans) {}
+    Counting(LaneRuns& runs, SessionWorker& worker) : runs_(runs), worker_(worker) {}
     bool next(Attempt& attempt) override { return runs_.next(attempt); }
     void finish(RunId run, Outcome outcome) override {
-      count_end(counters_, outcome);
-      spans_.end(run, outcome);
+      count_end(worker_.shared_.counters, outcome);
+      worker_.spans_.end(run, outcome);
+      if (const std::optional<Attempt> overflow = worker_.effects_.take_overflow()) {
+        runs_.throttle_partition_of(*overflow);
+      }
       runs_.finish(run, std::move(outcome));
     }
     void answer_letter(RunId letter, bool ok) override { runs_.answer_letter(letter, ok); }
@@ -128,20 +139,18 @@ void SessionWorker::run(LaneRuns& runs) {
 
    private:
     LaneRuns& runs_;
-    SessionCounters& counters_;
-    SessionSpans& spans_;
+    SessionWorker& worker_;
   };
-  Counting counting(runs, shared_.counters, spans_);
+  Counting counting(runs, *this);
   auto handler = [this](const Attempt& attempt, SessionEffects::Scope& scope) {
     return handle(attempt, scope);
   };
-  const std::uint64_t outputs_before = effects_.outputs_promoted();
   if (async_.has_value()) {
     run_async(counting);
   } else {
     run_attempts(counting, effects_, handler, shared_.options.classify);
   }
-  count(shared_.counters.outputs, effects_.outputs_promoted() - outputs_before);
+  effects_.release_partitions();
 }
 
 void SessionWorker::run_async(LaneRuns& runs) {
@@ -162,26 +171,6 @@ void SessionWorker::run_async(LaneRuns& runs) {
       async_->start(attempt, std::move(scope), std::move(trace), on_ended);
     }
   }
-}
-
-std::size_t SessionWorker::keep_letters(std::span<const DeadLetter> letters, LaneRuns& runs) {
-  std::size_t kept = 0;
-  for (const DeadLetter& letter : letters) {
-    kept += letters_.write({&letter, 1}, [&](RunId id, bool ok) {
-      std::vector<OutputRecord> records = letter_sink_->take();
-      runs.answer_letter(id, ok && effects_.add_letter(letter, std::move(records)));
-    });
-  }
-  return kept;
-}
-
-void SessionWorker::write(std::span<const DeadLetter> letters, LaneRuns& runs) {
-  const std::size_t written =
-      letter_sink_ != nullptr
-          ? keep_letters(letters, runs)
-          : letters_.write(letters, [&](RunId letter, bool ok) { runs.answer_letter(letter, ok); });
-  count(shared_.counters.dead_letters, written);
-  count(shared_.counters.letter_failures, letters.size() - written);
 }
 
 }  // namespace weir::internal

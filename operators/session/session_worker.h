@@ -1,55 +1,31 @@
 #pragma once
 
 #include "operators/session/async_attempts.h"
-#include "operators/session/dead_letter_writer.h"
 #include "operators/session/session_effects.h"
 #include "operators/session/session_spans.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/session_report.h>
 
-#include <array>
 #include <atomic>
 #include <memory>
 #include <string>
 
 namespace weir::internal {
 
-// Counters of all workers. Threading: thread-safe.
-struct SessionCounters {
-  std::atomic<std::uint64_t> attempts{0};
-  std::atomic<std::uint64_t> handled{0};
-  std::atomic<std::uint64_t> failures{0};
-  std::array<std::atomic<std::uint64_t>, kErrorsMax> failures_by_code{};  // by Errc
-  std::atomic<std::uint64_t> retries{0};
-  std::atomic<std::uint64_t> dead_letters{0};
-  std::atomic<std::uint64_t> letter_failures{0};
-  std::atomic<std::uint64_t> outputs{0};
-  std::atomic<std::uint64_t> skipped_applied{0};
-};
-
-// What all workers of a processor share; outlives them.
-struct SessionShared {
-  SessionProcessorOptions options;
-  SessionHandler handler;  // or:
-  AsyncSessionHandler async_handler;
-  const Clock* clock = nullptr;
-  SessionPartitions partitions;
-  SessionCounters counters;
-  std::atomic<bool> is_closing{false};
-};
-
-// A worker of a session processor: user's handler, effects, dead letters.
-// Threading: confined to its worker's thread.
+// Runs handlers on one thread of the pool.
+// Threading: confined to that thread, except for signal_attempt_stop().
 class SessionWorker final : public LaneWorker {
  public:
-  // `letter_sink`: where `letters` go exactly once, its own; null at least once.
-  SessionWorker(SessionShared& shared, SessionEffects effects, DeadLetterWriter letters,
-                LetterSink* letter_sink = nullptr);
+  // `shared` outlives it.
+  explicit SessionWorker(SessionShared& shared);
 
   void run(LaneRuns& runs) override;
-  void write(std::span<const DeadLetter> letters, LaneRuns& runs) override;
-  Status flush() override { return effects_.flush(); }
+  // The engine passes dead-letter records only to the SessionWriter.
+  void write(std::span<const DeadLetter> letters, LaneRuns& /*runs*/) override {
+    WEIR_ASSERT(letters.empty());
+  }
+  void signal_attempt_stop(RunId run) noexcept override;
   void cancel(RunId run) override;
   void set_waker(std::function<void()> waker) override;
   std::optional<MonotonicTime> next_due() const override;
@@ -59,16 +35,13 @@ class SessionWorker final : public LaneWorker {
   std::optional<Outcome> begin(const Attempt& attempt, SessionEffects::Scope& scope);
   Outcome handle(const Attempt& attempt, SessionEffects::Scope& scope);
   void run_async(LaneRuns& runs);
-  // Each stays with its record until a transaction passes it.
-  std::size_t keep_letters(std::span<const DeadLetter> letters, LaneRuns& runs);
   // Begins the attempt's span when its record has a trace context.
   std::optional<TraceContext> begin_span(const Attempt& attempt,
                                          const SessionEffects::Scope& scope);
 
   SessionShared& shared_;
   SessionEffects effects_;
-  DeadLetterWriter letters_;
-  LetterSink* letter_sink_;
+  std::atomic<std::uint64_t> stopped_run_{UINT64_MAX};  // a packed RunId
   SessionSpans spans_;
   std::optional<AsyncAttempts> async_;  // behind the effects that its attempts use
 };

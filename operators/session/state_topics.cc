@@ -31,7 +31,7 @@ Status create_if_missing(Admin& admin, const TopicSpec& spec) {
 }
 
 Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t partitions,
-                          const std::string& durability) {
+                          const std::string& durability, std::int32_t replication_factor) {
   const Result<TopicDescription> found = admin.describe_topic(name);
   if (found.ok()) {
     return found->partitions < partitions ? admin.grow_topic(name, partitions) : Status();
@@ -39,13 +39,16 @@ Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t pa
   if (found.error().code() != Errc::kUnknownTopic) {
     return found.status();
   }
-  return create_if_missing(admin,
-                           changelog_spec(name, ChangelogKind::kSessions, partitions, durability));
+  TopicSpec spec = changelog_spec(name, ChangelogKind::kSessions, partitions, durability);
+  spec.replication_factor = replication_factor;
+  return create_if_missing(admin, spec);
 }
 
-Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::string& input) {
+Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::string& input,
+                             std::int32_t replication_factor) {
   WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(input));
-  return ensure_state_topic(admin, lane_map_topic_of(group, input), topic.partitions, "fsync");
+  return ensure_state_topic(admin, lane_map_topic_of(group, input), topic.partitions, "fsync",
+                            replication_factor);
 }
 
 }  // namespace weir::internal

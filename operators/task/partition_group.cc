@@ -14,9 +14,15 @@ std::size_t PartitionGroup::add_partition(Timestamp partition_time, InvalidTimes
   fifo.time = partition_time;
   fifo.newest = partition_time;
   fifo.policy = policy;
+  tie_order_.push_back(fifos_.size());
   fifos_.push_back(std::move(fifo));
   stream_time_ = std::max(stream_time_, partition_time);
   return fifos_.size() - 1;
+}
+
+void PartitionGroup::prefer(std::size_t partition) {
+  std::erase(tie_order_, partition);
+  tie_order_.insert(tie_order_.begin() + preferred_++, partition);
 }
 
 void PartitionGroup::set_position(std::size_t partition, Offset offset, LeaderEpoch epoch) {
@@ -76,7 +82,7 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   std::size_t index = 0;
   Timestamp before = INT64_MAX;
   bool before_wins_ties = false;
-  for (std::size_t i = 0; i < fifos_.size(); ++i) {
+  for (const std::size_t i : tie_order_) {
     const Fifo& fifo = fifos_[i];
     if (fifo.blocks.empty()) {
       if (fifo.awaited) {

@@ -4,6 +4,7 @@
 #include <weir/runtime/record.h>
 #include <weir/runtime/types.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <optional>
@@ -30,6 +31,8 @@ class PartitionGroup {
   // Returns the partition's index. `partition_time`: as committed, kNoTimestamp at first.
   std::size_t add_partition(Timestamp partition_time,
                             InvalidTimestamp policy = InvalidTimestamp::kFail);
+  // On equal timestamps, this partition precedes those that are not preferred.
+  void prefer(std::size_t partition);
   std::size_t size() const { return fifos_.size(); }
 
   // Where reading starts.
@@ -66,6 +69,7 @@ class PartitionGroup {
   Timestamp partition_time(std::size_t partition) const { return fifos_[partition].time; }
   // Highest timestamp of a record taken, over all partitions; at first that of the commits.
   Timestamp stream_time() const { return stream_time_; }
+  void raise_stream_time(Timestamp time) { stream_time_ = std::max(stream_time_, time); }
 
  private:
   struct Fifo {
@@ -86,6 +90,8 @@ class PartitionGroup {
   static void raise_time(Fifo& fifo);
 
   std::vector<Fifo> fifos_;
+  std::vector<std::size_t> tie_order_;
+  std::ptrdiff_t preferred_ = 0;
   Timestamp stream_time_ = kNoTimestamp;
 };
 

@@ -23,6 +23,9 @@ std::uint32_t SinkBuffer::choose_partition(const SinkMark& mark) {
   if (info_.partitions == 1) {
     return 0;
   }
+  if (mark.partition >= 0) {
+    return static_cast<std::uint32_t>(mark.partition % info_.partitions);
+  }
   if (mark.key_is_null) {
     return keyless_partition_;
   }
@@ -42,7 +45,8 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
     add({.begin = 0,
          .key_end = mark.key_end - mark.begin,
          .key_is_null = mark.key_is_null,
-         .value_is_null = mark.value_is_null},
+         .value_is_null = mark.value_is_null,
+         .partition = mark.partition},
         timestamp, headers, flow);
     return;
   }

@@ -1,4 +1,5 @@
 #include <weir/operators/internal/store_operator.h>
+#include <weir/state/versioned_store.h>
 
 #include <algorithm>
 #include <array>
@@ -14,7 +15,40 @@ constexpr std::size_t kEntriesAhead = 8;
 }  // namespace
 
 StoreOperator::StoreOperator(const NodeSite& site, StoreCache& cache, const RawChecks& checks)
-    : site_(site), cache_(cache), store_(cache.store()), checks_(checks) {}
+    : site_(site), cache_(cache), store_(cache.store()), checks_(checks) {
+  if (store_.options().schema.kind == state::StoreKind::kVersioned) {
+    versions_ = std::make_unique<state::VersionedByteStore>(store_);
+  }
+}
+
+StoreOperator::~StoreOperator() = default;
+
+void StoreOperator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
+  emit_change(state::KeyValueStore::key(entry), state::KeyValueStore::value(entry), old_value, flow);
+}
+
+// A versioned table has no record cache, because a cache would merge versions.
+Status StoreOperator::update_versioned(const Input& input, const Flow& flow) {
+  WEIR_TRY_ASSIGN(const state::NullableValue latest, versions_->get(input.key));
+  const NullableBytes stored = latest.has_value() ? NullableBytes(latest->value) : NullableBytes();
+  Entry entry;  // only tells apply() the timestamp of `stored`
+  entry.open.timestamp = latest.has_value() ? latest->timestamp : kNoTimestamp;
+  const Applied applied = apply(&entry, stored, input, flow);
+  if (!applied.has_result) {
+    return {};
+  }
+  const NullableBytes value = new_version_.has_value() ? NullableBytes(*new_version_) : NullableBytes();
+  WEIR_TRY_ASSIGN(const Timestamp valid_to, versions_->put(input.key, value, applied.timestamp));
+  if (valid_to == state::VersionedByteStore::kRejected) {
+    site_.task.drop(DropReason::kLate, flow);
+    return {};
+  }
+  Flow result = flow;
+  result.record.timestamp = applied.timestamp;
+  result.is_out_of_order = valid_to != state::VersionedByteStore::kLatest;
+  emit_change(input.key, value, cache_.sends_old_values() ? stored : NullableBytes(), result);
+  return {};
+}
 
 void StoreOperator::receive_run(std::span<const RecordView> records, Flow& flow,
                                 std::size_t& progress) {
@@ -88,6 +122,14 @@ void StoreOperator::update(const Input& input, Flow& flow) {
 }
 
 void StoreOperator::update_hashed(std::uint64_t hash, const Input& input, Flow& flow) {
+  if (versions_ != nullptr) [[unlikely]] {
+    site_.guard(flow, [&] {
+      if (Status done = update_versioned(input, flow); !done.ok()) {
+        site_.task.fail(std::move(done).error(), FailureKind::kInfrastructure);
+      }
+    });
+    return;
+  }
   Result<Entry*> found = store_.find_or_load(input.key, hash);
   if (!found.ok()) [[unlikely]] {
     site_.task.fail(std::move(found).error().with_context("store " + store_.options().name),

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <set>
 #include <utility>
 
 namespace weir::internal {
@@ -24,6 +25,12 @@ class Task::Builder final : public Wiring {
   SinkBuffer& sink(std::string_view topic) override { return *task_.sinks_.find(topic)->second; }
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
+  Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
+  void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
+  Node* node(NodeId id) override {
+    const auto found = std::ranges::find(task_.steps_, id, &Step::id);
+    return found == task_.steps_.end() ? nullptr : found->node.get();
+  }
   StoreCache& store(std::string_view name) override {
     const auto found = std::ranges::find_if(
         task_.caches_, [&](const auto& cache) { return cache->store().options().name == name; });
@@ -38,7 +45,7 @@ class Task::Builder final : public Wiring {
     for (const std::string& topic : task_.parts_.plan->nodes[id].topics) {
       const Plan& plan = *task_.parts_.plan;
       task_.sources_.push_back({topic_on_log(plan, task_.parts_.application_id, topic), &entry,
-                                plan.is_repartition_topic(topic)});
+                                plan.is_repartition_topic(topic), &plan.nodes[id]});
     }
   }
 
@@ -70,13 +77,14 @@ bool Task::run_users_code(F&& function) {
   return false;
 }
 
-Task::Task(TaskParts parts) : parts_(std::move(parts)), task_id_(parts_.id.to_string()) {}
+Task::Task(TaskParts parts)
+    : parts_(std::move(parts)), task_id_(parts_.id.to_string()), idle_(parts_.idle_advance_ms) {}
 
 Task::~Task() {
   context_.fail(Error(Errc::kClosed, "the task is closed"));  // its sinks send nothing more
-  for (const std::unique_ptr<Node>& node : nodes_) {
-    if (node->is_open()) {
-      run_users_code([&] { node->close(); });
+  for (const Step& step : steps_) {
+    if (step.node->is_open()) {
+      run_users_code([&] { step.node->close(); });
     }
   }
 }
@@ -113,14 +121,23 @@ Status Task::build() {
   for (state::KeyValueStore* store : parts_.stores) {
     caches_.push_back(std::make_unique<StoreCache>(*store, context_, *parts_.cache_budget));
   }
+  context_.set_exposes_aborted_output(parts_.exposes_aborted_output);
   run_users_code([&] { make_nodes(); });
+  if (idle_.is_enabled() || !timers_.empty()) {
+    timer_time_ = &times_.declare("weir:stream-time");
+  }
+  WEIR_TRY(times_.check_size());
   return context_.status();
 }
 
 Status Task::init() {
+  if (timer_time_ != nullptr) {
+    fifos_.raise_stream_time(*timer_time_);
+  }
+  idle_.restart(parts_.clock->monotonic());
   run_users_code([&] {
-    for (const std::unique_ptr<Node>& node : nodes_) {
-      if (!context_.failed() && node->init()) {
+    for (const Step& step : steps_) {
+      if (!context_.failed() && step.node->init()) {
         has_work_ = true;
       }
     }
@@ -135,6 +152,8 @@ Status Task::init() {
 void Task::make_nodes() {
   Builder builder(*this);
   const Plan& plan = *parts_.plan;
+  const std::vector<NodeTiming> timings = plan_timing(plan, parts_.idle_advance_ms);
+  std::set<StoreCache*> emitting;
   for (const NodeId id : plan.sub_topologies[parts_.id.sub_topology].nodes) {
     const PlanNode& node = plan.nodes[id];
     const NodeSlot slot{.id = id,
@@ -142,15 +161,18 @@ void Task::make_nodes() {
                         .parents = node.parents,
                         .child_names = node.child_names,
                         .stores = node.stores,
-                        .sends_old_values = node.sends_old_values};
-    if (std::unique_ptr<Node> made = node.factory->make(slot, builder); made != nullptr) {
-      nodes_.push_back(std::move(made));
+                        .sends_old_values = node.sends_old_values,
+                        .plan = &plan};
+    std::unique_ptr<Node> made = node.factory->make(slot, builder);
+    if (made == nullptr) {
+      continue;
     }
+    steps_.push_back({id, std::move(made), {}, timings[id]});
     // Not the order of the stores: an upstream processor may share the store of a table.
     for (const std::string& name : node.stores) {
       if (StoreCache* cache = &builder.store(name);
-          cache->has_emission() && std::ranges::count(flush_order_, cache) == 0) {
-        flush_order_.push_back(cache);
+          cache->has_emission() && emitting.insert(cache).second) {
+        steps_.back().caches.push_back(cache);
       }
     }
   }
@@ -158,10 +180,10 @@ void Task::make_nodes() {
 
 Status Task::close() {
   run_users_code([&] {
-    for (const std::unique_ptr<Node>& node : nodes_) {
-      if (node->is_open()) {
+    for (const Step& step : steps_) {
+      if (step.node->is_open()) {
         flush_caches(true);  // a processor receives all its input before it is closed
-        node->close();
+        step.node->close();
       }
     }
   });
@@ -172,7 +194,7 @@ Status Task::close() {
 }
 
 bool Task::wants_commit() const {
-  return wants_commit_ ||
+  return wants_commit_ || context_.awaits_commit() ||
          std::ranges::any_of(parts_.stores, &state::KeyValueStore::needs_early_commit);
 }
 
@@ -180,6 +202,11 @@ void Task::committed() {
   has_work_ = false;
   wants_commit_ = false;
   std::ranges::for_each(caches_, &StoreCache::committed);
+  context_.set_awaits_commit(false);
+  times_.committed();
+  for (const Step& step : steps_) {
+    step.node->on_commit();
+  }
 }
 
 std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition_time) {
@@ -188,17 +215,25 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   });
   WEIR_ASSERT(source != sources_.end());
   inputs_.push_back(partition);
-  input_entries_.push_back(source->entry);
+  TimestampExtractor extractor = source->node->factory->timestamp_extractor();
   // Internal topics always have the timestamps that we gave them.
-  return fifos_.add_partition(partition_time, source->is_internal
-                                                  ? InvalidTimestamp::kFail
-                                                  : parts_.errors.invalid_timestamp);
+  const bool is_checked = source->is_internal && !extractor;
+  readers_.push_back({&*source, TimestampAssigner(std::move(extractor),
+                                                  is_checked ? -1 : parts_.timestamp_after_max_ms,
+                                                  partition_time)});
+  const std::size_t index = fifos_.add_partition(
+      partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
+  if (source->node->feeds_joined_table) {
+    fifos_.prefer(index);
+  }
+  return index;
 }
 
 void Task::add(std::size_t index, RecordBlock block) {
   Flow flow;
   flow.record.topic = inputs_[index].topic;
   flow.record.partition = inputs_[index].partition;
+  readers_[index].timestamps.assign(block.records, flow.record, *parts_.clock);
   for (std::size_t left_out = fifos_.add(index, std::move(block)); left_out > 0; --left_out) {
     context_.drop(DropReason::kInvalidTimestamp, flow);
   }
@@ -219,15 +254,27 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   flow.record.stream_time = fifos_.stream_time();
   std::size_t progress = 0;
   context_.begin_run();
-  const bool returned =
-      run_users_code([&] { input_entries_[run.partition]->consume(run.records, flow, progress); });
+  Reader& reader = readers_[run.partition];
+  const std::size_t accepted = reader.timestamps.accepted(run.records);
+  const bool returned = run_users_code([&] {
+    if (accepted == 0) {
+      reader.timestamps.refuse(run.records.front(), {context_, reader.source->node->name}, flow);
+    } else {
+      reader.source->entry->consume(run.records.first(accepted), flow, progress);
+    }
+  });
   if (!returned) {
     return stop_at(run, progress);
   }
   if (context_.failed()) {
     return stop_at(run, progress == 0 ? 0 : progress - 1);
   }
-  const std::size_t done = context_.stops_run() ? progress : run.records.size();
+  const std::size_t done = std::max<std::size_t>(1, context_.stops_run() ? progress : accepted);
+  if (timer_time_ != nullptr) {
+    for (const RecordView& record : run.records.first(done)) {
+      *timer_time_ = std::max(*timer_time_, record.timestamp);
+    }
+  }
   fifos_.take(run.partition, done);
   return done;
 }
@@ -249,6 +296,11 @@ Result<std::size_t> Task::process(std::size_t records_max) {
     }
     has_work_ = true;
     PartitionGroup::Run& records = **run;
+    WEIR_TRY_ASSIGN(const std::size_t before_timer, records_until_timer(records.records));
+    if (context_.awaits_commit()) {
+      break;
+    }
+    records.records = records.records.first(before_timer);
     if (!stream_punctuations_.empty()) {
       records.records = records.records.first(records_until_punctuation(records.records));
     }
@@ -260,8 +312,89 @@ Result<std::size_t> Task::process(std::size_t records_max) {
     }
     // The block may go now: what borrows from it was copied into the sinks' arenas.
   }
+  if (idle_.is_enabled() && processed != 0) {
+    idle_.restart(parts_.clock->monotonic());
+  }
   WEIR_TRY(flush_sinks());
   return processed;
+}
+
+Status Task::status_in(std::string_view activity) const {
+  if (!context_.failed()) {
+    return {};
+  }
+  return Error(context_.status().error())
+      .with_context(fmt::format("task {} while {}", task_id_, activity));
+}
+
+void Task::fire_timers(Timestamp time) {
+  *timer_time_ = std::max(*timer_time_, time);
+  for (StreamTimer* timer : timers_) {
+    if (timer->due() <= *timer_time_ && !context_.awaits_commit()) {
+      timer->fire(*timer_time_);
+    }
+  }
+}
+
+Result<std::size_t> Task::records_until_timer(std::span<const RecordView> records) {
+  if (timers_.empty()) {
+    return records.size();
+  }
+  run_users_code([&] { fire_timers(records.front().timestamp); });
+  WEIR_TRY(status_in("expiring table rows"));
+  // A timer may interrupt the run after any record, which would waste a long search.
+  constexpr std::size_t kSearchedMax = 256;
+  const Timestamp due = std::ranges::min(timers_, {}, &StreamTimer::due)->due();
+  std::size_t count = 1;
+  while (count < std::min(records.size(), kSearchedMax) && records[count].timestamp < due) {
+    ++count;
+  }
+  return count;
+}
+
+void Task::advance(const Step& step, Timestamp time) {
+  if (time >= 0 && !context_.failed()) {
+    Flow flow;
+    flow.record.timestamp = time;
+    flow.record.stream_time = fifos_.stream_time();
+    step.node->advance_time(time, flow);
+  }
+  flush(step, true);
+}
+
+Status Task::advance_idle_time() {
+  const MonotonicTime now = parts_.clock->monotonic();
+  if (is_lagging_ || !fifos_.empty() || fifos_.stream_time() < 0) {
+    idle_.restart(now);
+    return {};
+  }
+  const std::int64_t elapsed = context_.awaits_commit() ? 0 : idle_.take_elapsed(now);
+  if (elapsed == 0) {
+    return {};
+  }
+  const Timestamp time = add_or_max(fifos_.stream_time(), elapsed);
+  fifos_.raise_stream_time(time);
+  has_work_ = true;
+  WEIR_TRY(punctuate(stream_punctuations_, time));
+  run_users_code([&] {
+    fire_timers(time);
+    for (const Step& step : steps_) {
+      advance(step, time - step.timing.lag_ms);
+    }
+  });
+  WEIR_TRY(status_in("advancing idle time"));
+  return flush_sinks();
+}
+
+Status Task::close_windows(std::uint32_t stage) {
+  has_work_ = true;
+  run_users_code([&] {
+    for (const Step& step : steps_) {
+      advance(step, step.timing.stage == stage ? step.node->closing_time() : kNoTimestamp);
+    }
+  });
+  WEIR_TRY(status_in("closing windows at the end of the input"));
+  return flush_sinks();
 }
 
 std::size_t Task::records_until_punctuation(std::span<const RecordView> records) const {
@@ -285,6 +418,9 @@ Status Task::punctuate(PunctuationQueue& queue, Timestamp now) {
 }
 
 Status Task::punctuate_wall_clock() {
+  if (idle_.is_enabled()) {
+    WEIR_TRY(advance_idle_time());
+  }
   if (wall_clock_punctuations_.empty()) {
     return {};
   }
@@ -306,6 +442,12 @@ std::uint64_t Task::schedule(PunctuationType type, std::int64_t interval_ms,
   return id;
 }
 
+state::KeyValueStore* Task::global_store(std::string_view name) {
+  const auto found = std::ranges::find_if(
+      parts_.global_stores, [&](const auto* store) { return store->options().name == name; });
+  return found == parts_.global_stores.end() ? nullptr : *found;
+}
+
 void Task::cancel(std::uint64_t id) {
   stream_punctuations_.cancel(id);
   wall_clock_punctuations_.cancel(id);
@@ -319,26 +461,28 @@ Status Task::flush_sinks() {
   if (dead_letters_ != nullptr) {
     dead_letters_->flush();
   }
-  if (context_.failed()) {
-    return Error(context_.status().error())
-        .with_context(fmt::format("task {} while its results were sent", task_id_));
-  }
-  return {};
+  return status_in("its results were sent");
 }
 
 // `early`: more results may follow before the commit.
-void Task::flush_caches(bool early) {
-  for (StoreCache* cache : flush_order_) {
+void Task::flush(const Step& step, bool early) {
+  if (!context_.failed()) {
+    step.node->flush_buffered(fifos_.stream_time(), early);
+  }
+  for (StoreCache* cache : step.caches) {
     cache->flush(fifos_.stream_time(), early);
+  }
+}
+
+void Task::flush_caches(bool early) {
+  for (const Step& step : steps_) {
+    flush(step, early);
   }
 }
 
 Status Task::flush_results() {
   run_users_code([&] { flush_caches(false); });
-  if (context_.failed()) {
-    return Error(context_.status().error())
-        .with_context(fmt::format("task {} while results left its stores", parts_.id.to_string()));
-  }
+  WEIR_TRY(status_in("results left its stores"));
   return flush_sinks();
 }
 

@@ -1,9 +1,13 @@
 #pragma once
 
 #include "operators/plan/plan.h"
+#include "operators/task/idle_timer.h"
+#include "operators/task/operator_times.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
 #include "operators/task/task_id.h"
+#include "operators/task/time_plan.h"
+#include "operators/task/timestamp_assigner.h"
 
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/processor_host.h>
@@ -13,6 +17,7 @@
 #include <weir/state/key_value_store.h>
 
 #include <cstddef>
+#include <deque>
 #include <map>
 #include <memory>
 #include <string>
@@ -31,6 +36,10 @@ struct TaskParts {
   ErrorPolicies errors;
   std::vector<state::KeyValueStore*> stores;  // in the order of the sub-topology
   std::size_t sink_records_max = SinkBuffer::kRecordsMax;
+  std::vector<state::KeyValueStore*> global_stores = {};
+  std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
+  std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
+  bool exposes_aborted_output = false;       // see TaskContext
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -60,6 +69,10 @@ class Task final : private ProcessorHost {
   const std::vector<TopicPartition>& inputs() const { return inputs_; }
   // Takes a block of input `index`.
   void add(std::size_t index, RecordBlock block);
+  // Restore them before init().
+  OperatorTimes& times() { return times_; }
+  // Whether an input has records that were not fetched yet. A lagging task is not idle.
+  void set_lagging(bool is_lagging) { is_lagging_ = is_lagging; }
   PartitionGroup& fifos() { return fifos_; }
   const PartitionGroup& fifos() const { return fifos_; }
 
@@ -67,7 +80,10 @@ class Task final : private ProcessorHost {
   // Errors: what stopped the task; status() and failure_kind() keep it.
   Result<std::size_t> process(std::size_t records_max);
   // Runs the wall-clock punctuators that are due; stream-time ones run as records are processed.
+  // Advances the event time of an idle task.
   Status punctuate_wall_clock();
+  // The input has ended: the operators of this stage (see NodeTiming) release what they withhold.
+  Status close_windows(std::uint32_t stage);
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
   // A processor or a full store needs a commit.
@@ -99,6 +115,17 @@ class Task final : private ProcessorHost {
     std::string topic;  // on the log
     SourceEntry* entry = nullptr;
     bool is_internal = false;
+    const PlanNode* node = nullptr;
+  };
+  struct Reader {
+    const Source* source;
+    TimestampAssigner timestamps;
+  };
+  struct Step {
+    NodeId id = 0;
+    std::unique_ptr<Node> node;
+    std::vector<StoreCache*> caches;  // those through which the node emits
+    NodeTiming timing;
   };
 
   explicit Task(TaskParts parts);
@@ -118,10 +145,20 @@ class Task final : private ProcessorHost {
   Timestamp wall_clock_time() const override { return parts_.clock->now(); }
   const std::string& task_id() const override { return task_id_; }
   const std::string& application_id() const override { return parts_.application_id; }
+  PartitionId partition() const override { return parts_.id.partition; }
+  state::KeyValueStore* global_store(std::string_view name) override;
 
   // As many records of the run as may be processed before a stream-time punctuator is due.
   std::size_t records_until_punctuation(std::span<const RecordView> records) const;
   Status punctuate(PunctuationQueue& queue, Timestamp now);
+  // Fires the timers that are due before the first record, and returns the number of records until
+  // the next one is due.
+  Result<std::size_t> records_until_timer(std::span<const RecordView> records);
+  void fire_timers(Timestamp time);
+  Status advance_idle_time();
+  void advance(const Step& step, Timestamp time);
+  Status status_in(std::string_view activity) const;
+  void flush(const Step& step, bool early);
   void flush_caches(bool early);
   Status flush_sinks();
   Result<std::size_t> process_run(const PartitionGroup::Run& run);
@@ -134,7 +171,7 @@ class Task final : private ProcessorHost {
   TaskParts parts_;
   PartitionGroup fifos_;
   std::vector<TopicPartition> inputs_;
-  std::vector<SourceEntry*> input_entries_;
+  std::deque<Reader> readers_;  // by input
   std::vector<Source> sources_;
   std::map<std::string, std::unique_ptr<SinkBuffer>, std::less<>> sinks_;  // by the plan's names
   std::unique_ptr<DynamicSinks> dynamic_sinks_;
@@ -144,8 +181,14 @@ class Task final : private ProcessorHost {
   PunctuationQueue wall_clock_punctuations_;
   std::uint64_t next_punctuation_ = 1;
   std::vector<std::unique_ptr<StoreCache>> caches_;  // by store
-  std::vector<StoreCache*> flush_order_;             // upstream tables first
-  std::vector<std::unique_ptr<Node>> nodes_;         // parents first; go before what they use
+  OperatorTimes times_;
+  // Unlike the restored stream time, it excludes records that were only queued. Null unless the
+  // task has timers or idle time.
+  Timestamp* timer_time_ = nullptr;
+  std::vector<StreamTimer*> timers_;
+  IdleTimer idle_;
+  std::vector<Step> steps_;  // parents first; go before what they use
+  bool is_lagging_ = false;
   bool has_work_ = false;
   bool wants_commit_ = false;
 };

@@ -22,6 +22,10 @@ const char* reason_text(DropReason reason) {
       return "null_value";
     case DropReason::kInvalidTimestamp:
       return "invalid_timestamp";
+    case DropReason::kFutureTimestamp:
+      return "future_timestamp";
+    case DropReason::kLate:
+      return "late";
     case DropReason::kError:
     case DropReason::kCount:
       break;
@@ -96,6 +100,11 @@ void TaskContext::drop(DropReason reason, const Flow& flow) {
         reason_text(reason), flow.record.topic, flow.record.partition.value(),
         flow.record.offset.value());
   }
+}
+
+void TaskContext::divert(DropReason reason, const Error& cause, const Flow& flow) {
+  write_dead_letter(ErrorStage::kProcessing, cause, flow, errc_name(cause.code()));
+  drop(reason, flow);
 }
 
 ErrorResponse TaskContext::response(ErrorStage stage) const {

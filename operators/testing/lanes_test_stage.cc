@@ -8,6 +8,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <semaphore>
+#include <tuple>
 #include <utility>
 
 namespace weir::testing {
@@ -40,8 +42,9 @@ LanesTestStage::LanesTestStage(const internal::Plan& plan, std::size_t sub_topol
   for (const std::string& topic : options.outputs) {
     WEIR_ASSERT(log_.admin().create_topic({topic, 1, {}}).ok());
   }
-  Result<std::unique_ptr<SessionProcessor>> opened = SessionProcessor::open(
-      log_, clock, std::move(options), internal::lanes_handler(plan.nodes[*part.lanes], dropped_));
+  Result<std::unique_ptr<SessionProcessor>> opened = internal::open_sessions(
+      log_, clock, std::move(options), internal::lanes_handlers(plan.nodes[*part.lanes], dropped_),
+      {.application_id = application_id});
   if (!opened.ok()) {
     WEIR_ERROR("topology cannot be tested error={}", opened.error().to_string());
   }
@@ -81,13 +84,19 @@ Status LanesTestStage::process(const RawTestRecord& record) {
         return pass_on();
       }
     }
+    if (const SessionCounts counts = processor_->counts();
+        counts.attempts > counts.handled + counts.failures) {
+      // A coroutine may be waiting for another thread.
+      std::ignore = std::binary_semaphore(0).try_acquire_for(std::chrono::milliseconds(1));
+    }
     if (const std::optional<MonotonicTime> due = processor_->next_due();
         due.has_value() && *due > clock_.monotonic()) {
       clock_.advance(*due - clock_.monotonic());
     }
   }
-  return Error(Errc::kTimedOut,
-               fmt::format("a handler of the lanes {} keeps failing on a record", group_));
+  return Error(
+      Errc::kTimedOut,
+      fmt::format("a handler of the lanes {} keeps failing or waiting on a record", group_));
 }
 
 Status LanesTestStage::pass_on() {

@@ -1,5 +1,7 @@
 #include "operators/commit/committer.h"
+#include "operators/join/global_store_writer.h"
 #include "operators/plan/plan.h"
+#include "operators/query/store_registry.h"
 #include "operators/task/task.h"
 #include "operators/testing/lanes_test_stage.h"
 
@@ -70,6 +72,10 @@ class CapturingSink final : public RecordSink {
   std::map<SinkTopic, std::int64_t> ends_;
 };
 
+NullableBytes borrow(const std::optional<std::string>& text) {
+  return text.has_value() ? NullableBytes(*text) : NullableBytes();
+}
+
 // A record that a block may borrow from.
 struct OwnedInput {
   RawTestRecord record;
@@ -84,7 +90,9 @@ struct TopologyTestDriver::State {
         options(std::move(given_options)),
         clock(options.now),
         sink(*log),
-        committer(std::move(log)) {}
+        committer(std::move(log)),
+        registry(std::make_shared<internal::StoreRegistry>(options.application_id,
+                                                           topology.plan().all_stores())) {}
 
   struct Input {
     internal::Task* task = nullptr;
@@ -93,8 +101,10 @@ struct TopologyTestDriver::State {
   };
 
   void build();
+  state::KeyValueStore& open_store(const std::string& name);
   std::unique_ptr<internal::Task> make_task(std::uint32_t sub_topology);
   bool is_read(std::string_view topic) const;
+  Status process_waiting();
   Status process_one();
   Status process_in_task(RawTestRecord record);
   Status commit(internal::Task& task);
@@ -105,7 +115,10 @@ struct TopologyTestDriver::State {
   ManualClock clock;
   CapturingSink& sink;  // owned by the committer
   internal::Committer committer;
+  std::shared_ptr<internal::StoreRegistry> registry;  // query handles may outlive the driver
   std::map<std::string, std::unique_ptr<internal::StoreLifecycle>, std::less<>> stores;
+  std::vector<state::KeyValueStore*> global_stores;
+  std::multimap<std::string, internal::GlobalStoreWriter, std::less<>> global_writers;  // by topic
   internal::CacheBudget budget;
   std::vector<std::unique_ptr<internal::Task>> tasks;
   std::vector<std::unique_ptr<LanesTestStage>> lanes;
@@ -120,7 +133,14 @@ void TopologyTestDriver::State::build() {
     WEIR_ERROR("topology cannot be tested error={}", topology.status().error().to_string());
   }
   WEIR_ASSERT(topology.status().ok());
+  registry->open();
   budget.bytes_max = options.cache_bytes_max;
+  for (const internal::PlanGlobalTable& table : topology.plan().global_tables) {
+    state::KeyValueStore& store = open_store(table.store.name);
+    global_stores.push_back(&store);
+    global_writers.emplace(std::piecewise_construct, std::tie(table.topic),
+                           std::forward_as_tuple(table, store, ErrorResponse::kContinue));
+  }
   for (std::uint32_t i = 0; i < topology.plan().sub_topologies.size(); ++i) {
     if (topology.plan().sub_topologies[i].lanes.has_value()) {
       lanes.push_back(std::make_unique<LanesTestStage>(topology.plan(), i, options.application_id,
@@ -142,6 +162,22 @@ void TopologyTestDriver::State::build() {
   collect();
 }
 
+state::KeyValueStore& TopologyTestDriver::State::open_store(const std::string& name) {
+    const std::string changelog =
+        internal::internal_topic_name(options.application_id, internal::changelog_name(name));
+    std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
+    store = internal::StoreLifecycle::open({.store = {.name = name,
+                                                      .mode = state::StoreMode::kMemory,
+                                                      .schema = topology.plan().store(name).schema,
+                                                      .deletes_expired_rows = false},
+                                            .changelog = {changelog, PartitionId(0)}},
+                                           clock)
+                .value();
+    WEIR_ASSERT(store->attach(committer).ok());
+    registry->publish(store->store(), PartitionId(0), 1);
+  return store->store();
+}
+
 std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32_t sub_topology) {
   const internal::Plan& plan = topology.plan();
   internal::TaskParts parts{.plan = &plan,
@@ -153,17 +189,11 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
                             .errors = options.errors,
                             .stores = {},
                             .sink_records_max = 1};  // the order over all topics stays visible
+  parts.global_stores = global_stores;
+  parts.idle_advance_ms = options.idle_advance_ms;
+  parts.timestamp_after_max_ms = options.timestamp_after_max_ms;
   for (const std::string& name : plan.sub_topologies[sub_topology].stores) {
-    const std::string changelog =
-        internal::internal_topic_name(options.application_id, internal::changelog_name(name));
-    std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
-    store =
-        internal::StoreLifecycle::open({.store = {.name = name, .mode = state::StoreMode::kMemory},
-                                        .changelog = {changelog, PartitionId(0)}},
-                                       clock)
-            .value();
-    WEIR_ASSERT(store->attach(committer).ok());
-    parts.stores.push_back(&store->store());
+    parts.stores.push_back(&open_store(name));
   }
   std::unique_ptr<internal::Task> task = internal::Task::make(std::move(parts)).value();
   for (const std::string& topic : plan.sub_topologies[sub_topology].source_topics) {
@@ -185,13 +215,26 @@ void TopologyTestDriver::State::collect() {
 }
 
 bool TopologyTestDriver::State::is_read(std::string_view topic) const {
-  return inputs.contains(topic) ||
+  return inputs.contains(topic) || global_writers.contains(topic) ||
          std::ranges::any_of(lanes, [&](const auto& stage) { return stage->input() == topic; });
+}
+
+Status TopologyTestDriver::State::process_waiting() {
+  while (!waiting.empty()) {
+    WEIR_TRY(process_one());
+  }
+  return {};
 }
 
 Status TopologyTestDriver::State::process_one() {
   RawTestRecord record = std::move(waiting.front());
   waiting.pop_front();
+  for (auto& [topic, writer] : global_writers) {
+    if (topic == record.topic) {
+      const RecordView row{borrow(record.key), borrow(record.value), kNoOffset, record.timestamp, {}};
+      WEIR_TRY(writer.apply(PartitionId(0), {&row, 1}));
+    }
+  }
   for (const std::unique_ptr<LanesTestStage>& stage : lanes) {
     if (stage->input() == record.topic) {
       WEIR_TRY(stage->process(record));
@@ -208,13 +251,10 @@ Status TopologyTestDriver::State::process_in_task(RawTestRecord record) {
     owned->headers.add(name, value.has_value() ? NullableBytes(*value) : NullableBytes());
   }
   Input& input = inputs.find(owned->record.topic)->second;
-  const auto bytes = [](const std::optional<std::string>& text) {
-    return text.has_value() ? NullableBytes(*text) : NullableBytes();
-  };
   RecordBlock block;
   block.next_offset = Offset(input.next_offset + 1);
-  block.records.push_back({.key = bytes(owned->record.key),
-                           .value = bytes(owned->record.value),
+  block.records.push_back({.key = borrow(owned->record.key),
+                           .value = borrow(owned->record.value),
                            .offset = Offset(input.next_offset++),
                            .timestamp = owned->record.timestamp,
                            .headers = owned->headers.view()});
@@ -243,7 +283,16 @@ TopologyTestDriver::TopologyTestDriver(Topology topology, Options options)
   state_->build();
 }
 
-TopologyTestDriver::~TopologyTestDriver() = default;
+TopologyTestDriver::~TopologyTestDriver() {
+  state_->registry->close({});
+  for (const auto& [name, lifecycle] : state_->stores) {
+    state_->registry->withdraw(name, PartitionId(0));
+  }
+}
+
+ReadOnlyByteStore TopologyTestDriver::store_bytes(std::string_view name) {
+  return {state_->registry, name, Duration::zero()};
+}
 
 Status TopologyTestDriver::pipe_bytes(std::string_view topic, const RecordRef& record) {
   if (!state_->is_read(topic)) {
@@ -256,10 +305,7 @@ Status TopologyTestDriver::pipe_bytes(std::string_view topic, const RecordRef& r
     raw.headers.emplace_back(header.name, header.value.to_owned());
   }
   state_->waiting.push_back(std::move(raw));
-  while (!state_->waiting.empty()) {
-    WEIR_TRY(state_->process_one());
-  }
-  return {};
+  return state_->process_waiting();
 }
 
 std::optional<RawTestRecord> TopologyTestDriver::read_bytes(std::string_view topic) {
@@ -311,6 +357,9 @@ std::uint64_t TopologyTestDriver::dropped() const {
   for (const std::unique_ptr<LanesTestStage>& stage : state_->lanes) {
     dropped += stage->dropped();
   }
+  for (const auto& [topic, writer] : state_->global_writers) {
+    dropped += writer.context().dropped();
+  }
   return dropped;
 }
 
@@ -325,8 +374,18 @@ Status TopologyTestDriver::advance_wall_clock(Duration by) {
     WEIR_TRY(state_->commit(*task));
   }
   state_->collect();
-  while (!state_->waiting.empty()) {
-    WEIR_TRY(state_->process_one());
+  return state_->process_waiting();
+}
+
+Status TopologyTestDriver::finish_input() {
+  const auto last = internal::last_time_stage(state_->topology.plan());
+  for (std::uint32_t stage = 0; stage <= last; ++stage) {
+    for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
+      WEIR_TRY(task->close_windows(stage));
+      WEIR_TRY(state_->commit(*task));
+    }
+    state_->collect();
+    WEIR_TRY(state_->process_waiting());
   }
   return {};
 }

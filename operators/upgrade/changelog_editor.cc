@@ -48,7 +48,7 @@ Result<std::unique_ptr<RecordSink>> make_changelog_sink(Backend& log) {
 // The key format of sessions is in docs/formats/session_state.md.
 ChangelogEditor::Owner ChangelogEditor::owner_of(const RecordView& entry) const {
   if (kind_ == ChangelogKind::kStore) {
-    return {entry.key, true};
+    return {entry.key.view().substr(0, entry.key.size() - key_suffix_), true};
   }
   ByteView rest = entry.key.view();
   const Result<NullableBytes> session = take_element(rest);

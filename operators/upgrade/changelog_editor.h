@@ -17,8 +17,8 @@ namespace weir::internal {
 // Threading: confined to one thread.
 class ChangelogEditor {
  public:
-  ChangelogEditor(Backend& log, std::string topic, ChangelogKind kind)
-      : log_(log), topic_(std::move(topic)), kind_(kind) {}
+  ChangelogEditor(Backend& log, std::string topic, ChangelogKind kind, std::size_t key_suffix = 0)
+      : log_(log), topic_(std::move(topic)), kind_(kind), key_suffix_(key_suffix) {}
 
   // Why the entries cannot be placed by the hash of their keys; empty if they can.
   // With `hashed_over` > 0 they must be placed that way now, over so many partitions.
@@ -50,6 +50,7 @@ class ChangelogEditor {
   Backend& log_;
   std::string topic_;
   ChangelogKind kind_;
+  std::size_t key_suffix_;  // the bytes of a window that follow the record key
 };
 
 }  // namespace weir::internal

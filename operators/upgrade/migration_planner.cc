@@ -143,6 +143,16 @@ Status MigrationPlanner::add_state(const RecordedState& state) {
                       "type with weir.upgrade.accept=keep:{}",
                       state.name));
     }
+    if (state.schema.is_timed() && !parts_.accepted.kept.contains(state.name)) {
+      WEIR_TRY_ASSIGN(const bool has_entries, has_live_entries(parts_.log, state.changelog));
+      if (has_entries) {
+        return refuse_state(
+            {state, state},
+            fmt::format("no store kind is recorded for the existing changelog. Confirm that this "
+                        "operator wrote it with weir.upgrade.accept=keep:{}",
+                        state.name));
+      }
+    }
     migration_.warnings.push_back(
         fmt::format("no types are recorded for this state; assuming the program's changelog={}",
                     state.changelog));
@@ -189,8 +199,7 @@ Status MigrationPlanner::carry_state(Migration::State state) {
     return check_empty_start(after);
   }
   if (state.upgrade != nullptr) {
-    WEIR_TRY(ChangelogEditor(parts_.log, before.changelog, changelog_kind(before))
-                 .check_conversion(*state.upgrade));
+    WEIR_TRY(changelog_editor(parts_.log, before).check_conversion(*state.upgrade));
   }
   return place_state(std::move(state), partitions);
 }
@@ -243,6 +252,13 @@ Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& stat
   if (state.partitions < partitions && state.before.changelog == state.after.changelog) {
     return std::string("a changelog cannot shrink");
   }
+  if (state.after.schema.kind == state::StoreKind::kVersioned) {
+    return std::string("the history of a versioned store cannot be moved");
+  }
+  const bool is_buffer = !state.after.is_lanes && parts_.plan.store(state.after.name).is_buffer;
+  if (is_buffer || (!is_keyed(state.after) && !state.after.schema.parameters.empty())) {
+    return std::string("its rows depend on the event time of their partition");
+  }
   if (!is_keyed(state.after)) {
     return std::string("a processor chooses its keys");
   }
@@ -264,7 +280,7 @@ Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& stat
       return found;
     }
   }
-  return ChangelogEditor(parts_.log, state.before.changelog, changelog_kind(state.before))
+  return changelog_editor(parts_.log, state.before)
       .placement_obstacle(inputs.empty() ? 0 : partitions);
 }
 

@@ -4,8 +4,11 @@
 #include "operators/plan/plan.h"
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"
+#include "operators/upgrade/migration_lock.h"
 #include "operators/upgrade/offset_handover.h"
 #include "operators/upgrade/plan_comparison.h"
+
+#include <weir/state/row_key.h>
 
 #include <set>
 #include <string>
@@ -26,11 +29,14 @@ struct Migration {
   std::set<std::string> dropped_topics;
   std::vector<State> states;
   std::vector<OffsetHandover> handovers;
-  std::vector<std::string> warnings;  // logged once it is done
+  std::vector<std::string> warnings;    // logged once it is done
+  std::unique_ptr<MigrationLock> lock;  // held if it changes data
 };
 
-inline ChangelogKind changelog_kind(const RecordedState& state) {
-  return state.is_lanes ? ChangelogKind::kSessions : ChangelogKind::kStore;
+inline ChangelogEditor changelog_editor(Backend& log, const RecordedState& recorded) {
+  return {log, recorded.changelog,
+          recorded.is_lanes ? ChangelogKind::kSessions : ChangelogKind::kStore,
+          state::changelog_suffix_size(recorded.schema.kind)};
 }
 
 // Checks the changes of a plan against the data that exists. Only reads.

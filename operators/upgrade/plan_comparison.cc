@@ -93,6 +93,40 @@ const RecordedState* find_recorded_state(const std::vector<RecordedState>& state
   return found == states.end() ? nullptr : &*found;
 }
 
+std::string schema_text(const state::StoreSchema& schema) {
+  return fmt::format("a {} store{}{}", state::store_kind_name(schema.kind),
+                     schema.parameters.empty() ? "" : " for ", schema.parameters);
+}
+
+// Retention may change freely. `is_kept` accepts other parameters, but no other format.
+std::string schema_conflict(const RecordedState& before, const RecordedState& after,
+                            bool is_converted, bool is_kept) {
+  const state::StoreSchema& old = before.schema;
+  const state::StoreSchema& now = after.schema;
+  const bool has_same_meaning =
+      old.parameters == now.parameters &&
+      (old.kind != state::StoreKind::kWindow || old.window_size_ms == now.window_size_ms);
+  if (old.kind != now.kind || old.is_aligned != now.is_aligned || (!has_same_meaning && !is_kept)) {
+    if (schema_text(old) == schema_text(now) && !has_same_meaning) {
+      return fmt::format("the window size changed from {} ms to {} ms. Restore it",
+                         old.window_size_ms, now.window_size_ms);
+    }
+    return fmt::format("it changed from {} to {}. Restore the previous definition",
+                       schema_text(old), schema_text(now));
+  }
+  // A migration rewrites only the last changelog record of each key, and replaces its headers.
+  const bool is_versioned = old.kind == state::StoreKind::kVersioned;
+  if (is_converted && (is_versioned || old.kind == state::StoreKind::kKeyValueWithHeaders)) {
+    return fmt::format("the values of {} cannot be converted. Restore the type", schema_text(old));
+  }
+  return is_versioned && before.name != after.name && !is_kept
+             ? fmt::format(
+                   "a rename copies only the latest version of each key. Confirm that by adding "
+                   "keep:{} to weir.upgrade.accept",
+                   before.name)
+             : "";
+}
+
 class PlanComparison {
  public:
   PlanComparison(const RecordedPlan& before, const RecordedPlan& after,
@@ -200,8 +234,10 @@ class PlanComparison {
           "move, with the same weir.upgrade.accept",
           fmt::join(begun->second, ", "));
     }
-    if (accepted_.kept.contains(state.name)) {
-      return {};
+    const bool is_kept = accepted_.kept.contains(state.name);
+    if (std::string conflict = schema_conflict(state, next, upgrade != nullptr, is_kept);
+        is_kept || !conflict.empty()) {
+      return conflict;
     }
     if (have_names_shifted_ && state.name == next.name && is_generated_name(state.name)) {
       return fmt::format(
@@ -257,6 +293,11 @@ class PlanComparison {
     if (old->key_layout.empty()) {
       return has_reader_changed_type(topic) ? "the operator that reads it has other types" : "";
     }
+    // A pre-aggregation also reads the single records of a program without one.
+    if (old->key_layout == now->key_layout &&
+        now->value_layout.starts_with("partial<" + old->value_layout + ",")) {
+      return {};
+    }
     if (old->key_layout != now->key_layout || old->value_layout != now->value_layout) {
       return fmt::format("its types changed from ({}, {}) to ({}, {})", old->key_layout,
                          old->value_layout, now->key_layout, now->value_layout);
@@ -286,7 +327,8 @@ std::vector<RecordedState> states_of(const RecordedPlan& plan) {
                           .layout = {store.key_layout, store.value_layout},
                           .group = plan.application_id,
                           .sources = owner.source_topics,
-                          .tasks = owner.tasks});
+                          .tasks = owner.tasks,
+                          .schema = store.schema});
       }
     }
   }

@@ -23,6 +23,7 @@ struct RecordedState {
   std::string group;
   std::vector<std::string> sources;
   std::int32_t tasks = 0;
+  state::StoreSchema schema = {};
 
   std::string label() const { return (is_lanes ? "lanes " : "store ") + name; }
 };

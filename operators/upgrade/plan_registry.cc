@@ -32,13 +32,18 @@ Status PlanRegistry::load() {
       .status();
 }
 
+Status PlanRegistry::create_topic() {
+  TopicSpec spec = changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync");
+  spec.replication_factor = replication_factor_;
+  return create_if_missing(log_.admin(), spec);
+}
+
 Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {
   const auto found = entries_.find(key);
   if (found == entries_.end() ? !value.has_value() : value == found->second) {
     return {};
   }
-  WEIR_TRY(create_if_missing(log_.admin(),
-                             changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync")));
+  WEIR_TRY(create_topic());
   WEIR_TRY_ASSIGN(const auto sink, log_.make_sink({}));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(kPlansTopic));
   const RecordRef record{.key = ByteView(key),
@@ -82,8 +87,37 @@ Status PlanRegistry::put_plan(const RecordedPlan& plan) {
   return put("plan/" + plan.application_id, encode_recorded_plan(plan));
 }
 
-Status PlanRegistry::erase_plan(const std::string& application_id) {
+Status PlanRegistry::reset_plan(const std::string& application_id, std::uint64_t generation) {
+  RecordedPlan note;
+  note.generation = std::max(generation, reset_generation(application_id).value_or(0));
+  WEIR_TRY(put("reset/" + application_id, encode_recorded_plan(note)));
   return put("plan/" + application_id, std::nullopt);
+}
+
+std::optional<std::uint64_t> PlanRegistry::reset_generation(
+    const std::string& application_id) const {
+  const auto found = entries_.find("reset/" + application_id);
+  if (found == entries_.end()) {
+    return std::nullopt;
+  }
+  const Result<RecordedPlan> note = decode_recorded_plan(found->second);
+  return note.ok() ? std::optional(note->generation) : std::nullopt;
+}
+
+bool PlanRegistry::was_reset(const RecordedPlan& local) const {
+  return reset_generation(local.application_id) >= local.generation;
+}
+
+bool PlanRegistry::is_stale(const RecordedPlan& local, const std::string& changelog) const {
+  if (was_reset(local)) {
+    return true;
+  }
+  const Result<std::optional<RecordedPlan>> current = plan(local.application_id);
+  if (!current.ok() || !current->has_value() || (*current)->generation <= local.generation) {
+    return false;
+  }
+  return !(*current)->created_in.contains(changelog) ||
+         (*current)->generation_of(changelog) != local.generation_of(changelog);
 }
 
 bool PlanRegistry::has_grown(const TopicDescription& topic) const {

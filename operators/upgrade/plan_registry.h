@@ -19,16 +19,25 @@ inline constexpr const char* kPlansTopic = "__weir_plans";
 // Threading: confined to one thread at a time.
 class PlanRegistry {
  public:
-  explicit PlanRegistry(Backend& log) : log_(log) {}
+  explicit PlanRegistry(Backend& log, std::int32_t replication_factor = -1)
+      : log_(log), replication_factor_(replication_factor) {}
 
   // Reads the topic. Call it before anything else.
   Status load();
+  Status create_topic();
 
   std::vector<std::string> application_ids() const;
   // Errors: kCorrupt, kUnsupported.
   Result<std::optional<RecordedPlan>> plan(const std::string& application_id) const;
   Status put_plan(const RecordedPlan& plan);
-  Status erase_plan(const std::string& application_id);
+  // Erases the plan, whose generation is given, and remembers that this was deliberate.
+  Status reset_plan(const std::string& application_id, std::uint64_t generation);
+  // The generation that the last reset ended; nullopt if there was none.
+  std::optional<std::uint64_t> reset_generation(const std::string& application_id) const;
+  // Whether the application was reset after a state directory recorded `local`.
+  bool was_reset(const RecordedPlan& local) const;
+  // Whether the state of the changelog has been deleted deliberately since then.
+  bool is_stale(const RecordedPlan& local, const std::string& changelog) const;
 
   // Whether a plan or note_input() saw this topic with fewer partitions.
   bool has_grown(const TopicDescription& topic) const;
@@ -47,6 +56,7 @@ class PlanRegistry {
   void observe(const RecordedPlan::SourceTopic& topic);
 
   Backend& log_;
+  std::int32_t replication_factor_;
   std::map<std::string, std::string> entries_;
   std::map<std::string, std::int32_t> partitions_min_;  // by input key
 };

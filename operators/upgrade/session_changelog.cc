@@ -22,7 +22,7 @@ class SessionChangelog {
         options_(options),
         input_{input, options.group, uncommitted_start(options.auto_offset_reset)},
         name_(changelog_of(options, input.name)),
-        registry_(log) {}
+        registry_(log, options.replication_factor) {}
 
   Status prepare() {
     WEIR_TRY(inspect());
@@ -85,7 +85,7 @@ class SessionChangelog {
 
   Status resize() {
     return ensure_state_topic(log_.admin(), name_, input_.topic.partitions,
-                              options_.internal_durability);
+                              options_.internal_durability, options_.replication_factor);
   }
 
   Status must_restart() const {

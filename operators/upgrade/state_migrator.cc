@@ -5,6 +5,8 @@
 
 #include <weir/runtime/logger.h>
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -55,6 +57,7 @@ Status StateMigrator::load() {
   if (in_directory_ && in_directory_->application_id != options_.application_id) {
     in_directory_.reset();
   }
+  WEIR_TRY(clear_stale_checkpoints());
   recorded_ = in_log.value_or(in_directory_.value_or(RecordedPlan()));
   recorded_.application_id = options_.application_id;
   for (const RecordedPlan& plan : directory_.read_all_plans()) {
@@ -66,8 +69,58 @@ Status StateMigrator::load() {
   return infer_repartitions(log_.admin(), recorded_);
 }
 
+Status StateMigrator::clear_checkpoints(const std::string& changelog) {
+  const std::string prefix = internal_topic_name(options_.application_id, "");
+  const std::string suffix = changelog_name("");
+  if (!changelog.starts_with(prefix) || !changelog.ends_with(suffix)) {
+    return {};
+  }
+  return directory_.clear_store(
+      changelog.substr(prefix.size(), changelog.size() - prefix.size() - suffix.size()));
+}
+
+// A reset or a migration on another instance cannot reach this state directory. Its checkpoints
+// would otherwise be written back into the new changelogs.
+Status StateMigrator::clear_stale_checkpoints() {
+  if (!in_directory_) {
+    return {};
+  }
+  for (const RecordedState& local : states_of(*in_directory_)) {
+    if (registry_.is_stale(*in_directory_, local.changelog)) {
+      WEIR_INFO("deleting checkpoints of state that was reset changelog={}", local.changelog);
+      WEIR_TRY(clear_checkpoints(local.changelog));
+    }
+  }
+  if (registry_.was_reset(*in_directory_)) {
+    in_directory_.reset();
+  }
+  return {};
+}
+
+// Deterministic, so that instances that start together record the same plan.
+void StateMigrator::assign_generations(const Migration& migration, RecordedPlan& next) const {
+  const std::uint64_t fresh =
+      std::max(recorded_.generation,
+               registry_.reset_generation(options_.application_id).value_or(0)) +
+      1;
+  const std::vector<RecordedState> before = states_of(recorded_);
+  for (const RecordedState& current : states_of(next)) {
+    const std::string& changelog = current.changelog;
+    const bool continues = std::ranges::count(before, changelog, &RecordedState::changelog) > 0 &&
+                           !migration.dropped_topics.contains(changelog);
+    next.created_in[changelog] = continues ? recorded_.generation_of(changelog) : fresh;
+  }
+  const bool is_unchanged =
+      next.created_in == recorded_.created_in && !registry_.was_reset(recorded_);
+  next.generation = is_unchanged ? recorded_.generation : fresh;
+}
+
 // An open transaction hides the committed records after it. Removed lanes would never end theirs.
 Status StateMigrator::abort_open_transactions() {
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  if (other.has_value()) {
+    return {};
+  }
   return fence_producers(log_, [this](const TransactionListing& producer) -> Result<bool> {
     const std::string& id = producer.transactional_id;
     const auto is_owner = [&](const RecordedPlan::Lanes& lanes) {
@@ -78,11 +131,81 @@ Status StateMigrator::abort_open_transactions() {
   });
 }
 
-Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) const {
+Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
+  const std::string application = options_.application_id + "/";
+  const std::string own = application + directory_.process_id() + "/";
+  std::vector<std::string> groups{options_.application_id};
+  for (const RecordedPlan::Lanes& lanes : recorded_.lanes) {
+    groups.push_back(lanes.group);
+  }
+  for (const std::string& name : groups) {
+    const Result<GroupDescription> group = log_.admin().describe_group(name);
+    if (!group.ok() &&
+        (group.error().code() == Errc::kNotFound || group.error().code() == Errc::kUnsupported)) {
+      continue;
+    }
+    WEIR_TRY(group.status());
+    for (const GroupMemberDescription& member : group->members) {
+      if (!member.client_id.starts_with(own) &&
+          (log_.is_shared() || member.client_id.starts_with(application))) {
+        return std::optional(member.client_id);
+      }
+    }
+  }
+  return std::optional<std::string>();
+}
+
+// An instance that starts at the same time can invalidate the plan that load() has read.
+Result<Migration> StateMigrator::plan_migration(const Plan& plan, const RecordedPlan& next) {
+  constexpr int kAttempts = 5;
   WEIR_TRY_ASSIGN(const AcceptedChanges accepted,
                   AcceptedChanges::parse(options_.accepted_changes));
-  return MigrationPlanner({log_, directory_, registry_, plan, options_, accepted}, recorded_, next)
-      .run();
+  for (int attempt = 1;; ++attempt) {
+    const RecordedPlan before = recorded_;
+    Result<Migration> migration =
+        MigrationPlanner({log_, directory_, registry_, plan, options_, accepted}, before, next)
+            .run();
+    if (migration.ok() || attempt == kAttempts || !load().ok() || recorded_ == before) {
+      return migration;
+    }
+  }
+}
+
+bool StateMigrator::changes_data(const Migration& migration, const RecordedPlan& next) const {
+  const std::vector<RecordedState> after = states_of(next);
+  const auto changes_sources = [&](const RecordedState& before) {
+    const auto found = std::ranges::find(after, before.changelog, &RecordedState::changelog);
+    return found != after.end() && !std::ranges::is_permutation(found->sources, before.sources);
+  };
+  return !migration.states.empty() || !migration.handovers.empty() ||
+         !migration.dropped_topics.empty() || !recorded_.obsolete_topics.empty() ||
+         std::ranges::any_of(states_of(recorded_), changes_sources);
+}
+
+Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) {
+  WEIR_TRY_ASSIGN(Migration migration, plan_migration(plan, next));
+  if (!changes_data(migration, next)) {
+    return migration;
+  }
+  WEIR_TRY(log_.is_shared() ? registry_.create_topic() : Status());
+  WEIR_TRY_ASSIGN(auto lock, MigrationLock::acquire(log_, options_.application_id));
+  const RecordedPlan before = recorded_;
+  WEIR_TRY(load());
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  // On a shared log, an instance may also have written its last records in the meantime.
+  if (recorded_ != before || log_.is_shared()) {
+    WEIR_TRY_ASSIGN(migration, plan_migration(plan, next));
+  }
+  if (other.has_value() && changes_data(migration, next)) {
+    return Error(
+        Errc::kLocked,
+        fmt::format("application {} must migrate its state, but another instance is running "
+                    "(client {}); nothing was changed. Stop all instances and start again. An "
+                    "instance that was killed counts as running for session.timeout.ms",
+                    options_.application_id, *other));
+  }
+  migration.lock = std::move(lock);
+  return migration;
 }
 
 Status StateMigrator::record(const RecordedPlan& plan) {
@@ -100,15 +223,12 @@ Status StateMigrator::delete_obsolete_topics() {
     return {};
   }
   const std::string prefix = internal_topic_name(options_.application_id, "");
-  const std::string suffix = changelog_name("");
   for (const std::string& topic : recorded_.obsolete_topics) {
     if (!topic.starts_with(prefix) || recorded_.find_source(topic) != nullptr) {
       continue;
     }
     // First the checkpoint, which would be written back to a missing changelog.
-    if (const std::string name = topic.substr(prefix.size()); name.ends_with(suffix)) {
-      WEIR_TRY(directory_.clear_store(name.substr(0, name.size() - suffix.size())));
-    }
+    WEIR_TRY(clear_checkpoints(topic));
     if (Status deleted = log_.admin().delete_topic(topic); deleted.ok()) {
       WEIR_INFO("obsolete internal topic deleted topic={}", topic);
     } else if (deleted.error().code() != Errc::kUnknownTopic) {
@@ -123,7 +243,6 @@ Status StateMigrator::delete_obsolete_topics() {
 
 Status StateMigrator::migrate(const Migration::State& state) {
   const std::string& changelog = state.after.changelog;
-  const ChangelogKind kind = changelog_kind(state.after);
   WEIR_TRY_ASSIGN(const TopicDescription source,
                   log_.admin().describe_topic(state.before.changelog));
   RecordedPlan plan = recorded_;
@@ -131,8 +250,9 @@ Status StateMigrator::migrate(const Migration::State& state) {
     // The copy counts only once the next plan is recorded.
     plan.obsolete_topics.insert(changelog);
     WEIR_TRY(record(plan));
-    WEIR_TRY(create_if_missing(log_.admin(), {changelog, state.partitions, source.config}));
-    WEIR_TRY(ChangelogEditor(log_, source.name, kind).copy_to(changelog));
+    WEIR_TRY(create_if_missing(
+        log_.admin(), {changelog, state.partitions, source.config, source.replication_factor}));
+    WEIR_TRY(changelog_editor(log_, state.before).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
   } else if (const bool moves = state.redistributes && state.leaves_input;
              moves || state.upgrade != nullptr) {
@@ -145,7 +265,7 @@ Status StateMigrator::migrate(const Migration::State& state) {
     }
     WEIR_TRY(record(plan));
   }
-  const ChangelogEditor editor(log_, changelog, kind);
+  const ChangelogEditor editor = changelog_editor(log_, state.after);
   if (state.upgrade != nullptr) {
     WEIR_TRY(editor.convert(*state.upgrade));
     WEIR_INFO("state upgraded name={} from={} to={}", state.after.name, state.upgrade->from_layout,
@@ -170,6 +290,7 @@ Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
 
 Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   WEIR_TRY(note_grown_inputs(next));
+  assign_generations(migration, next);
   next.obsolete_topics = lane_map_topics(recorded_);
   for (const std::string& topic : lane_map_topics(next)) {
     next.obsolete_topics.erase(topic);

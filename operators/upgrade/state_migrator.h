@@ -14,20 +14,31 @@ std::set<std::string> lane_map_topics(const RecordedPlan& plan);
 class StateMigrator {
  public:
   StateMigrator(Backend& log, StateDirectory& directory, const AppOptions& options)
-      : log_(log), directory_(directory), options_(options), registry_(log) {}
+      : log_(log),
+        directory_(directory),
+        options_(options),
+        registry_(log, static_cast<std::int32_t>(options.replication_factor)) {}
 
   // Reads the plan from the log, or else from the state directory. The first call aborts
-  // the transactions that the previous run left open.
+  // the transactions that the previous run left open, unless another instance runs.
   Status load();
   // Has no sub-topologies if the application has never run.
   const RecordedPlan& recorded() const { return recorded_; }
 
-  // Writes nothing. Errors: those of MigrationPlanner::run().
-  Result<Migration> check(const Plan& plan, const RecordedPlan& next) const;
+  // Changes no data. Errors: those of MigrationPlanner::run(); kLocked if data must change while
+  // another instance runs.
+  Result<Migration> check(const Plan& plan, const RecordedPlan& next);
   Status apply(const Migration& migration, RecordedPlan next);
 
  private:
+  Result<Migration> plan_migration(const Plan& plan, const RecordedPlan& next);
+  bool changes_data(const Migration& migration, const RecordedPlan& next) const;
+  // The client id of a group member in another instance.
+  Result<std::optional<std::string>> find_other_instance() const;
   Status abort_open_transactions();
+  Status clear_checkpoints(const std::string& changelog);
+  Status clear_stale_checkpoints();
+  void assign_generations(const Migration& migration, RecordedPlan& next) const;
   Status record(const RecordedPlan& plan);
   Status delete_obsolete_topics();
   Status migrate(const Migration::State& state);

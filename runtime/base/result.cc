@@ -87,6 +87,10 @@ std::string_view errc_name(Errc code) noexcept {
       return "CONCURRENT_TRANSACTIONS";
     case Errc::kUnstableOffset:
       return "UNSTABLE_OFFSET_COMMIT";
+    case Errc::kUnavailable:
+      return "BROKER_NOT_AVAILABLE";
+    case Errc::kUnauthorized:
+      return "UNAUTHORIZED";
     case Errc::kClosed:
       return "CLOSED";
     case Errc::kHandlerThrew:
@@ -99,7 +103,7 @@ std::string_view errc_name(Errc code) noexcept {
 
 bool is_retriable(Errc code) noexcept {
   return is_shortage(code) || code == Errc::kTimedOut || code == Errc::kConcurrentTransactions ||
-         code == Errc::kUnstableOffset;
+         code == Errc::kUnstableOffset || code == Errc::kUnavailable;
 }
 
 Error::Error(Errc code, std::string message) noexcept : code_(code), message_(std::move(message)) {}

@@ -16,6 +16,7 @@ void LaneShard::drain(std::uint32_t number, Drain drain) {
   partition.keeps_queued = drain == Drain::kQueued;
   if (drain == Drain::kRunning) {
     discard_stash(number);
+    partition.withheld.clear();
     partition.ready_head = partition.ready_tail = kNone;
     partition.ready = 0;
   }
@@ -128,6 +129,7 @@ void LaneShard::detach(std::uint32_t number, std::uint32_t next_epoch) {
   }
   Partition& partition = partitions_[number];
   partition.is_draining = false;
+  admit(number, std::nullopt);
   discard_stash(number);
   partition.ready_head = partition.ready_tail = kNone;
   partition.ready = 0;

@@ -30,8 +30,6 @@ namespace internal {
 
 namespace {
 
-// From so many failures on they go into the lane map (2.4).
-constexpr std::uint16_t kNotedFailures = 3;
 // A wait that outlives every process, and a time that can be computed.
 constexpr Duration kDelayMax = std::chrono::hours(24 * 365);
 
@@ -73,8 +71,6 @@ void LaneShard::retry(std::uint32_t index, Outcome outcome, MonotonicTime now) {
   entry.cause = std::move(outcome.cause);
   if (outcome.is_counted) {
     node.failures = static_cast<std::uint16_t>(std::min(node.failures + 1, 0xffff));
-  }
-  if (outcome.is_counted && node.failures >= kNotedFailures) {
     report_.notes.push_back({lane.partition, node.epoch, node.seq, node.failures});
   }
   if (partition.is_draining && !partition.keeps_queued) {
@@ -217,7 +213,8 @@ void LaneShard::send_letter(std::uint32_t index) {
                       .attempts = nodes_[lane.current].attempts(),
                       .first_failure = entry.first,
                       .last_failure = entry.last,
-                      .cause = entry.cause.ok() ? std::string() : entry.cause.error().to_string()});
+                      .cause = entry.cause.ok() ? std::string() : entry.cause.error().to_string(),
+                      .epoch = nodes_[lane.current].epoch});
 }
 
 void LaneShard::letter_done(RunId letter, bool ok, MonotonicTime now) {

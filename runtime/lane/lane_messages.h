@@ -40,12 +40,14 @@ struct ShardCommand {
     kHold,        // start nothing; report().quiet follows
     kRunSuspect,  // start one that waits to run alone; report().ended_turn follows
     kGoOn,
+    kAdmit,  // a throttled partition may start its records before `seq`
+    kUnthrottle,
   };
   Kind kind = Kind::kOpen;
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;       // kDetach: the next one
   std::int32_t generation = -1;  // kOpen
-  std::uint32_t seq = 0;         // kSkip; kHold, kRunSuspect: number of the hold, of the turn
+  std::uint32_t seq = 0;         // kSkip, kAdmit; kHold, kRunSuspect: the hold or turn
   // kOpen: RunningRecords::partition_id(); kEndSpill: session_hash()
   std::uint64_t id = 0;
 };
@@ -83,7 +85,7 @@ struct Completion {
 };
 static_assert(sizeof(Completion) == 20);
 
-// A record has failed so often that its attempts go into the lane map.
+// A record's failed attempts, for the lane map.
 struct AttemptNote {
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;
@@ -105,6 +107,12 @@ struct Hunger {
   std::uint64_t session_hash = 0;
 };
 
+// The partition starts no records until the dispatcher admits them.
+struct Throttled {
+  std::uint32_t partition = 0;
+  std::uint32_t epoch = 0;
+};
+
 struct Drained {
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;
@@ -116,6 +124,7 @@ struct ShardReport {
   std::vector<AttemptNote> notes;
   std::vector<Pressure> pressure;
   std::vector<Hunger> hungry;
+  std::vector<Throttled> throttled;
   std::vector<Drained> drained;
   std::optional<Error> stop;  // a record asked the program to stop
   std::uint32_t batches_received = 0;
@@ -127,14 +136,16 @@ struct ShardReport {
 
   bool empty() const {
     return completions.empty() && notes.empty() && pressure.empty() && hungry.empty() &&
-           drained.empty() && !stop.has_value() && batches_received == 0 && !is_full.has_value() &&
-           order_violations == 0 && suspects == 0 && quiet == 0 && ended_turn == 0;
+           throttled.empty() && drained.empty() && !stop.has_value() && batches_received == 0 &&
+           !is_full.has_value() && order_violations == 0 && suspects == 0 && quiet == 0 &&
+           ended_turn == 0;
   }
   void clear() {
     completions.clear();
     notes.clear();
     pressure.clear();
     hungry.clear();
+    throttled.clear();
     drained.clear();
     stop.reset();
     is_full.reset();

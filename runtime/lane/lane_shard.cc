@@ -1,9 +1,10 @@
 #include "runtime/lane/lane_shard.h"
 
-#include "runtime/dispatch/slot_table.h"
+#include "runtime/lane/slot_table.h"
 
 #include <weir/runtime/assert.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::internal {
@@ -89,13 +90,23 @@ void LaneShard::apply(std::span<const ShardCommand> commands, MonotonicTime now)
         running_max_ = options_.running_max;
         hold_ = 0;
         break;
+      case ShardCommand::Kind::kAdmit:
+        admit(command.partition, command.seq);
+        break;
+      case ShardCommand::Kind::kUnthrottle:
+        admit(command.partition, std::nullopt);
+        break;
     }
   }
 }
 
 bool LaneShard::has_room(const Lane& lane) const {
-  return lane.length < options_.lane_records_max ||
-         (lane.has(Lane::kFailing) && overflow_ < options_.backoff_records_max);
+  if (lane.length < options_.lane_records_max) {
+    return true;
+  }
+  const bool may_overflow = lane.has(Lane::kFailing) ||
+                            (options_.extends_running_lanes && lane.state == LaneState::kRunning);
+  return may_overflow && overflow_ < options_.backoff_records_max;
 }
 
 std::uint32_t LaneShard::find_lane(std::uint32_t partition, NullableBytes session,
@@ -305,13 +316,60 @@ std::uint32_t LaneShard::next_ready() {
   return kNone;
 }
 
+std::uint32_t LaneShard::startable(std::uint32_t count_max) const {
+  const std::uint32_t room = running_max_ - std::min(running_, running_max_);
+  std::uint32_t ready = 0;
+  for (std::uint32_t number = turn_head_; number != kNone && ready < count_max;
+       number = partitions_[number].turn_next) {
+    ready += partitions_[number].ready;
+  }
+  const std::uint32_t suspects = running_ < options_.running_max ? turns_given_ : 0;
+  return std::min(std::min(ready, room) + suspects, count_max);
+}
+
+void LaneShard::end_turn(RunId run) {
+  if (run.number != 0 && lanes_.contains(run.lane) && lanes_[run.lane].run_number == run.number) {
+    lanes_[run.lane].served = static_cast<std::uint8_t>(options_.lane_quantum - 1);
+  }
+}
+
+void LaneShard::throttle(std::uint32_t number, std::uint32_t epoch) {
+  if (number >= partitions_.size()) {
+    return;
+  }
+  Partition& partition = partitions_[number];
+  if (partition.is_open && partition.epoch == epoch && !partition.is_throttled) {
+    partition.is_throttled = true;
+    report_.throttled.push_back({number, epoch});
+  }
+}
+
+bool LaneShard::withhold(std::uint32_t index) {
+  const Lane& lane = lanes_[index];
+  Partition& partition = partition_of(lane);
+  if (partition.admitted_end.has_value() &&
+      static_cast<std::int32_t>(nodes_[lane.head].seq - *partition.admitted_end) < 0) {
+    return false;
+  }
+  partition.withheld.push_back(index);
+  return true;
+}
+
+void LaneShard::admit(std::uint32_t number, std::optional<std::uint32_t> end) {
+  Partition& partition = partitions_[number];
+  partition.is_throttled = end.has_value();
+  partition.admitted_end = end;
+  for (const std::uint32_t index : std::exchange(partition.withheld, {})) {
+    make_ready(index, false);
+  }
+}
+
 // R1 is checked, not assumed: whatever queues do, a record may not begin behind a later one.
 inline void LaneShard::note_start(const Lane& lane, const RecordNode& node) {
   if (lane.ended_seq != kNone && static_cast<std::int32_t>(node.seq - lane.ended_seq) <= 0)
       [[unlikely]] {
     ++report_.order_violations;
   }
-  last_started_ = {lane.partition, node.epoch, node.failures, node.seq};
 }
 
 void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
@@ -336,6 +394,9 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
              .record = node.record,
              .session = lane.session(),
              .fence = {partition.generation, partition.epoch}};
+  if (partition.stash_head != kNone) [[unlikely]] {
+    drain_stash(lane.partition);  // a running lane may hold more
+  }
 }
 
 [[gnu::flatten]] bool LaneShard::start(Attempt& attempt, MonotonicTime now) {
@@ -348,6 +409,9 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
       return false;
     }
     Lane& lane = lanes_[index];
+    if (partition_of(lane).is_throttled && withhold(index)) [[unlikely]] {
+      continue;
+    }
     if (nodes_[lane.head].crashes > 0 && !admit_suspect(index, now)) [[unlikely]] {
       continue;
     }

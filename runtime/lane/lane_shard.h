@@ -40,6 +40,8 @@ struct LaneOptions {
   bool spills_hot = false;               // a full lane gives records back instead of stashing them
   std::uint8_t lane_quantum = 16;        // records of a lane before it goes to the tail
   std::uint32_t partition_quantum = 64;  // records of a partition before the next one's turn
+  // A lane whose handler is running may also use backoff_records_max.
+  bool extends_running_lanes = false;
 };
 
 struct ShardCounters {
@@ -62,7 +64,7 @@ struct ShardCounters {
       letters{};  // of dead_lettered, by DeadLetterReason
 };
 
-// The lanes of one worker: a pure state machine. Records of a session
+// The lanes of one pool: a pure state machine. Records of a session
 // run one after the other, in the order of their partition; a failed one waits on a timer with the
 // later ones behind it; nothing here knows a thread, a clock or a handler.
 //
@@ -78,7 +80,7 @@ struct ShardCounters {
 //            back, and what follows it in its session alone, until the dispatcher has read them
 //            again and says that no more wait. In back-off a lane grows on backoff_records_max.
 //            Idle lanes go after lane_idle, the oldest at once above lanes_max.
-// Threading: confined to its worker.
+// Threading: not thread-safe; LaneScheduler serializes the calls.
 class LaneShard {
  public:
   LaneShard(const LaneOptions& options, std::uint64_t seed);
@@ -102,6 +104,12 @@ class LaneShard {
 
   // The next attempt; false when nothing is ready or running_max attempts are open.
   bool start(Attempt& attempt, MonotonicTime now);
+  // How many lanes start() could take now, counting to at most `count_max`.
+  std::uint32_t startable(std::uint32_t count_max) const;
+  // After this attempt its lane goes to the tail, even if its quantum is not used up.
+  void end_turn(RunId run);
+  // Starts no more records of the partition until the dispatcher answers report().throttled.
+  void throttle(std::uint32_t number, std::uint32_t epoch);
   // The attempt's outcome, from the handler or later. A second one for the same run is ignored and
   // counted.
   void finish(RunId run, Outcome outcome, MonotonicTime now);
@@ -148,8 +156,6 @@ class LaneShard {
   const ShardCounters& counters() const { return counters_; }
   // `runs`: the attempts that are open.
   LaneSurvey survey(const OpenRuns& runs) const;
-  // What start() gave last.
-  RunningRecord last_started() const { return last_started_; }
 
   struct LaneInfo {
     std::uint32_t partition = 0;
@@ -183,6 +189,9 @@ class LaneShard {
     std::uint32_t stash_tail = kNone;
     std::uint32_t stash_count = 0;
     std::uint64_t records = 0;  // of this epoch, here
+    bool is_throttled = false;
+    std::optional<std::uint32_t> admitted_end;  // while throttled, records before it may start
+    std::vector<std::uint32_t> withheld;        // ready lanes whose first record is not admitted
   };
   struct Failure {
     MonotonicTime first{};
@@ -210,6 +219,10 @@ class LaneShard {
   void drain_stash(std::uint32_t number);
   void make_ready(std::uint32_t index, bool at_front);
   std::uint32_t next_ready();
+  // True: the ready lane of a throttled partition was set aside.
+  bool withhold(std::uint32_t index);
+  // nullopt ends the throttling.
+  void admit(std::uint32_t number, std::optional<std::uint32_t> end);
   // The lane has no current record: ready, idle or gone.
   void settle(std::uint32_t index, bool in_turn);
   void set_evictable(std::uint32_t index);
@@ -291,7 +304,6 @@ class LaneShard {
   std::vector<DeadLetter> letters_;
   std::vector<RunId> cancels_;
   ShardCounters counters_;
-  RunningRecord last_started_;
 };
 
 }  // namespace weir::internal

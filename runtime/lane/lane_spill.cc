@@ -1,6 +1,6 @@
-#include "runtime/dispatch/held_blocks.h"
-#include "runtime/dispatch/slot_table.h"
+#include "runtime/lane/held_blocks.h"
 #include "runtime/lane/lane_shard.h"
+#include "runtime/lane/slot_table.h"
 
 // Hot sessions, whose waiting records are left to the log.
 

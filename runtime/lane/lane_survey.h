@@ -6,6 +6,7 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -14,52 +15,40 @@
 
 namespace weir::internal {
 
-// Names the record of an attempt in one word, for readers on other threads.
-struct RunningRecord {
-  std::uint32_t partition = 0;
-  std::uint32_t epoch = 0;
-  std::uint32_t failures = 0;
-  std::uint32_t seq = 0;
-
-  // Never 0. 20 bits are of the partition, 4 of the epoch, 8 of the failures: what is above is cut.
-  std::uint64_t word() const {
-    return std::uint64_t{partition + 1} << 44U | (epoch & 0xfULL) << 40U |
-           (failures & 0xffULL) << 32U | seq;
-  }
-  static RunningRecord of(std::uint64_t word) {
-    return {.partition = static_cast<std::uint32_t>(word >> 44U) - 1,
-            .epoch = static_cast<std::uint32_t>(word >> 40U & 0xfU),
-            .failures = static_cast<std::uint32_t>(word >> 32U & 0xffU),
-            .seq = static_cast<std::uint32_t>(word)};
-  }
-  bool is_of(std::uint32_t whole_epoch) const { return epoch == (whole_epoch & 0xfU); }
-};
-
-// Since when each open attempt runs. Handlers that end before the next one begins cost a few
-// stores. Threading: confined to the worker. Bounds: LaneOptions::running_max and what outlived its
-// epoch.
+// The worker and start time of each open attempt. Attempts that do not overlap cost a few stores.
+// Threading: not thread-safe. Bounds: LaneOptions::running_max and attempts of earlier epochs.
 class OpenRuns {
  public:
-  void begin(RunId run, MonotonicTime now) {
-    if (last_.number != 0) [[unlikely]] {
-      earlier_.insert_or_assign(last_.lane, Run{last_, since_});
+  void begin(RunId run, MonotonicTime now, std::uint32_t worker) {
+    if (last_.run.number != 0) [[unlikely]] {
+      earlier_.insert_or_assign(last_.run.lane, last_);
     }
-    last_ = run;
-    since_ = now;
+    last_ = {run, now, worker};
   }
-  void end(RunId run) {
-    if (run == last_) {
-      last_ = {};
-    } else if (const auto found = earlier_.find(run.lane);
-               found != earlier_.end() && found->second.run == run) {
-      earlier_.erase(found);
+  // nullopt: the attempt is not open.
+  std::optional<std::uint32_t> worker_of(RunId run) const {
+    if (run == last_.run && run.number != 0) {
+      return last_.worker;
     }
+    const auto found = earlier_.find(run.lane);
+    return found != earlier_.end() && found->second.run == run ? std::optional(found->second.worker)
+                                                               : std::nullopt;
+  }
+  // Returns worker_of(run).
+  std::optional<std::uint32_t> end(RunId run) {
+    const std::optional<std::uint32_t> worker = worker_of(run);
+    if (run == last_.run) {
+      last_.run = {};
+    } else if (worker.has_value()) {
+      earlier_.erase(run.lane);
+    }
+    return worker;
   }
   // Calls `visit(lane, since)`.
   template <class Visit>
   void for_each(Visit visit) const {
-    if (last_.number != 0) {
-      visit(last_.lane, since_);
+    if (last_.run.number != 0) {
+      visit(last_.run.lane, last_.since);
     }
     for (const auto& [lane, run] : earlier_) {
       visit(lane, run.since);
@@ -70,9 +59,9 @@ class OpenRuns {
   struct Run {
     RunId run;
     MonotonicTime since{};
+    std::uint32_t worker = 0;
   };
-  RunId last_;
-  MonotonicTime since_{};
+  Run last_;
   std::unordered_map<std::uint32_t, Run> earlier_;  // by lane
 };
 
@@ -114,6 +103,8 @@ struct LaneSurvey {
   std::uint64_t letter_failures = 0;
   std::vector<Stash> stashes;  // that are not empty
   std::vector<ActiveRecord> active;
+  std::uint32_t workers = 0;
+  std::uint32_t workers_busy = 0;
 };
 
 }  // namespace weir::internal

@@ -105,20 +105,22 @@ RunningSlot* RunningRecords::slots() const {
 Result<std::unique_ptr<RunningRecords>> RunningRecords::open(FileSystem& files,
                                                              const std::string& path,
                                                              std::uint32_t workers,
-                                                             const Clock& clock) {
+                                                             const Clock& clock,
+                                                             std::uint32_t slots_each) {
   WEIR_TRY(files.create_directories(parent_path(path)));
   WEIR_TRY_ASSIGN(std::unique_ptr<FileLock> lock, files.lock(path + ".lock", "a session engine"));
   const std::vector<RunningSlot> suspects = read_suspects(files, path);
-  const std::size_t running = std::size_t{workers} * kSlotsOfWorker;
+  const std::size_t running = std::size_t{workers} * slots_each;
   const std::string bytes = empty_file(running + suspects.size(), suspects);
   // In one step: a process that ends here must not lose who is suspected.
   WEIR_TRY(replace_file_unsynced(files, path, ByteView(bytes)));
   WEIR_TRY_ASSIGN(std::unique_ptr<SharedMapping> mapping,
                   files.map(path, bytes.size(), /*writable=*/true));
   std::unique_ptr<RunningRecords> records(new RunningRecords(std::move(lock), std::move(mapping)));
+  records->running_slots_ = running;
   for (std::uint32_t worker = 0; worker < workers; ++worker) {
-    records->workers_.emplace_back(records->slots() + std::size_t{worker} * kSlotsOfWorker,
-                                   kSlotsOfWorker, wall_of(clock));
+    records->workers_.emplace_back(records->slots() + std::size_t{worker} * slots_each, slots_each,
+                                   wall_of(clock));
   }
   for (std::size_t i = 0; i < suspects.size(); ++i) {
     const RunningSlot& slot = suspects[i];
@@ -132,8 +134,7 @@ Result<std::unique_ptr<RunningRecords>> RunningRecords::open(FileSystem& files,
 }
 
 RunningRecords::~RunningRecords() {
-  const std::size_t count = workers_.size() * kSlotsOfWorker;
-  for (std::size_t i = 0; i < count; ++i) {
+  for (std::size_t i = 0; i < running_slots_; ++i) {
     slots()[i].offset = 0;
   }
 }

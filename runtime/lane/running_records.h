@@ -75,7 +75,7 @@ class RunningSlots {
 // occupied are suspects: they stay in the file until their counts are committed, so that a process
 // that ends before does not forget them.
 //
-// Bounds:    kSlotsOfWorker a worker, kSuspectsMax of former processes, the latest.
+// Bounds:    `slots_each` per worker, kSuspectsMax of former processes, the latest.
 // Threading: the polling thread's; each RunningSlots its worker's.
 class RunningRecords {
  public:
@@ -89,7 +89,8 @@ class RunningRecords {
   // Takes over the file at `path`, made if absent. One that cannot be read is replaced, with a
   // line that says so. Errors: kLocked (another engine writes it), kNoSpace, kIo.
   static Result<std::unique_ptr<RunningRecords>> open(FileSystem& files, const std::string& path,
-                                                      std::uint32_t workers, const Clock& clock);
+                                                      std::uint32_t workers, const Clock& clock,
+                                                      std::uint32_t slots_each = kSlotsOfWorker);
   // A process that comes here was ended by no record.
   ~RunningRecords();
   RunningRecords(const RunningRecords&) = delete;
@@ -122,6 +123,7 @@ class RunningRecords {
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<SharedMapping> mapping_;
   std::vector<RunningSlots> workers_;
+  std::size_t running_slots_ = 0;                                     // of all workers
   std::unordered_map<std::uint64_t, std::vector<Suspect>> suspects_;  // by partition_id()
 };
 

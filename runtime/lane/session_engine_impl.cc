@@ -16,10 +16,11 @@ namespace {
 // Of a hot session's records that are read again at once.
 constexpr std::size_t kRefillBytesMax = 1U << 20U;
 
-DispatchOptions dispatch_options(const SessionOptions& options, std::size_t lane_map_bytes_max) {
-  return {.workers = options.workers,
-          .mode = options.dispatch == SessionDispatch::kSpread ? DispatchMode::kSpread
-                                                               : DispatchMode::kLocal,
+DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
+                                 std::size_t lane_map_bytes_max) {
+  const bool is_spread = pools > 1 && options.dispatch == SessionDispatch::kSpread;
+  return {.workers = pools,
+          .mode = is_spread ? DispatchMode::kSpread : DispatchMode::kLocal,
           .has_unordered_null_sessions = options.has_unordered_null_sessions,
           .window_max = options.window_records_max,
           .bytes_max = options.buffer_bytes_max,
@@ -57,24 +58,42 @@ LaneOptions lane_options(const SessionOptions& options) {
 SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
     : options_(options),
       parts_(std::move(parts)),
-      dispatcher_(dispatch_options(options, parts_.lane_map_bytes_max)),
-      watches_(options.workers),
+      dispatcher_(dispatch_options(options, pool_count(), parts_.lane_map_bytes_max)),
       desk_(*parts_.clock) {
   open_running_records();
   if (options.hot == HotSession::kSpill) {
     spill_reader_.emplace(*parts_.spill_source, parts_.log_start, kRefillBytesMax);
   }
-  for (std::uint32_t worker = 0; worker < options.workers; ++worker) {
-    workers_.push_back(std::make_unique<LaneRunner>(lane_options(options), options.seed + worker,
-                                                    *parts_.clock, parts_.make_worker(worker),
-                                                    [this] { notify(); }));
-    if (running_records_ != nullptr) {
-      workers_.back()->shard().set_running_slots(&running_records_->of_worker(worker));
-    }
-    if (options.has_threads) {
-      workers_.back()->start_thread();
-    }
+  pools_.reserve(pool_count());
+  for (std::uint32_t number = 0; number < pool_count(); ++number) {
+    pools_.push_back(make_pool(number));
   }
+}
+
+std::unique_ptr<LanePool> SessionEngineImpl::make_pool(std::uint32_t number) {
+  const bool is_shared = parts_.make_writer != nullptr;
+  const PoolOptions pool{.lanes = lane_options(options_),
+                         .seed = options_.seed + number,
+                         .workers_min = is_shared ? options_.workers : 1,
+                         .workers_max = is_shared ? session_workers_max(options_) : 1,
+                         .worker_idle = options_.worker_idle,
+                         .has_threads = options_.has_threads,
+                         .running_slots = running_records_ != nullptr
+                                              ? &running_records_->of_worker(number)
+                                              : nullptr};
+  std::vector<std::unique_ptr<LaneWorker>> workers;
+  workers.reserve(pool.workers_max);
+  for (std::uint32_t i = 0; i < pool.workers_max; ++i) {
+    workers.push_back(parts_.make_worker(number + i));
+  }
+  return std::make_unique<LanePool>(pool, *parts_.clock, std::move(workers),
+                                    is_shared ? parts_.make_writer() : nullptr,
+                                    [this](LaneOutbox::Urgency urgency) { notify(urgency); });
+}
+
+LanePool* SessionEngineImpl::pool_of(std::uint32_t worker) {
+  const std::uint32_t number = parts_.make_writer ? 0 : worker;
+  return number < pools_.size() ? pools_[number].get() : nullptr;
 }
 
 SessionEngineImpl::~SessionEngineImpl() {
@@ -82,52 +101,55 @@ SessionEngineImpl::~SessionEngineImpl() {
     // No callback may come after this.
     parts_.group->leave().ignore("the group finds out by itself");
   }
-  for (const auto& worker : workers_) {
-    worker->stop_thread();
+  for (const auto& pool : pools_) {
+    pool->stop();
   }
 }
 
-Status SessionEngineImpl::join(std::vector<std::string> topics) {
+Status SessionEngineImpl::start(std::vector<std::string> topics) {
+  for (const auto& pool : pools_) {
+    WEIR_TRY(pool->start());
+  }
   topics_ = std::move(topics);
   WEIR_TRY(parts_.group->join(topics_, {}, *this));
   is_joined_ = true;
   return {};
 }
 
-void SessionEngineImpl::notify() {
+void SessionEngineImpl::notify(LaneOutbox::Urgency urgency) {
   {
     const MutexLock lock(mutex_);
     has_reports_ = true;
   }
   condition_.notify_one();
-  if (wants_wakeup_.load(std::memory_order_acquire)) {
+  if (urgency == LaneOutbox::Urgency::kInterruptPoll ||
+      wants_wakeup_.load(std::memory_order_acquire)) {
     parts_.source->wakeup();
   }
 }
 
 void SessionEngineImpl::wake() {
-  for (const auto& worker : workers_) {
-    worker->wake();
+  for (const auto& pool : pools_) {
+    pool->scheduler().wake_all();
   }
-  notify();
-  parts_.source->wakeup();
+  notify(LaneOutbox::Urgency::kInterruptPoll);
 }
 
 void SessionEngineImpl::finish(std::uint32_t worker, RunId run, Outcome outcome) {
-  if (worker < workers_.size()) {
-    workers_[worker]->finish_later(run, std::move(outcome));
+  if (LanePool* const pool = pool_of(worker)) {
+    pool->scheduler().finish_external(run, std::move(outcome));
   }
 }
 
 void SessionEngineImpl::answer_letter(std::uint32_t worker, RunId letter, bool ok) {
-  if (worker < workers_.size()) {
-    workers_[worker]->answer_later(letter, ok);
+  if (LanePool* const pool = pool_of(worker)) {
+    pool->scheduler().answer_letter(letter, ok);
   }
 }
 
 void SessionEngineImpl::send_messages() {
-  for (std::uint32_t worker = 0; worker < workers_.size(); ++worker) {
-    workers_[worker]->send(dispatcher_.messages(worker));
+  for (std::uint32_t pool = 0; pool < pools_.size(); ++pool) {
+    pools_[pool]->scheduler().send(dispatcher_.messages(pool));
   }
 }
 
@@ -138,19 +160,18 @@ bool SessionEngineImpl::exchange() {
   }
   bool has_worked = false;
   send_messages();
-  for (std::uint32_t worker = 0; worker < workers_.size(); ++worker) {
+  for (std::uint32_t pool = 0; pool < pools_.size(); ++pool) {
     if (!options_.has_threads) {
-      has_worked = workers_[worker]->run_round() || has_worked;
+      has_worked = pools_[pool]->run_round() || has_worked;
     }
-    workers_[worker]->take(outbox_);
+    pools_[pool]->outbox().take(outbox_);
     has_worked = has_worked || !outbox_.empty();
     for (ShardReport& report : outbox_.reports) {
-      dispatcher_.take(worker, report, now());
+      dispatcher_.take(pool, report, now());
     }
     for (std::vector<Delivery>& records : outbox_.spare) {
       dispatcher_.recycle(std::move(records));
     }
-    watch_worker(worker, std::move(outbox_.survey));
     flushes_left_ -= outbox_.flushes;
     if (!outbox_.flush_error.ok() && flush_failure_.ok()) {
       ++commit_failures_;
@@ -164,10 +185,8 @@ bool SessionEngineImpl::exchange() {
 
 void SessionEngineImpl::apply_pauses() {
   paused_.resize(names_.size(), false);
-  if (parts_.is_full) {
-    for (const std::uint32_t number : assignment_) {
-      dispatcher_.hold(number, parts_.is_full(number), now());
-    }
+  for (const std::uint32_t number : assignment_) {
+    dispatcher_.hold(number, parts_.is_full && parts_.is_full(number), now());
   }
   for (const PauseChange& change : dispatcher_.pauses()) {
     set_paused(change.partition, change.is_paused);
@@ -185,7 +204,7 @@ void SessionEngineImpl::apply_pauses() {
   send_messages();
   // A report is worth a wake-up when the poll cannot find anything by itself.
   wants_wakeup_.store(std::find(paused_.begin(), paused_.end(), true) != paused_.end() ||
-                          !commit_.empty() || question_.has_value() || dispatcher_.spilled() > 0 ||
+                          !commit_.empty() || dispatcher_.spilled() > 0 ||
                           dispatcher_.holds_workers(),
                       std::memory_order_release);
 }
@@ -205,9 +224,9 @@ void SessionEngineImpl::begin_commit(std::span<const std::uint32_t> only) {
     }
   }
   // Answers to flushes of a commit that was given up still come.
-  flushes_left_ += static_cast<std::uint32_t>(workers_.size());
-  for (const auto& worker : workers_) {
-    worker->request_flush();
+  flushes_left_ += static_cast<std::uint32_t>(pools_.size());
+  for (const auto& pool : pools_) {
+    pool->scheduler().request_flush();
   }
 }
 
@@ -223,6 +242,14 @@ CommitResult SessionEngineImpl::commit_result(const Status& status) const {
     default:
       return CommitResult::kRetry;
   }
+}
+
+Status SessionEngineImpl::step_commit() {
+  WEIR_TRY(continue_commit());
+  if (commit_.empty() && dispatcher_.is_commit_due(now())) {
+    begin_commit({});
+  }
+  return {};
 }
 
 Status SessionEngineImpl::continue_commit() {
@@ -373,19 +400,15 @@ Status SessionEngineImpl::run_once(Duration timeout) {
   WEIR_TRY(parts_.group->poll());
   WEIR_TRY(std::exchange(callback_error_, {}));
   WEIR_TRY(claim_given_up());
-  begin_survey();
   const bool has_worked = exchange();
-  end_survey();
+  answer_question();
   WEIR_TRY(Status(flush_failure_));
   if (dispatcher_.stop_cause().has_value()) {
     return *dispatcher_.stop_cause();
   }
   dispatcher_.check_gaps(now());
   report_gaps();
-  WEIR_TRY(continue_commit());
-  if (commit_.empty() && dispatcher_.is_commit_due(now())) {
-    begin_commit({});
-  }
+  WEIR_TRY(step_commit());
   WEIR_TRY_ASSIGN(const bool has_spilled, read_spilled());
   apply_pauses();
   const Duration wait = has_worked || has_spilled ? Duration::zero() : poll_timeout(timeout);
@@ -405,7 +428,7 @@ Duration SessionEngineImpl::poll_timeout(Duration wanted) {
   if (!options_.has_threads) {
     return Duration::zero();
   }
-  Duration longest = question_.has_value() ? kSurveyWait : options_.commit_interval;
+  Duration longest = options_.commit_interval;
   if (const std::optional<MonotonicTime> due = dispatcher_.next_due(); due.has_value()) {
     longest = std::clamp<Duration>(*due - now(), Duration::zero(), longest);
   }
@@ -418,11 +441,8 @@ std::optional<MonotonicTime> SessionEngineImpl::next_due() const {
     return std::nullopt;  // the lanes are their threads'
   }
   std::optional<MonotonicTime> due = dispatcher_.next_due();
-  for (const auto& worker : workers_) {
-    const std::optional<MonotonicTime> next = worker->next_due();
-    if (next.has_value() && (!due.has_value() || *next < *due)) {
-      due = next;
-    }
+  for (const auto& pool : pools_) {
+    due = earlier_due(due, pool->next_due());
   }
   return due;
 }
@@ -451,8 +471,12 @@ Result<std::unique_ptr<SessionEngine>> SessionEngine::open(const SessionOptions&
     return Error(Errc::kInvalidConfig,
                  "session.hot=spill needs a spill_source to read records again, and log_start");
   }
+  if (options.workers_max > options.workers && !parts.make_writer) {
+    return Error(Errc::kInvalidConfig,
+                 "session.workers.max needs a pool of workers: set Parts::make_writer");
+  }
   auto engine = std::make_unique<internal::SessionEngineImpl>(options, std::move(parts));
-  WEIR_TRY(engine->join(std::move(topics)));
+  WEIR_TRY(engine->start(std::move(topics)));
   return std::unique_ptr<SessionEngine>(std::move(engine));
 }
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "runtime/dispatch/dispatcher.h"
-#include "runtime/dispatch/named_records.h"
-#include "runtime/lane/lane_runner.h"
+#include "runtime/lane/dispatcher.h"
+#include "runtime/lane/lane_pool.h"
+#include "runtime/lane/named_records.h"
 #include "runtime/lane/report_desk.h"
 #include "runtime/lane/running_records.h"
 #include "runtime/lane/spill_reader.h"
@@ -19,13 +19,6 @@
 
 namespace weir::internal {
 
-// A worker, as the polling thread sees it.
-struct WorkerWatch {
-  std::unique_ptr<LaneSurvey> survey;  // null: never asked
-  bool is_asked = false;               // and has not answered
-  std::uint64_t running = 0;           // RunningRecord::word()
-  MonotonicTime running_since{};       // when that was seen first
-};
 struct PartitionWatch {
   Offset end = kNoOffset;  // high watermark
   MonotonicTime end_asked{};
@@ -33,9 +26,9 @@ struct PartitionWatch {
   Duration paused_time{};  // before that
 };
 
-// The driver around Dispatcher and LaneRunners.
+// The driver around Dispatcher and LanePools.
 //
-// A commit is in three steps, so that no poll waits for a disk: a snapshot; every worker flushes
+// A commit is in three steps, so that no poll waits for a disk: a snapshot; every pool flushes
 // what was promoted before it; the offsets are written when all have answered.
 //
 // Threading: as SessionEngine; notify() is called by the workers' threads.
@@ -44,7 +37,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   SessionEngineImpl(const SessionOptions& options, Parts parts);
   ~SessionEngineImpl() override;
 
-  Status join(std::vector<std::string> topics);
+  // Starts the threads and joins the group.
+  Status start(std::vector<std::string> topics);
   Status run_once(Duration timeout) override;
   Status close(Close mode, Duration deadline) override;
   void finish(std::uint32_t worker, RunId run, Outcome outcome) override;
@@ -57,14 +51,15 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   std::optional<MonotonicTime> next_due() const override;
 
  private:
-  // A worker that has not answered by then is in a handler.
-  static constexpr Duration kSurveyWait = std::chrono::milliseconds(50);
-
   void on_assigned(std::span<const TopicPartition> partitions) override;
   void on_revoked(std::span<const TopicPartition> partitions) override;
   void on_lost(std::span<const TopicPartition> partitions) override;
 
   MonotonicTime now() const { return parts_.clock->monotonic(); }
+  std::uint32_t pool_count() const { return parts_.make_writer ? 1 : options_.workers; }
+  std::unique_ptr<LanePool> make_pool(std::uint32_t number);
+  // Null if there is no such worker.
+  LanePool* pool_of(std::uint32_t worker);
   std::uint32_t number_of(const TopicPartition& partition);
   std::vector<std::uint32_t> owned() const;
   Status assign_partitions(std::span<const TopicPartition> partitions);
@@ -104,6 +99,10 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   // group meanwhile; a callback must not.
   template <class IsDone>
   bool exchange_until(MonotonicTime deadline, IsDone is_done);
+  // Commits, and fetches for the partitions that stay, while others drain.
+  Status work_while_draining();
+  // Advances the commit in flight, or begins one that is due.
+  Status step_commit();
   Status poll_records(Duration timeout);
   Status take_block(RecordBlock& block, MonotonicTime time);
   Result<std::vector<NullableBytes>> sessions_of(const RecordBlock& block,
@@ -120,11 +119,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
 
   // session_signals.cc
   class ActiveRecords;
-  // Asks the workers once somebody asks for a report; end_survey() makes it.
-  void begin_survey();
-  void end_survey();
-  bool is_survey_over() const;
-  void watch_worker(std::uint32_t worker, std::unique_ptr<LaneSurvey> survey);
+  void answer_question();
+  std::vector<LaneSurvey> survey_pools() const;
   void set_paused(std::uint32_t number, bool is_paused);
   PartitionWatch& partition_watch(std::uint32_t number);
   Offset log_end(std::uint32_t number);
@@ -137,13 +133,13 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
                        const HeldRecords& held) const;
 
   Status keep_first(Status status);
-  void notify();
+  void notify(LaneOutbox::Urgency urgency);
 
   SessionOptions options_;
   Parts parts_;
   Dispatcher dispatcher_;
   std::unique_ptr<RunningRecords> running_records_;  // the workers write to it; may be none
-  std::vector<std::unique_ptr<LaneRunner>> workers_;
+  std::vector<std::unique_ptr<LanePool>> pools_;
   std::vector<TopicPartition> names_;       // by the dispatcher's number
   std::vector<std::uint64_t> running_ids_;  // the same: RunningRecords::partition_id()
   std::unordered_map<TopicPartition, std::uint32_t> numbers_;
@@ -159,16 +155,15 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status flush_failure_;
   Status poll_failure_;    // records were fetched that nobody handles: nothing more is polled
   Status callback_error_;  // of a callback of the group, for run_once() to return
-  LaneRunner::Outbox outbox_;
-  std::vector<WorkerWatch> watches_;
+  LaneOutbox::Contents outbox_;
+  std::vector<LaneSurvey> surveys_;                // as of the last report
   std::vector<PartitionWatch> partition_watches_;  // by number
-  std::optional<ReportDesk::Question> question_;   // being answered
-  MonotonicTime question_since_{};
   std::uint64_t reported_violations_ = 0;
   std::uint64_t commits_ = 0;
   std::uint64_t commit_failures_ = 0;
   bool is_joined_ = false;
-  bool is_closed_ = false;
+  bool is_closed_ = false;    // close() has begun
+  bool has_stopped_ = false;  // and ended
   bool is_in_callback_ = false;
 
   ReportDesk desk_;

@@ -13,6 +13,8 @@ namespace {
 
 // A blocked wait looks at the clock again at least so often.
 constexpr Duration kLookAgain = std::chrono::milliseconds(10);
+// A drain that takes longer no longer delays commits and fetches.
+constexpr Duration kShortDrain = std::chrono::milliseconds(20);
 constexpr Duration kLastCommitMax = std::chrono::seconds(5);
 // Between attempts at the last commit.
 constexpr Duration kCommitAgainMin = std::chrono::milliseconds(10);
@@ -113,6 +115,9 @@ Status SessionEngineImpl::assign_partitions(std::span<const TopicPartition> part
       WEIR_TRY(parts_.on_assigned(number, partitions[i]));
     }
     dispatcher_.assign(number, start, parts_.group->metadata().generation, log_end, id);
+    if (parts_.on_epoch) {
+      parts_.on_epoch(number, dispatcher_.epoch(number));
+    }
     if (parts_.lane_map_bytes_max > 0) {
       named_.resize(names_.size());
       named_[number] = NamedRecords(start.metadata);
@@ -190,6 +195,7 @@ template <class IsDone>
 bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
   while (true) {
     const bool has_worked = exchange();
+    answer_question();
     if (is_closed_ && !is_in_callback_) {
       callback_error_ = keep_first(parts_.group->poll());
     }
@@ -210,6 +216,17 @@ bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
       condition_.wait_for(mutex_, std::min<Duration>(deadline - now(), kLookAgain));
     }
   }
+}
+
+Status SessionEngineImpl::work_while_draining() {
+  WEIR_TRY(step_commit());
+  apply_pauses();
+  if (!is_closed_ && poll_failure_.ok() && !assignment_.empty()) {
+    WEIR_TRY(read_spilled().status());
+    WEIR_TRY(poll_records(Duration::zero()));
+    send_messages();
+  }
+  return {};
 }
 
 void SessionEngineImpl::give_up_commit() {
@@ -259,7 +276,21 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     return std::all_of(numbers.begin(), numbers.end(),
                        [&](std::uint32_t number) { return dispatcher_.is_drained(number); });
   };
-  exchange_until(drain_deadline, [&] { return flushes_left_ == 0 && have_drained(); });
+  const MonotonicTime began = now();
+  exchange_until(drain_deadline, [&] {
+    if (have_drained()) {
+      return flushes_left_ == 0;
+    }
+    // Queued records of a throttled partition run only as commits make room.
+    const bool needs_commit = drain == Dispatcher::Drain::kQueued &&
+                              std::ranges::any_of(numbers, [&](std::uint32_t number) {
+                                return dispatcher_.is_throttled(number);
+                              });
+    if (callback_error_.ok() && (needs_commit || now() - began >= kShortDrain)) {
+      callback_error_ = keep_first(work_while_draining());
+    }
+    return needs_commit && !(callback_error_.ok() && flush_failure_.ok());
+  });
   if (!have_drained()) {
     WEIR_WARN(
         "{} partitions are revoked while handlers are still running: their effects may be repeated",
@@ -267,6 +298,10 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
   }
   // The commit that was in flight: one at a time.
   Status status;
+  if (std::ranges::any_of(numbers,
+                          [&](std::uint32_t number) { return given_up_.contains(number); })) {
+    status = Error(Errc::kFenced, "the group rejected a commit while partitions were draining");
+  }
   if (!commit_.empty() && flushes_left_ == 0) {
     status = write_commit().status;
   }
@@ -302,11 +337,10 @@ Status SessionEngineImpl::close(Close mode, Duration deadline) {
       status = std::move(left);
     }
   }
-  for (std::uint32_t worker = 0; worker < workers_.size(); ++worker) {
-    workers_[worker]->stop_thread();
-    watch_worker(worker, std::make_unique<LaneSurvey>(workers_[worker]->survey()));
+  for (const auto& pool : pools_) {
+    pool->stop();
   }
-  question_.reset();
+  has_stopped_ = true;
   desk_.answer(make_report({}), {});
   return status;
 }

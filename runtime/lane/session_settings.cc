@@ -12,6 +12,7 @@ namespace {
 // The settings as they are written: milliseconds, per cent, words.
 struct SessionSettings {
   std::int64_t workers = 1;
+  std::int64_t workers_max = 0;
   std::string dispatch = "local";
   std::string null_session = "ordered";
   std::int64_t backoff_base_ms = 50;
@@ -41,6 +42,7 @@ struct SessionSettings {
   std::int64_t gap_timeout_ms = 0;
   bool gap_guard = true;
   std::int64_t drain_max_ms = 30'000;
+  std::int64_t state_ttl_ms = 0;
 };
 
 using Member = Property<SessionSettings>;
@@ -54,12 +56,18 @@ const std::array kProperties{
            .max = 4'096,
            .one_of = {},
            .doc = "Number of worker threads that run handlers."},
-    Member{
-        .name = "session.dispatch",
-        .member = &SessionSettings::dispatch,
-        .one_of = "local,spread",
-        .doc =
-            "local: one worker runs all sessions of a partition; spread: all workers share them."},
+    Member{.name = "session.workers.max",
+           .member = &SessionSettings::workers_max,
+           .min = 0,
+           .max = 4'096,
+           .one_of = {},
+           .doc = "Number of threads to which the pool grows while handlers block; idle threads "
+                  "exit again. 0: the pool stays at session.workers."},
+    Member{.name = "session.dispatch",
+           .member = &SessionSettings::dispatch,
+           .one_of = "local,spread",
+           .doc = "Binds sessions to workers by partition (local) or by hash (spread) in a custom "
+                  "SessionEngine without a pool. Session processors ignore it."},
     Member{.name = "session.null.session",
            .member = &SessionSettings::null_session,
            .one_of = "ordered,unordered",
@@ -123,7 +131,7 @@ const std::array kProperties{
            .min = 0,
            .max = kCountMax,
            .one_of = {},
-           .doc = "Additional records a worker may queue for failing sessions, so that other "
+           .doc = "Additional records that failing or slow sessions may queue, so that other "
                   "sessions continue."},
     Member{.name = "session.stash.records.high",
            .member = &SessionSettings::stash_high,
@@ -165,7 +173,7 @@ const std::array kProperties{
            .min = 1,
            .max = kCountMax,
            .one_of = {},
-           .doc = "Maximum lanes per worker; idle lanes are evicted first."},
+           .doc = "Maximum number of lanes; idle lanes are evicted first."},
     Member{.name = "session.in.flight.max",
            .member = &SessionSettings::running,
            .min = 1,
@@ -223,6 +231,13 @@ const std::array kProperties{
            .max = kMsMax,
            .one_of = {},
            .doc = "Maximum time to wait for running handlers when a partition is revoked."},
+    Member{.name = "session.state.ttl.ms",
+           .member = &SessionSettings::state_ttl_ms,
+           .min = 0,
+           .max = 100 * kMsMax,
+           .one_of = {},
+           .doc = "Time after which a state value that no attempt has read or written is deleted; "
+                  "0 keeps it."},
 };
 
 OnExhausted exhausted_policy(const std::string& word) {
@@ -244,6 +259,7 @@ std::uint32_t count(std::int64_t value) {
 SessionOptions options_of(const SessionSettings& settings) {
   SessionOptions options;
   options.workers = count(settings.workers);
+  options.workers_max = count(settings.workers_max);
   options.dispatch =
       settings.dispatch == "spread" ? SessionDispatch::kSpread : SessionDispatch::kLocal;
   options.retry = {.backoff_base = ms(settings.backoff_base_ms),
@@ -274,6 +290,7 @@ SessionOptions options_of(const SessionSettings& settings) {
   options.gap_timeout = ms(settings.gap_timeout_ms);
   options.has_gap_guard = settings.gap_guard;
   options.drain_max = ms(settings.drain_max_ms);
+  options.state_ttl = ms(settings.state_ttl_ms);
   return options;
 }
 
@@ -295,6 +312,11 @@ Status check_session_options(const SessionOptions& options) {
     const char* rule;
   } rules[] = {
       {options.workers >= 1 && options.workers <= 4'096, "session.workers must be 1 to 4096"},
+      {options.workers_max == 0 ||
+           (options.workers_max >= options.workers && options.workers_max <= 4'096),
+       "session.workers.max must be 0, or from session.workers to 4096"},
+      {options.state_ttl >= Duration::zero(), "session.state.ttl.ms must not be negative"},
+      {options.worker_idle >= Duration::zero(), "worker_idle must not be negative"},
       {options.lane_records_max >= 1, "session.lane.records.max must be at least 1"},
       {options.stash_records_low < options.stash_records_high,
        "session.stash.records.low must be below session.stash.records.high"},

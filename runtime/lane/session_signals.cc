@@ -57,31 +57,13 @@ constexpr Duration kLogEndAge = std::chrono::seconds(5);
 // What the workers say of records, by partition and sequence.
 class SessionEngineImpl::ActiveRecords {
  public:
-  ActiveRecords(const std::vector<WorkerWatch>& workers, const Dispatcher& dispatcher) {
-    for (const WorkerWatch& worker : workers) {
-      if (worker.survey == nullptr) {
-        continue;
-      }
-      for (const ActiveRecord& record : worker.survey->active) {
+  ActiveRecords(const std::vector<LaneSurvey>& surveys, const Dispatcher& dispatcher) {
+    for (const LaneSurvey& survey : surveys) {
+      for (const ActiveRecord& record : survey.active) {
         if (dispatcher.is_assigned(record.partition) &&
             dispatcher.epoch(record.partition) == record.epoch) {
           records_[{record.partition, record.seq}] = record;
         }
-      }
-    }
-    // Later than any survey: a plain handler occupies its worker.
-    for (const WorkerWatch& worker : workers) {
-      const RunningRecord running = RunningRecord::of(worker.running);
-      if (worker.running != 0 && dispatcher.is_assigned(running.partition) &&
-          running.is_of(dispatcher.epoch(running.partition))) {
-        ActiveRecord& record = records_[{running.partition, running.seq}];
-        record.partition = running.partition;
-        record.seq = running.seq;
-        if (record.state != RecordState::kRunning) {
-          record.since = worker.running_since;
-        }
-        record.state = RecordState::kRunning;
-        record.failures = std::max(record.failures, running.failures);
       }
     }
   }
@@ -101,45 +83,20 @@ class SessionEngineImpl::ActiveRecords {
   std::map<std::pair<std::uint32_t, std::uint32_t>, ActiveRecord> records_;  // partition, seq
 };
 
-void SessionEngineImpl::begin_survey() {
+void SessionEngineImpl::answer_question() {
   desk_.come_round();
-  if (question_.has_value()) {
-    return;
-  }
-  question_ = desk_.take_question();
-  if (!question_.has_value()) {
-    return;
-  }
-  question_since_ = now();
-  for (std::size_t worker = 0; worker < workers_.size(); ++worker) {
-    watches_[worker].is_asked = true;
-    workers_[worker]->request_survey();
+  if (const std::optional<ReportDesk::Question> question = desk_.take_question()) {
+    desk_.answer(make_report(question->query), *question);
   }
 }
 
-bool SessionEngineImpl::is_survey_over() const {
-  return now() - question_since_ >= kSurveyWait ||
-         std::none_of(watches_.begin(), watches_.end(),
-                      [](const WorkerWatch& watch) { return watch.is_asked; });
-}
-
-void SessionEngineImpl::end_survey() {
-  if (question_.has_value() && is_survey_over()) {
-    desk_.answer(make_report(question_->query), *question_);
-    question_.reset();
+std::vector<LaneSurvey> SessionEngineImpl::survey_pools() const {
+  std::vector<LaneSurvey> surveys;
+  surveys.reserve(pools_.size());
+  for (const auto& pool : pools_) {
+    surveys.push_back(pool->scheduler().survey());
   }
-}
-
-void SessionEngineImpl::watch_worker(std::uint32_t worker, std::unique_ptr<LaneSurvey> survey) {
-  WorkerWatch& watch = watches_[worker];
-  if (survey != nullptr) {
-    watch.survey = std::move(survey);
-    watch.is_asked = false;
-  }
-  if (const std::uint64_t running = workers_[worker]->running(); running != watch.running) {
-    watch.running = running;
-    watch.running_since = now();
-  }
+  return surveys;
 }
 
 void SessionEngineImpl::set_paused(std::uint32_t number, bool is_paused) {
@@ -237,11 +194,8 @@ PartitionSignals SessionEngineImpl::partition_signals(std::uint32_t number,
     signals.time_lag = std::chrono::milliseconds(
         std::max<std::int64_t>(0, parts_.clock->now() - first->timestamp));
   }
-  for (const WorkerWatch& worker : watches_) {
-    if (worker.survey == nullptr) {
-      continue;
-    }
-    for (const LaneSurvey::Stash& stash : worker.survey->stashes) {
+  for (const LaneSurvey& survey : surveys_) {
+    for (const LaneSurvey::Stash& stash : survey.stashes) {
       const bool is_here = stash.partition == number && stash.epoch == dispatcher_.epoch(number);
       signals.stash += is_here ? stash.records : 0U;
     }
@@ -265,33 +219,31 @@ PartitionSignals SessionEngineImpl::partition_signals(std::uint32_t number,
 }
 
 SessionReport SessionEngineImpl::make_report(const SessionQuery& query) {
-  const ActiveRecords active(watches_, dispatcher_);
+  surveys_ = survey_pools();
+  const ActiveRecords active(surveys_, dispatcher_);
   const HeldRecords held = dispatcher_.held_records();
   SessionReport report{.at = parts_.clock->now(),
-                       .is_closed = is_closed_,
-                       .workers = options_.workers,
-                       .workers_busy = static_cast<std::uint32_t>(
-                           std::count_if(watches_.begin(), watches_.end(),
-                                         [](const WorkerWatch& watch) { return watch.is_asked; })),
+                       .is_closed = has_stopped_,
                        .signals = signals(),
                        .partitions = {},
                        .stuck = {}};
+  for (const LaneSurvey& survey : surveys_) {
+    report.workers += survey.workers;
+    report.workers_busy += survey.workers_busy;
+  }
   for (const std::uint32_t number : owned()) {
     report.partitions.push_back(partition_signals(number, active, held));
     list_stuck(number, query, active, held, report.stuck);
   }
   if (parts_.cpu_share) {
     report.wants_scale_out =
-        wants_scale_out(report.signals.lanes_ready, options_.workers, parts_.cpu_share());
+        wants_scale_out(report.signals.lanes_ready, report.workers, parts_.cpu_share());
   }
   return report;
 }
 
 SessionReport SessionEngineImpl::report(const SessionQuery& query) {
-  return desk_.ask(query, [this] {
-    notify();
-    parts_.source->wakeup();
-  });
+  return desk_.ask(query, [this] { notify(LaneOutbox::Urgency::kInterruptPoll); });
 }
 
 SessionSignals SessionEngineImpl::signals() const {
@@ -309,12 +261,8 @@ SessionSignals SessionEngineImpl::signals() const {
                          .spilled = counters.spilled,
                          .vanished = counters.vanished,
                          .dead_letters = {}};
-  for (const WorkerWatch& worker : watches_) {
-    if (worker.survey == nullptr) {
-      continue;
-    }
-    const LaneSurvey& survey = *worker.survey;
-    if (!is_closed_) {  // what is left in the workers then is nobody's
+  for (const LaneSurvey& survey : surveys_) {
+    if (!has_stopped_) {  // what is left in the workers then is nobody's
       signals.lanes += survey.lanes;
       signals.lanes_ready += survey.ready;
       signals.lanes_running += survey.running;
@@ -338,7 +286,7 @@ SessionSignals SessionEngineImpl::signals() const {
 }
 
 std::vector<StuckRecord> SessionEngineImpl::stuck(std::size_t count_max) const {
-  const ActiveRecords active(watches_, dispatcher_);
+  const ActiveRecords active(survey_pools(), dispatcher_);
   const HeldRecords held = dispatcher_.held_records();
   std::vector<StuckRecord> records;
   for (const std::uint32_t number : owned()) {

@@ -2,6 +2,7 @@
 
 #include <weir/runtime/logger.h>
 
+#include <algorithm>
 #include <utility>
 
 // Records that ended a former process.
@@ -12,8 +13,11 @@ void SessionEngineImpl::open_running_records() {
   if (parts_.running_records.empty() || parts_.files == nullptr) {
     return;
   }
-  Result<std::unique_ptr<RunningRecords>> opened =
-      RunningRecords::open(*parts_.files, parts_.running_records, options_.workers, *parts_.clock);
+  const std::uint32_t slots = std::min<std::uint32_t>(
+      session_workers_max(options_) / pool_count() * RunningRecords::kSlotsOfWorker,
+      RunningRecords::kSuspectsMax);
+  Result<std::unique_ptr<RunningRecords>> opened = RunningRecords::open(
+      *parts_.files, parts_.running_records, pool_count(), *parts_.clock, slots);
   if (opened.ok()) {
     running_records_ = std::move(opened).value();
   } else {

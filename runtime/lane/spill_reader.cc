@@ -1,6 +1,6 @@
 #include "runtime/lane/spill_reader.h"
 
-#include "runtime/dispatch/held_blocks.h"
+#include "runtime/lane/held_blocks.h"
 
 #include <weir/runtime/assert.h>
 

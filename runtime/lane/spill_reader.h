@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/dispatch/spilled_sessions.h"
+#include "runtime/lane/spilled_sessions.h"
 
 #include <weir/runtime/backend.h>
 

@@ -168,6 +168,12 @@ class MemoryDatabase final : public CheckpointDatabase {
     return names;
   }
 
+  Status drop_store_partition(const std::string& name) override {
+    const MutexLock lock(mutex_);
+    tables_.erase(name);
+    return {};
+  }
+
   Status close() override { return {}; }
 
  private:

@@ -157,6 +157,16 @@ Status DatabaseCore::make_family(const std::string& name) {
   return to_status(created, fmt::format("create checkpoint {} in {}", name, path_));
 }
 
+Status DatabaseCore::drop_family(const std::string& name) {
+  if (const std::shared_ptr<FamilyHandle> old = family(name); old != nullptr) {
+    WEIR_TRY(to_status(db_->DropColumnFamily(old->get()),
+                       fmt::format("delete checkpoint {} in {}", name, path_)));
+    const MutexLock lock(mutex_);
+    families_.erase(name);
+  }
+  return {};
+}
+
 Status DatabaseCore::replace_family(const std::string& name) {
   if (const std::shared_ptr<FamilyHandle> old = family(name); old != nullptr) {
     WEIR_TRY(to_status(db_->DropColumnFamily(old->get()),

@@ -50,6 +50,7 @@ class DatabaseCore {
   std::shared_ptr<FamilyHandle> family(const std::string& name) const;
   std::vector<std::string> family_names() const;
   Status make_family(const std::string& name);
+  Status drop_family(const std::string& name);
   // An empty family in the place of the old one.
   Status replace_family(const std::string& name);
   // Flushes what is in memory only. Errors: it was not written and is lost.
@@ -107,6 +108,7 @@ class DatabaseOwner {
   void forget_position(const std::string& store);
   // Makes it when absent. Returns the epoch to use it with.
   Result<std::uint64_t> open_store(const std::string& store);
+  Status drop_store(const std::string& store);
   Result<std::vector<std::string>> store_names();
   Status close();
 

@@ -135,6 +135,22 @@ Result<std::uint64_t> DatabaseOwner::open_store(const std::string& store) {
   return written_[store].epoch;
 }
 
+Status DatabaseOwner::drop_store(const std::string& store) {
+  std::uint64_t epoch = 0;
+  {
+    const MutexLock lock(mutex_);
+    Written& written = written_[store];
+    written.position.reset();
+    epoch = ++written.epoch;  // handles that are still open fail from now on
+  }
+  WEIR_TRY_ASSIGN(const Use core, use_for_write(store, epoch));
+  Status dropped = core->drop_family(store);
+  if (!dropped.ok()) {
+    write_failed();
+  }
+  return dropped;
+}
+
 Result<std::vector<std::string>> DatabaseOwner::store_names() {
   const MutexLock lock(mutex_);
   if (closed_) {

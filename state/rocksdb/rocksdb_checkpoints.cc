@@ -20,6 +20,7 @@ class RocksDbDatabase final : public CheckpointDatabase {
     return std::unique_ptr<CheckpointStore>(std::make_unique<RocksDbStore>(owner_, name, epoch));
   }
   Result<std::vector<std::string>> list_stores() override { return owner_->store_names(); }
+  Status drop_store_partition(const std::string& name) override { return owner_->drop_store(name); }
   Status close() override { return owner_->close(); }
 
  private:

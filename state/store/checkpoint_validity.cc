@@ -100,10 +100,6 @@ Result<ChangelogFacts> changelog_facts(Admin& admin, const TopicPartition& chang
     return facts;
   }
   facts.topic_id = topic->id;
-  if (const auto found = topic->config.find("delete.retention.ms"); found != topic->config.end()) {
-    const std::string& text = found->second;
-    std::from_chars(text.data(), text.data() + text.size(), facts.delete_retention_ms);
-  }
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(changelog));
   facts.log_start = offsets.log_start;
   facts.readable_end = exactly_once ? offsets.last_stable : offsets.high_watermark;
@@ -111,6 +107,18 @@ Result<ChangelogFacts> changelog_facts(Admin& admin, const TopicPartition& chang
     WEIR_TRY_ASSIGN(facts.epoch_end, admin.epoch_end_offset(changelog, position->leader_epoch));
   }
   WEIR_TRY_ASSIGN(facts.tombstone_horizon, admin.tombstone_horizon(changelog));
+  std::string retention = topic->config["delete.retention.ms"];
+  if (retention.empty() && position.has_value() && !facts.tombstone_horizon.has_value()) {
+    // The broker's default may be shorter than Kafka's.
+    WEIR_TRY_ASSIGN(const std::vector<TopicSetting> settings,
+                    admin.topic_settings(changelog.topic));
+    for (const TopicSetting& setting : settings) {
+      if (setting.name == "delete.retention.ms") {
+        retention = setting.value;
+      }
+    }
+  }
+  std::from_chars(retention.data(), retention.data() + retention.size(), facts.delete_retention_ms);
   return facts;
 }
 

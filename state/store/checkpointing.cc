@@ -118,6 +118,10 @@ void KeyValueStore::remember(Status failure) {
 Status KeyValueStore::settle() {
   const std::shared_ptr<CheckpointJob> job = std::exchange(job_, nullptr);
   frozen_bytes_ = 0;
+  for (std::size_t i = 0; i < job->entries().size(); ++i) {
+    prefetch_behind(job->entries(), i);
+    job->entries()[i]->flags |= kStored;
+  }
   if (!job->result().ok()) {
     metrics_.checkpoint_failures.add(1);
     for (Entry* entry : job->entries()) {
@@ -151,7 +155,8 @@ void KeyValueStore::release_deleted(const std::vector<Entry*>& entries) {
     prefetch_behind(entries, i);
     const Entry* entry = entries[i];
     if (entry->committed_size == kNull && entry->open_size == kNone &&
-        (entry->flags & kPending) == 0 && entry->dirty.load(std::memory_order_acquire) == kClean &&
+        (entry->flags & (kLive | kPending)) == kLive &&
+        entry->dirty.load(std::memory_order_acquire) == kClean &&
         (entry->touched != scope_epoch_ || options_.mode == StoreMode::kMemory)) {
       release_entry(*entry);
       has_dead = true;

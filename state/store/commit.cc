@@ -2,6 +2,9 @@
 #include "state/store/entries.h"
 #include "state/store/ordered_index.h"
 #include "state/store/radix_sort.h"
+#include "state/store/row_codec.h"
+#include "state/timed/key_index.h"
+#include "state/timed/retention.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
@@ -31,6 +34,18 @@ Status KeyValueStore::put(ByteView key, NullableBytes value, Timestamp timestamp
 Result<NullableValue> KeyValueStore::get(ByteView key) {
   WEIR_TRY_ASSIGN(const Entry* entry, find_or_load(key, hash(key)));
   return read(*entry, ReadView::kOpenScope);
+}
+
+Result<NullableValue> KeyValueStore::peek(ByteView key) {
+  if (const Entry* entry = find(key, hash(key)); entry != nullptr) {
+    return read(*entry, ReadView::kOpenScope);
+  }
+  return may_be_checkpointed() ? get(key) : Result<NullableValue>(NullableValue());
+}
+
+void KeyValueStore::set_changelog_headers(const Entry* entry, HeadersView headers) {
+  codec_->set_headers(entry, headers);
+  early_commit_ = early_commit_ || codec_->header_bytes() > options_.hot_bytes_max / 4;
 }
 
 NullableValue KeyValueStore::read(const Entry& entry, ReadView view) const {
@@ -109,6 +124,11 @@ void KeyValueStore::order_changelog(const std::function<bool(ByteView key)>& is_
 }
 
 Status KeyValueStore::write_changelog(RecordSink& sink, SinkTopic topic, PartitionId partition) {
+  if (retention_ != nullptr && options_.deletes_expired_rows && !changelog_begun_ &&
+      !scope_.empty()) {
+    WEIR_TRY(retention_->before_changelog());
+  }
+  const bool has_headers = codec_->header_bytes() > 0;
   std::array<RecordRef, kChangelogBatch> batch;
   std::size_t filled = 0;
   for (std::size_t i = 0; i < scope_.size(); ++i) {
@@ -117,15 +137,18 @@ Status KeyValueStore::write_changelog(RecordSink& sink, SinkTopic topic, Partiti
     batch[filled++] = {.key = key(entry),
                        .value = view(entry.open, entry.open_size),
                        .timestamp = entry.open.timestamp,
-                       .headers = {}};
+                       .headers = has_headers ? codec_->headers(&entry) : HeadersView()};
     changelog_bytes_ += batch[filled - 1].key.size() + batch[filled - 1].value.size();
     if (filled == batch.size() || i + 1 == scope_.size()) {
       // Before the call: a send that fails may have taken a part.
       changelog_begun_ = true;
-      if (Status sent = sink.send(topic, partition, std::span(batch).first(filled)); !sent.ok()) {
+      const std::span<const RecordRef> records =
+          codec_->to_changelog(std::span(batch).first(filled));
+      if (Status sent = records.empty() ? Status() : sink.send(topic, partition, records);
+          !sent.ok()) {
         return std::move(sent).error().with_context("changelog of store " + options_.name);
       }
-      metrics_.changelog_records.add(filled);
+      metrics_.changelog_records.add(records.size());
       filled = 0;
     }
   }
@@ -160,6 +183,9 @@ Status KeyValueStore::promote(const StorePosition& after) {
 
 // Queries see the whole commit from the first slice on, and wait for one slice at most.
 void KeyValueStore::promote_entries() {
+  if (retention_ != nullptr) {
+    retention_->on_promote();
+  }
   bool has_dead = false;
   for (std::size_t i = 0; i < scope_.size();) {
     const internal::FairMutex::Lock latch(latch_);
@@ -185,6 +211,12 @@ void KeyValueStore::promote_entry(Entry& entry) {
   entry.committed = entry.open;
   entry.committed_size = entry.open_size;
   entry.open_size = kNone;
+  if (entry.committed_size == kNull) {
+    ++deletes_;
+    if (key_index_ != nullptr) {
+      key_index_->update(entry);
+    }
+  }
   if (is_dirty) {
     dirty_bytes_ += footprint(entry);
   } else {
@@ -215,6 +247,9 @@ Status KeyValueStore::promote_direct(const StorePosition& after) {
   if (Status written = checkpoints_->write(changes, position); !written.ok()) {
     return std::move(written).error().with_context("commit store " + options_.name);
   }
+  if (retention_ != nullptr) {
+    retention_->on_promote();
+  }
   position_ = after;
   promoted_at_ = clock_.now();
   caught_up_ = true;
@@ -239,6 +274,9 @@ void KeyValueStore::roll_back() {
     checkpoint_time_ = promoted_at_;  // the changelog may now extend past position_
     caught_up_ = false;
   }
+  if (retention_ != nullptr) {
+    retention_->on_roll_back();
+  }
   forget_pending();
   for (Entry* entry : scope_) {
     free_value(entry->open, entry->open_size);
@@ -251,6 +289,7 @@ void KeyValueStore::roll_back() {
 void KeyValueStore::close_scope() {
   scope_.clear();
   scope_bytes_ = 0;
+  codec_->clear_headers();
   changelog_begun_ = false;
   changelog_current_ = false;
   early_commit_ = false;
@@ -260,6 +299,7 @@ void KeyValueStore::close_scope() {
     release_all();
     ++checkpoint_version_;
   }
+  reclaim_deleted();
   relieve();
   publish_metrics();
 }

@@ -1,5 +1,8 @@
 #include "state/store/checkpoint_job.h"
 #include "state/store/ordered_index.h"
+#include "state/store/row_codec.h"
+#include "state/timed/key_index.h"
+#include "state/timed/retention.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/logger.h>
@@ -82,14 +85,33 @@ Status KeyValueStore::restore(std::span<const RecordView> records, const StorePo
     checkpoint_time_ = promoted_at_;
     caught_up_ = false;
   }
-  if (options_.mode == StoreMode::kDirect) {
-    return restore_direct(records, after);
+  Result<std::span<const RecordView>> rows = codec_->from_changelog(records);
+  if (!rows.ok()) {
+    return std::move(rows).error().with_context("restore store " + options_.name);
   }
+  if (retention_ != nullptr) {
+    for (const RecordView& row : *rows) {
+      if (!retention_->ignores(row.value)) {
+        retention_->on_restored_row(row.key.view());
+      }
+    }
+  }
+  return options_.mode == StoreMode::kDirect ? restore_direct(*rows, after)
+                                             : restore_rows(*rows, after);
+}
+
+Status KeyValueStore::restore_rows(std::span<const RecordView> records,
+                                   const StorePosition& after) {
+  std::vector<Entry*> deleted;
   std::array<std::uint64_t, kPrefetchAhead> hashes{};
   const std::size_t count = records.size();
   for (std::size_t i = 0; i < count + kPrefetchAhead; ++i) {
     if (i >= kPrefetchAhead) {
-      WEIR_TRY(apply_restored(records[i - kPrefetchAhead], hashes[i % kPrefetchAhead]));
+      WEIR_TRY_ASSIGN(Entry * entry,
+                      apply_restored(records[i - kPrefetchAhead], hashes[i % kPrefetchAhead]));
+      if (entry->committed_size == kNull) {
+        deleted.push_back(entry);
+      }
     }
     if (i < count) {
       hashes[i % kPrefetchAhead] = hash(records[i].key.view_or_empty());
@@ -99,7 +121,15 @@ Status KeyValueStore::restore(std::span<const RecordView> records, const StorePo
       prefetch_entry(hashes[(i - kPrefetchAhead / 2) % kPrefetchAhead]);
     }
   }
+  if (options_.mode == StoreMode::kMemory) {
+    release_deleted(deleted);
+  } else {
+    deletes_ += deleted.size();
+  }
   position_ = after;
+  if (retention_ != nullptr) {
+    remember(retention_->after_restore(count));
+  }
   close_scope();
   if (options_.mode == StoreMode::kMemory && bytes_used() > options_.hot_bytes_max) {
     return no_space();
@@ -107,15 +137,13 @@ Status KeyValueStore::restore(std::span<const RecordView> records, const StorePo
   return std::exchange(failure_, Status());
 }
 
-Status KeyValueStore::apply_restored(const RecordView& record, std::uint64_t key_hash) {
+Result<KeyValueStore::Entry*> KeyValueStore::apply_restored(const RecordView& record,
+                                                            std::uint64_t key_hash) {
   if (record.key.is_null()) {
     return missing_key(record);
   }
   Entry* entry = find(record.key.view(), key_hash);
   if (entry == nullptr) {
-    if (options_.mode == StoreMode::kMemory && record.value.is_null()) {
-      return {};
-    }
     WEIR_TRY_ASSIGN(entry, insert(record.key.view(), key_hash));
   }
   preserve_frozen(*entry);
@@ -129,10 +157,10 @@ Status KeyValueStore::apply_restored(const RecordView& record, std::uint64_t key
   } else {
     mark_dirty(*entry);
   }
-  if (options_.mode == StoreMode::kMemory && record.value.is_null()) {
-    release_deleted({entry});
+  if (key_index_ != nullptr) {
+    key_index_->update(*entry);
   }
-  return {};
+  return entry;
 }
 
 Status KeyValueStore::restore_direct(std::span<const RecordView> records,
@@ -198,7 +226,7 @@ Status KeyValueStore::rewrite_changelog(RecordSink& sink, SinkTopic topic, Parti
                        .timestamp = timestamps[i],
                        .headers = {}});
     }
-    WEIR_TRY(sink.send(topic, partition, batch));
+    WEIR_TRY(sink.send(topic, partition, codec_->to_changelog(batch)));
     metrics_.changelog_records.add(batch.size());
   }
   return all->status();
@@ -213,6 +241,9 @@ Status KeyValueStore::clear() {
   forget_pending();
   scope_.clear();
   release_all();
+  if (retention_ != nullptr) {
+    retention_->on_clear();
+  }
   dirty_.clear();
   dirty_bytes_ = 0;
   frozen_bytes_ = 0;

@@ -1,5 +1,9 @@
 #include "state/store/checkpoint_job.h"
 #include "state/store/ordered_index.h"
+#include "state/store/row_codec.h"
+#include "state/timed/indexed_checkpoint.h"
+#include "state/timed/key_index.h"
+#include "state/timed/retention.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
@@ -29,7 +33,19 @@ KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* check
       checkpoints_(checkpoints),
       background_(background),
       clock_(clock),
-      index_(std::make_unique<OrderedIndex>()) {
+      index_(std::make_unique<OrderedIndex>()),
+      codec_(std::make_unique<RowCodec>(options.schema.kind)) {
+  const StoreSchema& schema = options_.schema;
+  if (schema.is_timed()) {
+    retention_ = std::make_unique<Retention>(*this);
+  }
+  if (schema.is_timed() && (schema.kind != StoreKind::kWindow || !schema.is_aligned)) {
+    key_index_ = std::make_unique<KeyIndex>(*this);
+    if (checkpoints != nullptr) {
+      indexed_checkpoints_ = std::make_unique<IndexedCheckpoint>(*checkpoints, schema.kind);
+      checkpoints_ = indexed_checkpoints_.get();
+    }
+  }
   release_all();
 }
 
@@ -58,6 +74,9 @@ Result<std::unique_ptr<KeyValueStore>> KeyValueStore::open(const StoreOptions& o
     if (options.mode == StoreMode::kHot) {
       store->warm_from_.emplace();
     }
+  }
+  if (store->retention_ != nullptr) {
+    WEIR_TRY(store->retention_->on_open());
   }
   return store;
 }
@@ -124,9 +143,15 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert_stored(ByteView key, std::ui
   }
   const internal::FairMutex::Lock latch(latch_);
   WEIR_TRY_ASSIGN(Entry * entry, insert(key, hash));
-  if (!stored.is_null()) {
+  if (stored.is_null()) {
+    entry->flags &= static_cast<std::uint8_t>(~kStored);
+  } else {
     set_value(entry->committed, entry->committed_size, stored.view().substr(sizeof(Timestamp)),
               load_be<Timestamp>(stored.view().data()));
+    entry->flags |= kStored;
+    if (key_index_ != nullptr) {
+      key_index_->update(*entry);
+    }
   }
   return entry;
 }
@@ -183,6 +208,9 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert(ByteView key, std::uint64_t 
   entry->committed.timestamp = kNoTimestamp;
   entry->open_size = kNone;
   entry->flags = kLive | kReferenced;
+  if (may_be_checkpointed()) {
+    entry->flags |= kStored;
+  }
   entry->touched = scope_epoch_;
   set_key(*entry, key);
   place(entry->tag, index);
@@ -255,6 +283,9 @@ void KeyValueStore::free_heap(Entry& entry) {
 // The caller purges the index before the next insert().
 void KeyValueStore::release(std::uint32_t index) {
   Entry& entry = *entry_at(index);
+  if ((entry.flags & kIndexed) != 0) {
+    key_index_->remove(entry);
+  }
   unplace(entry.tag, index);
   free_heap(entry);
   entry.key_size = 0;
@@ -276,6 +307,10 @@ void KeyValueStore::release_entry(const Entry& entry) {
 
 void KeyValueStore::release_all() {
   index_->clear();
+  if (key_index_ != nullptr) {
+    key_index_->clear();
+  }
+  deletes_ = 0;
   for (std::uint32_t index = 0; index < next_index_; ++index) {
     if (Entry& entry = *entry_at(index); (entry.flags & kLive) != 0) {
       free_heap(entry);
@@ -291,6 +326,34 @@ void KeyValueStore::release_all() {
   slots_ = internal::TableArray<Slot>(kSlotsMin);
   slot_mask_ = kSlotsMin - 1;
   slot_bytes_ = kSlotsMin * sizeof(Slot);
+}
+
+// Frees the entries of absent keys without waiting for a checkpoint, except those whose deletion
+// the checkpoint still needs.
+void KeyValueStore::reclaim_deleted() {
+  constexpr std::size_t kDeletesMin = 1024;
+  if (job_ != nullptr || deletes_ < std::max<std::size_t>(kDeletesMin, next_index_ / 4)) {
+    return;
+  }
+  deletes_ = 0;
+  std::erase_if(dirty_, [&](Entry* entry) {
+    if (entry->committed_size != kNull || (entry->flags & kStored) != 0) {
+      return false;
+    }
+    dirty_bytes_ -= footprint(*entry);
+    entry->dirty.store(kClean, std::memory_order_relaxed);
+    return true;
+  });
+  const internal::FairMutex::Lock latch(latch_);
+  // In descending order, so that the free list returns adjacent entries in ascending order.
+  for (std::uint32_t index = next_index_; index-- > 0;) {
+    const Entry& entry = *entry_at(index);
+    if ((entry.flags & (kLive | kPending)) == kLive && entry.committed_size == kNull &&
+        entry.dirty.load(std::memory_order_relaxed) == kClean) {
+      release(index);
+    }
+  }
+  index_->purge();
 }
 
 bool KeyValueStore::evictable(const Entry& entry) const {

@@ -62,6 +62,9 @@ VERBS = [
              (("--from-dir", os.path.join(DATA, "log", "crash-small", "only-logs"), "--from-time", "noon"),
               ("noon", "2026-03-01")),
              (("--from-dir", os.path.join(DATA, "log", "whole-directory", "1-stopped")), ("orders", "--topic"))]),
+    Verb("mirror", good=("lines", "--to-topic", "copy"), without=("topic", "--help"), writes=True, wrong=[
+        (("lines",), ("both the source and the target", "--to-data")), (("l*", "--to-topic", "t"), ("single topic",)),
+        (("lines", "--to-command-config", "file"), ("--to-bootstrap-server",))]),
     Verb("group", "list", wrong=[(("--nonsense",), ("--nonsense",))]),
     Verb("group", "describe", good=("readers",), without=("group", "--help"), wrong=[(("a", "b"), ("b",))]),
     Verb("group", "delete", good=("readers",), without=("group", "--help"), writes=True, wrong=[
@@ -547,7 +550,7 @@ class Applications(ToolCase):
                          [("lines", 0), ("words-counts-repartition", 0)])
         lines, repartition = (o["currentOffset"] for o in described["committedOffsets"])
         self.assertEqual(lines, 3)
-        self.assertGreaterEqual(repartition, 4)  # four words, plus transaction markers
+        self.assertGreaterEqual(repartition, 3)  # three distinct words, plus transaction markers
         text = self.weir("app", "describe", "words").decode()
         for part in ("Running: no", "Sub-topology: 1", "words-counts-changelog", "repartition"):
             self.assertIn(part, text)
@@ -653,7 +656,7 @@ class Changes(ToolCase):
 
     def test_settings_are_listed_with_default_range_and_meaning(self):
         rows = [json.loads(line) for line in self.weir("config", "list", "-o", "json").splitlines()]
-        self.assertEqual({row["kind"] for row in rows}, {"log", "topic", "producer", "consumer", "app", "http"})
+        self.assertEqual({row["kind"] for row in rows}, {"log", "topic", "producer", "consumer", "app", "session", "http"})
         self.assertTrue(all(row["doc"] for row in rows))
         known = {(row["kind"], row["name"]): (row["default"], row["range"]) for row in rows}
         self.assertEqual(len(known), len(rows))

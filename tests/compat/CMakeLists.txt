@@ -1,9 +1,30 @@
-# Kafka's own tools and a Kafka broker on directories that Weir wrote. Skipped, with the reason, where there is no
-# JRE or where scripts/compat_jars has not fetched Kafka's jars.
-foreach(test Files Broker Settings Transactions)
-  add_test(NAME compat.${test} COMMAND ${WEIR_PYTHON} -B -m unittest -v compat_test.${test}
+# Tests against Apache Kafka's own tools and brokers. Skipped, with the reason, where there is no JRE or where
+# scripts/compat_jars has not fetched Kafka's jars.
+function(weir_compat_test name unittest_name)
+  add_test(NAME compat.${name} COMMAND ${WEIR_PYTHON} -B -m unittest -v ${unittest_name}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-  set_tests_properties(compat.${test} PROPERTIES LABELS compat TIMEOUT 900
+  set_tests_properties(compat.${name} PROPERTIES LABELS compat TIMEOUT 900
     SKIP_REGULAR_EXPRESSION "SKIPPED: "
     ENVIRONMENT "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY}")
+endfunction()
+
+foreach(test Files Broker Settings Transactions)
+  weir_compat_test(${test} compat_test.${test})
+endforeach()
+
+# Every other NAME_test.py is the test compat.NAME.
+file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
+list(REMOVE_ITEM modules compat_test.py)
+list(TRANSFORM modules REPLACE "_test\\.py$" "")
+foreach(name IN LISTS modules)
+  weir_compat_test(${name} ${name}_test)
+endforeach()
+
+# The programs that these tests run, one per file.
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+foreach(source IN LISTS sources)
+  cmake_path(GET source STEM program)
+  add_executable(${program} ${source})
+  target_link_libraries(${program} PRIVATE weir::kafka weir::operators weir_test_main)
+  weir_test_code(${program})
 endforeach()

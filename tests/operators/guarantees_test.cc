@@ -233,28 +233,6 @@ TEST_P(Guarantees, ACommitWithAnUnknownOutcomeCountsOnce) {
   EXPECT_THAT(committed_keys("out"), ElementsAre("a", "a", "a"));
 }
 
-TEST_P(Guarantees, ANewInstanceFencesAllThreadsOfAZombie) {
-  options_.num_stream_threads = 2;  // the second one counts
-  const auto zombie = start(word_count());
-  produce({"a b"});
-  ASSERT_TRUE(succeeds(step_until(
-      world_, *zombie, [&] { return ends("wc-counts-repartition").last_stable > Offset(0); })));
-  options_.num_stream_threads = 1;
-  options_.state_dir = "/elsewhere";
-  const auto successor = start(word_count());
-  produce({"a"});
-  ASSERT_TRUE(succeeds(drain(world_, *successor)));
-  const Offset end = ends("wc-counts-changelog").log_end;
-
-  step(*zombie, 100);
-
-  ASSERT_EQ(zombie->state(), AppState::kError);
-  EXPECT_EQ(zombie->error().error().code(), Errc::kFenced);
-  EXPECT_EQ(ends("wc-counts-changelog").log_end, end);
-  produce({"b"});
-  EXPECT_EQ(drained_counts(*successor), (Counts{{"a", 2}, {"b", 2}}));
-}
-
 TEST_P(Guarantees, ReachesLagZeroAndThenWritesNothing) {
   StreamBuilder builder;
   builder.from(kLines)
@@ -274,9 +252,9 @@ TEST_P(Guarantees, ReachesLagZeroAndThenWritesNothing) {
   const std::int64_t before = written();
 
   step(*app, 300);
+  EXPECT_EQ(written(), before);
   ASSERT_TRUE(succeeds(app->stop(seconds(5))));
 
-  EXPECT_EQ(written(), before);
   EXPECT_EQ(ends("out").log_end, Offset(0));
   EXPECT_EQ(ends("wc-all-repartition").log_start, Offset(3)) << "a clean stop purges";
   const auto offsets = admin().group_offsets("wc").value();

@@ -287,12 +287,6 @@ TEST(Lanes, RefuseWhatTheTopologySaysAndWhatCannotBe) {
               HasSubstr("'bot' are given a group, topics"));
   EXPECT_THAT(mistake_of([](StreamBuilder& b) {
                 SessionProcessorOptions options;
-                options.lanes.dispatch = SessionDispatch::kSpread;
-                b.from(kChat).in_lanes(kBot, options, answer);
-              }),
-              HasSubstr("session.dispatch=spread"));
-  EXPECT_THAT(mistake_of([](StreamBuilder& b) {
-                SessionProcessorOptions options;
                 options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
                 b.from(kChat).in_lanes(kBot, options, answer);
               }),

@@ -9,9 +9,10 @@ import sys
 
 JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics",
         "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
-        "queries", "app-restart"]
+        "queries", "app-restart", "windows", "join"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
-SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync"}
+SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync",
+                "session-pool": "blocking.512"}
 SESSIONS_CASES = {"b1a.simulated", "b1b.simulated", "b1a.real", "b1d.memory", "b1d.log", "b2.1k", "b2.100k",
                   "b2.1k.failing", "b2.100k.failing", "b2.1k.saturated", "b2.100k.saturated", "b3.1.memory",
                   "b3.1.memory.1m", "b3.1.log", "b3.5.hot", "million"}

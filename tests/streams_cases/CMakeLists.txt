@@ -2,9 +2,8 @@
 # file for each family of operators, since each makes many nodes from templates.
 find_package(CLI11 REQUIRED)
 
-add_executable(streams_cases main.cc case_file.cc values.cc functions.cc runner.cc stores.cc topologies.cc
-                             aggregate_topologies.cc error_topologies.cc processor_topologies.cc
-                             stateless_topologies.cc table_topologies.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+add_executable(streams_cases ${sources})
 target_include_directories(streams_cases PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(streams_cases PRIVATE weir::operators weir::testing CLI11::CLI11
                                             nlohmann_json::nlohmann_json weir_warnings)

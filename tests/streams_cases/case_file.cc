@@ -225,7 +225,7 @@ class Reader {
     if (line.contains("bytes")) {
       WEIR_TRY(
           check_fields(line, {"bytes", "input", "hex", "rules", "text", "int32", "partition_of"}));
-      BytesRow row{fmt::format("{}:{}", path_, number), line["bytes"], line.at("input"), {}};
+      BytesRow row{fmt::format("{}:{}", path_, number), line["bytes"], line.at("input"), {}, line};
       if (line.contains("hex")) {
         row.hex = line["hex"];
       }

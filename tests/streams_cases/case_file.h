@@ -69,6 +69,7 @@ struct Case {
   bool build_throws = false;  // Kafka refuses the topology; no events, no end
   // Not empty: events and end are ours, not Kafka's, for this reason (Difference).
   std::string difference;
+  bool ignores_suppress_changelog = false;
 };
 
 // A value and its bytes: {"bytes":what,"input":..,"hex":..}.
@@ -77,6 +78,7 @@ struct BytesRow {
   std::string what;
   Json input;
   std::optional<Json> hex;  // absent: the row is about something else than bytes
+  Json line = {};
 };
 
 struct CaseFile {

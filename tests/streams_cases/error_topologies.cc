@@ -1,5 +1,5 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
 
 #include <array>
 #include <chrono>
@@ -164,14 +164,7 @@ constexpr std::array kOps{
     OpBuilder{"err.punctuate", build_punctuate},
     OpBuilder{"err.produce", build_produce},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::error_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> error_ops() {
-  return error_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

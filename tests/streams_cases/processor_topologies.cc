@@ -1,5 +1,6 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
+#include "tests/streams_cases/store_commands.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -246,6 +247,16 @@ Text kv_answer(LongStore& store, const TextRecord& record) {
   return "count " + text(store.get(key));
 }
 
+template <class Handle>
+Result<Topology> build_commands(const Description& description, const Handle& store) {
+  const auto body = [store](const TextRecord& record, Context& context) {
+    if (const MaybeText reply = run_command(context.store(store), record)) {
+      context.forward(with_value(record, *reply));
+    }
+  };
+  return single(description, supply(body), store);
+}
+
 Result<Topology> build_store(const Description& description) {
   const Text kind = description.params.text("kind", "");
   if (kind == "kv" || kind == "kv-memory") {
@@ -267,7 +278,28 @@ Result<Topology> build_store(const Description& description) {
         }),
         kStore);
   }
-  return not_supported(fmt::format("store kind {}", kind));
+  const Params& params = description.params;
+  const auto duration = [&](const char* name) {
+    return std::chrono::milliseconds(params.number(name).value_or(0));
+  };
+  if (kind == "window" || kind == "window-dups") {
+    return build_commands(description,
+                          WindowStore<Text, Text>{.name = "st",
+                                                  .retention = duration("retention"),
+                                                  .retain_duplicates = kind == "window-dups",
+                                                  .strict_retention = params.flag("memory")});
+  }
+  if (kind == "session") {
+    return build_commands(
+        description, SessionStore<Text, Text>{"st", duration("retention"), params.flag("memory")});
+  }
+  if (kind == "versioned") {
+    return build_commands(description, VersionedStore<Text, Text>{"st", duration("history")});
+  }
+  if (kind == "headers") {
+    return build_commands(description, HeadersStore<Text, Long>{"st"});
+  }
+  return unknown(fmt::format("store kind {}", kind));
 }
 
 Result<Topology> build_unconnected(const Description& description) {
@@ -319,14 +351,7 @@ constexpr std::array kOps{
     OpBuilder{"papi.unconnected", build_unconnected},
     OpBuilder{"papi.deferred", build_deferred},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::processor_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> processor_ops() {
-  return processor_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

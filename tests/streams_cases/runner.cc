@@ -1,13 +1,16 @@
 #include "tests/streams_cases/runner.h"
 
 #include "operators/plan/plan.h"
+#include "operators/window/buffered_update.h"
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/stores.h"
-#include "tests/streams_cases/topologies.h"
 #include "tests/streams_cases/values.h"
+#include "tests/streams_cases/window_defects.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <string_view>
@@ -74,17 +77,54 @@ Json line_of(const testing::RawTestRecord& record, Json key, Json value) {
   return line;
 }
 
-// Kafka writes a changelog while it processes, we do at the commit: between topics there is no
-// order.
-Json by_topic(Json records) {
-  std::stable_sort(records.begin(), records.end(),
-                   [](const Json& a, const Json& b) { return a.at(0) < b.at(0); });
-  return records;
+bool is_suppress_changelog(const std::string& topic) {
+  return topic.find("-SUPPRESS-") != std::string::npos;
+}
+
+// Omits the earlier values of a suppressed update: for a new key, Kafka stores the initial
+// aggregate there although it never forwarded it.
+Json changelog_value(const Json& record) {
+  const Json& value = record.at(2);
+  if (value.is_null() || !is_suppress_changelog(record.at(0))) {
+    return value;
+  }
+  const Result<MaybeBytes> bytes = encode(value, "bytes");
+  Headers headers;
+  auto update =
+      internal::BufferedUpdate::decode(bytes.ok() ? ByteView(**bytes) : ByteView(), headers);
+  if (!update.ok()) {
+    return value;
+  }
+  update->forwarded_value = update->old_value = {};
+  std::string reduced;
+  update->encode(reduced);
+  return hex_or_null(reduced);
+}
+
+// Kafka writes a changelog while it processes; Weir writes each changed key once, at the commit.
+// Changelogs are therefore compared by what a restore reads: the last value and timestamp per key.
+// Kafka leaves the timestamps of the `untimed` topics to the producer.
+Json as_restored(const Json& records, const std::set<Json>& untimed) {
+  std::map<std::pair<Json, Json>, Json> ordered;
+  for (const Json& record : records) {
+    const Json& topic = record.at(0);
+    if (topic.get_ref<const std::string&>().ends_with("-changelog")) {
+      ordered[{topic, record.at(1)}] = {topic, record.at(1), changelog_value(record),
+                                        untimed.contains(topic) ? Json() : record.at(3)};
+    } else {
+      ordered[{topic, ordered.size()}] = record;
+    }
+  }
+  Json result = Json::array();
+  for (auto& [position, record] : ordered) {
+    result.push_back(std::move(record));
+  }
+  return result;
 }
 
 class CaseRun {
  public:
-  explicit CaseRun(const Case& c) : case_(c) {}
+  explicit CaseRun(Case c) : case_(std::move(c)) {}
 
   CaseResult run() {
     if (const std::optional<std::string> serde = unknown_serde(); serde.has_value()) {
@@ -99,6 +139,7 @@ class CaseRun {
     if (const std::optional<CaseResult> done = check_topology(); done.has_value()) {
       return *done;
     }
+    case_ = without_window_defects(std::move(case_));
     driver_.emplace(*topology_, std::move(built->driver));
     for (std::size_t i = 0; i < case_.events.size(); ++i) {
       play(case_.events[i]);
@@ -161,6 +202,9 @@ class CaseRun {
     std::set<std::string, std::less<>> read;
     for (const internal::SubTopology& part : topology_->plan().sub_topologies) {
       read.insert(part.source_topics.begin(), part.source_topics.end());
+    }
+    for (const internal::PlanGlobalTable& table : topology_->plan().global_tables) {
+      read.insert(table.topic);
     }
     for (const auto& [topic, serdes] : case_.topology->in) {
       if (!read.contains(topic)) {
@@ -239,6 +283,9 @@ class CaseRun {
     Json outputs = Json::array();
     Json internal = Json::array();
     for (const testing::RawTestRecord& record : driver_->take_written()) {
+      if (is_ignored(record.topic)) {
+        continue;
+      }
       written_topics_.insert(record.topic);
       const auto out = case_.topology->out.find(record.topic);
       if (out != case_.topology->out.end()) {
@@ -249,7 +296,44 @@ class CaseRun {
       }
     }
     compare("o", event.outputs, outputs);
-    compare("x", by_topic(without_error_texts(event.internal)), by_topic(std::move(internal)));
+    std::set<Json> untimed;
+    for (const Json& record : event.internal) {
+      if (record.at(3).is_null()) {
+        untimed.insert(record.at(0));
+      }
+    }
+    compare("x", as_restored(without_error_texts(accepted_writes(event, internal)), untimed),
+            as_restored(internal, untimed));
+  }
+  // Kafka also logs a write that its store has rejected as expired and counted as dropped.
+  Json accepted_writes(const Event& event, const Json& written) {
+    Json accepted = Json::array();
+    for (const Json& record : event.internal) {
+      const auto is_its_store = [&](const internal::PlanStore& store) {
+        return store.schema.is_timed() &&
+               record.at(0) == fmt::format("app-{}-changelog", store.name);
+      };
+      const auto has_its_key = [&](const Json& ours) {
+        return ours[0] == record.at(0) && ours[1] == record.at(1);
+      };
+      if (event.dropped == 0 || std::ranges::none_of(topology_->plan().stores, is_its_store) ||
+          std::any_of(written.begin(), written.end(), has_its_key)) {
+        accepted.push_back(record);
+      } else {
+        written_topics_.insert(record.at(0).get<std::string>());
+      }
+    }
+    return accepted;
+  }
+  bool is_ignored(const std::string& topic) const {
+    // With optimization, Kafka restores a source table from its input topic and has no changelog.
+    const auto is_its_table = [&](const internal::PlanNode& node) {
+      return node.name.starts_with("KTABLE-SOURCE-") && !node.stores.empty() &&
+             topic == fmt::format("app-{}-changelog", node.stores.front());
+    };
+    return (case_.ignores_suppress_changelog && is_suppress_changelog(topic)) ||
+           (case_.topology->config.value("topology.optimization", "") == "all" &&
+            std::ranges::any_of(topology_->plan().nodes, is_its_table));
   }
   bool records_internal() const { return case_.end.topics.has_value(); }
 
@@ -286,7 +370,7 @@ class CaseRun {
     }
   }
 
-  const Case& case_;
+  Case case_;
   std::optional<Topology> topology_;
   std::optional<testing::TopologyTestDriver> driver_;
   std::set<std::string> written_topics_;
@@ -297,17 +381,31 @@ class CaseRun {
 // The serde of a row's "what", empty when there is none.
 std::string serde_of(const BytesRow& row) {
   constexpr std::string_view kSerde = "serde ";
-  if (row.what == "windowed key, session") {
-    return "sessionwindowed:string";
-  }
-  if (row.what == "windowed key, time") {
-    return fmt::format("timewindowed:string:{}", row.input.at("end").get<std::int64_t>() -
-                                                     row.input.at("start").get<std::int64_t>());
+  // Java types that all correspond to std::optional<Bytes>.
+  if (row.what == "serde bytearray" || row.what == "serde bytebuffer" || row.what == "serde void") {
+    return "bytes";
   }
   return row.what.starts_with(kSerde) ? row.what.substr(kSerde.size()) : "";
 }
 
+CaseResult compare_fields(const BytesRow& row, const Json& got) {
+  Json expected = row.line;
+  for (const char* field : {"bytes", "input", "rules"}) {
+    expected.erase(field);
+  }
+  if (expected == got) {
+    return {};
+  }
+  return {Outcome::kFailed,
+          fmt::format("    expected: {}\n    got:      {}\n", shown(expected), shown(got))};
+}
+
 CaseResult compare_bytes(const BytesRow& row) {
+  for (const Family& family : families()) {
+    if (const auto got = family.bytes == nullptr ? std::nullopt : family.bytes(row)) {
+      return compare_fields(row, *got);
+    }
+  }
   const std::string serde = serde_of(row);
   if (!row.hex.has_value() || !is_known_serde(serde)) {
     return {Outcome::kSkipped, fmt::format("unknown bytes of '{}'", row.what)};

@@ -1,5 +1,5 @@
+#include "tests/streams_cases/family.h"
 #include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
 
 #include <array>
 #include <map>
@@ -222,14 +222,7 @@ constexpr std::array kOps{
     OpBuilder{"stateless.split", build_split},
     OpBuilder{"stateless.merge", build_merge},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::stateless_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> stateless_ops() {
-  return stateless_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

@@ -15,6 +15,8 @@ namespace weir::streams_cases {
 // Errors: kUnsupported (a kind that the driver cannot read yet, a serde that values.h lacks).
 Result<Json> store_rows(testing::TopologyTestDriver& driver, const Topology& topology,
                         const std::string& name, const std::string& kind);
+// [[name, value], ...]
+Json stored_headers(HeadersView headers);
 // The order of rows has no meaning.
 Json sorted_rows(Json rows);
 

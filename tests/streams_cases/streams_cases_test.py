@@ -183,10 +183,6 @@ class Skipped(Base):
         self.topology["op"] = "agg9"
         self.assert_skipped("unknown op 'agg9'")
 
-    def test_an_op_that_is_not_there_yet(self):
-        self.topology["op"] = "cogroup"
-        self.assert_skipped("not supported yet: cogroup")
-
     def test_an_unknown_parameter(self):
         self.topology["params"]["bounces"] = 1
         self.assert_skipped("unknown parameter 'bounces' of op 'agg'")
@@ -194,10 +190,6 @@ class Skipped(Base):
     def test_an_unknown_setting(self):
         self.topology["config"]["some.setting"] = "1"
         self.assert_skipped("unknown setting 'some.setting'")
-
-    def test_a_value_of_a_setting_that_is_not_followed(self):
-        self.topology["config"]["topology.optimization"] = "everything"
-        self.assert_skipped("not supported yet: topology.optimization=everything")
 
     def test_an_unknown_serde(self):
         self.topology["out"]["out"][1] = "decimal"

@@ -1,5 +1,6 @@
-#include "tests/streams_cases/functions.h"
-#include "tests/streams_cases/topologies.h"
+#include "tests/streams_cases/family.h"
+#include "tests/streams_cases/table_stores.h"
+#include "tests/streams_cases/window_params.h"
 
 #include <fmt/format.h>
 
@@ -11,8 +12,6 @@ namespace weir::streams_cases::table_topologies {
 namespace {
 
 using LongTable = Table<Text, MaybeLong>;
-constexpr Topic<MaybeText, Long> kLongs{"in"};
-constexpr KvStore<Text, Long> kTab{"tab"};
 constexpr KvStore<Text, Long> kResult{"result"};
 
 bool is_even(Long value) {
@@ -34,12 +33,13 @@ LongTable apply(std::string_view op, const LongTable& table, bool materialized) 
     return materialized ? table.map_values(times_ten_but_seven, kResult)
                         : table.map_values(times_ten_but_seven);
   }
-  return table;  // table.source, table.toTable
+  return table;  // table.source, table.toTable, table.suppress
 }
 
-LongTable to_table(StreamBuilder& builder, const Description& description, StoreName name) {
-  const auto table_of = [name](const auto& stream) {
-    return name == StoreName::kGenerated ? stream.to_table() : stream.to_table(kTab);
+Result<LongTable> to_table(StreamBuilder& builder, const Description& description,
+                           const Text& kind) {
+  const auto table_of = [&kind](const auto& stream) {
+    return with_table_store<Long>(kind, "tab", [&](auto store) { return stream.to_table(store); });
   };
   const auto in = builder.from(Topic<MaybeText, MaybeLong>{"in"});
   if (!description.params.flag("rekey")) {
@@ -66,12 +66,10 @@ Result<Topology> build_table(const Description& description) {
   const Params& params = description.params;
   const bool is_to_table = description.op == "table.toTable";
   StreamBuilder builder(description.builder);
-  WEIR_TRY_ASSIGN(const StoreName name,
-                  store_name(params, "store", is_to_table ? "rocksdb" : "none"));
-  LongTable table = is_to_table                     ? to_table(builder, description, name)
-                    : name == StoreName::kGenerated ? builder.table_from(kLongs)
-                                                    : builder.table_from(kLongs, kTab);
-  table = apply(description.op, table, params.flag("materialized"));
+  const Text kind = params.text("store", is_to_table ? "rocksdb" : "none");
+  WEIR_TRY_ASSIGN(LongTable table, is_to_table ? to_table(builder, description, kind)
+                                               : source_table<Long>(builder, "in", kind, "tab"));
+  table = suppressed(apply(description.op, table, params.flag("materialized")), params);
   const std::string down = params.text("down", "none");
   if (down == "sum") {
     attach_sum(table);
@@ -92,19 +90,18 @@ Result<Topology> build_table(const Description& description) {
 template <class A, class Mapper, class Aggregate>
 Result<Topology> regrouped(const Description& description, Mapper mapper, Aggregate aggregate) {
   StreamBuilder builder(description.builder);
-  const Topic<MaybeText, Text> in{"in"};
-  WEIR_TRY_ASSIGN(const StoreName source, store_name(description.params, "source"));
-  WEIR_TRY_ASSIGN(const StoreName result, store_name(description.params, "store"));
-  const auto table = source == StoreName::kGenerated
-                         ? builder.table_from(in)
-                         : builder.table_from(in, KvStore<Text, Text>{"src"});
-  const KvStore<Text, A> store{result == StoreName::kGenerated ? "" : "agg-store"};
-  aggregate(table.group_by(mapper).named("re"), store).to_stream().to(Topic<Text, A>{"out"});
+  const Params& params = description.params;
+  WEIR_TRY_ASSIGN(const auto table,
+                  source_table<Text>(builder, "in", params.text("source", "rocksdb"), "src"));
+  const auto grouped = table.group_by(mapper).named("re");
+  WEIR_TRY_ASSIGN(const auto result,
+                  with_table_store<A>(params.text("store", "rocksdb"), "agg-store",
+                                      [&](auto store) { return aggregate(grouped, store); }));
+  suppressed(result, params).to_stream().to(Topic<Text, A>{"out"});
   return std::move(builder).build();
 }
 
 Result<Topology> build_tagg(const Description& description) {
-  WEIR_TRY(description.params.refuse({"suppress"}));
   const std::string f = description.params.text("f", "");
   if (f == "concat") {
     return regrouped<Text>(description, group_and_text, [](const auto& grouped, auto store) {
@@ -159,15 +156,9 @@ constexpr std::array kOps{
     OpBuilder{"table.source", build_table},    OpBuilder{"table.toTable", build_table},
     OpBuilder{"table.filter", build_table},    OpBuilder{"table.filterNot", build_table},
     OpBuilder{"table.mapValues", build_table}, OpBuilder{"tagg", build_tagg},
+    OpBuilder{"table.suppress", build_table},
 };
+const bool kRegistered = register_family({.ops = kOps});
 
 }  // namespace
 }  // namespace weir::streams_cases::table_topologies
-
-namespace weir::streams_cases {
-
-std::span<const OpBuilder> table_ops() {
-  return table_topologies::kOps;
-}
-
-}  // namespace weir::streams_cases

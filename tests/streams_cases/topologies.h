@@ -36,8 +36,6 @@ class Params {
   std::optional<Params> object(const std::string& name) const;
   std::vector<Params> objects(const std::string& name) const;
 
-  // kUnsupported when one of the names is there: for what the operators cannot do yet.
-  Status refuse(std::initializer_list<const char*> names) const;
   // Names that nobody asked for ("window.size").
   std::vector<std::string> not_asked() const;
 
@@ -58,6 +56,7 @@ struct Description {
   const TopicSerdes& in;
   const TopicSerdes& out;
   StreamBuilder::Options builder;
+  Params config;  // the settings; one that the op reads is not passed to the driver
 };
 
 // "not supported yet: <what>": the case is skipped.
@@ -71,18 +70,6 @@ struct OpBuilder {
   std::string_view op;
   Result<Topology> (*build)(const Description& description);
 };
-std::span<const OpBuilder> stateless_ops();
-std::span<const OpBuilder> aggregate_ops();
-std::span<const OpBuilder> table_ops();
-std::span<const OpBuilder> processor_ops();
-std::span<const OpBuilder> error_ops();
-
-// With which store a table is kept: "store" and its siblings.
-enum class StoreName { kGiven, kGenerated };
-// `parameter` is "none", "rocksdb" or "memory"; the last two are one, since the driver's stores are
-// all in memory. Errors: kUnsupported.
-Result<StoreName> store_name(const Params& params, const std::string& parameter,
-                             std::string_view otherwise = "rocksdb");
 
 struct Built {
   Topology topology;

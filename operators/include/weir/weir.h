@@ -11,6 +11,7 @@
 #include <weir/operators/app.h>
 #include <weir/operators/lanes.h>
 #include <weir/operators/processor.h>
+#include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/session.h>
 #include <weir/operators/stream_builder.h>
 #include <weir/state/aggregate_serde.h>

@@ -8,6 +8,7 @@
 #include "tests/crash/pipeline/killer_backend.h"
 #include "tests/crash/pipeline/killer_files.h"
 #include "tests/crash/support/session_talk.h"
+#include "tests/runtime/lane/handler_gate.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/log/producer.h>
@@ -115,7 +116,15 @@ class Talker {
     options.group = kTalkGroup;
     options.topics = {kTalk};
     options.outputs = {kAnswers};
-    options.lanes.workers = 2;
+    // Runs on one directory alternate between these configurations.
+    options.lanes.workers = blocks() ? 64 : 2;
+    if (arguments_.seed % 5 != 0) {
+      options.state_dir = log_->state_directory();
+      options.state_bytes_max = 32U << 10U;
+      options.checkpoint_interval = std::chrono::milliseconds(50);
+      options.lanes.crashes_max = 0;  // the kills are not the fault of the running records
+    }
+    options.lanes.retry.attempts_max = 0;
     options.lanes.commit_interval = std::chrono::milliseconds(20);
     options.lanes.retry.backoff_base = std::chrono::milliseconds(1);
     options.lanes.seed = arguments_.seed;
@@ -132,6 +141,8 @@ class Talker {
     return {};
   }
 
+  bool blocks() const { return arguments_.seed % 3 != 0; }
+
   Outcome handle(const SessionRecord& record, SessionContext& session) const {
     const std::int64_t number = number_of(record.record.value.view());
     const auto last = session.get_as<std::int64_t>("last");
@@ -146,6 +157,10 @@ class Talker {
     }
     if (number <= last->value_or(0)) {
       report(fmt::format("wrong inverted {} {}", record.session.view(), number));
+    }
+    if (blocks()) {
+      const std::uint64_t hash = session_hash(record.event_id);
+      testing::block_handler_for(std::chrono::milliseconds(hash % 100 == 0 ? 60 : hash % 8));
     }
     const std::int64_t succeeded = count->value_or(0) + 1;
     const std::string text = answer_text(number, succeeded);

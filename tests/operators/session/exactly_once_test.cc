@@ -171,8 +171,9 @@ TEST_F(ExactlyOnce, APrefixTransactionWaitsForAStuckSession) {
 TEST_F(ExactlyOnce, T73_ABulkTransactionPassesAStuckSessionForGood) {
   world.options.transaction = SessionTransaction::kBulk;
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
+  world.options.lanes.retry.backoff_max = std::chrono::seconds(2);
   open();
-  world.send("a", "r");
+  world.send("a", "s");
   for (int i = 0; i < 20; ++i) {
     world.send("c");
     world.send("e", i % 5 == 0 ? "x" : "");
@@ -197,8 +198,9 @@ TEST_F(ExactlyOnce, T73_ASessionIsNotTakenForAnotherThatIsStuck) {
   const std::string alike = "u2525190";
   world.options.transaction = SessionTransaction::kBulk;
   world.options.lanes.retry.backoff_base = std::chrono::seconds(2);
+  world.options.lanes.retry.backoff_max = std::chrono::seconds(2);
   open();
-  world.send(stuck, "r");
+  world.send(stuck, "s");
   world.send(alike);
   run(60);
   EXPECT_EQ(world.read("answers")[alike], Lines::mapped_type{"1:1"});
@@ -305,6 +307,7 @@ TEST_F(ExactlyOnce, T72_AnOlderGenerationCommitsNothing) {
 
 // What the older one had done and not committed is done by the newer one.
 TEST_F(ExactlyOnce, ANewerProcessorFencesTheOneBefore) {
+  world.options.transactional_id = "bots-1";
   world.options.lanes.commit_interval = std::chrono::milliseconds(500);
   open();
   run();

@@ -1,6 +1,7 @@
 // What went wrong once, each so that it fails without its mend.
 #include "operators/session/session_transactions.h"
 #include "operators/session/session_worker.h"
+#include "operators/session/session_writer.h"
 #include "tests/operators/session/exactly_once_fixture.h"
 #include "tests/operators/session/session_world.h"
 
@@ -82,23 +83,16 @@ class OneRun final : public LaneRuns {
 // Its state is gone: the handler would take that for an error of the log.
 TEST(SessionBugs, R4_NoHandlerBeginsInAPartitionThatWasGivenUp) {
   SessionWorld world;
-  internal::SessionShared shared;
+  internal::SessionShared shared(world.backend.admin(), world.clock);
   shared.options = world.options;
-  shared.clock = &world.clock;
   bool has_run = false;
-  shared.handler = [&](const SessionRecord&, SessionContext&) {
+  shared.handlers.blocking = [&](const SessionRecord&, SessionContext&) {
     has_run = true;
     return Outcome::ok();
   };
   shared.partitions.set(0, std::make_shared<SessionPartition>());
   shared.partitions.retire(0);
-  internal::SessionTopics topics(world.backend.admin(), world.clock);
-  internal::SessionWorker worker(
-      shared,
-      internal::SessionEffects(std::move(world.backend.make_sink({})).value(), topics, {},
-                               shared.partitions, world.clock, shared.options),
-      internal::DeadLetterWriter(std::move(world.backend.make_sink({})).value(), shared.options,
-                                 shared.partitions, world.clock));
+  internal::SessionWorker worker(shared);
   const RecordView record{.key = ByteView("s"), .value = {}, .offset = Offset(0), .headers = {}};
   OneRun runs(record);
   worker.run(runs);
@@ -111,28 +105,22 @@ TEST(SessionBugs, R4_NoHandlerBeginsInAPartitionThatWasGivenUp) {
 // The next owner writes it again when it handles the record.
 TEST(SessionBugs, ADeadLetterOfALostEpochIsNotInTheNextOne) {
   SessionWorld world;
-  internal::SessionTopics topics(world.backend.admin(), world.clock);
-  internal::SessionPartitions partitions;
-  internal::SessionEffects effects(nullptr, topics, {}, partitions, world.clock, world.options);
+  ASSERT_TRUE(world.backend.admin().create_topic({"chat.dlq", 1, {}}).ok());
+  internal::SessionShared shared(world.backend.admin(), world.clock);
+  shared.options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
+  const auto writer = internal::SessionWriter::open(world.backend, shared).value();
+  const auto partition = std::make_shared<SessionPartition>();
+  partition->source = {"chat", PartitionId(0)};
+  partition->epoch = 2;
+  shared.partitions.set(0, partition);
   const RecordView record{.key = ByteView("s"), .value = {}, .offset = Offset(0), .headers = {}};
-  const DeadLetter letter{.id = {}, .record = &record, .session = record.key, .cause = {}};
-  const auto lost = std::make_shared<SessionPartition>();
-  partitions.set(0, lost);
-  effects.discard(
-      effects.begin_attempt({.run = {}, .record = &record, .session = {}, .fence = {}}));
-  EXPECT_TRUE(effects.add_letter(letter, kOneOutput));
-  const std::size_t bytes = lost->pending.bytes();
-  EXPECT_GT(bytes, 0U);
-
-  partitions.retire(0);
-  const auto next = std::make_shared<SessionPartition>();
-  partitions.set(0, next);
-  EXPECT_FALSE(effects.add_letter(letter, kOneOutput));
-  EXPECT_EQ(next->pending.bytes(), 0U);
-  EXPECT_EQ(lost->pending.bytes(), bytes);
-  // A letter without an attempt, of a record that ended the process before.
-  EXPECT_TRUE(effects.add_letter(letter, kOneOutput));
-  EXPECT_EQ(next->pending.bytes(), bytes);
+  OneRun runs(record);
+  for (const std::uint32_t epoch : {1U, 2U}) {
+    const DeadLetter letter{
+        .id = {}, .record = &record, .session = record.key, .cause = {}, .epoch = epoch};
+    writer->write({&letter, 1}, runs);
+    EXPECT_EQ(partition->pending.bytes() > 0, epoch == 2);
+  }
 }
 
 // Otherwise the partition pauses for ever one day.
@@ -148,11 +136,17 @@ TEST(SessionBugs, EffectsThatAreReplacedDoNotCountAsWaiting) {
 // Its letter was on its way when the handler ended after all.
 TEST(SessionBugs, S2_8_ASkippedRecordThatEndedFirstKeepsItsEffects) {
   internal::PendingEffects pending;
-  pending.begin(Offset(3));
-  EXPECT_TRUE(pending.end(Offset(3)));
-  pending.add(Offset(3), {.lane_hash = 0, .outputs = kOneOutput, .state = {}});
-  EXPECT_FALSE(pending.skip(Offset(3)));
-  EXPECT_TRUE(pending.skip(Offset(4)));
+  const internal::RecordEffects handled{.lane_hash = 1, .outputs = kOneOutput, .state = {}};
+  const internal::RecordEffects letter{.lane_hash = 2, .outputs = kOneOutput, .state = {}};
+  EXPECT_TRUE(pending.add(Offset(3), handled));
+  pending.add_skipped(Offset(3), letter);
+  pending.add_skipped(Offset(4), letter);
+  EXPECT_FALSE(pending.add(Offset(4), handled));
+  const auto taken = pending.take({Offset(5), {}});
+  EXPECT_EQ(taken.at(Offset(3)).lane_hash, 1U);
+  EXPECT_EQ(taken.at(Offset(4)).lane_hash, 2U);
+  pending.add_skipped(Offset(3), letter);
+  EXPECT_TRUE(pending.take({Offset(5), {}}).empty());
 }
 
 TEST(SessionBugs, AProcessorThatGoesWithoutCloseAsksItsHandlersToStop) {
@@ -244,8 +238,9 @@ TEST_F(ExactlyOnceBugs, WhatAnAssignmentThatFailedHasReadIsReadAnew) {
   Backend& log = *world.log;
   const TopicPartition chat{"chat", PartitionId(0)};
   send_to(log, chat, "s", "a");
-  internal::SessionTopics topics(log.admin(), world.clock);
-  internal::SessionTransactions transactions(log, topics, world.options,
+  internal::SessionShared shared(log.admin(), world.clock);
+  shared.options = world.options;
+  internal::SessionTransactions transactions(log, shared,
                                              std::move(log.make_group("bots")).value());
   ASSERT_TRUE(transactions.committed({&chat, 1}).ok());
   const PartitionOffset later{chat, {Offset(1), kNoLeaderEpoch, encode_commit_metadata({})}};

@@ -203,9 +203,6 @@ TEST(SessionProcessor, RefusesWhatCannotWork) {
     const auto opened = SessionProcessor::open(world.backend, world.clock, options, append);
     return opened.ok() ? std::string("opened") : opened.error().to_string();
   };
-  SessionProcessorOptions spread = world.options;
-  spread.lanes.dispatch = SessionDispatch::kSpread;
-  EXPECT_NE(open_error(spread).find("session.dispatch=local"), std::string::npos);
   SessionProcessorOptions itself = world.options;
   itself.dead_letter_topic = "chat";
   EXPECT_NE(open_error(itself).find("dead-letter topic"), std::string::npos);

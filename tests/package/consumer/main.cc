@@ -1,3 +1,4 @@
+#include <weir/log/kafka_backend.h>
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/memory_backend.h>
 
@@ -22,6 +23,10 @@ weir::Status write_one(weir::Backend& backend) {
 }  // namespace
 
 int main() {
+  // Links librdkafka. An empty address is rejected without connecting.
+  if (weir::log::KafkaBackend::open("").ok()) {
+    return 1;
+  }
   weir::testing::ManualClock clock;
   weir::testing::MemoryBackend backend(clock);
   const weir::Status written = write_one(backend);

@@ -1,4 +1,4 @@
-#include "runtime/lane/lane_runner.h"
+#include "runtime/lane/lane_pool.h"
 
 #include <weir/runtime/session_hash.h>
 #include <weir/runtime/testing/manual_clock.h>
@@ -28,10 +28,16 @@ struct Played : LaneWorker {
       [](std::span<const DeadLetter>, LaneRuns&) {};
 };
 
+std::vector<std::unique_ptr<LaneWorker>> only(LaneWorker* worker) {
+  std::vector<std::unique_ptr<LaneWorker>> workers;
+  workers.emplace_back(worker);
+  return workers;
+}
+
 // One worker without a thread, one open partition.
 struct RunnerWorld {
   explicit RunnerWorld(const LaneOptions& options = {})
-      : runner(options, 1, clock, std::unique_ptr<LaneWorker>(worker), [] {}) {
+      : runner({.lanes = options}, clock, only(worker), nullptr, [](LaneOutbox::Urgency) {}) {
     command(ShardCommand::Kind::kOpen);
     runner.run_round();
   }
@@ -53,12 +59,12 @@ struct RunnerWorld {
   void send(ShardMessage message) {
     std::vector<ShardMessage> messages;
     messages.push_back(std::move(message));
-    runner.send(std::move(messages));
+    runner.scheduler().send(std::move(messages));
   }
 
   testing::ManualClock clock;
   Played* worker = new Played;  // the runner's
-  LaneRunner runner;
+  LanePool runner;
   RecordView record;
   std::deque<std::string> keys;
   std::uint32_t next_seq = 0;
@@ -76,7 +82,7 @@ TEST(LaneRunner, LettersLiveUntilTheyAreWritten) {
   world.worker->on_write = [&](std::span<const DeadLetter> letters, LaneRuns& runs) {
     for (const DeadLetter& letter : letters) {
       runs.answer_letter(letter.id, true);
-      EXPECT_EQ(world.runner.shard().size().records, 1U);
+      world.command(ShardCommand::Kind::kDetach);
       EXPECT_EQ(letter.session.view(), std::string(100, 'a'));
       ++written;
     }
@@ -84,7 +90,7 @@ TEST(LaneRunner, LettersLiveUntilTheyAreWritten) {
   world.records(std::string(100, 'a'), 1);
   world.runner.run_round();
   EXPECT_EQ(written, 1);
-  EXPECT_EQ(world.runner.shard().size().records, 0U);
+  EXPECT_EQ(world.runner.scheduler().survey().depths.records, 0U);
 }
 
 // A thread that thinks that nothing happened would sleep while a lane is ready.
@@ -148,8 +154,8 @@ TEST(LaneRunner, AWorkerThatIsBehindGetsNoMoreForAWhile) {
     }
   };
   run_for(milliseconds(13));
-  EXPECT_GE(world.runner.shard().size().records, 4'000U);
-  EXPECT_LE(world.runner.shard().size().records, 5'200U);
+  EXPECT_GE(world.runner.scheduler().survey().depths.records, 4'000U);
+  EXPECT_LE(world.runner.scheduler().survey().depths.records, 5'200U);
   EXPECT_EQ(cold, 0);
   run_for(milliseconds(100));
   EXPECT_EQ(cold, 1);
@@ -164,9 +170,9 @@ TEST(LaneRunner, AWorkerThatTakesNothingGetsItAll) {
   for (int i = 0; i < 8; ++i) {
     world.runner.run_round();
   }
-  EXPECT_EQ(world.runner.shard().size().records, 8'000U);
-  LaneRunner::Outbox outbox;
-  world.runner.take(outbox);
+  EXPECT_EQ(world.runner.scheduler().survey().depths.records, 8'000U);
+  LaneOutbox::Contents outbox;
+  world.runner.outbox().take(outbox);
   std::uint32_t received = 0;
   for (const ShardReport& report : outbox.reports) {
     received += report.batches_received;
@@ -180,7 +186,7 @@ TEST(LaneRunner, ARequestForAFlushEndsTheRound) {
   world.worker->on_run = [&](LaneRuns& runs) {
     for (Attempt attempt; runs.next(attempt);) {
       if (++handled == 3) {
-        world.runner.request_flush();
+        world.runner.scheduler().request_flush();
       }
       runs.finish(attempt.run, Outcome::ok());
     }
@@ -190,8 +196,8 @@ TEST(LaneRunner, ARequestForAFlushEndsTheRound) {
   EXPECT_EQ(handled, 3);
   world.runner.run_round();
   EXPECT_EQ(handled, 1'000);
-  LaneRunner::Outbox outbox;
-  world.runner.take(outbox);
+  LaneOutbox::Contents outbox;
+  world.runner.outbox().take(outbox);
   EXPECT_EQ(outbox.flushes, 1U);
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "runtime/dispatch/dispatcher.h"
+#include "runtime/lane/dispatcher.h"
 #include "runtime/lane/lane_shard.h"
 
 #include <weir/runtime/lanes.h>

@@ -36,6 +36,7 @@ class ChangelogSink final : public RecordSink {
       log.push_back({.key = std::string(record.key.view()),
                      .value = record.value.to_owned(),
                      .timestamp = record.timestamp});
+      headers[log.size() - 1] = Headers(record.headers);
     }
     return {};
   }
@@ -71,13 +72,17 @@ class ChangelogSink final : public RecordSink {
       view.value = log[i].value ? NullableBytes(ByteView(*log[i].value)) : NullableBytes();
       view.offset = Offset(static_cast<std::int64_t>(i));
       view.timestamp = log[i].timestamp;
+      if (const auto found = headers.find(i); found != headers.end()) {
+        view.headers = found->second.view();
+      }
       records.push_back(view);
     }
     return records;
   }
 
   std::vector<Record> log;
-  std::optional<int> fail_after;  // records that still get through
+  std::map<std::size_t, Headers> headers;  // by offset
+  std::optional<int> fail_after;           // records that still get through
   int sends = 0;
 };
 

@@ -19,6 +19,7 @@ struct StoreCase {
   StoreMode mode = StoreMode::kHot;
   std::size_t hot_bytes_max = 1U << 30U;
   bool rocksdb = false;
+  StoreSchema schema = {};
 };
 
 // One store with all that it stands on; can crash and come back.
@@ -37,8 +38,10 @@ class StoreWorld {
     if (case_.mode != StoreMode::kMemory) {
       open_checkpoints();
     }
-    const StoreOptions options{
-        .name = "counts", .mode = case_.mode, .hot_bytes_max = case_.hot_bytes_max};
+    const StoreOptions options{.name = "counts",
+                               .mode = case_.mode,
+                               .hot_bytes_max = case_.hot_bytes_max,
+                               .schema = case_.schema};
     auto opened = KeyValueStore::open(options, checkpoints.get(), &executor, clock);
     ASSERT_TRUE(opened.ok()) << opened.error().to_string();
     store = std::move(opened).value();

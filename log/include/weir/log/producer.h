@@ -14,6 +14,8 @@
 
 namespace weir::log {
 
+class ProducerCore;
+
 enum class Acks {
   kAll,   // acks=all: below the high watermark; on an fsync topic it survives a power cut
   kOne,   // acks=1: appended
@@ -126,6 +128,8 @@ class Producer {
   // `log` outlives the producer. Errors: kReadOnly, kInvalidConfig; with idempotence kIo, kNoSpace,
   // kTimedOut when no producer id could be had.
   static Result<std::unique_ptr<Producer>> open(EmbeddedLog& log, ProducerOptions options = {});
+  // The same on any backend.
+  static Result<std::unique_ptr<Producer>> open(Backend& backend, ProducerOptions options = {});
   // close() without a deadline.
   ~Producer();
 
@@ -209,9 +213,8 @@ class Producer {
 
  private:
   friend class Sender;  // writes what belongs together as one batch
-  class Impl;
-  explicit Producer(std::unique_ptr<Impl> impl);
-  std::unique_ptr<Impl> impl_;
+  explicit Producer(std::unique_ptr<ProducerCore> impl);
+  std::unique_ptr<ProducerCore> impl_;
 };
 
 }  // namespace weir::log

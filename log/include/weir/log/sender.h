@@ -40,6 +40,8 @@ class Sender {
  public:
   // `log` outlives the sender. Errors: kInvalidConfig; those of Producer::open().
   static Result<std::unique_ptr<Sender>> open(EmbeddedLog& log, SenderOptions options = {});
+  // The same on any backend.
+  static Result<std::unique_ptr<Sender>> open(Backend& backend, SenderOptions options = {});
   // close() without a deadline.
   ~Sender();
 

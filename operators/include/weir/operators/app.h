@@ -1,7 +1,9 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/instances.h>
 #include <weir/operators/read_only_store.h>
+#include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
@@ -60,6 +62,17 @@ struct AppOptions {
   // isolation.level of the input topics; exactly_once_v2 always uses read_committed.
   std::string isolation_level = "read_uncommitted";
   std::int64_t transaction_timeout_ms = 60'000;
+  // Settings for several instances (docs/scaling.md).
+  std::int64_t replication_factor = -1;  // of internal topics; -1: the broker's default
+  std::int64_t num_standby_replicas = 0;
+  std::string group_instance_id = {};
+  std::string application_server = {};  // HOST:PORT that locate() returns for this instance
+  std::int64_t session_timeout_ms = 45'000;
+  std::int64_t max_poll_interval_ms = 0;  // 0: 5 minutes on Kafka, unlimited on the embedded log
+  std::int64_t state_cleanup_delay_ms = 600'000;
+  // Event time (docs/time.md).
+  std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
+  std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -103,7 +116,7 @@ class DrainWatch {
 //            error() names topic, partition and offset, nothing of the failed interval is
 //            committed, the process goes on.
 // Threading: start(), run_once() and stop() from one thread at a time; the rest is thread-safe.
-// Files:     <state.dir>/<application.id>/: lock, plan.binpb, rocksdb/.
+// Files:     <state.dir>/<application.id>/: lock, process.id, plan.binpb, rocksdb/.
 class App {
  public:
   App(Topology topology, AppOptions options, Backend& backend, Environment environment);
@@ -132,6 +145,9 @@ class App {
 
   // Errors: those of Admin::offsets().
   Result<std::unique_ptr<DrainWatch>> watch_drain();
+  // Like watch_drain(), but also closes the windows and joins that are still open. It proceeds
+  // while done() is polled. Errors also: kUnsupported while other instances are running.
+  Result<std::unique_ptr<DrainWatch>> finish_input();
   // Committed results reached this far: for each input partition the next offset. For tests, tools.
   std::map<TopicPartition, Offset> committed_offsets() const;
   MetricsRegistry& metrics();
@@ -143,9 +159,28 @@ class App {
                             Duration timeout = std::chrono::seconds(30)) const {
     return ReadOnlyStore<K, V>(store_bytes(handle.name, timeout));
   }
+  // The same for window, session and versioned stores.
+  template <class Handle>
+  typename Handle::ReadOnly store(Handle handle,
+                                  Duration timeout = std::chrono::seconds(30)) const {
+    return typename Handle::ReadOnly(store_bytes(handle.name, timeout));
+  }
   // The same on serialized keys and values.
   ReadOnlyByteStore store_bytes(std::string_view name, Duration timeout) const;
   std::vector<StoreDescription> stores() const;
+
+  // The instance that holds `key`, assuming the default partitioner (docs/scaling.md).
+  // Errors: kNotFound (no such store), kTimedOut (the group is rebalancing; retry), the log's.
+  template <class K, class V>
+  Result<KeyLocation> locate(KvStore<K, V> handle, const std::type_identity_t<K>& key) const {
+    std::string bytes;
+    Serde<K>::write(key, bytes);
+    return locate_bytes(handle.name, bytes);
+  }
+  // The same for a serialized record key and any kind of store.
+  Result<KeyLocation> locate_bytes(std::string_view store, ByteView key) const;
+  // The store partitions of this instance that are being restored or are standby replicas.
+  std::vector<RestoreProgress> restore_progress() const;
 
  private:
   class Impl;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/session.h>
+#include <weir/operators/session_coroutine.h>
 #include <weir/runtime/assert.h>
 
 #include <coroutine>
@@ -28,7 +29,6 @@ namespace weir {
 
 namespace internal {
 class SessionWait;
-class SessionTaskAccess;
 }  // namespace internal
 
 // Ends one wait of a handler. The first call counts; later ones, and calls when the processor is
@@ -59,13 +59,18 @@ class AsyncSessionContext : public SessionContext {
   // The attempt's time is over, or the program closes. Its callbacks run on the worker's thread.
   virtual std::stop_token stop_token() const = 0;
 
+ protected:
+  // Resumes the innermost coroutine of the handler after its wait.
+  void resume_waiting_coroutine() { std::exchange(waiting_, nullptr).resume(); }
+
  private:
   template <class Start>
   struct Waiter {
     AsyncSessionContext& context;
     Start start;
     bool await_ready() const noexcept { return false; }
-    void await_suspend(std::coroutine_handle<> /*handler*/) {
+    void await_suspend(std::coroutine_handle<> waiting) {
+      context.waiting_ = waiting;
       try {
         start(context.begin_wait());
       } catch (...) {
@@ -79,7 +84,10 @@ class AsyncSessionContext : public SessionContext {
     AsyncSessionContext& context;
     Duration delay;
     bool await_ready() const noexcept { return context.is_stop_requested(); }
-    void await_suspend(std::coroutine_handle<> /*handler*/) { context.begin_sleep(delay); }
+    void await_suspend(std::coroutine_handle<> waiting) {
+      context.waiting_ = waiting;
+      context.begin_sleep(delay);
+    }
     bool await_resume() const { return !context.stop_token().stop_requested(); }
   };
 
@@ -87,40 +95,8 @@ class AsyncSessionContext : public SessionContext {
   virtual void forget_wait() = 0;
   virtual Status end_wait() = 0;
   virtual void begin_sleep(Duration delay) = 0;
-};
 
-// What an asynchronous handler returns: a coroutine that ends with an Outcome. What it throws goes
-// through SessionProcessorOptions::classify. Its parameters live until it has ended.
-class SessionTask {
- public:
-  struct promise_type {  // NOLINT(readability-identifier-naming): the language's name
-    SessionTask get_return_object() {
-      return SessionTask(std::coroutine_handle<promise_type>::from_promise(*this));
-    }
-    std::suspend_always initial_suspend() const noexcept { return {}; }
-    std::suspend_always final_suspend() const noexcept { return {}; }
-    void return_value(Outcome outcome) { result = std::move(outcome); }
-    void unhandled_exception() noexcept { exception = std::current_exception(); }
-
-    Outcome result;
-    std::exception_ptr exception;
-  };
-
-  SessionTask(SessionTask&& other) noexcept : handle_(std::exchange(other.handle_, nullptr)) {}
-  SessionTask& operator=(SessionTask&& other) noexcept {
-    std::swap(handle_, other.handle_);
-    return *this;
-  }
-  ~SessionTask() {
-    if (handle_) {
-      handle_.destroy();
-    }
-  }
-
- private:
-  friend class internal::SessionTaskAccess;
-  explicit SessionTask(std::coroutine_handle<promise_type> handle) : handle_(handle) {}
-  std::coroutine_handle<promise_type> handle_;
+  std::coroutine_handle<> waiting_;
 };
 
 // Called on the workers' threads. Up to session.in.flight.max of a worker's handlers wait at once,

@@ -1,9 +1,9 @@
 #pragma once
 
+#include <weir/operators/async_session.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/traits.h>
 #include <weir/operators/processor.h>
-#include <weir/operators/session.h>
 #include <weir/operators/topic.h>
 
 #include <atomic>
@@ -50,6 +50,11 @@ struct Lanes {
 
   // As Topic::named.
   static Lanes named(std::string_view name) { return Lanes{internal::intern_name(name)}; }
+  // The handle with which App::store() queries the state. K is the key type of the input.
+  template <class K>
+  constexpr KvStore<K, State> store() const {
+    return {name};
+  }
 };
 
 // What a handler may do with its record's session. Its effects count when it returns ok, and are
@@ -65,6 +70,8 @@ class LaneContext {
  public:
   LaneContext(const SessionRecord& record, SessionContext& session)
       : record_(record), session_(session) {}  // for the library
+  LaneContext(const SessionRecord& record, AsyncSessionContext& session)
+      : record_(record), session_(session), async_(&session) {}
 
   // What the session's last good attempt left here; nothing at first. Nothing deletes.
   std::optional<Kept>& state()
@@ -87,6 +94,11 @@ class LaneContext {
   const SessionRecord& attempt() const { return record_; }
   // The attempt's time is over (session.handler.timeout.ms) or the program closes: end soon.
   bool is_stop_requested() const { return session_.is_stop_requested(); }
+  // Timers, waits and the stop token. Requires: the handler returns a SessionTask.
+  AsyncSessionContext& async() const {
+    WEIR_ASSERT(async_ != nullptr);
+    return *async_;
+  }
 
   // For the library: around the handler. Errors: the store's, kCorrupt (no such State).
   Status load() {
@@ -123,6 +135,7 @@ class LaneContext {
 
   const SessionRecord& record_;
   SessionContext& session_;
+  AsyncSessionContext* async_ = nullptr;
   std::optional<Kept> state_;
   std::optional<std::string> loaded_;  // the state's bytes before the handler
   Status failure_;
@@ -130,34 +143,36 @@ class LaneContext {
 
 namespace internal {
 
-// Called by several threads at once, for different sessions: what it changes of itself does not
-// compile.
+template <class F, class K, class V, class Context, class Returned>
+concept ReturnsFromLane =
+    std::same_as<std::invoke_result_t<const F&, const Record<K, V>&, Context&>, Returned>;
+
+// Called by several threads at once, for different sessions, and therefore as const.
 template <class F, class K, class V, class KOut, class VOut, class State>
-concept LaneHandler =
-    std::copy_constructible<F> &&
-    std::invocable<const F&, const Record<K, V>&, LaneContext<KOut, VOut, State>&> &&
-    std::same_as<
-        std::invoke_result_t<const F&, const Record<K, V>&, LaneContext<KOut, VOut, State>&>,
-        Outcome>;
+concept LaneHandler = std::copy_constructible<F> &&
+                      (ReturnsFromLane<F, K, V, LaneContext<KOut, VOut, State>, Outcome> ||
+                       ReturnsFromLane<F, K, V, LaneContext<KOut, VOut, State>, SessionTask>);
 
 // What the plan keeps of lanes. Immutable.
 struct LanesStage {
   SessionProcessorOptions options;
-  // `dropped` counts records with a null where the type has none.
-  std::function<Outcome(const SessionRecord&, SessionContext&, std::atomic<std::uint64_t>& dropped)>
-      handler;
+  SessionHandler handler;  // or:
+  AsyncSessionHandler async_handler;
+  bool accepts_null_key = false;
+  bool accepts_null_value = false;
   std::string_view state_serde;  // empty: no state
   std::string session_layout;
   std::string state_layout;
+  StoreTypes state_types;
 };
 
-template <class K, class V, class KOut, class VOut, class State, class F>
-Outcome run_lane_handler(const F& handler, const SessionRecord& record, SessionContext& session,
-                         std::atomic<std::uint64_t>& dropped) {
-  const RecordView& read = record.record;
+// Decodes the record and loads the state. The handler runs only if the outcome is ok.
+template <class K, class V, class Context>
+Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed) {
+  const RecordView& read = lane.attempt().record;
   if ((!kIsOptional<K> && read.key.is_null()) || (!kIsOptional<V> && read.value.is_null())) {
-    dropped.fetch_add(1, std::memory_order_relaxed);
-    return Outcome::ok();
+    return Outcome::dead(
+        {Errc::kInvalidRecord, "the key or value is null; use std::optional to accept it"});
   }
   std::optional<K> key;
   std::optional<V> value;
@@ -167,15 +182,18 @@ Outcome run_lane_handler(const F& handler, const SessionRecord& record, SessionC
   if (Status decoded = decode_to(read.value, value); !decoded.ok()) {
     return Outcome::dead(std::move(decoded).error().with_context("value"));
   }
-  LaneContext<KOut, VOut, State> lane(record, session);
   if (Status loaded = lane.load(); !loaded.ok()) {
     return Outcome::stop(std::move(loaded).error().with_context("state of a session"));
   }
-  Outcome outcome = handler(Record<K, V>{.key = *std::move(key),
-                                         .value = *std::move(value),
-                                         .timestamp = read.timestamp,
-                                         .headers = Headers(read.headers)},
-                            lane);
+  typed.emplace(Record<K, V>{.key = *std::move(key),
+                             .value = *std::move(value),
+                             .timestamp = read.timestamp,
+                             .headers = Headers(read.headers)});
+  return Outcome::ok();
+}
+
+template <class Context>
+Outcome end_typed_attempt(Context& lane, Outcome outcome) {
   if (outcome.kind == Outcome::Kind::kOk) {
     if (Status saved = lane.save(); !saved.ok()) {
       return refused(std::move(saved).error());
@@ -184,19 +202,65 @@ Outcome run_lane_handler(const F& handler, const SessionRecord& record, SessionC
   return outcome;
 }
 
+template <class K, class V, class Context, class F>
+SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
+                                AsyncSessionContext& session) {
+  Context lane(record, session);
+  std::optional<Record<K, V>> typed;
+  Outcome outcome = begin_typed_attempt(lane, typed);
+  if (typed.has_value()) {
+    outcome = co_await handler(std::as_const(*typed), lane);
+  }
+  co_return end_typed_attempt(lane, std::move(outcome));
+}
+
+}  // namespace internal
+
+// Adapts a handler of in_lanes() to SessionProcessor::open() or, if it is a coroutine, to
+// open_async_sessions(). forward() writes to the first output topic, and state() is the value
+// "state". Records that cannot be decoded as K and V are dead-lettered.
+template <class K, class V, class KOut, class VOut, class State = void, class F>
+  requires internal::LaneHandler<F, K, V, KOut, VOut, State>
+auto typed_session_handler(F handler) {
+  using Context = LaneContext<KOut, VOut, State>;
+  if constexpr (internal::ReturnsFromLane<F, K, V, Context, SessionTask>) {
+    return AsyncSessionHandler(
+        [handler = std::move(handler)](const SessionRecord& record, AsyncSessionContext& session) {
+          return internal::run_typed_coroutine<K, V, Context>(handler, record, session);
+        });
+  } else {
+    return SessionHandler(
+        [handler = std::move(handler)](const SessionRecord& record, SessionContext& session) {
+          Context lane(record, session);
+          std::optional<Record<K, V>> typed;
+          Outcome outcome = internal::begin_typed_attempt(lane, typed);
+          if (typed.has_value()) {
+            outcome = handler(*std::move(typed), lane);
+          }
+          return internal::end_typed_attempt(lane, std::move(outcome));
+        });
+  }
+}
+
+namespace internal {
+
 template <class K, class V, class KOut, class VOut, class State, class F>
 std::shared_ptr<const LanesStage> make_lanes_stage(SessionProcessorOptions options, F handler) {
   auto stage = std::make_shared<LanesStage>();
   stage->options = std::move(options);
-  stage->handler = [handler = std::move(handler)](const SessionRecord& record,
-                                                  SessionContext& session,
-                                                  std::atomic<std::uint64_t>& dropped) {
-    return run_lane_handler<K, V, KOut, VOut, State>(handler, record, session, dropped);
-  };
+  auto adapted = typed_session_handler<K, V, KOut, VOut, State>(std::move(handler));
+  if constexpr (std::same_as<decltype(adapted), SessionHandler>) {
+    stage->handler = std::move(adapted);
+  } else {
+    stage->async_handler = std::move(adapted);
+  }
+  stage->accepts_null_key = kIsOptional<K>;
+  stage->accepts_null_value = kIsOptional<V>;
   if constexpr (!std::is_void_v<State>) {
     stage->state_serde = type_info<State>().serde;
     stage->session_layout = layout_of<K>();
     stage->state_layout = layout_of<State>();
+    stage->state_types = {type_info<PlainOf<K>>(), type_info<State>()};
   }
   return stage;
 }

@@ -39,6 +39,9 @@
 
 namespace weir {
 
+template <class K, class V>
+class GlobalStoreView;
+
 namespace internal {
 template <class, class, class, class>
 class ProcessorNode;
@@ -129,6 +132,16 @@ class ProcessorContextBase {
   template <class K, class V>
   KeyValueStoreView<K, V> store(KvStore<K, V> handle) {
     return KeyValueStoreView<K, V>(core_, handle.name);
+  }
+  // The same for the other kinds of store.
+  template <class Handle>
+  typename Handle::View store(Handle handle) {
+    return typename Handle::View(core_, handle.name);
+  }
+  // The store of a global table, for reading.
+  template <class K, class V>
+  GlobalStoreView<K, V> global_store(KvStore<K, V> handle) {
+    return {core_, handle.name};
   }
 
  protected:

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/flow.h>
+#include <weir/operators/store_rows.h>
 #include <weir/operators/topic.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/result.h>
@@ -35,32 +36,40 @@ struct StoreDescription {
   std::string key_type;
   std::string value_type;
   std::int32_t partitions = 0;  // 0 until the first one is restored
-  bool is_ready = false;        // all partitions serve queries
+  bool is_ready = false;        // all local partitions serve queries
+  state::StoreSchema schema = {};
+  std::vector<std::int32_t> remote_partitions = {};  // owned by other instances
 };
 
-// The committed rows of a store, serialized, across all its partitions.
+// The committed rows of a store, serialized, across the partitions of this instance.
 //
 // Errors:    kNotFound (no such store), kTimedOut (not restored yet; retry), kClosed (the
-//            application is not running), kIo, kCorrupt.
+//            application is not running), kFenced (another instance owns the key), kIo, kCorrupt.
 // Threading: thread-safe. May outlive the App.
 class ReadOnlyByteStore {
  public:
   using Row = StoreRow<std::string, std::string>;
   // Returns false to end the scan. Runs without locks, so it may block or query.
   using Visitor = std::function<bool(Row&)>;
+  using TimedRow = TimedStoreRow<std::string, std::string>;
+  using TimedVisitor = std::function<bool(const TimedRow&, ByteView cursor)>;
 
   ReadOnlyByteStore(std::shared_ptr<internal::StoreRegistry> registry, std::string_view name,
                     Duration timeout)
       : registry_(std::move(registry)), name_(name), timeout_(timeout) {}
 
   const std::string& name() const { return name_; }
-  // Errors: kInvalidArgument if the store has other types.
-  Status check_types(const internal::StoreTypes& types) const;
+  // Errors: kInvalidArgument if the store has other types or is of another kind.
+  Status check_types(const internal::StoreTypes& types,
+                     state::StoreKind kind = state::StoreKind::kKeyValue) const;
   Result<std::optional<Row>> get(ByteView key) const;
   // Visits `range` in the order of the key type: numbers by value, other types by their bytes.
   Status scan(const state::KeyRange& range, const Visitor& visit) const;
   // Visits `range` in byte order.
   Status scan_bytes(const state::KeyRange& range, const Visitor& visit) const;
+  // Visits the rows of a window, session or versioned store in time order. The three functions
+  // above are for the other kinds. Errors: kInvalidArgument for the wrong kind.
+  Status scan_timed(const TimedQuery& query, const TimedVisitor& visit) const;
 
  private:
   std::shared_ptr<internal::StoreRegistry> registry_;

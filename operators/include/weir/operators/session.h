@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/outcome.h>
 #include <weir/operators/trace.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/file_system.h>
@@ -51,7 +52,8 @@ class SessionContext {
   // does), without a key the session. kNoTimestamp: that of the record at hand.
   // Errors: kInvalidArgument (there is no such output).
   virtual Status emit(std::uint32_t output, const RecordRef& record) = 0;
-  // The attempt's time is over (session.handler.timeout.ms) or the program closes: end soon.
+  // The attempt has timed out (session.handler.timeout.ms), its partition is being revoked, or the
+  // processor is closing: return soon.
   virtual bool is_stop_requested() const = 0;
 
   template <Serdeable T>
@@ -68,6 +70,15 @@ class SessionContext {
     std::string bytes;
     Serde<T>::write(value, bytes);
     return put(name, ByteView(bytes));
+  }
+  template <Serdeable K, Serdeable V>
+  Status emit_as(std::uint32_t output, const K& key, const V& value) {
+    std::string key_bytes;
+    std::string value_bytes;
+    Serde<K>::write(key, key_bytes);
+    Serde<V>::write(value, value_bytes);
+    return emit(output,
+                {.key = ByteView(key_bytes), .value = ByteView(value_bytes), .headers = {}});
   }
 };
 
@@ -105,14 +116,15 @@ struct SessionProcessorOptions {
   std::string group;                        // group.id; names the changelogs too
   std::vector<std::string> topics;          // must exist
   std::vector<std::string> outputs;         // must exist; emit() names them by their place
-  SessionOptions lanes;                     // needs SessionDispatch::kLocal while has_state
+  SessionOptions lanes;                     // the session.* settings
   SessionEngine::Extractor extractor = {};  // none: the key is the session
   std::string auto_offset_reset = "earliest";
 
-  // State of sessions: one store a partition in memory with the changelog
-  // "<group>-<topic>-session-changelog", which is made, and read back at each assignment.
+  // One store per partition, with the changelog "<group>-<topic>-session-changelog".
   bool has_state = true;
-  std::size_t state_bytes_max = 1ULL << 30;   // a partition's; then put() says kNoSpace
+  // Memory per partition. With a state_dir the rest is on disk; without one, attempts that would
+  // exceed it fail with kNoSpace.
+  std::size_t state_bytes_max = 1ULL << 30;
   std::string internal_durability = "fsync";  // weir.durability of topics that are made
   // Skips records whose effects are in the state already, so that rewinding the offsets has no
   // effect on sessions that were ahead. A recreated topic is handled from its start.
@@ -123,11 +135,11 @@ struct SessionProcessorOptions {
   // is 100 ms then, if it is left at its default. Needs a log with transactions.
   ProcessingGuarantee processing_guarantee = ProcessingGuarantee::kAtLeastOnce;
   SessionTransaction transaction = SessionTransaction::kPrefix;
-  // transactional.id; empty: "<group>-sessions". A processor fences the one before of the same id
-  // and ends what that left open: processors that run at the same time need different ones.
+  // transactional.id under exactly-once; empty: unique to this processor. A processor fences and
+  // stops the previous one with the same id.
   std::string transactional_id;
-  // Effects of a partition that wait for a transaction; then the partition pauses. What was fetched
-  // before goes on, so that they may be more.
+  // When this many bytes of a partition's effects wait for a transaction, it starts only the
+  // records that the next commit needs.
   std::size_t pending_bytes_max = 64U << 20U;
 
   // errors.dead.letter.queue.topic.name; empty: "<topic>.dlq" of each topic. Made when missing,
@@ -143,11 +155,9 @@ struct SessionProcessorOptions {
   // Where a tracer is connected; none: contexts are carried on all the same.
   OnSessionSpan on_span = {};
 
-  // state.dir: the folder <state_dir>/<group> gets sessions.json, what SessionProcessor::status()
-  // says, at a commit now and then, for people who come when the program is gone, and a list of the
-  // records that run, so that one that ends the process again and again becomes a dead letter
-  // (session.crashes.max); of several processors of a group and a folder one keeps it. Empty: no
-  // files. EmbeddedLog::state_directory() is a good one.
+  // state.dir, such as EmbeddedLog::state_directory(). <state_dir>/<group> holds the checkpoints
+  // of the state, the latest status() and the list of running records (session.crashes.max).
+  // Empty: no files; state must fit in memory and is restored from the whole changelog.
   std::string state_dir;
   FileSystem* files = nullptr;  // of state_dir; null: the machine's
 
@@ -159,6 +169,14 @@ struct SessionProcessorOptions {
   // "keep:TOPIC": start although partitions were added to TOPIC and the state of its sessions
   // cannot follow (docs/upgrading.md).
   std::string accepted_changes = {};
+
+  // A checkpoint of a partition's state starts after this time or this many changelog bytes.
+  Duration checkpoint_interval = std::chrono::seconds(30);
+  std::uint64_t checkpoint_changelog_bytes = 64U << 20U;
+  std::int32_t replication_factor = -1;  // of the topics it creates; -1: the broker's default
+  Duration transaction_timeout = std::chrono::minutes(1);  // transaction.timeout.ms
+  std::optional<GroupOptions> member =
+      {};  // such as session.timeout.ms; none: the backend's defaults
 };
 
 struct SessionCounts {
@@ -182,6 +200,9 @@ struct SessionStatus {
   SessionReport report;
 };
 
+// Returns false to end a scan.
+using SessionValueVisitor = std::function<bool(ByteView session, ByteView value)>;
+
 // Runs a handler over the sessions of some topics.
 //
 // Guarantee: records of a session are handled in order, and none is skipped. State and offsets
@@ -189,7 +210,7 @@ struct SessionStatus {
 //            may repeat unless processing_guarantee is kExactlyOnceV2 (docs/guarantees.md).
 // Errors:    a log that refuses outputs, changelog or offsets, or a handler's stop, ends run_once()
 //            with the error; nothing behind the last commit is lost. Then close() and open anew.
-// Threading: one thread at a time; counts(), status(), metrics() and wake() any.
+// Threading: one thread at a time; counts(), status(), metrics(), wake() and queries any.
 class SessionProcessor {
  public:
   // `backend` and `clock` outlive it. Joins the group; partitions come with run_once().
@@ -216,6 +237,34 @@ class SessionProcessor {
   virtual std::vector<StuckRecord> stuck(std::size_t count_max) const = 0;
   virtual std::vector<std::pair<TopicPartition, Offset>> positions() const = 0;
   virtual std::optional<MonotonicTime> next_due() const = 0;
+
+  // The committed value `name` of a session. `topic` may be omitted if there is only one input.
+  // Errors: kTimedOut (the partition is not assigned to this processor), kInvalidArgument (not an
+  // input topic), kUnsupported (no state), those of the store.
+  virtual Result<std::optional<std::string>> query_value(ByteView /*session*/, ByteView /*name*/,
+                                                         std::string_view /*topic*/ = {}) const {
+    return Error(Errc::kUnsupported, "this session processor does not implement queries");
+  }
+  // Visits that value of all sessions in the assigned partitions, in byte order of the sessions.
+  virtual Status query_values(ByteView /*name*/, const SessionValueVisitor& /*visit*/,
+                              std::string_view /*topic*/ = {}) const {
+    return Error(Errc::kUnsupported, "this session processor does not implement queries");
+  }
+  template <Serdeable T>
+  Result<std::optional<T>> query_value_as(ByteView session, ByteView name,
+                                          std::string_view topic = {}) const {
+    WEIR_TRY_ASSIGN(const std::optional<std::string> bytes, query_value(session, name, topic));
+    std::optional<T> value;
+    if (bytes.has_value()) {
+      WEIR_TRY_ASSIGN(value, Serde<T>::read(*bytes));
+    }
+    return value;
+  }
 };
+
+// Runs the processor until SIGINT, SIGTERM or an error, then closes it, allowing running handlers
+// 10 seconds. A second signal ends the process at once. Only one call may run at a time.
+// Errors: those of run_once() and close().
+Status run_until_signal(SessionProcessor& processor);
 
 }  // namespace weir

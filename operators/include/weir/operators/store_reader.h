@@ -1,8 +1,10 @@
 #pragma once
 
+#include <weir/operators/store_rows.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/result.h>
+#include <weir/state/store_schema.h>
 
 #include <functional>
 #include <memory>
@@ -23,6 +25,8 @@ class StoreReader {
   struct Options {
     std::string state_dir;  // as AppOptions::state_dir
     std::string application_id;
+    // A store, lanes with state, or "<topic>/<name>" for a value of a SessionProcessor, whose group
+    // is then the application id.
     std::string store;
   };
   // `log` and `files` outlive the reader.
@@ -34,6 +38,10 @@ class StoreReader {
   // Names of the serdes that the application recorded ("string", "long").
   const std::string& key_serde() const;
   const std::string& value_serde() const;
+  // The types for <weir/state/serde_text.h>.
+  std::string key_layout() const;
+  std::string value_layout() const;
+  const state::StoreSchema& schema() const;
 
   struct Row {
     std::string key;
@@ -47,6 +55,10 @@ class StoreReader {
   // The same in the order of the key type: numeric keys are ordered by value.
   Status range(ByteView from, std::optional<ByteView> to,
                const std::function<bool(const Row&)>& row);
+
+  // Replaces the three functions above if schema().is_timed(). Rows come in time order.
+  using TimedRow = TimedStoreRow<std::string, std::string>;
+  Status scan_timed(const TimedQuery& query, const std::function<bool(const TimedRow&)>& row);
 
  private:
   class Impl;

@@ -1,6 +1,9 @@
 #pragma once
 
-#include <weir/operators/internal/aggregate.h>
+#include <weir/operators/global_table.h>
+#include <weir/operators/grouped_stream.h>
+#include <weir/operators/internal/distinct.h>
+#include <weir/operators/internal/emit_on_change.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
@@ -20,16 +23,6 @@
 namespace weir {
 
 namespace internal {
-
-template <class K, class V>
-RepartitionFactories repartition_factories() {
-  static_assert(kRequireSerdes<K, V>);
-  return {.make_sink = [](std::string topic) -> std::shared_ptr<const NodeFactory> {
-            return std::make_shared<SinkFactory<K, V>>(std::move(topic), true);
-          },
-          .source = std::make_shared<SourceFactory<K, V>>(),
-          .layout = {layout_of<K>(), layout_of<V>()}};
-}
 
 // A stream of (K, V) may be written to a topic of the same types; an optional side may meet a plain
 // one, since a topic takes null keys and null values.
@@ -51,69 +44,6 @@ struct Repartitioned {
   std::int32_t partitions = 0;  // 0: as many as the largest source topic before it
 };
 
-// Records grouped by key, ready to be aggregated. Null keys and null values are dropped and counted
-// by the aggregation (null keys without a count where a repartition comes first).
-template <class K, class V>
-class GroupedStream {
-  static_assert(internal::kRequireSerdes<K, V>);
-
-  using Key = internal::PlainOf<K>;
-  using Value = internal::PlainOf<V>;
-
- public:
-  GroupedStream(std::shared_ptr<internal::PlanBuilder> plan, internal::GroupId group)
-      : plan_(std::move(plan)), group_(group) {}  // for the library
-
-  // Names the repartition topic, if one is needed; otherwise it is named after the store.
-  GroupedStream named(std::string_view name) const {
-    plan_->name_group(group_, name);
-    return *this;
-  }
-
-  // Number of records of each key, from 0.
-  Table<Key, std::int64_t> count(KvStore<Key, std::int64_t> store) const {
-    return add<internal::CountNode<K, V>, std::int64_t>(false, store.name);
-  }
-  // With a generated store name (StreamBuilder::Options::require_names is off).
-  Table<Key, std::int64_t> count() const { return count(KvStore<Key, std::int64_t>{}); }
-
-  // new = function(stored, value); the first value is stored as it is. A function that returns
-  // std::optional deletes the entry by returning nothing.
-  template <internal::Reducer<Value> F>
-  Table<Key, internal::ReducedTo<F, Value>> reduce(KvStore<Key, Value> store, F function) const {
-    return add<internal::ReduceNode<K, V, F>, internal::ReducedTo<F, Value>>(true, store.name,
-                                                                             std::move(function));
-  }
-  template <internal::Reducer<Value> F>
-  Table<Key, internal::ReducedTo<F, Value>> reduce(F function) const {
-    return reduce(KvStore<Key, Value>{}, std::move(function));
-  }
-
-  // new = function(key, value, stored or init()), also without the key. The aggregate is given as
-  // an rvalue: a function that takes it by value and returns it reuses its memory. A function that
-  // returns std::optional deletes the entry by returning nothing.
-  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F>
-  Table<Key, internal::AggregatedTo<F, Key, Value, A>> aggregate(KvStore<Key, A> store, Init init,
-                                                                 F function) const {
-    return add<internal::AggregateByNode<K, V, A, Init, F>,
-               internal::AggregatedTo<F, Key, Value, A>>(false, store.name, std::move(init),
-                                                         std::move(function));
-  }
-
- private:
-  template <class Node, class R, class... Functions>
-  Table<Key, R> add(bool is_reduce, std::string_view store, Functions... functions) const {
-    using Factory = internal::StoreNodeFactory<Node, K, V, Functions...>;
-    return Table<Key, R>(
-        {plan_, plan_->add_aggregation(group_, is_reduce, internal::declare_store<Key, R>(store),
-                                       internal::repartition_factories<K, V>(),
-                                       std::make_shared<Factory>(std::move(functions)...))});
-  }
-
-  std::shared_ptr<internal::PlanBuilder> plan_;
-  internal::GroupId group_;
-};
-
 template <class K, class V>
 class BranchedStream;
 
@@ -122,6 +52,7 @@ template <class K, class V>
 class Stream {
   template <class F>
   using Result = internal::Owned<internal::ResultOf<F, K, V>>;
+  using Kind = internal::JoinKind;
 
  public:
   Stream(internal::Handle handle, bool key_changed)
@@ -232,9 +163,50 @@ class Stream {
     requires std::same_as<StoreK, internal::PlainOf<K>> &&
              std::same_as<StoreV, internal::PlainOf<V>>
   Table<StoreK, V> to_table(KvStore<StoreK, StoreV> store) const {
-    return add_to_table(store.name);
+    return add_to_table(store);
+  }
+  template <internal::VersionedStoreOf<K, V> Store>
+  Table<internal::PlainOf<K>, V> to_table(Store store) const {
+    return add_to_table(store);
   }
   Table<internal::PlainOf<K>, V> to_table() const { return add_to_table({}); }
+
+  // Joins the records of two streams that have equal keys and timestamps within `windows`
+  // (docs/joins.md). A joiner takes ([key,] left, right); a side that may be absent is a pointer.
+  // A stream whose key was changed is repartitioned first.
+  template <class K2, class V2, class F>
+  auto join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kInner>(other, windows, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto left_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kLeft>(other, windows, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto outer_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+    return join_stream<Kind::kOuter>(other, windows, std::move(joiner), options);
+  }
+
+  // Joins each record with the table's row for its key: the current one, or in a versioned table
+  // the one as of the record's timestamp. Changes of the table produce no results.
+  template <class K2, class V2, class F>
+  auto join(const Table<K2, V2>& table, F joiner, const Joined& options = {}) const {
+    return join_table<Kind::kInner>(table, std::move(joiner), options);
+  }
+  template <class K2, class V2, class F>
+  auto left_join(const Table<K2, V2>& table, F joiner, const Joined& options = {}) const {
+    return join_table<Kind::kLeft>(table, std::move(joiner), options);
+  }
+
+  // Joins each record with the row whose key `table_key` returns (std::nullopt: none).
+  template <class K2, class V2, internal::RecordFunction<K, internal::PlainOf<V>> G, class F>
+  auto join(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    return join_global<Kind::kInner>(table, std::move(table_key), std::move(joiner));
+  }
+  template <class K2, class V2, internal::RecordFunction<K, internal::PlainOf<V>> G, class F>
+  auto left_join(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    return join_global<Kind::kLeft>(table, std::move(table_key), std::move(joiner));
+  }
 
   // Through an internal topic, so that all records of a key are on one partition again. Records
   // with a null key are dropped without a count.
@@ -242,6 +214,15 @@ class Stream {
     return {{handle_.plan, handle_.plan->add_repartition(how.name, how.partitions, handle_.node,
                                                          internal::repartition_factories<K, V>())},
             false};
+  }
+
+  // Drops records whose key, or key and id, was forwarded less than `within` ago in event time.
+  // `name` names the store.
+  template <class F = internal::DistinctByKey>
+    requires std::same_as<F, internal::DistinctByKey> || internal::RecordFunction<F, K, V>
+  Stream distinct(std::string_view name, std::chrono::milliseconds within, F id_of = {}) const {
+    const Stream keyed = key_changed_ ? repartition({.name = name}) : *this;
+    return {internal::add_distinct<K, V>(keyed.handle_, name, within, std::move(id_of)), false};
   }
 
   // An operator of your own. `supply` makes a Processor<K, V, KOut, VOut> for each task; `stores`
@@ -325,6 +306,44 @@ class Stream {
 
  private:
   friend class BranchedStream<K, V>;
+  friend struct internal::Access;
+  template <class, class>
+  friend class Stream;
+
+  template <Kind How, class V2, class F>
+  using Joiner = internal::Joiner<How, K, internal::PlainOf<V>, internal::PlainOf<V2>, F>;
+
+  internal::JoinInput join_input() const {
+    internal::JoinInput input{handle_,
+                              {internal::serde_factory<internal::PlainOf<K>>(),
+                               internal::serde_factory<internal::PlainOf<V>>(),
+                               internal::JoinInlet<K, V>::connect},
+                              internal::declare_store<K, V>({}), key_changed_};
+    if constexpr (internal::NullableSerdeable<K> && internal::NullableSerdeable<V>) {
+      input.repartition = internal::repartition_factories<K, V>();
+    }
+    return input;
+  }
+  template <Kind How, class K2, class V2, class F>
+  auto join_stream(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner,
+                   const StreamJoined& options) const {
+    internal::require_same_join_key<internal::PlainOf<K>, internal::PlainOf<K2>>();
+    static_assert(internal::kRequireSerdes<K, V, V2>);
+    using J = Joiner<How, V2, F>;
+    return Stream<K, typename J::Value>(internal::add_stream_join(join_input(), other.join_input(), J::to_stream(std::move(joiner)), windows, options), false);
+  }
+  template <Kind How, class K2, class V2, class F>
+  auto join_table(const Table<K2, V2>& table, F joiner, const Joined& options) const {
+    internal::require_same_join_key<internal::PlainOf<K>, K2>();
+    using J = Joiner<How, V2, F>;
+    return Stream<K, typename J::Value>(internal::add_stream_table_join(join_input(), table.join_input(), J::to_stream(std::move(joiner)), options), false);
+  }
+  template <Kind How, class K2, class V2, class G, class F>
+  auto join_global(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
+    using J = Joiner<How, V2, F>;
+    using TableKey = internal::KeyFunction<K2, K, internal::PlainOf<V>, G>;
+    return Stream<K, typename J::Value>(internal::add_global_join(join_input(), table.handle_, J::to_stream(std::move(joiner)), TableKey::of(std::move(table_key))), key_changed_);
+  }
 
   template <class Node, class F>
   internal::Handle add(std::string_view prefix, F function) const {
@@ -339,14 +358,15 @@ class Stream {
     const internal::NodeId node = handle_.plan->add_processor(
         prefix, {handle_.node}, std::make_shared<Factory>(std::move(supply)));
     (handle_.plan->connect_store(
-         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(stores.name)),
+         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(
+                   stores.name, stores.schema())),
      ...);
     return {handle_.plan, node};
   }
-  Table<internal::PlainOf<K>, V> add_to_table(std::string_view store) const {
+  Table<internal::PlainOf<K>, V> add_to_table(const internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>& store) const {
     return Table<internal::PlainOf<K>, V>(
         {handle_.plan, handle_.plan->add_to_table(
-                           handle_.node, key_changed_, internal::declare_store<K, V>(store),
+                           handle_.node, key_changed_, store.declaration(),
                            internal::repartition_factories<K, V>(),
                            std::make_shared<internal::TableInputFactory<K, V>>())});
   }
@@ -426,6 +446,11 @@ Stream<K, V> Table<K, V>::to_stream() const {
   return {{handle_.plan, handle_.plan->add_processor("KTABLE-TOSTREAM-", {handle_.node},
                                                      std::make_shared<Factory>())},
           false};
+}
+
+template <class K, class V>
+Stream<K, V> Table<K, V>::emit_on_change() const {
+  return {internal::add_emit_on_change<K, V>(handle_), false};
 }
 
 }  // namespace weir

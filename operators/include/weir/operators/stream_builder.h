@@ -1,6 +1,8 @@
 #pragma once
 
 #include <weir/operators/internal/plan_builder.h>
+#include <weir/operators/internal/timed_source.h>
+#include <weir/operators/pre_aggregated_stream.h>
 #include <weir/operators/stream.h>
 #include <weir/operators/table.h>
 #include <weir/operators/topic.h>
@@ -33,6 +35,11 @@ namespace weir {
 
 // Threading: confined to the building thread.
 class StreamBuilder {
+  template <class V>
+  using Nullable = std::optional<internal::PlainOf<V>>;
+  template <class K, class V>
+  using StoreOf = internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>;
+
  public:
   struct Options {
     // A store or an internal topic whose name was generated is a mistake: the generated number
@@ -52,14 +59,18 @@ class StreamBuilder {
   // Reads several topics as one stream.
   template <class K, class V>
   Stream<K, V> from(std::initializer_list<Topic<K, V>> topics) {
-    std::vector<std::string> names;
-    for (const Topic<K, V>& topic : topics) {
-      names.emplace_back(topic.name);
-    }
-    return {{plan_, plan_->add_source({std::move(names), internal::type_info<K>(),
-                                       internal::type_info<V>(),
-                                       std::make_shared<internal::SourceFactory<K, V>>()})},
-            false};
+    return add_stream(topics, std::make_shared<internal::SourceFactory<K, V>>());
+  }
+  // `time_of` returns each record's event time, in milliseconds since 1970 or as a
+  // std::chrono::sys_time.
+  template <class K, class V, internal::TimeFunction<K, V> F>
+  Stream<K, V> from(Topic<K, V> topic, F time_of) {
+    return from({topic}, std::move(time_of));
+  }
+  template <class K, class V, internal::TimeFunction<K, V> F>
+  Stream<K, V> from(std::initializer_list<Topic<K, V>> topics, F time_of) {
+    return add_stream(topics,
+                      std::make_shared<internal::TimedSourceFactory<K, V, F>>(std::move(time_of)));
   }
 
   // A topic as a table: each record replaces its key's value, null deletes it; null keys are
@@ -67,21 +78,36 @@ class StreamBuilder {
   // their timestamps.
   template <class K, class V>
   auto table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store) {
-    using Value = std::optional<internal::PlainOf<V>>;
-    return Table<internal::PlainOf<K>, Value>(
-        {plan_,
-         plan_->add_table_source({{std::string(topic.name)},
-                                  internal::type_info<K>(),
-                                  internal::type_info<Value>(),
-                                  std::make_shared<internal::SourceFactory<K, Value>>()},
-                                 internal::declare_store<K, V>(store.name),
-                                 std::make_shared<internal::TableInputFactory<K, Value>>())});
+    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>());
+  }
+  // With a versioned store, the record with the highest timestamp is the current value, and a
+  // stream is joined with the value as of each record's timestamp.
+  template <class K, class V, internal::VersionedStoreOf<K, V> Store>
+  auto table_from(Topic<K, V> topic, Store store) {
+    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>());
+  }
+  // With either kind of store and event times as in from().
+  template <class K, class V, internal::TimeFunction<K, V> F>
+  auto table_from(Topic<K, V> topic, const StoreOf<K, V>& store, F time_of) {
+    using Factory = internal::TimedSourceFactory<K, V, F, Nullable<V>>;
+    return add_table(topic, store, std::make_shared<Factory>(std::move(time_of)));
   }
   // Kept in a store (with a generated name: Options::require_names) only if an operator behind it
   // asks for old values.
   template <class K, class V>
   auto table_from(Topic<K, V> topic) {
     return table_from(topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>>{});
+  }
+
+  // A topic as a table that every instance holds in full. The store has no changelog; it needs a
+  // name only for queries and processors.
+  template <class K, class V>
+  auto global_table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store = {}) {
+    using Key = internal::PlainOf<K>;
+    using Value = internal::PlainOf<V>;
+    return GlobalTable<Key, Value>(internal::add_global_table(
+        plan_, topic.name, internal::declare_store<K, V>(store.name),
+        {internal::serde_factory<Key>(), internal::serde_factory<Value>()}));
   }
 
   // Converts a store that an earlier version of the program filled with values of type Old.
@@ -91,6 +117,13 @@ class StreamBuilder {
   template <class Old, class K, class V, std::invocable<const Old&> F>
   void upgrade(KvStore<K, V> store, F function) {
     plan_->add_upgrade(internal::declare_upgrade<Old, V>(store.name, std::move(function)));
+  }
+  // The same for window, session and versioned stores.
+  template <class Old, class Store, std::invocable<const Old&> F>
+    requires requires(Store store) { store.schema(); }
+  void upgrade(Store store, F function) {
+    plan_->add_upgrade(
+        internal::declare_upgrade<Old, typename Store::Value>(store.name, std::move(function)));
   }
   // The same for the session state of lanes.
   template <class Old, class KOut, class VOut, class State, std::invocable<const Old&> F>
@@ -105,6 +138,28 @@ class StreamBuilder {
   Topology build() && { return Topology(plan_->build()); }
 
  private:
+  template <class K, class V>
+  Stream<K, V> add_stream(std::initializer_list<Topic<K, V>> topics, internal::FactoryPtr source) {
+    std::vector<std::string> names;
+    for (const Topic<K, V>& topic : topics) {
+      names.emplace_back(topic.name);
+    }
+    return {{plan_, plan_->add_source({std::move(names), internal::type_info<K>(),
+                                       internal::type_info<V>(), std::move(source)})},
+            false};
+  }
+  template <class K, class V>
+  auto add_table(Topic<K, V> topic, const StoreOf<K, V>& store, internal::FactoryPtr source) {
+    return Table<internal::PlainOf<K>, Nullable<V>>(
+        {plan_,
+         plan_->add_table_source({{std::string(topic.name)},
+                                  internal::type_info<K>(),
+                                  internal::type_info<Nullable<V>>(),
+                                  std::move(source)},
+                                 store.declaration(),
+                                 std::make_shared<internal::TableInputFactory<K, Nullable<V>>>())});
+  }
+
   std::shared_ptr<internal::PlanBuilder> plan_;
 };
 

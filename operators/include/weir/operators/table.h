@@ -1,8 +1,10 @@
 #pragma once
 
 #include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/join_adapters.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/table_nodes.h>
+#include <weir/operators/internal/table_ttl.h>
 #include <weir/operators/topic.h>
 
 #include <concepts>
@@ -32,12 +34,25 @@ class Table {
   template <class F>
   using Mapped = std::conditional_t<internal::kIsOptional<V>, std::optional<MappedPlain<F>>,
                                     internal::Owned<internal::ResultOf<F, K, Value>>>;
+  using Kind = internal::JoinKind;
+  template <Kind How, class V2, class F>
+  using Joiner = internal::Joiner<How, K, Value, internal::PlainOf<V2>, F>;
+  template <Kind How, class V2, class F>
+  using JoinStore = internal::TableStore<K, typename Joiner<How, V2, F>::Plain>;
 
  public:
   explicit Table(internal::Handle handle) : handle_(std::move(handle)) {}  // for the library
 
   // Each change as a record: its new value, or a tombstone.
   Stream<K, V> to_stream() const;
+  // Like to_stream(), but omits updates that leave the value unchanged.
+  Stream<K, V> emit_on_change() const;
+
+  // Deletes a row from this table's store when stream time is `ttl` past the row's timestamp.
+  Table<K, std::optional<Value>> expire_after(std::chrono::milliseconds ttl) const {
+    internal::add_table_ttl(handle_, ttl);
+    return Table<K, std::optional<Value>>(handle_);
+  }
 
   // Keys whose value does not match are not in the result: they are deleted there.
   template <class F>
@@ -47,9 +62,9 @@ class Table {
   }
   // With results kept in a store.
   template <class F, class Store>
-    requires internal::Predicate<F, K, Value> && std::same_as<Store, KvStore<K, Value>>
+    requires internal::Predicate<F, K, Value> && std::convertible_to<Store, internal::TableStore<K, Value>>
   Table<K, std::optional<Value>> filter(F function, Store store) const {
-    return add_filter<true>(std::move(function), store.name);
+    return add_filter<true>(std::move(function), store);
   }
   template <class F>
     requires internal::Predicate<F, K, Value>
@@ -57,9 +72,9 @@ class Table {
     return add_filter<false>(std::move(function), {});
   }
   template <class F, class Store>
-    requires internal::Predicate<F, K, Value> && std::same_as<Store, KvStore<K, Value>>
+    requires internal::Predicate<F, K, Value> && std::convertible_to<Store, internal::TableStore<K, Value>>
   Table<K, std::optional<Value>> filter_not(F function, Store store) const {
-    return add_filter<false>(std::move(function), store.name);
+    return add_filter<false>(std::move(function), store);
   }
 
   // A new value for each; nothing (std::optional) deletes the key.
@@ -71,7 +86,37 @@ class Table {
   template <class F>
     requires internal::RecordFunction<F, K, Value>
   Table<K, Mapped<F>> map_values(F function, KvStore<K, MappedPlain<F>> store) const {
-    return add_map_values(std::move(function), store.name);
+    return add_map_values(std::move(function), store);
+  }
+  template <class F, internal::VersionedStoreOf<K, MappedPlain<F>> Store>
+  Table<K, Mapped<F>> map_values(F function, Store store) const {
+    return add_map_values(std::move(function), store);
+  }
+
+  // Joins the rows with equal keys whenever either changes (docs/joins.md). The joiner takes
+  // ([key,] left, right); a side that may be absent is a pointer. `store` keeps the result.
+  template <class K2, class V2, class F>
+  auto join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kInner, V2, F>& store = {}) const {
+    return add_join<Kind::kInner>(other, std::move(joiner), store);
+  }
+  template <class K2, class V2, class F>
+  auto left_join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
+    return add_join<Kind::kLeft>(other, std::move(joiner), store);
+  }
+  template <class K2, class V2, class F>
+  auto outer_join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kOuter, V2, F>& store = {}) const {
+    return add_join<Kind::kOuter>(other, std::move(joiner), store);
+  }
+
+  // Joins each row with the row of `other` whose key `foreign_key` returns (std::nullopt: none).
+  // The result has this table's key. `name` names the internal topics and the subscription store.
+  template <class K2, class V2, internal::RecordFunction<K, Value> G, class F>
+  auto join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name, const JoinStore<Kind::kInner, V2, F>& store = {}) const {
+    return add_join_on<Kind::kInner>(other, std::move(foreign_key), std::move(joiner), name, store);
+  }
+  template <class K2, class V2, internal::RecordFunction<K, Value> G, class F>
+  auto left_join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name, const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
+    return add_join_on<Kind::kLeft>(other, std::move(foreign_key), std::move(joiner), name, store);
   }
 
   // Groups by a new key and value: the function returns a std::pair, or nothing (std::optional,
@@ -82,10 +127,16 @@ class Table {
   GroupedTable<internal::RegroupedKey<F, K, Value>, internal::RegroupedValue<F, K, Value>> group_by(
       F function) const {
     using Node = internal::RegroupNode<K, Value, F>;
-    using Factory = internal::FunctionFactory<Node, K, internal::Change<Value>, F>;
+    using Factory = internal::FunctionFactory<Node, K, internal::Change<Value>, F, bool>;
     return GroupedTable<internal::RegroupedKey<F, K, Value>, internal::RegroupedValue<F, K, Value>>(
         handle_.plan, handle_.plan->add_table_group(
-                          handle_.node, std::make_shared<Factory>(std::move(function))));
+                          handle_.node, std::make_shared<Factory>(std::move(function), handle_.plan->is_versioned(handle_.node))));
+  }
+
+  // Delays changes according to a rule.
+  template <class Rule>
+  auto suppress(const Rule& rule) const {
+    return rule.apply_to(*this);
   }
 
   // Name of the operator in describe().
@@ -95,23 +146,51 @@ class Table {
   }
 
  private:
+  friend struct internal::Access;
+  template <class, class>
+  friend class Table;
+  template <class, class>
+  friend class Stream;
+
+  internal::JoinInput join_input() const {
+    static_assert(internal::kRequireSerdes<K>);
+    return {handle_,
+            {internal::serde_factory<K>(), internal::serde_factory<Value>(),
+             internal::JoinInlet<K, internal::Change<Value>>::connect},
+            internal::declare_store<K, V>({})};
+  }
+  template <Kind How, class K2, class V2, class F, class R>
+  auto add_join(const Table<K2, V2>& other, F joiner, const internal::TableStore<K, R>& store) const {
+    internal::require_same_join_key<K, K2>();
+    return Table<K, std::optional<R>>(internal::add_table_join(
+        join_input(), other.join_input(), Joiner<How, V2, F>::to_table(std::move(joiner), store)));
+  }
+  template <Kind How, class K2, class V2, class G, class F, class R>
+  auto add_join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name,
+                   const internal::TableStore<K, R>& store) const {
+    static_assert(internal::kRequireSerdes<V, V2>);
+    return Table<K, std::optional<R>>(internal::add_foreign_key_join(
+        join_input(), other.join_input(), Joiner<How, V2, F>::to_table(std::move(joiner), store),
+        internal::KeyFunction<K2, K, Value, G>::of(std::move(foreign_key)), name));
+  }
+
   template <bool Keep, class F>
-  Table<K, std::optional<Value>> add_filter(F function, std::string_view store) const {
+  Table<K, std::optional<Value>> add_filter(F function, const internal::TableStore<K, Value>& store) const {
     using Node = internal::TableFilterNode<K, Value, F, Keep>;
     using Factory = internal::TableFunctionFactory<Node, K, Value, Value, F>;
     return Table<K, std::optional<Value>>(
         {handle_.plan,
-         handle_.plan->add_table_filter(handle_.node, internal::declare_store<K, Value>(store),
+         handle_.plan->add_table_filter(handle_.node, store.declaration(),
                                         std::make_shared<Factory>(std::move(function)))});
   }
   template <class F>
-  Table<K, Mapped<F>> add_map_values(F function, std::string_view store) const {
+  Table<K, Mapped<F>> add_map_values(F function, const internal::TableStore<K, MappedPlain<F>>& store) const {
     using Result = MappedPlain<F>;
     using Node = internal::TableMapValuesNode<K, Value, Result, F>;
     using Factory = internal::TableFunctionFactory<Node, K, Value, Result, F>;
     return Table<K, Mapped<F>>({handle_.plan, handle_.plan->add_table_processor(
                                                   "KTABLE-MAPVALUES-", handle_.node,
-                                                  internal::declare_store<K, Result>(store),
+                                                  store.declaration(),
                                                   std::make_shared<Factory>(std::move(function)))});
   }
 
@@ -137,7 +216,7 @@ class GroupedTable {
 
   // Number of rows of each key.
   Table<K, std::optional<std::int64_t>> count(KvStore<K, std::int64_t> store) const {
-    return add<std::int64_t>(false, store.name, internal::TableCountPolicy());
+    return add<std::int64_t>(false, store, internal::TableCountPolicy());
   }
   Table<K, std::optional<std::int64_t>> count() const {
     return add<std::int64_t>(false, {}, internal::TableCountPolicy());
@@ -147,7 +226,7 @@ class GroupedTable {
   template <internal::Reducer<V> Adder, internal::Reducer<V> Subtractor>
   Table<K, std::optional<V>> reduce(KvStore<K, V> store, Adder adder, Subtractor subtractor) const {
     return add<V>(
-        true, store.name,
+        true, store,
         internal::TableReducePolicy<Adder, Subtractor>{std::move(adder), std::move(subtractor)});
   }
   template <internal::Reducer<V> Adder, internal::Reducer<V> Subtractor>
@@ -161,14 +240,31 @@ class GroupedTable {
             internal::Aggregator<K, V, A> Subtractor>
   Table<K, std::optional<A>> aggregate(KvStore<K, A> store, Init init, Adder adder,
                                        Subtractor subtractor) const {
-    return add<A>(false, store.name,
+    return add<A>(false, store,
                   internal::TableAggregatePolicy<Init, Adder, Subtractor>{
+                      std::move(init), std::move(adder), std::move(subtractor)});
+  }
+
+  // The same with a versioned store.
+  template <internal::VersionedStoreOf<K, std::int64_t> Store>
+  Table<K, std::optional<std::int64_t>> count(Store store) const {
+    return add<std::int64_t>(false, store, internal::TableCountPolicy());
+  }
+  template <internal::VersionedStoreOf<K, V> Store, internal::Reducer<V> Adder, internal::Reducer<V> Subtractor>
+  Table<K, std::optional<V>> reduce(Store store, Adder adder, Subtractor subtractor) const {
+    return add<V>(true, store, internal::TableReducePolicy<Adder, Subtractor>{std::move(adder), std::move(subtractor)});
+  }
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<K, V, A> Adder,
+            internal::Aggregator<K, V, A> Subtractor>
+  Table<K, std::optional<A>> aggregate(VersionedStore<K, A> store, Init init, Adder adder,
+                                       Subtractor subtractor) const {
+    return add<A>(false, store, internal::TableAggregatePolicy<Init, Adder, Subtractor>{
                       std::move(init), std::move(adder), std::move(subtractor)});
   }
 
  private:
   template <class A, class Policy>
-  Table<K, std::optional<A>> add(bool is_reduce, std::string_view store, Policy policy) const {
+  Table<K, std::optional<A>> add(bool is_reduce, const internal::TableStore<K, A>& store, Policy policy) const {
     using Node = internal::TableAggregateNode<K, V, A, Policy>;
     using Factory = internal::StoreNodeFactory<Node, K, internal::Change<V>, Policy>;
     const internal::RepartitionFactories repartition{
@@ -180,7 +276,7 @@ class GroupedTable {
                    internal::compose_layout("change", {internal::layout_of<V>()})}};
     return Table<K, std::optional<A>>(
         {plan_,
-         plan_->add_table_aggregation(group_, is_reduce, internal::declare_store<K, A>(store),
+         plan_->add_table_aggregation(group_, is_reduce, store.declaration(),
                                       repartition, std::make_shared<Factory>(std::move(policy)))});
   }
 

@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/traits.h>
 #include <weir/state/field_codec.h>
+#include <weir/state/store_schema.h>
 
 #include <cstdint>
 #include <string>
@@ -55,6 +56,7 @@ struct KvStore {
 
   // As Topic::named.
   static KvStore named(std::string_view name) { return KvStore{internal::intern_name(name)}; }
+  state::StoreSchema schema() const { return {}; }
 };
 
 }  // namespace weir

@@ -14,9 +14,9 @@
 #include <utility>
 #include <vector>
 
-// The port between programs and a log: our embedded log, memory (testing/memory_backend.h), later
-// our cluster and Apache Kafka. Four small interfaces; `apps` chooses the backend, nothing else
-// knows which it is.
+// The interface between programs and a log: the embedded log, Apache Kafka or memory
+// (testing/memory_backend.h). Only the program chooses the backend. On a remote backend, any call
+// can also fail with kUnavailable or kTimedOut (both retriable) and with kUnauthorized.
 
 namespace weir {
 
@@ -27,6 +27,7 @@ struct TopicSpec {
   std::string name;
   std::int32_t partitions = 1;
   TopicConfig config;
+  std::int32_t replication_factor = -1;  // -1: the backend's default; a local log ignores it
 };
 
 struct TopicDescription {
@@ -35,6 +36,7 @@ struct TopicDescription {
   std::int32_t partitions = 0;
   bool internal = false;
   TopicConfig config;  // only what differs from the defaults
+  std::int32_t replication_factor = 1;
 };
 
 // Where the value in force of a setting comes from.
@@ -175,6 +177,9 @@ class Admin {
   virtual Result<std::vector<TransactionListing>> list_transactions() {
     return std::vector<TransactionListing>();
   }
+  // offsets() for several partitions, in the order given. A remote backend batches the requests.
+  virtual Result<std::vector<PartitionOffsets>> list_partition_offsets(
+      std::span<const TopicPartition> partitions);
 };
 
 // Opaque proof of membership, for transactions.
@@ -341,7 +346,8 @@ class RecordSink {
   // open), kFenced (a newer sink has the transactional id: close this one).
   virtual Status begin() = 0;
   // The group's offsets count from the commit on. Errors: kFenced also when `group` is no longer
-  // the member that it was.
+  // the member that it was. After kFenced, call end(false): kAborted means that the sink is still
+  // usable, kFenced that it must be replaced.
   virtual Status send_offsets(std::span<const std::pair<TopicPartition, CommittedOffset>> offsets,
                               const GroupMetadata& group) = 0;
   // Durable with all that was sent, when committed; no flush() is needed before. An error changed
@@ -360,6 +366,14 @@ struct SourceOptions {
   std::vector<std::string> read_committed_topics = {};
 };
 
+// The outcome of one record that a sink accepted.
+struct DeliveryReport {
+  std::uint64_t sequence = 0;  // the number of records that the sink accepted before this one
+  Offset offset = kNoOffset;
+  Timestamp timestamp = kNoTimestamp;
+  Status status;
+};
+
 struct SinkOptions {
   std::string client_id;
   std::size_t batch_bytes = 64U << 10U;           // batch.size
@@ -373,6 +387,12 @@ struct SinkOptions {
   std::string transactional_id;  // empty: none
   // transaction.timeout.ms: an open transaction is aborted after it, and its sink fenced.
   Duration transaction_timeout = std::chrono::minutes(1);
+  // delivery.timeout.ms of a remote backend. Zero: retry until the sink is destroyed or its
+  // transaction times out.
+  Duration delivery_timeout = Duration::zero();
+  // Called from the sink's methods by a backend where the records between two flushes can get
+  // nonconsecutive offsets or fail individually. flush() does not repeat the errors reported here.
+  std::function<void(const DeliveryReport&)> on_delivery = {};
 };
 
 // A log, whichever. Threading: thread-safe. Outlives what it made.
@@ -393,6 +413,8 @@ class Backend {
     }
     return make_group(group_id);
   }
+  // Whether other processes can use this log at the same time.
+  virtual bool is_shared() const { return false; }
 };
 
 }  // namespace weir

@@ -39,7 +39,7 @@ struct LaneMap {
   std::uint16_t extractor = 0;     // kSessions: how sessions were made; another way: no use
   std::vector<Offset> unfinished;  // kOffsets; ascending
   std::vector<Head> heads;         // kSessions; ascending by offset
-  // Records that failed often, with what they have used of their attempts; ascending.
+  // Records that have failed, with what they have used of their attempts; ascending.
   std::vector<Attempts> attempts;
 
   friend bool operator==(const LaneMap&, const LaneMap&) = default;
@@ -48,7 +48,7 @@ struct LaneMap {
 // Of LaneMap::extractor: records without a key are sessions of their own.
 inline constexpr std::uint16_t kUnorderedNullSessions = 0x8000;
 inline constexpr std::uint64_t kSessionHashMask = (1ULL << 40U) - 1;
-inline constexpr std::size_t kLaneMapAttemptsMax = 16;
+inline constexpr std::size_t kLaneMapAttemptsMax = 8'192;
 
 // Makes `last` the highest offset that the map speaks of, if it is not lower. Failed attempts stay.
 void cut_above(LaneMap& map, Offset last);

@@ -85,7 +85,8 @@ struct DeadLetter {
   std::uint32_t attempts = 0;
   MonotonicTime first_failure{};
   MonotonicTime last_failure{};
-  std::string cause;  // code and message of the last failure
+  std::string cause;        // code and message of the last failure
+  std::uint32_t epoch = 0;  // of the partition, as in FencingToken
 };
 
 // Port: the effects of attempts (state, outputs) in whatever keeps them: stores and a sink, a

@@ -48,6 +48,8 @@ enum class Errc {
 
   kConcurrentTransactions,  // CONCURRENT_TRANSACTIONS: the one before is being ended; retriable.
   kUnstableOffset,          // UNSTABLE_OFFSET_COMMIT: an open one may change it; retriable.
+  kUnavailable,             // BROKER_NOT_AVAILABLE: no broker, leader or coordinator; retriable.
+  kUnauthorized,            // Authentication failed, or a permission is missing.
 };
 
 // The upper-case name, Kafka's where Kafka has one. Never empty.
@@ -59,7 +61,7 @@ constexpr bool is_shortage(Errc code) noexcept {
 }
 
 // Whether the same call can succeed later without the caller changing anything (no space,
-// time-out, a transaction that is being ended).
+// time-out, a transaction that is being ended, a broker outage).
 bool is_retriable(Errc code) noexcept;
 
 // What went wrong. Nothing that makes, moves or ends one is inline: there is a way out for an error

@@ -20,7 +20,7 @@
 
 namespace weir {
 
-// Where a session's lane is.
+// How sessions are bound to workers in an engine without a pool (SessionEngine::Parts::make_writer).
 enum class SessionDispatch {
   kLocal,  // all sessions of a partition on one worker: with at least as many partitions as workers
   kSpread,  // sessions over all workers: one partition uses every core
@@ -44,7 +44,7 @@ struct SessionOptions {
   std::uint32_t crashes_max = 3;  // processes that a record may end before it is given up; 0: any
   bool has_unordered_null_sessions = false;  // null.session=unordered
   std::uint32_t lane_records_max = 1'024;
-  std::uint32_t backoff_records_max = 131'072;  // a worker's, behind heads in back-off
+  std::uint32_t backoff_records_max = 131'072;  // behind retrying or running records
   std::uint32_t stash_records_high = 2'048;     // a partition's: paused alone
   std::uint32_t stash_records_low = 512;        // and resumed
   std::uint32_t window_records_max = 1U << 22U;
@@ -52,7 +52,7 @@ struct SessionOptions {
   std::uint32_t spilled_records_max = 1U
                                       << 22U;  // of all hot sessions; then their partitions pause
   std::uint64_t buffer_bytes_max = 256U << 20U;
-  std::uint32_t lanes_max = 1'000'000;  // a worker's
+  std::uint32_t lanes_max = 1'000'000;  // of the pool, or of each bound worker
   std::uint32_t running_max = 1'024;    // a worker's attempts that are open
   std::uint32_t quarantine_sessions_max = 10'000;
   Duration lane_idle = std::chrono::seconds(30);
@@ -68,7 +68,17 @@ struct SessionOptions {
   bool has_gap_guard = true;
   Duration drain_max = std::chrono::seconds(30);  // rebalance.drain.max.ms
   std::uint64_t seed = 1;                         // of the jitter
+  // The pool grows from `workers` to this many threads while handlers block. 0: it does not grow.
+  std::uint32_t workers_max = 0;
+  Duration worker_idle = std::chrono::seconds(30);  // after which a surplus thread exits
+  Duration state_ttl{};                             // state.ttl.ms; 0: state never expires
 };
+
+// The largest number of threads that run handlers in a pool.
+inline std::uint32_t session_workers_max(const SessionOptions& options) {
+  return options.has_threads && options.workers_max > options.workers ? options.workers_max
+                                                                      : options.workers;
+}
 
 // The attempts that a worker may run now. Threading: the worker's.
 class LaneRuns {
@@ -80,6 +90,9 @@ class LaneRuns {
   virtual void finish(RunId run, Outcome outcome) = 0;
   virtual void answer_letter(RunId letter, bool ok) = 0;
   virtual MonotonicTime now() const = 0;  // of the round
+  // Reports that the attempt's effects have made Parts::is_full true. Until it is false again, the
+  // partition starts only the few oldest records that its next commit needs.
+  virtual void throttle_partition_of(const Attempt& /*attempt*/) {}
 };
 
 // What a worker does with its lanes: one object a worker, called on its thread only.
@@ -101,6 +114,9 @@ class LaneWorker {
   virtual void set_waker(std::function<void()> /*waker*/) {}
   // When run() is to be called again without any event; nullopt: never.
   virtual std::optional<MonotonicTime> next_due() const { return std::nullopt; }
+  // Precedes cancel(), which cannot reach a handler that blocks. Called on any thread with the
+  // engine's lock held, so it should only set an atomic flag.
+  virtual void signal_attempt_stop(RunId /*run*/) noexcept {}
 };
 
 // Runs the sessions of the topics of one group: polls, routes, commits, hands over. Handlers run on
@@ -153,6 +169,14 @@ class SessionEngine {
     std::size_t lane_map_bytes_max = 0;
     // Of the machine's processors, since the last call, 0 to 1. None: no hint to scale out.
     std::function<double()> cpu_share = {};
+    // If set, the workers form a pool in which any idle worker takes any ready session. open()
+    // creates session_workers_max() of them. The writer has its own thread, receives no attempts,
+    // and takes all calls of write() and flush(); its flush() must cover every worker's effects.
+    // If unset, sessions are bound to workers (SessionDispatch) and a commit waits for each worker.
+    std::function<std::unique_ptr<LaneWorker>()> make_writer = {};
+    // Called after on_assigned with the epoch of the new assignment. An attempt or dead-letter
+    // record with another epoch belongs to an earlier assignment and must have no effect.
+    std::function<void(std::uint32_t number, std::uint32_t epoch)> on_epoch = {};
   };
 
   // Joins the group. `parts` outlive the engine.
@@ -184,7 +208,7 @@ class SessionEngine {
 
   virtual SessionSignals signals() const = 0;
   // Unfinished records one by one, the first of each partition first; at most `count_max` a
-  // partition. Their states are as of the last report.
+  // partition.
   virtual std::vector<StuckRecord> stuck(std::size_t count_max) const = 0;
   // How far the group has come: the committed value in memory, for lag that stays right while
   // paused.

@@ -136,8 +136,8 @@ struct SessionReport {
   Timestamp at = 0;    // 0: there was none yet
   Duration silence{};  // since the polling thread last came round
   bool is_closed = false;
-  std::uint32_t workers = 0;
-  std::uint32_t workers_busy = 0;  // in one handler for so long that their lanes are as of earlier
+  std::uint32_t workers = 0;       // current size of the pool
+  std::uint32_t workers_busy = 0;  // workers that are running handlers
   SessionSignals signals;
   std::vector<PartitionSignals> partitions;
   std::vector<StuckRecord> stuck;  // by partition, the first one first

@@ -88,6 +88,12 @@ class CheckpointDatabase {
   virtual Result<std::unique_ptr<CheckpointStore>> open_store(const std::string& name) = 0;
   virtual Result<std::vector<std::string>> list_stores() = 0;
   virtual Status close() = 0;
+  // Deletes a store partition and its files; does nothing if there is none. Requires: it is not in
+  // use. The default only empties it.
+  virtual Status drop_store_partition(const std::string& name) {
+    WEIR_TRY_ASSIGN(const std::unique_ptr<CheckpointStore> store, open_store(name));
+    return store->clear();
+  }
 };
 
 struct CheckpointDatabaseOptions {

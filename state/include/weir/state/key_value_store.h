@@ -8,7 +8,9 @@
 #include <weir/state/key_range.h>
 #include <weir/state/store_iterator.h>
 #include <weir/state/store_metrics.h>
+#include <weir/state/store_schema.h>
 #include <weir/state/table_memory.h>
+#include <weir/state/timed_row.h>
 
 #include <atomic>
 #include <cstdint>
@@ -33,6 +35,9 @@ struct StoreOptions {
   std::string name;
   StoreMode mode = StoreMode::kHot;
   std::size_t hot_bytes_max = 1ULL << 30;  // weir.store.hot.max.bytes, per store partition
+  StoreSchema schema = {};
+  // False keeps expired rows, hidden from reads, and adds no records to the changelog.
+  bool deletes_expired_rows = true;
 };
 
 struct ValueView {
@@ -49,7 +54,10 @@ struct OwnedValue {
 
 class AttemptScope;
 class CheckpointJob;
+class KeyIndex;
 class OrderedIndex;
+class Retention;
+class RowCodec;
 
 // One partition of a key-value store: bytes to bytes with a timestamp (Kafka's
 // TimestampedKeyValueStore: stored value = int64 timestamp | value,
@@ -146,6 +154,10 @@ class KeyValueStore {
   Status put(ByteView key, NullableBytes value, Timestamp timestamp);
   // nullopt when absent. Makes the key resident.
   Result<NullableValue> get(ByteView key);
+  // As get(), but does not remember an absent key while the whole store is in memory.
+  Result<NullableValue> peek(ByteView key);
+  // Sets the headers of the entry's changelog record in this commit. They are not stored.
+  void set_changelog_headers(const Entry* entry, HeadersView headers);
   // Committed value for queries; does not disturb the hot tier.
   Result<std::optional<OwnedValue>> get_committed(ByteView key);
 
@@ -174,6 +186,7 @@ class KeyValueStore {
   bool scope_empty() const { return scope_.empty(); }
   // Sends each key of the commit scope once, in the order of first change: its last value (null: a
   // tombstone) with its timestamp. May be called again: the commit is tried again.
+  // A timed store first deletes its expired rows.
   // Errors: those of RecordSink::send(). The scope may be in the log then and cannot be dropped.
   Status write_changelog(RecordSink& sink, SinkTopic topic, PartitionId partition);
   // Bytes of the keys and values that write_changelog() has sent.
@@ -196,7 +209,7 @@ class KeyValueStore {
   std::size_t dirty_bytes() const { return dirty_bytes_ + frozen_bytes_ + scope_bytes_; }
   // Bytes of everything in memory.
   std::size_t bytes_used() const {
-    return live_entries_ * sizeof(Entry) + slot_bytes_ + heap_bytes_;
+    return live_entries_ * sizeof(Entry) + slot_bytes_ + heap_bytes_ + key_index_bytes_;
   }
   std::size_t entries() const { return live_entries_; }
   // The hot tier is over its bound and cannot shrink before the next promote().
@@ -236,6 +249,9 @@ class KeyValueStore {
   Status restore(std::span<const RecordView> records, const StorePosition& after);
   // The changelog was applied up to `at`.
   Status finish_restore(const StorePosition& at);
+  // Applies changes that the caller has committed to the changelog, which ends at `after`. Unlike
+  // restore(), it may run concurrently with queries. Requires: an empty commit scope; not kDirect.
+  Status apply_committed(std::span<const RecordRef> changes, const StorePosition& after);
   // Sends the whole committed state, in key order: a changelog that was lost is made again from the
   // checkpoint. Then flush, and finish_restore() with the new position.
   Status rewrite_changelog(RecordSink& sink, SinkTopic topic, PartitionId partition);
@@ -249,6 +265,9 @@ class KeyValueStore {
   friend class CheckpointJob;
   friend class OrderedIndex;
   friend class MergingIterator;
+  friend class KeyIndex;
+  friend class Retention;
+  friend class TimedStore;
 
   struct Slot {
     std::uint32_t tag = 0;
@@ -275,6 +294,8 @@ class KeyValueStore {
   static constexpr std::uint8_t kPending = 1;
   static constexpr std::uint8_t kReferenced = 2;
   static constexpr std::uint8_t kLive = 4;
+  static constexpr std::uint8_t kStored = 8;    // the checkpoint may hold a value
+  static constexpr std::uint8_t kIndexed = 16;  // is in key_index_
   // Entry::dirty: at most two generations are alive, the frozen one and the present one.
   static constexpr std::uint8_t kClean = 0;
   static constexpr std::uint8_t kDirtyEven = 1;
@@ -309,6 +330,7 @@ class KeyValueStore {
   void release(std::uint32_t index);
   void release_entry(const Entry& entry);
   void release_all();
+  void reclaim_deleted();
   void evict();
   bool evictable(const Entry& entry) const;
   void publish_metrics();
@@ -353,8 +375,9 @@ class KeyValueStore {
   void remember(Status failure);
 
   // restore.cc
+  Status restore_rows(std::span<const RecordView> records, const StorePosition& after);
   Status restore_direct(std::span<const RecordView> records, const StorePosition& after);
-  Status apply_restored(const RecordView& record, std::uint64_t hash);
+  Result<Entry*> apply_restored(const RecordView& record, std::uint64_t hash);
   Error missing_key(const RecordView& record) const;
   Error short_value(std::size_t size) const;
 
@@ -412,6 +435,16 @@ class KeyValueStore {
   // Scans.
   std::unique_ptr<OrderedIndex> index_;   // filled by the first scan
   std::uint64_t checkpoint_version_ = 0;  // changes when an open scan must look at it anew
+
+  std::size_t deletes_ = 0;  // since reclaim_deleted() last swept the table
+  std::unique_ptr<RowCodec> codec_;
+
+  // Timed stores only.
+  Timestamp observed_time_ = kEarliestTime;  // includes the commit scope
+  std::unique_ptr<Retention> retention_;
+  std::unique_ptr<KeyIndex> key_index_;  // null if the windows are aligned
+  std::size_t key_index_bytes_ = 0;
+  std::unique_ptr<CheckpointStore> indexed_checkpoints_;
 
   StoreMetrics metrics_;
 };

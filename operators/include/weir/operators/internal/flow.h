@@ -8,7 +8,9 @@
 #include <weir/runtime/result.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -27,6 +29,7 @@ class DynamicSinks;
 class ProcessorHost;
 class SinkBuffer;
 class StoreCache;
+struct Plan;
 
 // What travels beside key and value.
 struct Flow {
@@ -35,6 +38,8 @@ struct Flow {
   // sinks then need not serialise it again. Meaningful only if has_key_bytes.
   NullableBytes key_bytes;
   bool has_key_bytes = false;
+  // Set by a versioned table: the change is older than the key's latest version.
+  bool is_out_of_order = false;
   // The record as the task read it; null when a result leaves its cache and in punctuators.
   const RecordView* source = nullptr;
 };
@@ -43,6 +48,8 @@ enum class DropReason : std::uint8_t {
   kNullKey,    // an operator that needs a key met none
   kNullValue,  // a null value where the type has no null
   kInvalidTimestamp,
+  kFutureTimestamp,
+  kLate,   // after the grace period
   kError,  // ErrorResponse::kContinue
   kCount,
 };
@@ -69,11 +76,19 @@ class TaskContext {
   // forwarded is not known here, so no delete is needless.
   void set_catching_up(bool catching_up) { is_catching_up_ = catching_up; }
   bool is_catching_up() const { return is_catching_up_; }
+  // Consumers may see the output of a commit that fails (at_least_once).
+  void set_exposes_aborted_output(bool exposes) { exposes_aborted_output_ = exposes; }
+  bool exposes_aborted_output() const { return exposes_aborted_output_; }
+  // While set, the task starts no run of records. The next commit clears it.
+  void set_awaits_commit(bool awaits) { awaits_commit_ = awaits; }
+  bool awaits_commit() const { return awaits_commit_; }
   const Status& status() const { return status_; }
   FailureKind failure_kind() const { return kind_; }
 
   // Counts a record that an operator could not take; warns about the first of each reason.
   void drop(DropReason reason, const Flow& flow);
+  // The same, and writes the record to the dead-letter topic if there is one.
+  void divert(DropReason reason, const Error& cause, const Flow& flow);
   std::uint64_t dropped() const { return dropped_.value(); }
   const Counter& dropped_counter() const { return dropped_; }
 
@@ -108,6 +123,8 @@ class TaskContext {
   bool failed_ = false;
   bool stops_run_ = false;
   bool is_catching_up_ = false;
+  bool exposes_aborted_output_ = false;
+  bool awaits_commit_ = false;
   FailureKind kind_ = FailureKind::kRecord;
   bool warned_[static_cast<std::size_t>(DropReason::kCount)] = {};
 };
@@ -218,7 +235,32 @@ class Node {
   // True for a processor between init() and close().
   virtual bool is_open() const { return false; }
   virtual void close() {}
+
+  // Event time has reached `time` without a record: the input is idle or has ended. The operator
+  // raises its own time, unless that is higher already, and forwards what has become final.
+  // Upstream nodes have been advanced and flushed before.
+  virtual void advance_time(Timestamp /*time*/, Flow& /*flow*/) {}
+  // The lowest time at which advance_time() releases every result that the operator withholds;
+  // kNoTimestamp if there is none.
+  virtual Timestamp closing_time() { return kNoTimestamp; }
+  // Forwards results that are buffered outside a StoreCache. Called before each commit, parents
+  // first. `early`: more input may follow before the commit.
+  virtual void flush_buffered(Timestamp /*stream_time*/, bool /*early*/) {}
+  virtual void on_commit() {}
 };
+
+// Fires before the task processes the first record at or after due(), whichever operator that
+// record is for. If due() decreases while a record is processed, call TaskContext::interrupt().
+class StreamTimer {
+ public:
+  virtual ~StreamTimer() = default;
+  virtual Timestamp due() const = 0;  // INT64_MAX: never
+  virtual void fire(Timestamp stream_time) = 0;
+};
+
+// Returns the event time of a record, or nothing if the record has no readable payload. May throw.
+using TimestampExtractor =
+    std::function<std::optional<Timestamp>(const RecordView& record, const RecordContext& context)>;
 
 // The untyped half of a source: gets runs of records of one partition.
 class SourceEntry {
@@ -268,6 +310,13 @@ class Wiring {
   virtual void set_source(NodeId id, SourceEntry& entry) = 0;
   // For processors: clock, punctuators, commit requests.
   virtual ProcessorHost& processor_host() = 0;
+  // A time that is committed with the task's offsets and restored before Node::init(); initially
+  // kNoTimestamp. It must never decrease. Nodes that use the same name share it. Derive the name
+  // from a store, because generated node names change with the topology.
+  virtual Timestamp& operator_time(std::string_view name) = 0;
+  virtual void add_timer(StreamTimer& timer) = 0;
+  // A node that was created earlier; null if it has no object.
+  virtual Node* node(NodeId id) = 0;
 };
 
 // The plan's view of the node that is to be made. Borrows from the plan.
@@ -279,6 +328,7 @@ struct NodeSlot {
   std::span<const std::string> stores;
   // Something behind this node asks for the old values of a table's changes.
   bool sends_old_values = false;
+  const Plan* plan = nullptr;
 };
 
 // Makes one node of a task. Immutable; shared by all tasks.
@@ -287,6 +337,11 @@ class NodeFactory {
   virtual ~NodeFactory() = default;
   // Null when the node needs no object of its own (then it has set its emitter to its parent's).
   virtual std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const = 0;
+  // How far the node's time may be past the timestamp of a result that it still withholds, such as
+  // window size plus grace period.
+  virtual std::int64_t result_delay_ms() const { return 0; }
+  // Of a source; empty if records keep their timestamps.
+  virtual TimestampExtractor timestamp_extractor() const { return {}; }
 };
 
 template <class K, class V>

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/flow.h>
+#include <weir/operators/store_handles.h>
 #include <weir/runtime/result.h>
 
 #include <cstdint>
@@ -36,12 +37,43 @@ struct StoreDeclaration {
   TypeInfo key;
   TypeInfo value;
   RecordLayout layout = {};
+  state::StoreSchema schema = {};
 };
 
 template <class K, class V>
-StoreDeclaration declare_store(std::string_view name) {
-  return {name, type_info<PlainOf<K>>(), type_info<PlainOf<V>>(), {layout_of<K>(), layout_of<V>()}};
+StoreDeclaration declare_store(std::string_view name, const state::StoreSchema& schema = {}) {
+  return {name,
+          type_info<PlainOf<K>>(),
+          type_info<PlainOf<V>>(),
+          {layout_of<K>(), layout_of<V>()},
+          schema};
 }
+
+// Overloads for versioned stores deduce the handle, so that a braced name still means a KvStore.
+template <class Store, class K, class V>
+concept VersionedStoreOf = std::same_as<Store, VersionedStore<PlainOf<K>, PlainOf<V>>>;
+
+// A parameter that accepts the stores that can hold a table, or none.
+template <class K, class V>
+class TableStore {
+ public:
+  TableStore() = default;
+  template <class Store>
+    requires std::same_as<Store, KvStore<K, V>> || std::same_as<Store, VersionedStore<K, V>>
+  TableStore(Store store)  // NOLINT(google-explicit-constructor)
+      : name_(store.name), schema_(store.schema()) {}
+
+  StoreDeclaration declaration() const { return declare_store<K, V>(name_, schema_); }
+
+ private:
+  std::string_view name_;
+  state::StoreSchema schema_;
+};
+
+// Whether the node's first parent is a versioned table.
+bool has_versioned_input(const NodeSlot& slot);
+// Whether a repartition sink must pass null keys on to a left or outer join.
+bool keeps_null_keys(const NodeSlot& slot);
 
 // Converts the stored values of a store or of lanes from an earlier type.
 struct StateUpgrade {
@@ -79,7 +111,7 @@ struct SourceDeclaration {
 // The two ends of a repartition topic.
 struct RepartitionFactories {
   // The sink needs the topic's name, which is known later.
-  std::shared_ptr<const NodeFactory> (*make_sink)(std::string topic) = nullptr;
+  std::function<FactoryPtr(std::string topic)> make_sink;
   FactoryPtr source;
   RecordLayout layout = {};
 };
@@ -143,13 +175,15 @@ class PlanBuilder {
   NodeId add_table_aggregation(GroupId group, bool is_reduce, const StoreDeclaration& store,
                                const RepartitionFactories& repartition, FactoryPtr factory);
 
+  bool is_versioned(NodeId table) const;
+
   void add_upgrade(StateUpgrade upgrade);
 
   void rename(NodeId node, std::string_view name);
   void mistake(std::string text);
   std::shared_ptr<const Plan> build();
 
- private:
+  // Building blocks for the planners of windows, joins and other compound operators.
   struct Group {
     NodeId parent = 0;
     bool key_changed = false;
@@ -158,6 +192,9 @@ class PlanBuilder {
     std::optional<NodeId> shared_repartition;
   };
 
+  Group& group(GroupId id) { return groups_[id]; }
+  Plan& plan() { return *plan_; }
+  bool requires_names() const { return require_names_; }
   std::string next_name(std::string_view prefix);
   NodeId add_node(std::vector<NodeId> parents, std::string name, FactoryPtr factory);
   NodeId add_internal_source(std::string name, const std::string& topic, FactoryPtr factory);
@@ -168,6 +205,8 @@ class PlanBuilder {
   void add_store(NodeId node, const std::string& name, const StoreDeclaration& store,
                  bool generated);
   void keep_table(NodeId node, const std::string& name, const StoreDeclaration& store);
+  // Creates the store of a table that has none yet, if keep_table() deferred it.
+  void add_deferred_store(NodeId node);
   enum class Materialize { kIfNeeded, kNever };
   // False: they would need a store, which is kNever.
   bool request_old_values(NodeId node, Materialize materialize);
@@ -176,6 +215,8 @@ class PlanBuilder {
   // Takes three numbers, as Kafka Streams does.
   NodeId add_repartition_nodes(std::string_view name, bool generated, std::int32_t partitions,
                                NodeId parent, const RepartitionFactories& factories);
+
+ private:
   void check_upgrades();
   void separate_lanes();
   void shorten_lanes();
@@ -193,6 +234,18 @@ class PlanBuilder {
 struct Handle {
   std::shared_ptr<PlanBuilder> plan;
   NodeId node = 0;
+};
+
+// Lets operators that are defined in other headers inspect a Stream or a Table.
+struct Access {
+  template <class T>
+  static const Handle& handle(const T& stream_or_table) {
+    return stream_or_table.handle_;
+  }
+  template <class T>
+  static bool key_changed(const T& stream) {
+    return stream.key_changed_;
+  }
 };
 
 }  // namespace weir::internal

@@ -35,6 +35,9 @@ class ProcessorHost {
   virtual Timestamp wall_clock_time() const = 0;
   virtual const std::string& task_id() const = 0;
   virtual const std::string& application_id() const = 0;
+  virtual PartitionId partition() const = 0;
+  // Null if the plan has no such global store.
+  virtual state::KeyValueStore* global_store(std::string_view name) = 0;
 };
 
 // The byte half of a processor's context: its present record, timers and stores.

@@ -19,6 +19,7 @@ struct SinkMark {
   std::size_t key_end = 0;
   bool key_is_null = false;
   bool value_is_null = false;
+  std::int32_t partition = -1;  // negative: chosen by key
 };
 
 // Records of one task on their way to one topic: serialised into one growing arena, handed to the

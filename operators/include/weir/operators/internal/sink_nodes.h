@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/nodes.h>
+#include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_buffer.h>
 
 #include <functional>
@@ -90,8 +91,9 @@ class SinkFactory final : public NodeFactory {
   SinkFactory(std::string topic, bool drop_null_keys)
       : topic_(std::move(topic)), drop_null_keys_(drop_null_keys) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<SinkNode<K, V>>(NodeSite{wiring.task(), slot.name},
-                                                 wiring.sink(topic_), drop_null_keys_);
+    auto node =
+        std::make_unique<SinkNode<K, V>>(NodeSite{wiring.task(), slot.name}, wiring.sink(topic_),
+                                         drop_null_keys_ && !keeps_null_keys(slot));
     attach<K, V>(slot, wiring, *node);
     return node;
   }

@@ -4,9 +4,11 @@
 #include <weir/state/key_value_store.h>
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 namespace weir::internal {
 
@@ -46,18 +48,29 @@ class StoreCache {
   // `can_delete`: the operator may delete entries.
   void set_emission(Emission& emission, bool can_delete, bool sends_old_values) {
     emission_ = &emission;
-    can_delete_ = can_delete;
+    can_delete_ = can_delete_ || can_delete;  // the inputs of a cogroup share a cache
     sends_old_values_ = sends_old_values;
   }
   bool has_emission() const { return emission_ != nullptr; }
   bool sends_old_values() const { return sends_old_values_; }
   // Whether updated() wants to know what was stored before.
-  bool wants_old_value() const { return sends_old_values_ && budget_.bytes_max == 0; }
+  bool wants_old_value() const { return sends_old_values_ && !is_caching(); }
+  bool is_caching() const { return is_caching_ && budget_.bytes_max != 0; }
+  // Forwards every update at once, whatever the budget.
+  void disable_caching() { is_caching_ = false; }
+  // Calls `watcher` after each update. It may delete other entries.
+  void watch_updates(std::function<void(const Entry&)> watcher) {
+    watchers_.push_back(std::move(watcher));
+    can_delete_ = true;
+  }
 
   // The entry was put: its result leaves now with `timestamp` (no cache), or waits and then leaves
   // with the entry's. `old_value`: see wants_old_value().
   void updated(Entry* entry, NullableBytes old_value, Timestamp timestamp, Flow& flow) {
-    if (budget_.bytes_max == 0) {
+    for (const auto& watcher : watchers_) {
+      watcher(*entry);
+    }
+    if (!is_caching()) {
       emit_now(*entry, old_value, timestamp, flow);
       return;
     }
@@ -84,6 +97,8 @@ class StoreCache {
   TaskContext& task_;
   CacheBudget& budget_;
   Emission* emission_ = nullptr;
+  std::vector<std::function<void(const Entry&)>> watchers_;
+  bool is_caching_ = true;
   bool can_delete_ = false;
   bool sends_old_values_ = false;
   std::size_t counted_bytes_ = 0;  // our part of budget_.bytes_used

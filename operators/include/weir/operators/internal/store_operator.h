@@ -9,6 +9,10 @@
 #include <string>
 #include <utility>
 
+namespace weir::state {
+class VersionedByteStore;
+}
+
 namespace weir::internal {
 
 // What travels between the operators of a table.
@@ -16,6 +20,7 @@ template <class V>
 struct Change {
   std::optional<V> new_value;  // empty: the key was deleted
   std::optional<V> old_value;  // only where something downstream asks for it
+  const V* seed = nullptr;     // what the first aggregate of a window was computed from
 };
 
 // Null when every byte string is a value of the type.
@@ -37,6 +42,8 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
  public:
   using Entry = StoreCache::Entry;
 
+  ~StoreOperator() override;
+  void emit(const Entry& entry, NullableBytes old_value, Flow& flow) override;
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override;
 
  protected:
@@ -60,10 +67,15 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
     bool has_result = false;
     Timestamp timestamp = kNoTimestamp;  // the result's
   };
-  // Writes the new value.
+  virtual void emit_change(ByteView key, NullableBytes value, NullableBytes old_value, Flow& flow) = 0;
+  // Writes the new value with put().
   virtual Applied apply(Entry* entry, NullableBytes stored, const Input& input,
                         const Flow& flow) = 0;
   [[gnu::always_inline]] bool put(Entry* entry, NullableBytes value, Timestamp timestamp) {
+    if (versions_ != nullptr) [[unlikely]] {
+      new_version_ = value.to_owned();
+      return true;
+    }
     Status done = store_.put(entry, value, timestamp);
     if (!done.ok()) [[unlikely]] {
       site_.task.fail(std::move(done).error(), FailureKind::kInfrastructure);
@@ -89,7 +101,10 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
   bool check(const RecordView& record, const Flow& flow);
   void update_hashed(std::uint64_t hash, const Input& input, Flow& flow);
   void update_entry(Entry* entry, const Input& input, Flow& flow);
+  Status update_versioned(const Input& input, const Flow& flow);
 
+  std::unique_ptr<state::VersionedByteStore> versions_;  // null unless the store is versioned
+  std::optional<std::string> new_version_;
   RawChecks checks_;
   std::string old_value_;
 };
@@ -119,21 +134,19 @@ class TableNode : public EmittingNode<K, Change<V>>, public Core {
     this->update({.key = key_scratch_, .value = {}, .typed = typed}, flow);
   }
 
- public:
-  void emit(const StoreCache::Entry& entry, NullableBytes old_value, Flow& flow) override {
+  void emit_change(ByteView key, NullableBytes value, NullableBytes old_value, Flow& flow) override {
     if (!this->emitter_.empty()) {
-      this->site_.guard(flow, [&] { emit_typed(entry, old_value, flow); });
+      this->site_.guard(flow, [&] { emit_typed(key, value, old_value, flow); });
     }
   }
 
  private:
-  void emit_typed(const StoreCache::Entry& entry, NullableBytes old_value, Flow& flow) {
+  void emit_typed(ByteView key_bytes, NullableBytes value, NullableBytes old_value, Flow& flow) {
     TaskContext& task = this->site_.task;
-    const ByteView key_bytes = this->store_.key(entry);
     std::optional<K> key;
     Change<V> change;
     if (!decode_own<K>(key_bytes, key, task, "key in store") ||
-        !decode_stored(this->store_.value(entry), change.new_value, task) ||
+        !decode_stored(value, change.new_value, task) ||
         !decode_stored(old_value, change.old_value, task)) {
       return;
     }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/operators/internal/erased.h>
+#include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/operators/internal/store_operator.h>
 #include <weir/runtime/varint.h>
@@ -65,7 +67,8 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
              StoreOperator::RawChecks{.key = check_bytes_of<K>(),
                                       .value = check_bytes_of<V>(),
                                       .takes_null_values = true}),
-        skips_needless_tombstones_(skips_needless_tombstones) {}
+        skips_needless_tombstones_(skips_needless_tombstones),
+        had_cache_(cache.is_caching()) {}
 
   RawReceiver* raw_receiver() { return this; }
 
@@ -84,8 +87,7 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
         value = ByteView(scratch_);
       }
     }
-    if (skips_needless_tombstones_ && !this->site_.task.is_catching_up() && value.is_null() &&
-        stored.is_null()) {
+    if (value.is_null() && stored.is_null() && skips_tombstone()) {
       return {};
     }
     if (!this->put(entry, value, flow.record.timestamp)) {
@@ -95,7 +97,14 @@ class TableStoreNode : public TableNode<K, V>, public Receiver<K, Change<V>> {
   }
 
  private:
+  // A cache omits deletes of absent keys. That remains so if a join has disabled it.
+  bool skips_tombstone() const {
+    return (skips_needless_tombstones_ || (had_cache_ && !this->cache_.is_caching())) &&
+           !this->site_.task.is_catching_up() && !this->store_.options().schema.is_timed();
+  }
+
   bool skips_needless_tombstones_;
+  bool had_cache_;
   std::string scratch_;
 };
 
@@ -157,7 +166,7 @@ class TableFunctionNode : public EmittingNode<K, Change<R>>, public Receiver<K, 
       if (sends_old_values_) {
         result.old_value = compute(key, change.old_value, flow);
         if (skips_empty_ && !site_.task.is_catching_up() && !result.new_value.has_value() &&
-            !result.old_value.has_value()) {
+            !result.old_value.has_value() && !accepts_seed(key, change.seed, flow)) {
           return;
         }
       }
@@ -166,6 +175,9 @@ class TableFunctionNode : public EmittingNode<K, Change<R>>, public Receiver<K, 
   }
 
  private:
+  bool accepts_seed(const K* key, const V* seed, const Flow& flow) {
+    return seed != nullptr && static_cast<Self*>(this)->compute_value(key, *seed, flow).has_value();
+  }
   std::optional<R> compute(const K* key, const std::optional<V>& value, const Flow& flow) {
     return value.has_value() ? static_cast<Self*>(this)->compute_value(key, *value, flow)
                              : std::nullopt;
@@ -180,8 +192,8 @@ template <class K, class V, class F, bool Keep>
 class TableFilterNode final : public TableFunctionNode<TableFilterNode<K, V, F, Keep>, K, V, V> {
  public:
   static constexpr bool kSkipsEmpty = true;
-  TableFilterNode(const NodeSite& site, bool sends_old_values, const F& function)
-      : TableFunctionNode<TableFilterNode, K, V, V>(site, sends_old_values, kSkipsEmpty),
+  TableFilterNode(const NodeSite& site, bool sends_old_values, bool skips_empty, const F& function)
+      : TableFunctionNode<TableFilterNode, K, V, V>(site, sends_old_values, skips_empty),
         function_(function) {}
 
   std::optional<V> compute_value(const K* key, const V& value, const Flow& flow) {
@@ -198,8 +210,9 @@ template <class K, class V, class R, class F>
 class TableMapValuesNode final : public TableFunctionNode<TableMapValuesNode<K, V, R, F>, K, V, R> {
  public:
   static constexpr bool kSkipsEmpty = false;
-  TableMapValuesNode(const NodeSite& site, bool sends_old_values, const F& function)
-      : TableFunctionNode<TableMapValuesNode, K, V, R>(site, sends_old_values, kSkipsEmpty),
+  TableMapValuesNode(const NodeSite& site, bool sends_old_values, bool skips_empty,
+                     const F& function)
+      : TableFunctionNode<TableMapValuesNode, K, V, R>(site, sends_old_values, skips_empty),
         function_(function) {}
 
   std::optional<R> compute_value(const K* key, const V& value, const Flow& flow) {
@@ -215,10 +228,10 @@ template <class Inner, class K, class R>
 class MaterializedNode final : public Node {
  public:
   template <class... Arguments>
-  MaterializedNode(const NodeSite& site, StoreCache& cache, bool sends_old_values,
+  MaterializedNode(const NodeSite& site, StoreCache& cache, bool sends_old_values, bool skips_empty,
                    const Arguments&... arguments)
-      : inner_(site, false, arguments...),
-        store_(site, cache, sends_old_values, sends_old_values && Inner::kSkipsEmpty) {
+      : inner_(site, false, false, arguments...),
+        store_(site, cache, sends_old_values, sends_old_values && skips_empty) {
     inner_.emitter().add(store_, nullptr);
   }
   Inner& inner() { return inner_; }
@@ -229,27 +242,47 @@ class MaterializedNode final : public Node {
   TableStoreNode<K, R> store_;
 };
 
-// NodeType(site, sends_old_values, function); with a store if the plan gave the node one.
+// NodeType(site, sends_old_values, skips_empty, function); with a store if the node has one.
 template <class NodeType, class K, class V, class R, class F>
-class TableFunctionFactory final : public NodeFactory {
+class TableFunctionFactory final : public MappedTableFactory {
  public:
   explicit TableFunctionFactory(F function) : function_(std::move(function)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     const NodeSite site{wiring.task(), slot.name};
+    // In a versioned table every tombstone is a version.
+    const bool skips_empty = NodeType::kSkipsEmpty && !has_versioned_input(slot);
     if constexpr (Serdeable<K> && Serdeable<R>) {
       if (!slot.stores.empty()) {
         auto node = std::make_unique<MaterializedNode<NodeType, K, R>>(
-            site, wiring.store(slot.stores.front()), slot.sends_old_values, function_);
+            site, wiring.store(slot.stores.front()), slot.sends_old_values, skips_empty, function_);
         attach<K, Change<V>>(slot, wiring, node->inner());
         wiring.set_emitter(slot.id, node->emitter());
         return node;
       }
     }
-    return wire<K, Change<V>>(slot, wiring,
-                              std::make_unique<NodeType>(site, slot.sends_old_values, function_));
+    return wire<K, Change<V>>(
+        slot, wiring,
+        std::make_unique<NodeType>(site, slot.sends_old_values, skips_empty, function_));
+  }
+  SerdeFactory input_serde() const override { return serde_factory<V>(); }
+  std::unique_ptr<ErasedFunction> make_function(const NodeSite& site) const override {
+    return std::unique_ptr<ErasedFunction>(new RowFunction(site, function_));
   }
 
  private:
+  class RowFunction final : public ErasedFunctionOf<R> {
+   public:
+    RowFunction(const NodeSite& site, const F& function) : node_(site, false, false, function) {}
+    void* invoke(const void* key, const void* first, const void* /*second*/,
+                 const Flow& flow) override {
+      return this->keep(
+          node_.compute_value(static_cast<const K*>(key), *static_cast<const V*>(first), flow));
+    }
+
+   private:
+    NodeType node_;
+  };
+
   F function_;
 };
 
@@ -264,9 +297,13 @@ class RegroupNode final
   using Pair = std::optional<std::pair<KeyOut, ValueOut>>;
 
  public:
-  RegroupNode(const NodeSite& site, const F& function) : site_(site), function_(function) {}
+  RegroupNode(const NodeSite& site, const F& function, bool is_versioned)
+      : site_(site), function_(function), is_versioned_(is_versioned) {}
 
   void receive(const K* key, const Change<V>& change, Flow& flow) override {
+    if (is_versioned_ && flow.is_out_of_order) {
+      return;
+    }
     site_.guard(flow, [&] {
       Pair added = map(key, change.new_value, flow);
       Pair removed = map(key, change.old_value, flow);
@@ -309,6 +346,7 @@ class RegroupNode final
 
   NodeSite site_;
   F function_;
+  bool is_versioned_;
 };
 
 // Changes in the bytes of Kafka's ChangedSerializer: old | 0, new | 1, or

@@ -1,6 +1,8 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/read_only_store.h>
+#include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/topic.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/clock.h>
@@ -41,7 +43,7 @@ struct RawTestRecord {
 // that caching merges nothing. What goes to a topic that the topology reads
 // is fed back before pipe() returns. Internal topics are named "<application_id>-...". Lanes run on
 // a real session processor without threads; a record that is tried again moves the wall clock on to
-// its next attempt.
+// its next attempt. As in Kafka's driver, a global table skips records that it cannot deserialize.
 //
 // Mistakes of the test (a topic that the topology does not read, a topology with a bad status())
 // end the process. Threading: confined to its owner.
@@ -52,6 +54,9 @@ class TopologyTestDriver {
     std::size_t cache_bytes_max = 0;  // statestore.cache.max.bytes
     Timestamp now = 0;                // the wall clock at the start
     ErrorPolicies errors;
+    // As in AppOptions.
+    std::int64_t idle_advance_ms = 0;
+    std::int64_t timestamp_after_max_ms = -1;
   };
 
   explicit TopologyTestDriver(Topology topology) : TopologyTestDriver(std::move(topology), {}) {}
@@ -113,12 +118,20 @@ class TopologyTestDriver {
   };
   // All entries in byte order of the key.
   std::vector<StoreRow> rows(std::string_view store);
+  // As App::store() and App::store_bytes().
+  template <class Handle>
+  typename Handle::ReadOnly store(Handle handle) {
+    return typename Handle::ReadOnly(store_bytes(handle.name));
+  }
+  ReadOnlyByteStore store_bytes(std::string_view name);
 
   // Records that operators dropped: null keys and values, and what the error policies skipped.
   std::uint64_t dropped() const;
   Timestamp now() const;
   // Moves the wall clock, runs the punctuators that are due and commits.
   Status advance_wall_clock(Duration by);
+  // Closes open windows and joins, as at the end of a bounded replay.
+  Status finish_input();
 
  private:
   struct State;

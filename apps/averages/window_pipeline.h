@@ -1,0 +1,27 @@
+#pragma once
+
+#include "apps/cli/result_view.h"
+
+#include <weir/operators/topology.h>
+
+#include <chrono>
+#include <memory>
+#include <string_view>
+
+namespace weir::averages {
+
+inline constexpr const char* kWindowStore = "window-means";
+
+struct WindowOptions {
+  std::chrono::milliseconds size{0};  // 0: no windows
+  std::chrono::milliseconds advance{0};
+};
+
+// The average price of each symbol in each window. Price files are often sorted by symbol or newest
+// first, so windows never close and the result does not depend on the order of the quotes.
+Topology average_windows(std::string_view input, std::string_view output,
+                         const WindowOptions& windows);
+
+std::unique_ptr<cli::ResultTable> make_window_table();
+
+}  // namespace weir::averages

@@ -1,0 +1,64 @@
+#include "apps/cli/window_table.h"
+
+#include "apps/cli/escape.h"
+#include "apps/cli/json_text.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <iterator>
+
+namespace weir::cli {
+
+Status WindowTable::load(const std::string& key, ByteView stored) {
+  return put(key, layout_.read_stored(stored));
+}
+
+Status WindowTable::update(const std::string& key, ByteView output) {
+  return put(key, layout_.read_output(output));
+}
+
+Status WindowTable::put(const std::string& key, Result<Numbers> numbers) {
+  const std::size_t at = key.rfind('@');
+  const std::size_t slash = key.find('/', at);
+  if (slash == std::string::npos) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("the output topic has the key '{}', which names no window; choose "
+                             "another --output",
+                             escaped(key)));
+  }
+  WEIR_TRY(numbers.status());
+  rows_[{key.substr(at + 1, slash - at - 1), key.substr(0, at), key.substr(slash + 1)}] =
+      std::move(*numbers);
+  return {};
+}
+
+std::string WindowTable::line(const Rows::value_type& row, Format format) const {
+  const auto& [start, name, end] = row.first;
+  if (format != Format::kJson) {
+    return fmt::format("{}\t{}\t{}\t{}\n", escaped(name), escaped(start), escaped(end),
+                       fmt::join(row.second, "\t"));
+  }
+  std::string json = fmt::format(R"({{"{}":{},"start":{},"end":{})", layout_.name_column,
+                                 json_bytes(ByteView(name)), json_string(start), json_string(end));
+  for (std::size_t i = 0; i < row.second.size(); ++i) {
+    json += fmt::format(R"(,"{}":{})", layout_.number_columns[i], row.second[i]);
+  }
+  return json + "}\n";
+}
+
+std::string WindowTable::text(std::optional<std::size_t> top, Format format) const {
+  const auto count = static_cast<std::ptrdiff_t>(std::min(top.value_or(SIZE_MAX), rows_.size()));
+  std::map<std::string_view, std::string> by_name;
+  for (auto row = std::prev(rows_.end(), count); row != rows_.end(); ++row) {
+    by_name[std::get<1>(row->first)] += line(*row, format);
+  }
+  std::string all;
+  for (const auto& [name, lines] : by_name) {
+    all += lines;
+  }
+  return all;
+}
+
+}  // namespace weir::cli

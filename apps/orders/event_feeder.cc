@@ -1,0 +1,134 @@
+#include "apps/orders/event_feeder.h"
+
+#include "apps/cli/output.h"
+#include "apps/cli/text_decoder.h"
+#include "apps/orders/events.h"
+
+#include <algorithm>
+#include <array>
+#include <future>
+#include <utility>
+
+namespace weir::orders {
+namespace {
+
+constexpr std::size_t kLineBytesMax = 256U << 10U;
+constexpr std::uint64_t kReportedLinesMax = 20;
+
+template <class Event>
+Result<std::string> event_key(ByteView line) {
+  WEIR_TRY_ASSIGN(const Event event, Serde<Event>::read(line));
+  return event.key();
+}
+
+}  // namespace
+
+Result<std::unique_ptr<cli::Feeder>> EventFeeder::open(const Inputs& paths, const Inputs& topics) {
+  if (std::ranges::count(std::array{paths.customers, paths.orders, paths.payments}, "-") > 1) {
+    return Error(Errc::kInvalidArgument, "only one input can be stdin; use files or named pipes");
+  }
+  auto feeder = std::make_unique<EventFeeder>();
+  WEIR_TRY(feeder->add(paths.customers, topics.customers, event_key<Customer>, true));
+  WEIR_TRY(feeder->add(paths.orders, topics.orders, event_key<Order>, false));
+  WEIR_TRY(feeder->add(paths.payments, topics.payments, event_key<Payment>, false));
+  return std::unique_ptr<cli::Feeder>(std::move(feeder));
+}
+
+Status EventFeeder::add(const std::string& path, const std::string& topic, KeyOf key_of,
+                        bool is_table) {
+  if (!path.empty()) {
+    WEIR_TRY_ASSIGN(auto file, cli::InputFile::open(path, "JSON Lines file"));
+    const bool is_preloaded = is_table || file->can_rewind();
+    sources_.push_back({std::move(file), topic, key_of, is_preloaded});
+  }
+  return {};
+}
+
+Status EventFeeder::preload(log::Producer& producer) {
+  for (Source& source : sources_) {
+    if (source.is_preloaded) {
+      WEIR_TRY(send_all(source, producer));
+    }
+  }
+  return {};
+}
+
+Status EventFeeder::run(log::Producer& producer, const std::string& /*topic*/) {
+  std::vector<std::future<Status>> readers;
+  for (Source& source : sources_) {
+    if (source.is_preloaded) {
+      continue;
+    }
+    readers.push_back(std::async(std::launch::async, [this, &source, &producer] {
+      Status sent = send_all(source, producer);
+      if (!sent.ok()) {
+        stop();
+      }
+      return sent;
+    }));
+  }
+  for (std::future<Status>& reader : readers) {
+    WEIR_TRY(reader.get());
+  }
+  return {};
+}
+
+void EventFeeder::stop() {
+  for (const Source& source : sources_) {
+    source.file->stop();
+  }
+}
+
+bool EventFeeder::refused() const {
+  return std::ranges::any_of(sources_,
+                             [](const Source& source) { return source.invalid_lines > 0; });
+}
+
+Status EventFeeder::send_all(Source& source, log::Producer& producer) {
+  cli::LineReader reader(*source.file, kLineBytesMax);
+  std::uint64_t lines = 0;
+  for (;; ++lines) {
+    WEIR_TRY_ASSIGN(const auto line, reader.next());
+    if (!line.has_value() || line->is_cut) {
+      break;
+    }
+    WEIR_TRY(send(source, *line, producer));
+  }
+  if (source.is_preloaded && !source.file->at_end()) {
+    cli::say("orders: stopped after line {} of {}; the rest was not sent\n", lines,
+             source.file->name());
+  }
+  if (source.invalid_lines > 0) {
+    cli::say("orders: {}: skipped {} of {} lines; correct them and send them again\n",
+             source.file->name(), source.invalid_lines, lines);
+  }
+  return producer.flush();
+}
+
+Status EventFeeder::send(Source& source, const cli::LineReader::Line& line,
+                         log::Producer& producer) {
+  std::string_view text = line.text;
+  if (text.starts_with(cli::kByteOrderMark)) {
+    text.remove_prefix(cli::kByteOrderMark.size());
+  }
+  if (!line.too_long && text.find_first_not_of(" \t\r") == std::string_view::npos) {
+    return {};
+  }
+  const Result<std::string> key = line.too_long
+                                      ? Error(Errc::kRecordTooLarge, "it is longer than 256 KiB")
+                                      : source.key_of(text);
+  if (!key.ok()) {
+    if (++source.invalid_lines <= kReportedLinesMax) {
+      cli::say("orders: {}: line {}: {}\n", source.file->name(), line.number,
+               key.error().message());
+    }
+    return {};
+  }
+  log::ProducerRecord record;
+  record.topic = source.topic;
+  record.key = ByteView(*key);
+  record.value = text;
+  return producer.send(record);
+}
+
+}  // namespace weir::orders

@@ -1,0 +1,120 @@
+#include "apps/orders/events.h"
+
+#include "apps/cli/iso_time.h"
+#include "apps/orders/revenue.h"
+
+#include <fmt/core.h>
+#include <nlohmann/json.hpp>
+
+namespace weir::orders {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr Timestamp kYear10000 = 253'402'300'800'000;
+
+Error invalid_member(std::string_view name, std::string_view expected) {
+  return {Errc::kCorrupt,
+          fmt::format(R"("{}" is missing or invalid; expected {})", name, expected)};
+}
+
+bool has_member(const Json& object, const char* name) {
+  return object.contains(name) && !object[name].is_null();
+}
+
+// Empty unless the member is a string or a number.
+std::string member_text(const Json& object, const char* name) {
+  const auto found = object.find(name);
+  if (found == object.end() || !(found->is_string() || found->is_number())) {
+    return {};
+  }
+  return found->is_string() ? found->get<std::string>() : found->dump();
+}
+
+Result<std::string> read_name(const Json& object, const char* name) {
+  std::string text = member_text(object, name);
+  if (text.empty() || object[name].is_number_float()) {
+    return invalid_member(name, "a string or a 64-bit integer");
+  }
+  return text;
+}
+
+Result<Timestamp> read_time(const Json& object) {
+  const Result<Timestamp> time = cli::parse_time(member_text(object, "time"));
+  if (!time.ok() || *time < 0 || *time >= kYear10000) {
+    return invalid_member(
+        "time", "a time from 1970 to 9999, as 2026-03-01T12:30:00Z or in Unix milliseconds");
+  }
+  return *time;
+}
+
+Status read_event(const Json& object, Customer& customer) {
+  WEIR_TRY_ASSIGN(customer.id, read_name(object, "id"));
+  WEIR_TRY_ASSIGN(customer.region, read_name(object, "region"));
+  if (has_member(object, "time")) {
+    WEIR_TRY_ASSIGN(customer.time, read_time(object));
+  }
+  return {};
+}
+
+Status read_event(const Json& object, Order& order) {
+  WEIR_TRY_ASSIGN(order.id, read_name(object, "id"));
+  WEIR_TRY_ASSIGN(order.customer, read_name(object, "customer"));
+  WEIR_TRY_ASSIGN(order.time, read_time(object));
+  return {};
+}
+
+Status read_event(const Json& object, Payment& payment) {
+  if (has_member(object, "id")) {
+    WEIR_TRY_ASSIGN(payment.id, read_name(object, "id"));
+  }
+  WEIR_TRY_ASSIGN(payment.order, read_name(object, "order"));
+  WEIR_TRY_ASSIGN(payment.time, read_time(object));
+  const std::optional<std::int64_t> cents = parse_cents(member_text(object, "amount"));
+  // A larger JSON number may already have been rounded.
+  constexpr std::int64_t kCentsMax = 100'000'000'000'000;
+  if (!cents.has_value() || *cents >= kCentsMax || *cents <= -kCentsMax) {
+    return invalid_member("amount", "a number below 10^12 with at most two decimals");
+  }
+  payment.cents = *cents;
+  return {};
+}
+
+Json event_json(const Customer& customer) {
+  return {{"id", customer.id}, {"region", customer.region}, {"time", customer.time}};
+}
+
+Json event_json(const Order& order) {
+  return {{"id", order.id}, {"customer", order.customer}, {"time", order.time}};
+}
+
+Json event_json(const Payment& payment) {
+  return {{"id", payment.id.has_value() ? Json(*payment.id) : Json()},
+          {"order", payment.order},
+          {"amount", cents_text(payment.cents)},
+          {"time", payment.time}};
+}
+
+}  // namespace
+
+template <class Event>
+void EventSerde<Event>::write(const Event& event, std::string& out) {
+  out += event_json(event).dump();
+}
+
+template <class Event>
+Result<Event> EventSerde<Event>::read(ByteView bytes) {
+  const Json object = Json::parse(bytes, nullptr, false);
+  if (!object.is_object()) {
+    return Error(Errc::kCorrupt, "expected a complete JSON object in UTF-8");
+  }
+  Event event;
+  WEIR_TRY(read_event(object, event));
+  return event;
+}
+
+template struct EventSerde<Customer>;
+template struct EventSerde<Order>;
+template struct EventSerde<Payment>;
+
+}  // namespace weir::orders

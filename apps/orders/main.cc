@@ -1,0 +1,86 @@
+// Joins orders with payments and customers, and reports the revenue of each region and window.
+#include "apps/cli/program.h"
+#include "apps/cli/stream_program.h"
+#include "apps/cli/window_table.h"
+#include "apps/orders/event_feeder.h"
+#include "apps/orders/pipeline.h"
+#include "apps/orders/revenue.h"
+
+#include <CLI/CLI.hpp>
+
+namespace weir::orders {
+namespace {
+
+constexpr const char* kProgram = "orders";
+
+Result<cli::WindowTable::Numbers> revenue_numbers(ByteView bytes) {
+  WEIR_TRY_ASSIGN(const Revenue revenue, Serde<Revenue>::read(bytes));
+  return cli::WindowTable::Numbers{cents_text(revenue.cents), std::to_string(revenue.payments)};
+}
+
+void add_options(CLI::App& app, Inputs& files, Inputs& topics, Periods& periods) {
+  const auto add_file = [&app](const char* name, std::string& path, const char* help) {
+    app.add_option(name, path, help)->type_name("FILE|-")->excludes("--from-dir");
+  };
+  add_file("file,--orders", files.orders, "Orders to send to the input topic, or - for stdin");
+  add_file("--customers", files.customers, "Customers to send to their topic");
+  add_file("--payments", files.payments, "Payments to send to their topic");
+  app.add_option("--customers-topic", topics.customers, "Topic of the customers")
+      ->capture_default_str();
+  app.add_option("--payments-topic", topics.payments, "Topic of the payments")
+      ->capture_default_str();
+  cli::add_duration_option(app, "--window", periods.window, "Window size (default: 1d)");
+  cli::add_duration_option(app, "--pay-within", periods.pay_within,
+                           "Longest time from an order to its payment (default: 30d)");
+  cli::add_duration_option(
+      app, "--grace", periods.grace,
+      "How late orders and payments may arrive; bounds the state (default: unlimited)");
+  app.footer(R"(Files have one JSON object per line:
+  customers  {"id":"c1","region":"north"}
+  orders     {"id":"o1","customer":"c1","time":"2026-03-01T09:00:00Z"}
+  payments   {"id":"p1","order":"o1","amount":19.99,"time":"2026-03-01T09:05:00Z"}
+Examples:
+  orders orders.jsonl --customers customers.jsonl --payments payments.jsonl --until-end
+  orders --application-id weekly --output weekly --window 7d --until-end   # stored history)");
+}
+
+int run(int argc, char** argv) {
+  cli::StreamOptions options;
+  options.application_id = "orders";
+  options.input = "orders";
+  options.output = "revenue";
+  Inputs files;
+  Inputs topics{.customers = "customers", .orders = {}, .payments = "payments"};
+  Periods periods;
+  CLI::App app("Reports the revenue of paid orders by region and window", kProgram);
+  cli::add_stream_options(app, options, "windows");
+  app.set_version_flag("--version", "orders " WEIR_VERSION);
+  add_options(app, files, topics, periods);
+  int code = 0;
+  if (!cli::parse(app, argc, argv, options.common, &code)) {
+    return code;
+  }
+  topics.orders = options.input;
+  options.other_inputs = {topics.customers, topics.payments};
+  const auto topology = [&](Admin&, const ApplicationFolder&) -> Result<Topology> {
+    return revenue_by_region(topics, options.output, periods);
+  };
+  cli::StreamProgram program{
+      .name = kProgram,
+      .topology = topology,
+      .open_feeder = {},
+      .store = kRevenueStore,
+      .table = std::make_unique<cli::WindowTable>(cli::WindowTable::Layout{
+          "region", {"revenue", "payments"}, revenue_numbers, revenue_numbers})};
+  if (!files.customers.empty() || !files.orders.empty() || !files.payments.empty()) {
+    program.open_feeder = [&](Backend&) { return EventFeeder::open(files, topics); };
+  }
+  return cli::run_stream_program(std::move(program), options);
+}
+
+}  // namespace
+}  // namespace weir::orders
+
+int main(int argc, char** argv) {
+  return weir::cli::run_program("orders", argc, argv, weir::orders::run);
+}

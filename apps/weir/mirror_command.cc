@@ -1,0 +1,331 @@
+#include "apps/cli/bell.h"
+#include "apps/cli/exit_codes.h"
+#include "apps/cli/iso_time.h"
+#include "apps/cli/json_text.h"
+#include "apps/cli/progress.h"
+#include "apps/cli/stop_signal.h"
+#include "apps/weir/topic_mirror.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <atomic>
+#include <filesystem>
+#include <fnmatch.h>
+#include <set>
+
+namespace weir::cli {
+namespace {
+
+constexpr Duration kMirrorWait = std::chrono::milliseconds(100);
+constexpr Duration kMirrorRefreshInterval = std::chrono::seconds(2);
+// A follower exits with the error when a topic has failed for this long.
+constexpr Duration kMirrorRetryMax = std::chrono::minutes(15);
+
+bool is_topic_pattern(const std::string& text) {
+  return text.find_first_of("*?[") != std::string::npos;
+}
+
+// These topics refer to offsets of their own log, so a copy of them would be wrong.
+bool is_bookkeeping(const TopicDescription& topic) {
+  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition",
+                         "-session-lane-map"};
+  return topic.internal || topic.name.starts_with('_') ||
+         std::ranges::any_of(suffixes,
+                             [&](const char* suffix) { return topic.name.ends_with(suffix); });
+}
+
+Result<std::set<std::string>> matching_topics(Admin& admin, const std::string& pattern) {
+  if (!is_topic_pattern(pattern)) {
+    WEIR_TRY(admin.describe_topic(pattern).status());
+    return std::set{pattern};
+  }
+  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, admin.list_topics());
+  std::set<std::string> names;
+  for (const TopicDescription& topic : topics) {
+    if (!is_bookkeeping(topic) && ::fnmatch(pattern.c_str(), topic.name.c_str(), 0) == 0) {
+      names.insert(topic.name);
+    }
+  }
+  return names;
+}
+
+Result<std::set<std::string>> select_topics(Admin& admin, const MirrorOptions& options) {
+  std::set<std::string> all;
+  for (const std::string& pattern : options.topics) {
+    WEIR_TRY_ASSIGN(std::set<std::string> names, matching_topics(admin, pattern));
+    if (names.empty() && !options.follow) {
+      return Error(Errc::kUnknownTopic,
+                   fmt::format("no source topic matches '{}'; see `weir topic list`", pattern));
+    }
+    all.merge(names);
+  }
+  return all;
+}
+
+Error mirror_error(const std::string& topic, const Error& error) {
+  const char* advice = "";
+  if (error.code() == Errc::kFenced || error.code() == Errc::kInvalidProducerEpoch) {
+    advice = "; unless another mirror has taken over, run the command again to resume";
+  } else if (is_retriable(error.code()) || error.code() == Errc::kInvalidTxnState) {
+    advice = "; run the command again to resume";
+  }
+  return {error.code(),
+          fmt::format("cannot mirror topic {}: {}{}", topic, error.message(), advice)};
+}
+
+// A transaction that times out is fenced in the same way as one that another mirror replaced.
+bool was_aborted_by_outage(const Error& error, Duration elapsed) {
+  return error.code() == Errc::kInvalidTxnState ||
+         (error.code() == Errc::kFenced && elapsed >= SinkOptions().transaction_timeout);
+}
+
+// Runs the mirrors of one command: one after another, or in turns when following.
+// Threading: confined to its owner; other threads only request the stop and read copied_.
+class MirrorRun {
+ public:
+  MirrorRun(const CommonOptions& common, const MirrorContext& context)
+      : common_(common), context_(context) {}
+
+  Status execute(const std::set<std::string>& topics) {
+    const StopSignal signal([this] {
+      stop_ = true;
+      bell_.ring();
+    });
+    add(topics);
+    Status done = copy_all();
+    for (auto& [topic, copy] : copies_) {
+      const Status closed = close(copy);
+      if (done.ok() && !closed.ok()) {
+        done = mirror_error(topic, closed.error());
+      }
+    }
+    WEIR_TRY(done);
+    print_totals();
+    const auto is_complete = [](const auto& entry) { return entry.second.is_complete; };
+    if (!context_.options.follow && !std::ranges::all_of(copies_, is_complete)) {
+      return Error(Errc::kClosed, "stopped before the end; run the command again to resume");
+    }
+    return {};
+  }
+
+ private:
+  struct Copy {
+    std::unique_ptr<TopicMirror> mirror;
+    std::uint64_t records = 0;
+    std::int64_t total_records = 0;
+    bool is_complete = false;
+    MonotonicTime refresh_at{};  // also when a failed mirror is reopened
+    std::optional<MonotonicTime> failing_since;
+  };
+
+  void add(const std::set<std::string>& topics) {
+    for (const std::string& topic : topics) {
+      copies_.try_emplace(topic);
+    }
+  }
+
+  static Status close(Copy& copy) {
+    const std::unique_ptr<TopicMirror> closing = std::move(copy.mirror);
+    return closing ? closing->close() : Status();
+  }
+
+  Status copy_all() {
+    const Progress progress(common_, counted("records", [this] { return copied_.load(); }));
+    if (context_.options.follow) {
+      return follow_all();
+    }
+    for (auto& [topic, copy] : copies_) {
+      if (const Status copied = copy_to_end(topic, copy); !copied.ok()) {
+        return mirror_error(topic, copied.error());
+      }
+    }
+    return {};
+  }
+
+  Status copy_to_end(const std::string& topic, Copy& copy) {
+    while (!stop_ && !copy.is_complete) {
+      WEIR_TRY(step(topic, copy, kMirrorWait));
+    }
+    return close(copy);
+  }
+
+  Status step(const std::string& topic, Copy& copy, Duration timeout) {
+    if (!copy.mirror) {
+      WEIR_TRY_ASSIGN(copy.mirror, TopicMirror::open(context_, topic));
+      timeout = Duration::zero();  // there may be nothing to copy
+    }
+    WEIR_TRY_ASSIGN(const std::uint64_t records, copy.mirror->step(timeout));
+    copied_ += records;
+    copy.records += records;
+    copy.total_records = copy.mirror->total_records();
+    copy.is_complete = copy.mirror->is_caught_up();
+    return {};
+  }
+
+  Status follow_all() {
+    while (!stop_) {
+      const MonotonicTime next_round = system_clock().monotonic() + kMirrorWait;
+      const std::uint64_t before = copied_;
+      bool is_lagging = false;
+      for (auto& [topic, copy] : copies_) {
+        if (const Status copied = follow_one(topic, copy); !copied.ok()) {
+          WEIR_TRY(schedule_retry(topic, copy, copied.error()));
+        }
+        is_lagging = is_lagging || !copy.is_complete;
+      }
+      WEIR_TRY(discover_topics());
+      if (!is_lagging || copied_ == before) {  // limits the rate of transactions
+        bell_.wait(std::max<Duration>(next_round - system_clock().monotonic(), Duration::zero()));
+      }
+    }
+    return {};
+  }
+
+  Status follow_one(const std::string& topic, Copy& copy) {
+    const MonotonicTime now = system_clock().monotonic();
+    const bool is_due = now >= copy.refresh_at;
+    if (stop_ || (!copy.mirror && !is_due)) {
+      return {};
+    }
+    if (copy.mirror && is_due) {
+      copy.refresh_at = now + kMirrorRefreshInterval;
+      WEIR_TRY(copy.mirror->refresh());
+    }
+    const std::uint64_t before = copy.records;
+    const Status stepped = step(topic, copy, Duration::zero());
+    if (!stepped.ok() && was_aborted_by_outage(stepped.error(), system_clock().monotonic() - now)) {
+      return Error(Errc::kTimedOut, stepped.error().message());
+    }
+    WEIR_TRY(stepped);
+    if (copy.is_complete || copy.records > before) {
+      copy.failing_since.reset();
+    }
+    return {};
+  }
+
+  Status schedule_retry(const std::string& topic, Copy& copy, const Error& error) const {
+    const MonotonicTime now = system_clock().monotonic();
+    // Reopening either skips deleted records or reports exactly which were lost.
+    const bool was_overtaken = copy.mirror && error.code() == Errc::kOffsetOutOfRange;
+    if ((!is_retriable(error.code()) && !was_overtaken) ||
+        now - copy.failing_since.value_or(now) > kMirrorRetryMax) {
+      return mirror_error(topic, error);
+    }
+    if (!copy.failing_since && !common_.quiet) {
+      say("{}: warning: retrying topic {}: {}\n", kProgram, topic, error.message());
+    }
+    close(copy).ignore("the next mirror resumes from the last committed position");
+    copy.failing_since = copy.failing_since.value_or(now);
+    copy.refresh_at = now + kMirrorRefreshInterval;
+    copy.is_complete = false;
+    return {};
+  }
+
+  Status discover_topics() {
+    if (stop_ || system_clock().monotonic() < discover_at_ ||
+        std::ranges::none_of(context_.options.topics, is_topic_pattern)) {
+      return {};
+    }
+    const auto topics = select_topics(context_.source.admin(), context_.options);
+    discover_at_ = system_clock().monotonic() + kMirrorRefreshInterval;
+    if (!topics.ok()) {
+      return is_retriable(topics.error().code()) && !copies_.empty() ? Status() : topics.status();
+    }
+    add(*topics);
+    return {};
+  }
+
+  void print_totals() const {
+    Output out;
+    for (const auto& [topic, copy] : copies_) {
+      const std::string target = context_.target_name(topic);
+      if (common_.format == Format::kJson) {
+        out.line(
+            fmt::format(R"({{"topic":{},"to":{},"records":{},"totalRecords":{},"complete":{}}})",
+                        json_string(topic), json_string(target), copy.records, copy.total_records,
+                        copy.is_complete));
+      } else {
+        out.line(fmt::format("Copied {} from {} to {} ({} in total).",
+                             count_with_noun(copy.records, "record"), topic, target,
+                             copy.total_records));
+      }
+    }
+  }
+
+  const CommonOptions& common_;
+  const MirrorContext& context_;
+  std::map<std::string, Copy> copies_;
+  MonotonicTime discover_at_{};
+  std::atomic<std::uint64_t> copied_{0};
+  Bell bell_;
+  std::atomic<bool> stop_{false};
+};
+
+bool is_same_log(const LogLocation& a, const LogLocation& b) {
+  std::error_code missing;
+  return a.is_cluster() == b.is_cluster() &&
+         (a.name() == b.name() ||
+          (!a.is_cluster() && std::filesystem::equivalent(a.data, b.data, missing)));
+}
+
+Status check_mirror_names(const MirrorOptions& options, const LogLocation& from,
+                          const LogLocation& to) {
+  if (!options.to_topic.empty() &&
+      (options.topics.size() > 1 || is_topic_pattern(options.topics.front()))) {
+    return Error(Errc::kInvalidArgument,
+                 "--to-topic requires a single topic name; mirror each topic separately");
+  }
+  if (is_same_log(from, to) &&
+      (options.to_topic.empty() || options.to_topic == options.topics.front())) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format(
+            "{} is both the source and the target; specify --from-data, --from-bootstrap-server, "
+            "--to-data, --to-bootstrap-server or another --to-topic",
+            from.name()));
+  }
+  return {};
+}
+
+// The arguments and the source are checked before the target is created.
+Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
+  const LogLocation& from = options.from.name().empty() ? common : options.from;
+  const LogLocation& to = options.to.name().empty() ? common : options.to;
+  WEIR_TRY(check_mirror_names(options, from, to));
+  WEIR_TRY_ASSIGN(const TopicConfig config, parse_pairs(options.config));
+  WEIR_TRY_ASSIGN(const Compression compression,
+                  parse_compression("mirror", {{"compression.type", options.compression}}));
+  std::optional<Timestamp> from_time;
+  if (options.from_time) {
+    WEIR_TRY_ASSIGN(from_time, parse_time(*options.from_time));
+  }
+  WEIR_TRY_ASSIGN(auto source, LogHandle::open(from, Access::kRead));
+  WEIR_TRY_ASSIGN(const auto topics, select_topics(source->admin(), options));
+  if (!from.is_cluster() && is_same_log(from, to)) {
+    source.reset();
+  }
+  WEIR_TRY_ASSIGN(const auto target, LogHandle::open(to, Access::kCreate));
+  if (source && to.is_cluster() && source->cluster_id() == target->cluster_id()) {
+    WEIR_TRY(check_mirror_names(options, from, from));  // two addresses of one cluster
+  }
+  const MirrorContext context{(source ? source : target)->backend(),
+                              target->backend(),
+                              options,
+                              config,
+                              compression,
+                              from_time,
+                              common.quiet};
+  const Status copied = MirrorRun(common, context).execute(topics);
+  const Status closed = target->close();
+  return copied.ok() ? closed : copied;
+}
+
+}  // namespace
+
+int mirror(const CommonOptions& common, const MirrorOptions& options) {
+  const Status done = run_mirror(common, options);
+  return done.ok() ? kOk : report(kProgram, done.error());
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,126 @@
+#include "apps/weir/mirror_reader.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <queue>
+
+namespace weir::cli {
+
+MirrorPosition::Partition MirrorReader::Input::current() const {
+  if (taken == 0) {
+    return position;
+  }
+  const RecordView& last = blocks.front().records[taken - 1];
+  return {Offset(last.offset.value() + 1), last.offset, record_checksum(last)};
+}
+
+void MirrorReader::Input::drop_finished_blocks() {
+  while (!blocks.empty() && taken == blocks.front().records.size()) {
+    position = current();
+    position.next = std::max(position.next, blocks.front().next_offset);
+    blocks.pop_front();
+    taken = 0;
+  }
+}
+
+Result<std::unique_ptr<MirrorReader>> MirrorReader::open(Backend& log, const std::string& topic,
+    const std::vector<MirrorPosition::Partition>& from, const std::vector<Offset>& ends, Options options) {
+  std::unique_ptr<MirrorReader> reader(new MirrorReader(topic, options));
+  std::vector<TopicPartition> partitions;
+  for (std::size_t i = 0; i < from.size(); ++i) {
+    partitions.push_back({topic, PartitionId(static_cast<std::int32_t>(i))});
+    reader->inputs_.push_back({from[i], ends[i]});
+  }
+  WEIR_TRY_ASSIGN(reader->source_, log.make_source({.read_committed = true}));
+  WEIR_TRY(reader->source_->assign(std::move(partitions)));
+  for (std::uint32_t i = 0; i < from.size(); ++i) {
+    WEIR_TRY(reader->source_->seek(i, from[i].next));
+  }
+  return reader;
+}
+
+Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
+  pause_or_resume();
+  WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(timeout));
+  Status failure;
+  for (RecordBlock& block : blocks) {
+    if (block.status.ok()) {
+      buffer(std::move(block));
+    } else {
+      failure = block.status;
+    }
+  }
+  WEIR_TRY(deliver(take));
+  WEIR_TRY(failure);
+  const MonotonicTime now = system_clock().monotonic();
+  if (!blocks.empty() || is_caught_up()) {
+    last_arrival_ = now;
+  } else if (now - last_arrival_ > std::chrono::minutes(1)) {
+    return Error(Errc::kTimedOut, "the source returned no records for a minute; check that it is available");
+  }
+  return !blocks.empty();
+}
+
+void MirrorReader::pause_or_resume() {
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (options_.follows ? inputs_[i].blocks.empty() : inputs_[i].is_waiting()) {
+      source_->resume(i);
+    } else {
+      source_->pause(i);
+    }
+  }
+}
+
+void MirrorReader::buffer(RecordBlock block) {
+  Input& input = inputs_[block.assignment];
+  if (!options_.follows && block.next_offset > input.end) {
+    std::erase_if(block.records, [&](const RecordView& record) { return record.offset >= input.end; });
+    block.next_offset = input.end;
+  }
+  input.blocks.push_back(std::move(block));
+  input.drop_finished_blocks();
+}
+
+Status MirrorReader::deliver(const Take& take) {
+  if (options_.merges && std::ranges::any_of(inputs_, &Input::is_waiting)) {
+    return {};
+  }
+  using Head = std::pair<Timestamp, std::size_t>;
+  std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
+  const auto enqueue = [&](std::size_t index) {
+    if (!inputs_[index].blocks.empty()) {
+      heads.emplace(options_.merges ? inputs_[index].head().timestamp : 0, index);
+    }
+  };
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    enqueue(i);
+  }
+  while (!heads.empty()) {
+    const std::size_t index = heads.top().second;
+    heads.pop();
+    Input& input = inputs_[index];
+    if (Status taken = take(PartitionId(static_cast<std::int32_t>(index)), input.head()); !taken.ok()) {
+      return std::move(taken).error().with_context(fmt::format("{}-{} offset {}", topic_, index, input.head().offset.value()));
+    }
+    ++input.taken;
+    input.drop_finished_blocks();
+    if (options_.merges && input.is_waiting()) {
+      break;
+    }
+    enqueue(index);
+  }
+  return {};
+}
+
+bool MirrorReader::is_caught_up() const {
+  return std::ranges::all_of(inputs_, [](const Input& input) { return input.position.next >= input.end; });
+}
+
+std::vector<MirrorPosition::Partition> MirrorReader::positions() const {
+  std::vector<MirrorPosition::Partition> all(inputs_.size());
+  std::ranges::transform(inputs_, all.begin(), &Input::current);
+  return all;
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,49 @@
+#pragma once
+
+#include <weir/runtime/backend.h>
+
+#include <chrono>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace weir::log {
+
+struct KafkaOptions {
+  // librdkafka properties for every client. The common Java names, such as sasl.jaas.config, are
+  // translated. Secrets never appear in errors or log messages.
+  std::map<std::string, std::string> properties = {};
+  // default.api.timeout.ms: the longest wait for a connection or a request.
+  Duration api_timeout = std::chrono::seconds(15);
+  // replication.factor of created topics whose TopicSpec has none. -1: the broker's default.
+  std::int32_t replication_factor = -1;
+};
+
+// An Apache Kafka cluster, accessed through librdkafka. Link weir::kafka.
+// Threading: thread-safe. Must outlive its sources, sinks and groups.
+class KafkaBackend final : public Backend {
+ public:
+  // Connects to "host:port[,host:port...]".
+  // Errors: kInvalidConfig, kUnauthorized, kUnavailable (no response within the API timeout).
+  static Result<std::unique_ptr<KafkaBackend>> open(const std::string& bootstrap_servers,
+                                                    const KafkaOptions& options = {});
+  ~KafkaBackend() override;
+
+  Admin& admin() override;
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override;
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override;
+  Result<std::unique_ptr<Group>> make_group(const std::string& group_id) override;
+  // Errors: kUnsupported for a GroupAssignor.
+  Result<std::unique_ptr<Group>> make_group_member(const std::string& group_id,
+                                                   const GroupOptions& options) override;
+  bool is_shared() const override { return true; }
+
+  const std::string& cluster_id() const;
+
+ private:
+  struct State;
+  explicit KafkaBackend(std::unique_ptr<State> state);
+  std::unique_ptr<State> state_;
+};
+
+}  // namespace weir::log

@@ -1,0 +1,29 @@
+#pragma once
+
+#include <weir/log/kafka_backend.h>
+
+#include <string_view>
+#include <vector>
+
+namespace weir::log::kafka {
+
+using Properties = std::map<std::string, std::string>;
+
+// KafkaOptions, validated and translated to librdkafka's property names.
+struct ClientConfig {
+  std::string bootstrap_servers;
+  Properties properties;
+  Duration api_timeout{};
+  std::int32_t replication_factor = -1;
+  std::vector<std::string> secrets;  // longest first
+
+  // Errors: kInvalidConfig.
+  static Result<ClientConfig> parse(const std::string& bootstrap_servers,
+                                    const KafkaOptions& options);
+  // Empty if the property is not set.
+  std::string property(const std::string& name) const;
+  // Replaces every secret in text that came from librdkafka or a broker.
+  std::string redact(std::string text) const;
+};
+
+}  // namespace weir::log::kafka

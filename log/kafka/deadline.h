@@ -1,0 +1,46 @@
+#pragma once
+
+#include <weir/runtime/clock.h>
+#include <weir/runtime/result.h>
+#include <weir/runtime/thread_annotations.h>
+
+#include <algorithm>
+
+namespace weir::log::kafka {
+
+class Deadline {
+ public:
+  explicit Deadline(Duration timeout)
+      : end_(system_clock().monotonic() +
+             std::min<Duration>(timeout, std::chrono::hours(24 * 365))) {}
+
+  Duration left() const { return std::max(end_ - system_clock().monotonic(), Duration::zero()); }
+  bool expired() const { return left() == Duration::zero(); }
+
+ private:
+  MonotonicTime end_;
+};
+
+// Repeats `attempt(timeout)` while it fails with kUnavailable or kTimedOut, for up to `total`. The
+// timeout starts short and doubles, because librdkafka reports a rejected login only as a timeout.
+// Threading: blocks the calling thread and shares nothing.
+template <class Attempt>
+auto with_retries(Duration total, const Attempt& attempt) {
+  const Deadline deadline(total);
+  Duration timeout = std::chrono::seconds(1);
+  Duration backoff = std::chrono::milliseconds(5);
+  for (;;) {
+    auto result = attempt(std::min(timeout, deadline.left()));
+    if (result.ok() || deadline.left() <= 2 * backoff ||
+        (result.error().code() != Errc::kUnavailable && result.error().code() != Errc::kTimedOut)) {
+      return result;
+    }
+    Mutex mutex;
+    const MutexLock lock(mutex);
+    CondVar().wait_for(mutex, backoff);
+    backoff = std::min<Duration>(2 * backoff, std::chrono::milliseconds(250));
+    timeout = std::min(2 * timeout, total);
+  }
+}
+
+}  // namespace weir::log::kafka

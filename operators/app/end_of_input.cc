@@ -1,0 +1,120 @@
+#include "operators/app/end_of_input.h"
+
+#include "operators/task/time_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+class EndOfInput::Watch final : public DrainWatch {
+ public:
+  Watch(EndOfInput& rounds, const Plan& plan, std::size_t threads, Drain drain,
+        std::function<Status()> error, std::unique_ptr<DrainWatch> first)
+      : rounds_(rounds),
+        last_stage_(last_time_stage(plan)),
+        threads_(threads),
+        drain_(std::move(drain)),
+        error_(std::move(error)),
+        draining_(std::move(first)) {}
+  ~Watch() override {
+    if (!is_done_) {
+      rounds_.release();
+    }
+  }
+  Watch(const Watch&) = delete;
+  Watch& operator=(const Watch&) = delete;
+
+  Result<bool> done() override {
+    WEIR_TRY(error_());
+    const MutexLock lock(mutex_);
+    if (is_done_) {
+      return true;
+    }
+    if (draining_ == nullptr) {
+      if (!rounds_.try_end_round(threads_)) {
+        return false;
+      }
+      WEIR_TRY_ASSIGN(draining_, drain_());
+    }
+    WEIR_TRY_ASSIGN(const bool is_drained, draining_->done());
+    if (!is_drained) {
+      return false;
+    }
+    draining_.reset();
+    if (next_stage_ <= last_stage_) {
+      rounds_.begin_round(next_stage_++);
+      return false;
+    }
+    is_done_ = true;
+    rounds_.release();
+    return true;
+  }
+
+ private:
+  EndOfInput& rounds_;
+  std::uint32_t last_stage_;
+  std::size_t threads_;
+  Drain drain_;
+  std::function<Status()> error_;
+  Mutex mutex_;
+  std::unique_ptr<DrainWatch> draining_ WEIR_GUARDED_BY(mutex_);  // null during a round
+  std::uint32_t next_stage_ WEIR_GUARDED_BY(mutex_) = 0;
+  bool is_done_ WEIR_GUARDED_BY(mutex_) = false;
+};
+
+Result<std::unique_ptr<DrainWatch>> EndOfInput::watch(const Plan& plan, std::size_t threads,
+                                                      Drain drain, std::function<Status()> error) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> first, drain());
+  const MutexLock lock(mutex_);
+  if (std::exchange(is_watched_, true)) {
+    return Error(Errc::kInvalidArgument,
+                 "finish_input() is already in progress; wait for its watch or destroy it");
+  }
+  return std::unique_ptr<DrainWatch>(std::make_unique<Watch>(*this, plan, threads, std::move(drain),
+                                                             std::move(error), std::move(first)));
+}
+
+std::optional<EndOfInput::Round> EndOfInput::pending(std::size_t thread,
+                                                     std::uint64_t generation) const {
+  const MutexLock lock(mutex_);
+  if (!stage_.has_value()) {
+    return std::nullopt;
+  }
+  const Round round{number_, *stage_, generation};
+  const auto found = completed_.find(thread);
+  return found != completed_.end() && found->second == round ? std::nullopt : std::optional(round);
+}
+
+void EndOfInput::complete(std::size_t thread, const Round& round) {
+  const MutexLock lock(mutex_);
+  if (round.number == number_) {
+    completed_[thread] = round;
+  }
+}
+
+void EndOfInput::begin_round(std::uint32_t stage) {
+  const MutexLock lock(mutex_);
+  ++number_;
+  stage_ = stage;
+  completed_.clear();
+}
+
+// Tasks move between threads from one generation to the next, so all must report the same one.
+bool EndOfInput::try_end_round(std::size_t threads) {
+  const MutexLock lock(mutex_);
+  const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
+  if (completed_.size() == threads &&
+      std::ranges::adjacent_find(completed_, differ) == completed_.end()) {
+    stage_.reset();
+  }
+  return !stage_.has_value();
+}
+
+void EndOfInput::release() {
+  const MutexLock lock(mutex_);
+  is_watched_ = false;
+  stage_.reset();
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,95 @@
+#include "operators/app/global_runner.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+constexpr Duration kGlobalStepWaitMax = std::chrono::milliseconds(20);
+constexpr Duration kGlobalRetryInterval = std::chrono::milliseconds(100);
+
+}  // namespace
+
+GlobalRunner::~GlobalRunner() {
+  for (const std::unique_ptr<GlobalReplica>& replica : replicas_) {
+    registry_.withdraw(replica->store().options().name, PartitionId(0));
+  }
+}
+
+Result<std::vector<state::KeyValueStore*>> GlobalRunner::load() {
+  std::vector<state::KeyValueStore*> stores;
+  for (const PlanGlobalTable& table : core_.plan().global_tables) {
+    auto replica = std::make_unique<GlobalReplica>(table, core_.options(), core_.backend(),
+                                                   core_.environment());
+    if (Status loaded = replica->load(core_.directory().database()); !loaded.ok()) {
+      return std::move(loaded).error().with_context("load global store " + table.store.name);
+    }
+    registry_.publish(replica->store(), PartitionId(0), 1);
+    metrics_.push_back(core_.metrics_registry().add(
+        "weir_task_dropped_records_total", fmt::format("task=\"global_{}\"", table.store.name),
+        replica->context().dropped_counter(), "Records that a task has dropped."));
+    stores.push_back(&replica->store());
+    replicas_.push_back(std::move(replica));
+  }
+  checkpointed_at_ = core_.now();
+  return stores;
+}
+
+void GlobalRunner::step(Duration timeout) {
+  if (is_stopped_) {
+    return;
+  }
+  if (const AppCore::Directive directive = core_.directive(0, 0); directive.stop) {
+    if (!directive.abort && core_.now() < directive.deadline) {
+      checkpoint();
+    }
+    is_stopped_ = true;
+    return;
+  }
+  const Duration wait =
+      core_.options().manual_stepping ? Duration::zero() : std::min(timeout, kGlobalStepWaitMax);
+  if (core_.now() < retry_at_) {
+    core_.wait_for_news(wait);
+    return;
+  }
+  for (const std::unique_ptr<GlobalReplica>& replica : replicas_) {
+    if (Status polled = replica->poll(wait / std::ssize(replicas_)); !polled.ok()) {
+      handle(*replica, std::move(polled).error());
+      return;
+    }
+  }
+  failing_since_.reset();
+  if (core_.now() - checkpointed_at_ >=
+      std::chrono::milliseconds(core_.options().checkpoint_interval_ms)) {
+    checkpoint();
+  }
+}
+
+void GlobalRunner::checkpoint() {
+  for (const std::unique_ptr<GlobalReplica>& replica : replicas_) {
+    if (const Status saved = replica->checkpoint(); !saved.ok()) {
+      WEIR_WARN("checkpoint failed store={} error=\"{}\"", replica->store().options().name,
+                saved.error().to_string());
+    }
+  }
+  checkpointed_at_ = core_.now();
+}
+
+void GlobalRunner::handle(GlobalReplica& replica, Error error) {
+  const std::string& name = replica.store().options().name;
+  const MonotonicTime now = core_.now();
+  failing_since_ = failing_since_.value_or(now);
+  retry_at_ = now + kGlobalRetryInterval;
+  if (replica.context().failed() || is_fatal(error.code()) ||
+      now - *failing_since_ >= std::chrono::milliseconds(core_.options().task_timeout_ms)) {
+    core_.fail(std::move(error).with_context("update global store " + name));
+  } else {
+    WEIR_WARN("global store update failed; retrying store={} error=\"{}\"", name, error.to_string());
+  }
+}
+
+}  // namespace weir::internal

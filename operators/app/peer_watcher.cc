@@ -1,0 +1,187 @@
+#include "operators/app/peer_watcher.h"
+
+#include <weir/runtime/logger.h>
+#include <weir/runtime/murmur2.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace weir::internal {
+namespace {
+
+constexpr Duration kPeerRefreshInterval = std::chrono::milliseconds(500);
+constexpr Duration kWatcherPollInterval = std::chrono::milliseconds(100);
+
+// The inputs of a store have equally many partitions, so the first by name is the lead topic.
+TopicPartition lead_of(const RecordedState& state, PartitionId partition) {
+  return {std::ranges::min(state.sources), partition};
+}
+
+}  // namespace
+
+PeerWatcher::PeerWatcher(AppCore& core, StoreRegistry& registry)
+    : core_(core),
+      registry_(registry),
+      standbys_(core.backend(), core.stores(), core.environment().clock) {}
+
+void PeerWatcher::step(Duration timeout) {
+  if (is_stopped_) {
+    return;
+  }
+  timeout = core_.options().manual_stepping ? Duration::zero() : kWatcherPollInterval;
+  const std::size_t slot = core_.watcher_slot();
+  AppCore::Directive directive = core_.directive(slot, assignment_.generation);
+  if (directive.stop) {
+    standbys_.release();
+    if (!directive.abort && core_.now() < directive.deadline) {
+      core_.stores().retire_all().ignore("the next start reads more of the changelogs");
+    }
+    is_stopped_ = true;
+    core_.stopped(slot, {});
+    return;
+  }
+  if (directive.generation != assignment_.generation) {
+    standbys_.release();
+    if (!directive.assignment.has_value()) {
+      core_.released(slot, directive.generation);
+      core_.wait_for_news(timeout);
+      return;
+    }
+    assignment_ = std::move(*directive.assignment);
+    core_.running(slot, assignment_.generation);
+  }
+  if (const Status done = run(timeout); !done.ok()) {
+    WEIR_WARN("cannot follow the other instances; retrying application={} error=\"{}\"",
+              core_.options().application_id, done.error().to_string());
+  }
+}
+
+Status PeerWatcher::run(Duration timeout) {
+  if (core_.peers().has_groups() && core_.now() >= next_refresh_) {
+    next_refresh_ = core_.now() + kPeerRefreshInterval;
+    WEIR_TRY(refresh());
+  }
+  if (standbys_.empty()) {
+    core_.wait_for_news(timeout);
+    return {};
+  }
+  return standbys_.step(timeout);
+}
+
+Status PeerWatcher::refresh() {
+  const std::string& application = core_.options().application_id;
+  std::map<std::string, std::size_t> slots{{application, 0}};
+  for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
+    const NodeId node = *core_.plan().sub_topologies[core_.lanes()[i]].lanes;
+    slots[lanes_group(application, core_.plan().nodes[node])] = core_.first_lanes_slot() + i;
+  }
+  for (const auto& [group, slot] : slots) {
+    WEIR_TRY_ASSIGN(const GroupView view, core_.peers().describe(group));
+    if (!view.is_stable) {
+      continue;
+    }
+    for (const RecordedState& state : core_.states()) {
+      if (state.group == group) {
+        publish_owners(state, view);
+      }
+    }
+    WEIR_TRY(publish_offsets(group, view, slot));
+    if (group == application) {
+      WEIR_TRY(place_stores(view));
+    }
+  }
+  return {};
+}
+
+Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& view,
+                                    std::size_t slot) {
+  if (view.is_local()) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets,
+                  core_.backend().admin().group_offsets(group));
+  core_.advance_commits(offsets, slot);
+  return {};
+}
+
+void PeerWatcher::publish_owners(const RecordedState& state, const GroupView& view) {
+  std::map<std::int32_t, std::string> owners;
+  for (std::int32_t p = 0; p < state.tasks; ++p) {
+    if (const TopicPartition lead = lead_of(state, PartitionId(p)); view.is_remote(lead)) {
+      const InstanceInfo& owner = view.owner(lead)->instance;
+      owners[p] = owner.server.empty() ? owner.id : owner.server;
+    }
+  }
+  registry_.set_remote(state.name, state.tasks, std::move(owners));
+}
+
+Status PeerWatcher::place_stores(const GroupView& view) {
+  std::set<StorePool::Id> followed;
+  std::map<StorePool::Id, MonotonicTime> moved;
+  for (const TaskSpec& task : assignment_.tasks) {
+    if (!view.is_remote(task.lead)) {
+      continue;
+    }
+    const bool is_standby = std::ranges::any_of(
+        view.standbys(task.lead, core_.options().num_standby_replicas), &InstanceInfo::is_local);
+    for (const std::string& name : core_.plan().sub_topologies[task.id.sub_topology].stores) {
+      const StorePool::Id id{name, task.id.partition};
+      if (is_standby) {
+        followed.insert(id);
+      } else {
+        moved.insert(*moved_at_.try_emplace(id, core_.now()).first);
+      }
+    }
+  }
+  moved_at_ = std::move(moved);
+  WEIR_TRY(standbys_.follow(followed));
+  for (const auto& [id, time] : moved_at_) {
+    WEIR_TRY(clean_up(id, time));
+  }
+  return {};
+}
+
+// Frees the memory immediately and the disk after state.cleanup.delay.ms.
+Status PeerWatcher::clean_up(const StorePool::Id& id, MonotonicTime moved_at) {
+  const auto age = std::chrono::duration_cast<std::chrono::milliseconds>(core_.now() - moved_at);
+  state::CheckpointDatabase* const database = core_.directory().database();
+  if (database == nullptr || age.count() < core_.options().state_cleanup_delay_ms) {
+    return core_.stores().retire(id);
+  }
+  return core_.stores().retire(id, [&] {
+    return database->drop_store_partition(fmt::format("{}-{}", id.first, id.second.value()));
+  });
+}
+
+Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView key) {
+  const std::vector<RecordedState> states = core.states();
+  const auto state = std::ranges::find(states, store, &RecordedState::name);
+  if (state == states.end()) {
+    return Error(Errc::kNotFound,
+                 fmt::format("application {} has not been started or has no partitioned store {}",
+                             core.options().application_id, store));
+  }
+  const Error unassigned(
+      Errc::kTimedOut,
+      fmt::format("the key has no owner in store {}: the group is rebalancing or an input topic "
+                  "does not exist; retry",
+                  store));
+  if (state->tasks == 0) {
+    return unassigned;
+  }
+  const TopicPartition lead = lead_of(*state, partition_for_key(key, state->tasks));
+  if (!core.peers().has_groups()) {
+    return KeyLocation{lead.partition, core.peers().local(), {}};
+  }
+  WEIR_TRY_ASSIGN(const GroupView view, core.peers().describe(state->group));
+  if (!view.is_stable || view.owner(lead) == nullptr) {
+    return unassigned;
+  }
+  return KeyLocation{
+      lead.partition, view.owner(lead)->instance,
+      view.standbys(lead, state->is_lanes ? 0 : core.options().num_standby_replicas)};
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "operators/app/app_core.h"
+#include "operators/app/runner.h"
+#include "operators/instances/standbys.h"
+#include "operators/query/store_registry.h"
+
+#include <map>
+
+namespace weir::internal {
+
+// Follows the tasks that run on other instances: runs their standbys, deletes their local state,
+// and tells queries and drain watches about them. Its errors are logged and stop no task.
+//
+// Threading: confined to one thread.
+class PeerWatcher final : public Runner {
+ public:
+  // Borrows both.
+  PeerWatcher(AppCore& core, StoreRegistry& registry);
+
+  void step(Duration timeout) override;
+  void wake() override {}
+  bool is_stopped() const override { return is_stopped_; }
+
+ private:
+  Status run(Duration timeout);
+  Status refresh();
+  Status publish_offsets(const std::string& group, const GroupView& view, std::size_t slot);
+  void publish_owners(const RecordedState& state, const GroupView& view);
+  Status place_stores(const GroupView& view);
+  Status clean_up(const StorePool::Id& id, MonotonicTime moved_at);
+
+  AppCore& core_;
+  StoreRegistry& registry_;
+  Standbys standbys_;
+  Assignment assignment_;
+  std::map<StorePool::Id, MonotonicTime> moved_at_;
+  MonotonicTime next_refresh_{};
+  bool is_stopped_ = false;
+};
+
+// Implements App::locate_bytes().
+Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView key);
+
+}  // namespace weir::internal

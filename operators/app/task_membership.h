@@ -1,0 +1,68 @@
+#pragma once
+
+#include "operators/app/app_core.h"
+
+#include <functional>
+#include <memory>
+#include <set>
+#include <vector>
+
+namespace weir::internal {
+
+// Decides which tasks a stream thread owns: those whose lead partition the group assigns to it.
+// On a backend without groups it owns all its candidates.
+//
+// Threading: confined to the thread.
+class TaskMembership final : private GroupListener {
+ public:
+  // Called from poll().
+  struct Callbacks {
+    std::function<void(const std::set<TaskId>&)> revoked;  // commit and close these tasks
+    std::function<void()> lost;                            // close all tasks without a commit
+  };
+
+  TaskMembership(AppCore& core, std::size_t thread, Callbacks callbacks)
+      : core_(core), thread_(thread), callbacks_(std::move(callbacks)) {}
+  ~TaskMembership() override { leave(); }
+  TaskMembership(const TaskMembership&) = delete;
+  TaskMembership& operator=(const TaskMembership&) = delete;
+
+  Status open();
+  Group& group() { return *group_; }
+  // The next poll() joins the group for these tasks. Requires: leave() after an earlier call.
+  void set_candidates(std::vector<TaskSpec> candidates);
+  // Calls no callback.
+  void leave();
+  // Errors: kInvalidConfig (also if another instance has this group.instance.id), the log's.
+  Status poll();
+
+  // Whether the owned tasks may be started.
+  bool is_settled() const { return is_settled_; }
+  std::vector<const TaskSpec*> owned() const;
+  // Limits a wait, so that rebalances proceed.
+  Duration limit(Duration timeout) const;
+
+ private:
+  void on_assigned(std::span<const TopicPartition> partitions) override;
+  void on_revoked(std::span<const TopicPartition> partitions) override;
+  void on_lost(std::span<const TopicPartition> partitions) override;
+  Status join();
+  Status settle();
+  std::string obstacle(const GroupView& view) const;
+  bool is_gone(const TopicPartition& partition) const;
+  void unsettle();
+
+  AppCore& core_;
+  const std::size_t thread_;
+  const Callbacks callbacks_;
+  std::unique_ptr<Group> group_;
+  std::vector<TaskSpec> candidates_;
+  std::set<TopicPartition> leads_;  // owned
+  bool is_joined_ = false;
+  bool is_settled_ = false;
+  bool was_settled_ = false;  // since set_candidates()
+  MonotonicTime next_check_{};
+  MonotonicTime next_notice_{};
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,240 @@
+#pragma once
+
+#include <weir/operators/internal/sink_nodes.h>
+#include <weir/operators/internal/store_operator.h>
+#include <weir/operators/windows.h>
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+// The typed half of a windowed aggregation. The window logic works on bytes (operators/window).
+
+namespace weir::internal {
+
+// Whose timestamps close the windows. The last two are for cogroups.
+enum class WindowClock { kSingleInput, kPerInput, kShared };
+
+struct WindowOptions {
+  WindowShapePtr shape;
+  Emit emit = Emit::kOnUpdate;
+  std::optional<std::string> late_topic = {};
+  WindowClock clock = WindowClock::kSingleInput;
+  std::size_t clock_number = 0;  // with kPerInput, of the input
+};
+
+struct WindowResult {
+  ByteView key;
+  Timestamp start = 0;
+  Timestamp end = 0;
+  NullableBytes value = {};
+  NullableBytes old_value = {};
+  NullableBytes seed = {};  // see Change::seed
+};
+
+// What the window logic needs from the types. A returned aggregate is valid until the next call
+// and may be passed to it. All functions may throw.
+class WindowTypes {
+ public:
+  virtual ~WindowTypes() = default;
+  virtual NullableBytes initial() = 0;
+  // Adds the current record. A null aggregate is the initial one; a null result deletes.
+  virtual NullableBytes add(NullableBytes aggregate) = 0;
+  virtual NullableBytes merge(NullableBytes aggregate, ByteView other) = 0;
+  virtual void forward(const WindowResult& result, Flow& flow) = 0;
+};
+
+class WindowLogic : public Node, public RawReceiver {
+ public:
+  // Returns false if the record was too late for all its windows.
+  virtual bool process(ByteView key, Flow& flow) = 0;
+};
+
+struct WindowInput {
+  WindowTypes& types;
+  // A count does not call add() or merge(), and can receive raw records.
+  bool is_count = false;
+  bool takes_null_values = false;
+  CheckBytes check_key = nullptr;
+  CheckBytes check_value = nullptr;
+};
+
+// The untyped part of WindowNode.
+class WindowNodeBase : public Node, public WindowTypes {
+ public:
+  bool init() override { return logic_->init(); }
+  void advance_time(Timestamp time, Flow& flow) override { logic_->advance_time(time, flow); }
+  Timestamp closing_time() override {
+    return has_final_results_ ? logic_->closing_time() : kNoTimestamp;
+  }
+  void flush_buffered(Timestamp stream_time, bool early) override {
+    logic_->flush_buffered(stream_time, early);
+  }
+  RawReceiver* raw_receiver() const { return raw_; }
+
+ protected:
+  explicit WindowNodeBase(const NodeSite& site) : site_(site) {}
+  void connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+               WindowInput input);
+
+  NodeSite site_;
+  std::unique_ptr<WindowLogic> logic_;
+  SinkBuffer* late_records_ = nullptr;
+  bool takes_null_values_ = false;
+
+ private:
+  RawReceiver* raw_ = nullptr;
+  bool has_final_results_ = false;
+};
+
+template <class Key, class A>
+struct AggregateFunctions {
+  std::function<A()> initial = {};  // empty in a reduce
+  std::function<std::optional<A>(const Key&, A&&, A&&)> merge = {};
+};
+
+// The functions are type-erased, so that all aggregations of the same types share one node class.
+template <class Key, class V, class A>
+struct Adder {
+  // Empty in a count. The aggregate is absent only in a reduce.
+  std::function<std::optional<A>(const Key&, const V&, std::optional<A>&&)> add = {};
+  bool takes_null_values = kIsOptional<V>;
+};
+
+template <class T>
+const PlainOf<T>& plain_of(const T& value) {
+  if constexpr (kIsOptional<T>) {
+    return *value;
+  } else {
+    return value;
+  }
+}
+
+template <class K, class V, class A, class ResultKey>
+class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
+  using Key = PlainOf<K>;
+
+ public:
+  WindowNode(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+             AggregateFunctions<Key, A> functions, Adder<Key, V, A> adder)
+      : WindowNodeBase({wiring.task(), slot.name}),
+        functions_(std::move(functions)),
+        adder_(std::move(adder)) {
+    connect(
+        slot, wiring, options,
+        {*this, !adder_.add, adder_.takes_null_values, check_bytes_of<K>(), check_bytes_of<V>()});
+  }
+
+  Emitter<ResultKey, Change<A>>& emitter() { return emitter_; }
+
+  void receive(const K* key, const V& value, Flow& flow) override {
+    if (is_null_key(key)) {
+      site_.task.drop(DropReason::kNullKey, flow);
+      return;
+    }
+    if constexpr (kIsOptional<V>) {
+      if (!value.has_value() && !takes_null_values_) {
+        site_.task.drop(DropReason::kNullValue, flow);
+        return;
+      }
+    }
+    key_ = &plain_of(*key);
+    value_ = &value;
+    if (!logic_->process(key_bytes(flow), flow) && late_records_ != nullptr) {
+      write_record(site_, *late_records_, key, flow,
+                   [&](std::string& out) { return append_bytes(value, out); });
+    }
+  }
+
+  NullableBytes initial() override { return encode(decode_or_initial({})); }
+  NullableBytes add(NullableBytes aggregate) override {
+    return encode(adder_.add(*key_, *value_, decode_or_initial(aggregate)));
+  }
+  NullableBytes merge(NullableBytes aggregate, ByteView other) override {
+    std::optional<A> left = decode_or_initial(aggregate);
+    std::optional<A> right = decode<A>(other);
+    if (!left.has_value()) {
+      return encode(right);
+    }
+    return encode(functions_.merge(*key_, std::move(*left), std::move(*right)));
+  }
+  void forward(const WindowResult& result, Flow& flow) override {
+    if (emitter_.empty()) {
+      return;
+    }
+    const ResultKey key{*decode<Key>(result.key), result.start, result.end};
+    const std::optional<A> seed = decode<A>(result.seed);
+    Change<A> change{decode<A>(result.value), decode<A>(result.old_value)};
+    change.seed = seed.has_value() ? &*seed : nullptr;
+    emitter_.forward(&key, change, flow);
+  }
+
+ private:
+  ByteView key_bytes(const Flow& flow) {
+    if (flow.has_key_bytes) {
+      return flow.key_bytes.view_or_empty();
+    }
+    key_scratch_.clear();
+    append_bytes(*key_, key_scratch_);
+    return key_scratch_;
+  }
+  template <class T>
+  std::optional<T> decode(NullableBytes bytes) {
+    std::optional<T> value;
+    if (!bytes.is_null() && !decode_own<T>(bytes, value, site_.task, "row of a window store")) {
+      throw_returned(site_.task.status().error());
+    }
+    return value;
+  }
+  std::optional<A> decode_or_initial(NullableBytes bytes) {
+    return bytes.is_null() && functions_.initial ? std::optional<A>(functions_.initial())
+                                                 : decode<A>(bytes);
+  }
+  NullableBytes encode(const std::optional<A>& aggregate) {
+    scratch_.clear();
+    return append_bytes(aggregate, scratch_) ? NullableBytes(ByteView(scratch_)) : NullableBytes();
+  }
+
+  AggregateFunctions<Key, A> functions_;
+  Adder<Key, V, A> adder_;
+  Emitter<ResultKey, Change<A>> emitter_;
+  const Key* key_ = nullptr;  // of the current record
+  const V* value_ = nullptr;
+  std::string key_scratch_;
+  std::string scratch_;
+};
+
+class WindowFactoryBase : public NodeFactory {
+ public:
+  explicit WindowFactoryBase(WindowOptions options) : options_(std::move(options)) {}
+  const WindowOptions& options() const { return options_; }
+  std::int64_t result_delay_ms() const override;
+
+ private:
+  WindowOptions options_;
+};
+
+template <class K, class V, class A, class ResultKey>
+class WindowFactory final : public WindowFactoryBase {
+ public:
+  WindowFactory(WindowOptions options, AggregateFunctions<PlainOf<K>, A> functions,
+                Adder<PlainOf<K>, V, A> adder)
+      : WindowFactoryBase(std::move(options)),
+        functions_(std::move(functions)),
+        adder_(std::move(adder)) {}
+
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    auto node = std::make_unique<WindowNode<K, V, A, ResultKey>>(slot, wiring, options(),
+                                                                 functions_, adder_);
+    RawReceiver* raw = node->raw_receiver();
+    return wire<K, V>(slot, wiring, std::move(node), raw);
+  }
+
+ private:
+  AggregateFunctions<PlainOf<K>, A> functions_;
+  Adder<PlainOf<K>, V, A> adder_;
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,90 @@
+#pragma once
+
+#include <weir/runtime/types.h>
+#include <weir/state/serde.h>
+
+#include <compare>
+#include <cstddef>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+namespace weir {
+
+// The key of a result of TimeWindows. As in Kafka Streams, the end is not serialized: in a key that
+// was read from a topic or a KvStore it is kNoTimestamp, and TimeWindows::end_of() computes it.
+// Comparisons therefore ignore it.
+template <class K>
+struct Windowed {
+  K key;
+  Timestamp start = 0;
+  Timestamp end = kNoTimestamp;  // exclusive, except in sliding windows
+
+  friend bool operator==(const Windowed& a, const Windowed& b) {
+    return a.key == b.key && a.start == b.start;
+  }
+  friend bool operator<(const Windowed& a, const Windowed& b) {
+    return std::tie(a.key, a.start) < std::tie(b.key, b.start);
+  }
+};
+
+// The key of a result of SessionWindows, with the timestamps of its first and last record.
+template <class K>
+struct SessionWindowed {
+  K key;
+  Timestamp start = 0;
+  Timestamp end = 0;
+
+  friend auto operator<=>(const SessionWindowed&, const SessionWindowed&) = default;
+};
+
+// Kafka's TimeWindowedSerializer: key | int64 start.
+template <Serdeable K>
+struct Serde<Windowed<K>> {
+  static constexpr std::string_view kName = "windowed";
+  static std::string type_layout() { return internal::compose_layout(kName, {internal::layout_of<K>()}); }
+  static void write(const Windowed<K>& value, std::string& out) {
+    Serde<K>::write(value.key, out);
+    Serde<Timestamp>::write(value.start, out);
+  }
+  static Result<Windowed<K>> read(ByteView bytes) {
+    if (bytes.size() < sizeof(Timestamp)) {
+      return internal::malformed_value(kName, bytes);
+    }
+    const std::size_t size = bytes.size() - sizeof(Timestamp);
+    WEIR_TRY_ASSIGN(K key, Serde<K>::read(bytes.substr(0, size)));
+    return Windowed<K>{std::move(key), load_be<Timestamp>(bytes.data() + size)};
+  }
+};
+
+// Kafka's SessionWindowedSerializer: key | int64 end | int64 start.
+template <Serdeable K>
+struct Serde<SessionWindowed<K>> {
+  static constexpr std::string_view kName = "session_windowed";
+  static std::string type_layout() { return internal::compose_layout(kName, {internal::layout_of<K>()}); }
+  static void write(const SessionWindowed<K>& value, std::string& out) {
+    Serde<K>::write(value.key, out);
+    Serde<Timestamp>::write(value.end, out);
+    Serde<Timestamp>::write(value.start, out);
+  }
+  static Result<SessionWindowed<K>> read(ByteView bytes) {
+    if (bytes.size() < 2 * sizeof(Timestamp)) {
+      return internal::malformed_value(kName, bytes);
+    }
+    const std::size_t size = bytes.size() - (2 * sizeof(Timestamp));
+    WEIR_TRY_ASSIGN(K key, Serde<K>::read(bytes.substr(0, size)));
+    return SessionWindowed<K>{std::move(key), load_be<Timestamp>(bytes.data() + size + sizeof(Timestamp)), load_be<Timestamp>(bytes.data() + size)};
+  }
+};
+
+namespace internal {
+template <class K>
+inline constexpr bool kIsWindowed = false;
+template <class K>
+inline constexpr bool kIsWindowed<Windowed<K>> = true;
+template <class K>
+inline constexpr bool kIsWindowed<SessionWindowed<K>> = true;
+}  // namespace internal
+
+}  // namespace weir

@@ -1,0 +1,112 @@
+#pragma once
+
+#include <weir/operators/internal/window_functions.h>
+#include <weir/operators/internal/window_plan.h>
+#include <weir/operators/table.h>
+#include <weir/operators/windows.h>
+
+#include <concepts>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <type_traits>
+#include <utility>
+
+namespace weir {
+
+// Records grouped by key and window (docs/windows.md). Windows is TimeWindows or SessionWindows.
+// The functions are those of GroupedStream. If V is a std::optional, null values are counted by
+// count() and passed to a function that takes V, except in sliding windows.
+template <class K, class V, class Windows>
+class WindowedStream {
+  static constexpr bool kHasSessions = std::same_as<Windows, SessionWindows>;
+  using Key = internal::PlainOf<K>;
+  using Value = internal::PlainOf<V>;
+  using ResultKey = typename Windows::template Key<Key>;
+  template <class A>
+  using Store = typename Windows::template Store<Key, A>;
+  // Merging sessions deletes their keys.
+  template <class R>
+  using Results =
+      Table<ResultKey, std::conditional_t<kHasSessions, std::optional<internal::PlainOf<R>>, R>>;
+
+ public:
+  WindowedStream(internal::GroupInput input, const Windows& windows)
+      : input_(std::move(input)), options_{.shape = windows.shape()} {}  // for the library
+
+  [[nodiscard]] WindowedStream emit(Emit when) const {
+    WindowedStream changed = *this;
+    changed.options_.emit = when;
+    return changed;
+  }
+  // Writes the records that are too late for all their windows to `topic`.
+  template <class TopicK, class TopicV>
+    requires std::same_as<internal::PlainOf<TopicK>, Key> &&
+             std::same_as<internal::PlainOf<TopicV>, Value>
+  [[nodiscard]] WindowedStream late_to(Topic<TopicK, TopicV> topic) const {
+    WindowedStream changed = *this;
+    changed.options_.late_topic = std::string(topic.name);
+    return changed;
+  }
+
+  Results<std::int64_t> count(Store<std::int64_t> store) const {
+    if (store.name.empty()) {
+      internal::skip_count_name(*input_.plan, options_);
+    }
+    return add_count(store);
+  }
+  // With a generated store name (StreamBuilder::Options::require_names is off).
+  Results<std::int64_t> count() const { return add_count({}); }
+
+  // The function also merges sessions.
+  template <internal::Reducer<Value> F>
+  Results<internal::ReducedTo<F, Value>> reduce(Store<Value> store, F function) const {
+    return add<internal::ReducedTo<F, Value>, Value>(
+        store, {.merge = internal::merger_of<Key, Value>(function)},
+        internal::reducing_adder<Key, V>(function));
+  }
+
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F>
+    requires(!kHasSessions)
+  Results<internal::AggregatedTo<F, Key, Value, A>> aggregate(WindowStore<Key, A> store, Init init,
+                                                              F function) const {
+    return add<internal::AggregatedTo<F, Key, Value, A>, A>(
+        store, {.initial = internal::initializer_of<A>(std::move(init))},
+        internal::aggregating_adder<Key, V, A>(std::move(function)));
+  }
+  // For each record, `merge` folds the sessions that it joins into init(), earliest first. Then
+  // `function` adds the record.
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F,
+            internal::SessionMerger<Key, A> Merge>
+    requires kHasSessions
+  Results<A> aggregate(SessionStore<Key, A> store, Init init, F function, Merge merge) const {
+    return add<A, A>(store,
+                     {internal::initializer_of<A>(std::move(init)),
+                      internal::merger_of<Key, A>(std::move(merge))},
+                     internal::aggregating_adder<Key, V, A>(std::move(function)));
+  }
+
+ private:
+  Results<std::int64_t> add_count(const Store<std::int64_t>& store) const {
+    return add<std::int64_t, std::int64_t>(store, {.initial = [] { return std::int64_t{0}; }}, {});
+  }
+  template <class R, class A>
+  Results<R> add(const Store<A>& store, internal::AggregateFunctions<Key, A> functions,
+                 internal::Adder<Key, V, A> adder) const {
+    internal::PlanBuilder& plan = *input_.plan;
+    const bool is_reduce = !functions.initial;
+    const internal::NodeId node = plan.add_aggregation(
+        input_.group, is_reduce, internal::declare_window_store(plan, options_, store),
+        input_.repartition,
+        std::make_shared<internal::WindowFactory<K, V, A, ResultKey>>(
+            options_, std::move(functions), std::move(adder)));
+    internal::apply_window_options(plan, node);
+    return Results<R>({input_.plan, node});
+  }
+
+  internal::GroupInput input_;
+  internal::WindowOptions options_;
+};
+
+}  // namespace weir

@@ -1,0 +1,135 @@
+#include "operators/instances/peers.h"
+
+#include "operators/commit/committer.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace weir::internal {
+
+Status Peers::open(const std::string& process_id) {
+  process_id_ = process_id;
+  const Result<GroupView> view = describe(options_.application_id);
+  has_groups_ = view.ok() || view.error().code() != Errc::kUnsupported;
+  if (has_groups_) {
+    WEIR_TRY(view.status());
+  } else {
+    process_id_ = "local";  // a successor takes over the transactional ids
+  }
+  return fence_producers(backend_, [this](const TransactionListing& producer) -> Result<bool> {
+    return is_thread(producer.transactional_id) &&
+           producer.transactional_id.starts_with(producer_id(""));
+  });
+}
+
+std::string Peers::thread_role(std::size_t thread) {
+  return fmt::format("thread-{}", thread);
+}
+
+// An application id cannot contain a slash, so no other application has this prefix.
+std::string Peers::producer_id(const std::string& role) const {
+  return fmt::format("{}/{}/{}", options_.application_id, process_id_, role);
+}
+
+bool Peers::is_thread(const std::string& producer) const {
+  return producer.starts_with(options_.application_id + "/") &&
+         producer.substr(producer.rfind('/')).starts_with("/thread-");
+}
+
+GroupOptions Peers::member_options(const std::string& role) const {
+  GroupOptions member;
+  member.client_id = producer_id(role);
+  if (!options_.application_server.empty()) {
+    member.client_id += "@" + options_.application_server;
+  }
+  if (!options_.group_instance_id.empty()) {
+    member.instance_id = options_.group_instance_id + "-" + role;
+  }
+  member.assignors = {"cooperative-sticky"};
+  member.session_timeout = std::chrono::milliseconds(options_.session_timeout_ms);
+  if (options_.max_poll_interval_ms > 0) {
+    member.max_poll_interval = std::chrono::milliseconds(options_.max_poll_interval_ms);
+  } else if (!backend_.is_shared()) {
+    member.max_poll_interval = std::chrono::milliseconds(INT32_MAX);
+  }
+  return member;
+}
+
+void Peers::set_member_id(std::size_t thread, std::string member_id) {
+  const MutexLock lock(mutex_);
+  member_ids_[thread] = std::move(member_id);
+}
+
+bool Peers::has_all_threads(const GroupView& view) const {
+  const MutexLock lock(mutex_);
+  return options_.num_stream_threads == std::ranges::count_if(member_ids_, [&](const auto& thread) {
+           return std::ranges::count(view.members, thread.second, &GroupView::Member::member_id) >
+                  0;
+         });
+}
+
+GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
+  const std::string& client = member.client_id;
+  const std::string prefix = options_.application_id + "/";
+  GroupView::Member parsed{member.member_id, {}, {client, {}, false}};
+  if (client.starts_with(prefix)) {
+    const std::size_t at = client.find('@');
+    parsed.producer_id = client.substr(0, at);
+    parsed.instance.id =
+        client.substr(prefix.size(), client.find('/', prefix.size()) - prefix.size());
+    parsed.instance.server = at == std::string::npos ? "" : client.substr(at + 1);
+  }
+  // A backend that wraps another one may not pass the client id on.
+  const auto is_member = [&](const auto& thread) { return thread.second == member.member_id; };
+  if (parsed.instance.id == process_id_ || std::ranges::any_of(member_ids_, is_member)) {
+    parsed.instance = local();
+  }
+  return parsed;
+}
+
+Result<GroupView> Peers::describe(const std::string& group) {
+  const Result<GroupDescription> found = backend_.admin().describe_group(group);
+  GroupView view;
+  if (!found.ok() && found.error().code() == Errc::kNotFound) {
+    return view;
+  }
+  WEIR_TRY(found.status());
+  view.is_stable = found->state == "Stable";
+  const MutexLock lock(mutex_);
+  for (const GroupMemberDescription& described : found->members) {
+    const GroupView::Member& member = view.members.emplace_back(parse(described));
+    for (const TopicPartition& partition : described.partitions) {
+      view.owners.emplace(partition, member);
+    }
+    if (!member.instance.is_local && is_thread(member.producer_id)) {
+      seen_.insert(member.producer_id);
+    }
+  }
+  return view;
+}
+
+// A thread that is fenced although it has just rejoined replaces its producer and loses nothing.
+Status Peers::fence_departed(const GroupView& view) {
+  const auto has_departed = [&](const std::string& producer) {
+    return is_thread(producer) && !producer.starts_with(producer_id("")) &&
+           std::ranges::count(view.members, producer, &GroupView::Member::producer_id) == 0;
+  };
+  std::vector<std::string> departed;
+  {
+    const MutexLock lock(mutex_);
+    std::ranges::copy_if(seen_, std::back_inserter(departed), has_departed);
+  }
+  for (const std::string& producer : departed) {
+    WEIR_TRY(fence_producer(backend_, producer));
+    const MutexLock lock(mutex_);
+    seen_.erase(producer);
+  }
+  return fence_producers(backend_, [&](const TransactionListing& producer) -> Result<bool> {
+    return producer.is_open && has_departed(producer.transactional_id);
+  });
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,58 @@
+#pragma once
+
+#include "operators/instances/group_view.h"
+
+#include <weir/operators/app.h>
+#include <weir/runtime/backend.h>
+#include <weir/runtime/thread_annotations.h>
+
+#include <map>
+#include <set>
+#include <string>
+
+namespace weir::internal {
+
+// The identity of this instance, and what the log knows about the others.
+//
+// librdkafka cannot attach user data to a subscription, so members describe themselves in their
+// client id: <application.id>/<process id>/<role>[@<application.server>]. The part before the @ is
+// the transactional id of a stream thread.
+//
+// Threading: thread-safe after open().
+class Peers {
+ public:
+  // Borrows both.
+  Peers(Backend& backend, const AppOptions& options) : backend_(backend), options_(options) {}
+  // Also fences the stream threads of earlier runs.
+  Status open(const std::string& process_id);
+
+  // False if the backend cannot describe groups. The instance then runs all tasks.
+  bool has_groups() const { return has_groups_; }
+  const std::string& process_id() const { return process_id_; }
+  InstanceInfo local() const { return {process_id_, options_.application_server, true}; }
+  static std::string thread_role(std::size_t thread);
+  std::string producer_id(const std::string& role) const;
+  GroupOptions member_options(const std::string& role) const;
+
+  void set_member_id(std::size_t thread, std::string member_id);
+  bool has_all_threads(const GroupView& view) const;
+  Result<GroupView> describe(const std::string& group);
+  // Aborts the transactions of other instances' threads that are not in `view`. A new owner of
+  // their tasks would otherwise wait for transaction.timeout.ms.
+  Status fence_departed(const GroupView& view);
+
+ private:
+  GroupView::Member parse(const GroupMemberDescription& member) const WEIR_REQUIRES(mutex_);
+  bool is_thread(const std::string& producer) const;
+
+  Backend& backend_;
+  const AppOptions& options_;
+  bool has_groups_ = false;
+  std::string process_id_;
+  mutable Mutex mutex_;
+  std::map<std::size_t, std::string> member_ids_ WEIR_GUARDED_BY(mutex_);  // by thread
+  // Producers of other instances that describe() has seen; not every backend can list them.
+  std::set<std::string> seen_ WEIR_GUARDED_BY(mutex_);
+};
+
+}  // namespace weir::internal

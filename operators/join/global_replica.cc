@@ -1,0 +1,199 @@
+#include "operators/join/global_replica.h"
+
+#include "operators/app/guarantee.h"
+#include "operators/app/state_directory.h"
+#include "operators/join/join_bytes.h"
+
+#include <weir/runtime/logger.h>
+#include <weir/state/checkpoint_validity.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::chrono::milliseconds kGlobalLoadPoll(100);
+constexpr std::int64_t kGlobalLoadWaitMsMin = 10'000;
+constexpr std::chrono::seconds kGlobalTopicCheck(1);
+
+Error global_topic_lost(const std::string& topic, std::string_view cause) {
+  return {Errc::kInvalidConfig,
+          fmt::format("topic {} was deleted or truncated ({}); restart the application to reload it",
+                      topic, cause)};
+}
+
+}  // namespace
+
+TopicPartition GlobalReplica::partition(std::size_t index) const {
+  return {table_.topic, PartitionId(static_cast<std::int32_t>(index))};
+}
+
+Status GlobalReplica::open_store(state::CheckpointDatabase* database) {
+  const std::string& name = table_.store.name;
+  if (database != nullptr) {
+    WEIR_TRY_ASSIGN(saved_rows_, database->open_store(name + ".global"));
+    WEIR_TRY_ASSIGN(saved_offsets_, database->open_store(name + ".global.offsets"));
+  }
+  const state::StoreOptions store{
+      .name = name,
+      .mode = store_mode_of(options_),
+      .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes)};
+  WEIR_TRY_ASSIGN(store_, state::KeyValueStore::open(store, saved_rows_.get(),
+                                                     &environment_.executor, environment_.clock));
+  writer_ = std::make_unique<GlobalStoreWriter>(table_, *store_,
+                                                error_policies_of(options_).deserialization);
+  return {};
+}
+
+Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
+  WEIR_TRY_ASSIGN(auto position, saved_offsets_->position());
+  WEIR_TRY_ASSIGN(const auto offsets, saved_offsets_->get(table_.topic));
+  if (!position.has_value() || !offsets.has_value() || !store_->position().has_value()) {
+    return false;
+  }
+  JoinFieldReader fields(*offsets);
+  const auto count = fields.number<std::int32_t>();
+  fields.require(count <= partitions && fields.with_length().view_or_empty() == table_.store.layout.key &&
+                 fields.with_length().view_or_empty() == table_.store.layout.value);
+  while (fields.is_valid() && std::ssize(positions_) < count) {
+    position->next_offset = Offset(fields.number<std::int64_t>());
+    position->leader_epoch = LeaderEpoch(fields.number<std::int32_t>());
+    WEIR_TRY_ASSIGN(const state::ChangelogFacts facts,
+                    state::changelog_facts(log_.admin(), partition(positions_.size()), position,
+                                           false, environment_.clock.now()));
+    const state::CheckpointDecision decision = state::judge_checkpoint(position, facts);
+    if (decision.verdict != state::CheckpointVerdict::kValid) {
+      WEIR_WARN("global store is rebuilt from its topic store={} reason=\"{}\"", table_.store.name,
+                decision.reason);
+      return false;
+    }
+    positions_.push_back(*position);
+  }
+  return fields.is_valid();
+}
+
+Status GlobalReplica::load(state::CheckpointDatabase* database) {
+  const Result<TopicDescription> topic = log_.admin().describe_topic(table_.topic);
+  if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
+    return Error(Errc::kUnknownTopic,
+                 fmt::format("topic {} does not exist; create it and start the application again",
+                             table_.topic));
+  }
+  WEIR_TRY(topic.status());
+  WEIR_TRY(open_store(database));
+  if (database != nullptr) {
+    WEIR_TRY_ASSIGN(const bool resumes, resume_from_checkpoint(topic->partitions));
+    if (!resumes) {
+      positions_.clear();
+      WEIR_TRY(saved_offsets_->clear());
+      WEIR_TRY(store_->clear());
+    }
+  }
+  WEIR_TRY(store_->warm());
+  WEIR_TRY(add_partitions());
+  return catch_up();
+}
+
+Status GlobalReplica::catch_up() {
+  const std::int64_t wait_ms_max = std::max(options_.task_timeout_ms, kGlobalLoadWaitMsMin);
+  for (std::size_t i = 0; i < positions_.size(); ++i) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets log, log_.admin().offsets(partition(i)));
+    const Offset end = reads_committed(options_) ? log.last_stable : log.high_watermark;
+    for (std::int64_t waited_ms = 0; positions_[i].next_offset < end;) {
+      const std::vector<state::StorePosition> before = positions_;
+      WEIR_TRY(poll(kGlobalLoadPoll));
+      waited_ms = before == positions_ ? waited_ms + kGlobalLoadPoll.count() : 0;
+      if (waited_ms > wait_ms_max) {
+        return Error(Errc::kTimedOut,
+                     fmt::format("{} returned no records for {} ms; check that it is available",
+                                 partition(i).to_string(), wait_ms_max));
+      }
+    }
+  }
+  return {};
+}
+
+Status GlobalReplica::add_partitions() {
+  WEIR_TRY_ASSIGN(const TopicDescription topic, log_.admin().describe_topic(table_.topic));
+  if (!positions_.empty() && positions_.front().changelog_topic_id != topic.id) {
+    return global_topic_lost(table_.topic, "its id has changed");
+  }
+  while (std::ssize(positions_) < topic.partitions) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets log, log_.admin().offsets(partition(positions_.size())));
+    positions_.push_back({topic.id, log.log_start});
+    source_.reset();
+  }
+  next_topic_check_ = environment_.clock.monotonic() + kGlobalTopicCheck;
+  return {};
+}
+
+Status GlobalReplica::open_source() {
+  std::vector<TopicPartition> partitions;
+  partitions.reserve(positions_.size());
+  for (std::size_t i = 0; i < positions_.size(); ++i) {
+    partitions.push_back(partition(i));
+  }
+  WEIR_TRY_ASSIGN(source_, log_.make_source({.read_committed = reads_committed(options_)}));
+  WEIR_TRY(source_->assign(std::move(partitions)));
+  for (std::uint32_t i = 0; i < positions_.size(); ++i) {
+    WEIR_TRY(source_->seek(i, positions_[i].next_offset));
+  }
+  return {};
+}
+
+Status GlobalReplica::read(Duration timeout) {
+  if (source_ == nullptr || environment_.clock.monotonic() >= next_topic_check_) {
+    WEIR_TRY(add_partitions());
+  }
+  if (source_ == nullptr) {
+    WEIR_TRY(open_source());
+  }
+  WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(timeout));
+  for (const RecordBlock& block : blocks) {
+    WEIR_TRY(block.status);
+    WEIR_TRY(writer_->apply(partition(block.assignment).partition, block.records));
+    positions_[block.assignment].next_offset = block.next_offset;
+    positions_[block.assignment].leader_epoch = block.leader_epoch;
+  }
+  return store_->poll_checkpoint();
+}
+
+Status GlobalReplica::poll(Duration timeout) {
+  Status polled = read(timeout);
+  if (!polled.ok()) {
+    source_.reset();
+    store_->roll_back();
+    const Errc code = polled.error().code();
+    if (code == Errc::kUnknownTopic || code == Errc::kOffsetOutOfRange) {
+      return global_topic_lost(table_.topic, polled.error().message());
+    }
+  }
+  return polled;
+}
+
+Status GlobalReplica::checkpoint() {
+  if (saved_offsets_ == nullptr || positions_ == saved_positions_) {
+    return {};
+  }
+  store_->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");
+  WEIR_TRY(store_->begin_checkpoint());
+  WEIR_TRY(store_->wait_checkpoint());
+  std::string offsets;
+  append_number(static_cast<std::int32_t>(positions_.size()), offsets);
+  append_with_length(ByteView(table_.store.layout.key), offsets);
+  append_with_length(ByteView(table_.store.layout.value), offsets);
+  for (const state::StorePosition& position : positions_) {
+    append_number(position.next_offset.value(), offsets);
+    append_number(position.leader_epoch.value(), offsets);
+  }
+  state::StorePosition first = positions_.front();
+  first.time = environment_.clock.now();
+  WEIR_TRY(saved_offsets_->write({{table_.topic, ByteView(offsets)}}, first));
+  WEIR_TRY(saved_offsets_->flush());
+  saved_positions_ = positions_;
+  return {};
+}
+
+}  // namespace weir::internal

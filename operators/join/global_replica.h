@@ -1,0 +1,59 @@
+#pragma once
+
+#include "operators/join/global_store_writer.h"
+
+#include <weir/operators/app.h>
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+namespace weir::internal {
+
+// One instance's copy of a global table: a store with the rows of all partitions, and the offsets
+// that its checkpoint includes. The offsets are saved after the rows, so a crash only repeats
+// records.
+//
+// Threading: confined to one thread at a time; any thread may read the committed rows of store().
+class GlobalReplica {
+ public:
+  // Borrows everything.
+  GlobalReplica(const PlanGlobalTable& table, const AppOptions& options, Backend& log,
+                Environment environment)
+      : table_(table), options_(options), log_(log), environment_(environment) {}
+
+  // Opens the store and blocks until it has reached the current end of the topic. `database` is
+  // null in store mode `memory`. Errors: kUnknownTopic, kTimedOut, those of poll().
+  Status load(state::CheckpointDatabase* database);
+  // Applies new records, also from new partitions. May be called again after an error.
+  // Errors: kInvalidConfig if the topic was deleted or truncated; the log's, the store's, a serde's.
+  Status poll(Duration timeout);
+  Status checkpoint();
+
+  state::KeyValueStore& store() { return *store_; }
+  const TaskContext& context() const { return writer_->context(); }
+
+ private:
+  TopicPartition partition(std::size_t index) const;
+  Status open_store(state::CheckpointDatabase* database);
+  Result<bool> resume_from_checkpoint(std::int32_t partitions);
+  Status add_partitions();
+  Status open_source();
+  Status read(Duration timeout);
+  Status catch_up();
+
+  const PlanGlobalTable& table_;
+  const AppOptions& options_;
+  Backend& log_;
+  Environment environment_;
+  std::unique_ptr<state::CheckpointStore> saved_rows_;
+  std::unique_ptr<state::CheckpointStore> saved_offsets_;
+  std::unique_ptr<state::KeyValueStore> store_;
+  std::unique_ptr<GlobalStoreWriter> writer_;
+  std::unique_ptr<RecordSource> source_;         // null after an error
+  std::vector<state::StorePosition> positions_;  // by partition
+  std::vector<state::StorePosition> saved_positions_;
+  MonotonicTime next_topic_check_{};
+};
+
+}  // namespace weir::internal

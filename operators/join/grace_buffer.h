@@ -1,0 +1,35 @@
+#pragma once
+
+#include <weir/operators/record_context.h>
+#include <weir/state/key_value_store.h>
+
+#include <functional>
+#include <string>
+
+namespace weir::internal {
+
+// Stream records that wait for the grace period of a stream-table join, ordered by timestamp, key
+// and arrival. Bounds and errors: those of the store.
+class GraceBuffer {
+ public:
+  using Visitor = std::function<Status(ByteView key, ByteView value, const RecordContext& context)>;
+
+  // `arrivals` is a persistent counter that starts at -1.
+  GraceBuffer(state::KeyValueStore& store, std::int64_t& arrivals)
+      : store_(store), arrivals_(arrivals) {}
+
+  Status add(ByteView key, ByteView value, const RecordContext& context);
+  // Removes and visits the records with timestamps up to and including `until`.
+  Status release(Timestamp until, const Visitor& visit);
+  // kNoTimestamp if the buffer is empty.
+  Result<Timestamp> latest_timestamp();
+
+ private:
+  state::KeyValueStore& store_;
+  std::int64_t& arrivals_;
+  Timestamp earliest_ = 0;  // no record is older; scans start here to skip deleted rows
+  std::string key_;
+  std::string value_;
+};
+
+}  // namespace weir::internal

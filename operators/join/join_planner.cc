@@ -1,0 +1,132 @@
+#include "operators/join/join_planner.h"
+
+#include "operators/join/table_reader.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+class JoinStepFactory final : public NodeFactory {
+ public:
+  std::unique_ptr<Node> make(const NodeSlot& /*slot*/, Wiring& /*wiring*/) const override {
+    return nullptr;
+  }
+};
+
+}  // namespace
+
+JoinPlanner::JoinPlanner(const JoinInput& left, std::string_view name)
+    : builder_(left.handle.plan), name_(name) {
+  if (is_named()) {
+    builder_->check_name("join", name);
+  }
+}
+
+void JoinPlanner::refuse(std::string_view reason) const {
+  builder_->mistake(is_named() ? fmt::format("join '{}' {}", name_, reason)
+                               : fmt::format("a join {}", reason));
+}
+
+bool JoinPlanner::accepts(const std::shared_ptr<PlanBuilder>& other) const {
+  if (other != builder_) {
+    refuse("has inputs from two builders: create both with the same StreamBuilder");
+  }
+  return other == builder_;
+}
+
+void JoinPlanner::require_name(std::string_view because) const {
+  if (!is_named() && builder_->requires_names()) {
+    refuse(fmt::format("needs a name for its {}: pass one, or build with require_names = false",
+                       because));
+  }
+}
+
+std::string JoinPlanner::next_name(std::string_view prefix, std::string_view suffix) const {
+  const std::string generated = builder_->next_name(prefix);
+  return is_named() ? name_ + std::string(suffix) : generated;
+}
+
+NodeId JoinPlanner::add_step(std::vector<NodeId> parents, std::string name) const {
+  return builder_->add_node(std::move(parents), std::move(name),
+                            std::make_shared<JoinStepFactory>());
+}
+
+void JoinPlanner::add_private_store(NodeId id, const std::string& name,
+                                    const StoreDeclaration& rows) const {
+  StoreDeclaration store = declare_store<std::string, std::string>(name);
+  store.key.serde = store.value.serde = "bytes";
+  store.layout = {compose_layout("join", {rows.layout.key}),
+                  compose_layout("join", {rows.layout.value})};
+  builder_->add_store(id, name, store, false);
+  plan().stores.back().is_keyed_by_record = false;
+}
+
+NodeId JoinPlanner::partition_by_key(const JoinInput& stream, std::string_view suffix) const {
+  const NodeId parent = stream.handle.node;
+  if (!stream.key_changed) {
+    return parent;
+  }
+  if (stream.types.value == nullptr) {
+    refuse("must repartition a stream whose values have no serde: specialize weir::Serde for them");
+    return parent;
+  }
+  require_name("repartition topic");
+  std::string topic = is_named() ? name_ + std::string(suffix) : node(parent).name;
+  if (!is_named() && plan().is_repartition_topic(topic + "-repartition")) {
+    topic = builder_->next_name("KSTREAM-REPARTITION-");
+  }
+  return builder_->add_repartition_nodes(topic, !is_named() && !builder_->requires_names(), 0,
+                                         parent, stream.repartition);
+}
+
+void JoinPlanner::connect_table(NodeId reader, NodeId table) const {
+  std::vector<std::string>& stores = node(reader).read_stores;
+  for (const NodeId holder : row_holders(plan(), table)) {
+    builder_->add_deferred_store(holder);
+    const std::string& store = node(holder).stores.front();
+    if (std::ranges::count(stores, store) == 0) {
+      stores.push_back(store);
+    }
+  }
+}
+
+void JoinPlanner::require_partitioning_by_key(NodeId table) const {
+  for (const NodeId holder : row_holders(plan(), table)) {
+    const PlanNode& owner = node(holder);
+    if (!owner.stores.empty() && !owner.is_versioned &&
+        plan().store(owner.stores.front()).schema.is_timed()) {
+      refuse(
+          fmt::format("looks up repartitioned keys in windowed store '{}': join "
+                      "to_stream().repartition().to_table() of that table instead",
+                      owner.stores.front()));
+    }
+  }
+}
+
+void JoinPlanner::keep_null_keys(NodeId id) const {
+  for (const NodeId upstream : upstream_of(id)) {
+    node(upstream).keeps_null_keys = true;
+  }
+}
+
+std::vector<NodeId> JoinPlanner::upstream_of(NodeId id) const {
+  std::vector<NodeId> found{id};
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const PlanNode& current = node(found[i]);
+    for (NodeId other = 0; other < found[i]; ++other) {
+      const bool writes_topic = current.kind == NodeKind::kSource && current.is_internal &&
+                                node(other).topics == current.topics;
+      if ((writes_topic || std::ranges::count(current.parents, other) > 0) &&
+          std::ranges::count(found, other) == 0) {
+        found.push_back(other);
+      }
+    }
+  }
+  return found;
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,242 @@
+#include "operators/join/stream_join.h"
+
+#include "operators/join/unmatched_records.h"
+
+#include <weir/operators/internal/processor_host.h>
+#include <weir/state/timed_store.h>
+
+#include <algorithm>
+#include <optional>
+
+namespace weir::internal {
+namespace {
+
+// Joins each record with the other side's window store and then adds it to its own.
+class WindowedJoin : public JoinOperator {
+ protected:
+  struct Arrival {
+    JoinSide side = kLeftSide;
+    JoinKey key;
+    const void* value = nullptr;
+  };
+
+  WindowedJoin(const StreamJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : JoinOperator(slot, wiring),
+        spec_(spec),
+        time_(wiring.operator_time(spec.window_stores[kLeftSide])),
+        key_(spec.left.key()),
+        values_{spec.right.value(), spec.left.value()},
+        results_(spec.output, slot, wiring),
+        windows_{state::WindowByteStore(wiring.store(spec.window_stores[0]).store()),
+                 state::WindowByteStore(wiring.store(spec.window_stores[1]).store())} {
+    JoinSide side = kLeftSide;
+    for (const NodeId input : slot.plan->nodes[slot.id].join_inputs) {
+      subscribe(side == kLeftSide ? spec.left : spec.right, wiring.emitter(input),
+                [this, side](const ErasedRecord& record, const Flow& flow) {
+                  return receive({side, join_key_of(record, *key_, flow), record.value}, flow);
+                });
+      side = kRightSide;
+    }
+  }
+
+  virtual Status join(const Arrival& record, const Flow& flow) = 0;
+
+  // Emits a result per partner, oldest first. `on_partner` is called with its timestamp before.
+  template <class OnPartner>
+  Status join_partners(const Arrival& record, const Flow& flow, OnPartner on_partner) {
+    const JoinSide other = other_side(record.side);
+    const Timestamp timestamp = flow.record.timestamp;
+    const auto join_row = [&](const state::TimedRow& row) -> Status {
+      WEIR_TRY(on_partner(row.time));
+      WEIR_TRY_ASSIGN(const void* partner, values_[other]->read(row.value));
+      emit(record, partner, std::max(timestamp, row.time), flow);
+      return {};
+    };
+    Status joined;
+    WEIR_TRY(windows_[other].fetch(record.key.bytes,
+                                   {.from = shift_time(timestamp, -spec_.reach_ms[other]),
+                                    .to = window_end(record.side, timestamp)},
+                                   [&](const state::TimedRow& row) {
+                                     joined = join_row(row);
+                                     return joined.ok();
+                                   }));
+    return joined;
+  }
+
+  void emit(const Arrival& record, const void* partner, Timestamp timestamp, const Flow& cause) {
+    Flow flow = result_flow(cause, record.key, timestamp);
+    const bool is_left = record.side == kLeftSide;
+    results_.emit(record.key.object, is_left ? record.value : partner,
+                  is_left ? partner : record.value, flow);
+  }
+
+  Timestamp window_end(JoinSide side, Timestamp timestamp) const {
+    return std::max<Timestamp>(0, shift_time(timestamp, spec_.reach_ms[side]));
+  }
+
+  const StreamJoinSpec& spec_;
+  Timestamp& time_;
+  std::unique_ptr<ErasedSerde> key_;
+  std::array<std::unique_ptr<ErasedSerde>, 2> values_;
+
+ private:
+  Status receive(const Arrival& record, const Flow& flow) {
+    WEIR_TRY(join(record, flow));
+    if (record.key.object == nullptr) {
+      return {};
+    }
+    NullableBytes value;
+    if (record.value != nullptr) {
+      value = values_[record.side]->write(record.value);
+    }
+    const Timestamp timestamp = flow.record.timestamp;
+    WEIR_TRY_ASSIGN(const bool is_stored,
+                    windows_[record.side].put(record.key.bytes, timestamp, value, timestamp));
+    return is_stored ? Status() : drop(DropReason::kLate, flow);
+  }
+
+  JoinResults results_;
+  std::array<state::WindowByteStore, 2> windows_;
+};
+
+class TwoStreamJoin final : public WindowedJoin {
+ public:
+  TwoStreamJoin(const StreamJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : WindowedJoin(spec, slot, wiring), host_(wiring.processor_host()) {
+    if (!spec.unmatched_store.empty()) {
+      unmatched_.emplace(
+          wiring.store(spec.unmatched_store).store(),
+          std::array{spec.reach_ms[0] + spec.grace_ms, spec.reach_ms[1] + spec.grace_ms});
+    }
+  }
+
+  bool init() override {
+    if (unmatched_.has_value()) {
+      check(unmatched_->load());
+    }
+    return false;
+  }
+
+  void advance_time(Timestamp time, Flow& flow) override {
+    time_ = std::max(time_, time);
+    if (unmatched_.has_value()) {
+      run(flow, [&] { return release_unmatched(std::nullopt, flow); });
+    }
+  }
+
+  Timestamp closing_time() override {
+    return unmatched_.has_value() ? unmatched_->closing_time() : kNoTimestamp;
+  }
+
+ private:
+  Status join(const Arrival& record, const Flow& flow) override {
+    const Timestamp timestamp = flow.record.timestamp;
+    const JoinKind kind = spec_.output.kind;
+    const bool is_outer =
+        kind == JoinKind::kOuter || (kind == JoinKind::kLeft && record.side == kLeftSide);
+    time_ = std::max(time_, timestamp);
+    if (record.value == nullptr) {
+      return drop(DropReason::kNullValue, flow);
+    }
+    if (record.key.object == nullptr) {
+      return is_outer ? keep_or_emit(record, flow) : drop(DropReason::kNullKey, flow);
+    }
+    if (timestamp == time_ && starts_release(record.side)) {
+      WEIR_TRY(release_unmatched(timestamp, flow));
+    }
+    bool is_matched = false;
+    WEIR_TRY(join_partners(record, flow, [&](Timestamp partner) {
+      is_matched = true;
+      const UnmatchedKey key{partner, other_side(record.side), record.key.bytes};
+      return unmatched_.has_value() ? unmatched_->remove(key, timestamp) : Status();
+    }));
+    return is_outer && !is_matched ? keep_or_emit(record, flow) : Status();
+  }
+
+  Status keep_or_emit(const Arrival& record, const Flow& flow) {
+    const Timestamp timestamp = flow.record.timestamp;
+    if (unmatched_.has_value() && record.key.object != nullptr &&
+        window_end(record.side, timestamp) >= time_) {
+      return unmatched_->add({timestamp, record.side, record.key.bytes},
+                             values_[record.side]->write(record.value));
+    }
+    emit(record, nullptr, timestamp, flow);
+    return {};
+  }
+
+  bool starts_release(JoinSide side) {
+    if (!unmatched_.has_value() || !unmatched_->is_release_due(side, time_)) {
+      return false;
+    }
+    if (spec_.emit_interval_ms > 0) {
+      const Timestamp now = host_.wall_clock_time();
+      if (now < next_release_) {
+        return false;
+      }
+      next_release_ = shift_time(now, spec_.emit_interval_ms);
+    }
+    return true;
+  }
+
+  Status release_unmatched(std::optional<Timestamp> deleted_at, const Flow& cause) {
+    return unmatched_->release(
+        time_, deleted_at, [&](const UnmatchedKey& row, ByteView bytes) -> Status {
+          WEIR_TRY_ASSIGN(const void* key, key_->read(row.key));
+          WEIR_TRY_ASSIGN(const void* value, values_[row.side]->read(bytes));
+          // If the joiner fails, this is the dead-letter record, not the one that advanced the time.
+          const RecordView source{row.key, bytes, kNoOffset, row.timestamp, {}};
+          Flow flow = cause;
+          flow.source = &source;
+          emit({row.side, {key, row.key}, value}, nullptr, row.timestamp, flow);
+          return {};
+        });
+  }
+
+  ProcessorHost& host_;
+  std::optional<UnmatchedRecords> unmatched_;
+  Timestamp next_release_ = 0;  // wall-clock time
+};
+
+// Each record is joined first as the left and then as the right side, with one store for both.
+class SelfJoin final : public WindowedJoin {
+ public:
+  SelfJoin(const StreamJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : WindowedJoin(spec, slot, wiring) {}
+
+ private:
+  Status join(const Arrival& record, const Flow& flow) override {
+    if (record.key.object == nullptr || record.value == nullptr) {
+      return drop(record.value == nullptr ? DropReason::kNullValue : DropReason::kNullKey, flow);
+    }
+    const Timestamp timestamp = flow.record.timestamp;
+    time_ = std::max(time_, timestamp);
+    WEIR_TRY(join_partners(record, flow, [](Timestamp /*partner*/) { return Status(); }));
+    bool joins_itself = timestamp > shift_time(time_, 1 - spec_.retention_ms());
+    const auto join_itself = [&] {
+      if (std::exchange(joins_itself, false)) {
+        emit(record, record.value, timestamp, flow);
+      }
+    };
+    WEIR_TRY(join_partners({kRightSide, record.key, record.value}, flow, [&](Timestamp partner) {
+      if (partner > timestamp) {
+        join_itself();
+      }
+      return Status();
+    }));
+    join_itself();
+    return {};
+  }
+};
+
+}  // namespace
+
+FactoryPtr stream_join_factory(const StreamJoinSpec& spec) {
+  if (spec.window_stores[kLeftSide] == spec.window_stores[kRightSide]) {
+    return std::make_shared<JoinFactory<SelfJoin, StreamJoinSpec>>(spec);
+  }
+  const std::int64_t delay_ms =
+      spec.unmatched_store.empty() ? 0 : std::ranges::max(spec.reach_ms) + spec.grace_ms + 1;
+  return std::make_shared<JoinFactory<TwoStreamJoin, StreamJoinSpec>>(spec, delay_ms);
+}
+
+}  // namespace weir::internal

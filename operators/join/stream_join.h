@@ -1,0 +1,24 @@
+#pragma once
+
+#include "operators/join/join_operator.h"
+
+#include <array>
+#include <string>
+
+namespace weir::internal {
+
+// A windowed join of two streams. The arrays are indexed by JoinSide.
+struct StreamJoinSpec : JoinSpec {
+  // How much later than a record of this side its partner may be.
+  std::array<std::int64_t, 2> reach_ms = {};
+  std::int64_t grace_ms = 0;
+  std::int64_t emit_interval_ms = 0;
+  std::array<std::string, 2> window_stores = {};  // equal in a self-join with one store
+  std::string unmatched_store = {};               // empty if no record waits for a partner
+
+  std::int64_t retention_ms() const { return reach_ms[0] + reach_ms[1] + grace_ms; }
+};
+
+FactoryPtr stream_join_factory(const StreamJoinSpec& spec);
+
+}  // namespace weir::internal

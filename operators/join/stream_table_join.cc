@@ -1,0 +1,240 @@
+#include "operators/join/grace_buffer.h"
+#include "operators/join/join_planner.h"
+#include "operators/join/table_reader.h"
+#include "operators/task/time_plan.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+// The join of a stream with a table, with or without a grace period.
+
+namespace weir::internal {
+namespace {
+
+struct StreamTableSpec : JoinSpec {
+  std::int64_t grace_ms = 0;
+};
+
+constexpr std::size_t kLookupBatch = 32;
+
+// A lookup in a large table misses the CPU cache up to three times: slot, entry and value. Each
+// pass overlaps one of these misses for a whole batch.
+void prefetch_rows(state::KeyValueStore& store, std::span<const RecordView> batch) {
+  std::array<std::uint64_t, kLookupBatch> hashes{};
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    hashes[i] = state::KeyValueStore::hash(batch[i].key.view_or_empty());
+    store.prefetch(hashes[i]);
+  }
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    store.prefetch_entry(hashes[i]);
+  }
+  for (std::size_t i = 0; i < batch.size(); ++i) {
+    if (const auto* entry = store.find(batch[i].key.view_or_empty(), hashes[i])) {
+      __builtin_prefetch(state::KeyValueStore::value(*entry).view_or_empty().data());
+    }
+  }
+}
+
+class StreamTableJoin : public JoinOperator, private RawReceiver {
+ public:
+  StreamTableJoin(const StreamTableSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : JoinOperator(slot, wiring),
+        kind_(spec.output.kind),
+        results_(spec.output, slot, wiring),
+        table_(open_table_reader(*slot.plan, slot.plan->nodes[slot.id].join_inputs.back(),
+                                 spec.right.value, wiring)),
+        hashed_store_(table_->hashed_store()),
+        key_(spec.left.key()),
+        value_(spec.left.value == nullptr ? nullptr : spec.left.value()) {
+    RawReceiver* raw = this;
+    subscribe(
+        spec.left, wiring.emitter(slot.parents.front()),
+        [this](const ErasedRecord& record, Flow& flow) { return receive(record, flow); },
+        hashed_store_ == nullptr ? nullptr : raw);
+  }
+
+ protected:
+  // Called for records that have a key and a value.
+  virtual Status process(const JoinKey& key, const void* value, Flow& flow) {
+    return join(key, value, flow);
+  }
+
+  Status join(const JoinKey& key, const void* value, Flow& flow) {
+    WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, flow.record.timestamp, flow));
+    if (row.value != nullptr || kind_ == JoinKind::kLeft) {
+      results_.emit(key.object, value, row.value, flow);
+    }
+    return {};
+  }
+
+ private:
+  Status receive(const ErasedRecord& record, Flow& flow) {
+    if (record.value == nullptr) {
+      return drop(DropReason::kNullValue, flow);
+    }
+    if (record.key != nullptr) {
+      return process(join_key_of(record, *key_, flow), record.value, flow);
+    }
+    if (kind_ == JoinKind::kInner) {
+      return drop(DropReason::kNullKey, flow);
+    }
+    results_.emit(nullptr, record.value, nullptr, flow);
+    return {};
+  }
+
+  void receive_run(std::span<const RecordView> records, Flow& flow,
+                   std::size_t& progress) override {
+    flow.has_key_bytes = true;
+    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+      if (progress % kLookupBatch == 0) {
+        prefetch_rows(*hashed_store_,
+                      records.subspan(progress, std::min(kLookupBatch, records.size() - progress)));
+      }
+      const RecordView& bytes = records[progress];
+      begin_record(bytes, flow);
+      flow.key_bytes = bytes.key;
+      ErasedRecord record;
+      if (decode(*key_, bytes.key, record.key, "key", flow) &&
+          decode(*value_, bytes.value, record.value, "value", flow)) {
+        run(flow, [&] { return receive(record, flow); });
+      }
+    }
+  }
+
+  bool decode(ErasedSerde& serde, NullableBytes bytes, const void*& object, const char* what,
+              const Flow& flow) const {
+    return bytes.is_null() || site_.read(flow, what, [&]() -> Status {
+      WEIR_TRY_ASSIGN(object, serde.read(bytes.view()));
+      return {};
+    });
+  }
+
+  JoinKind kind_;
+  JoinResults results_;
+  std::unique_ptr<TableReader> table_;
+  state::KeyValueStore* hashed_store_;
+  std::unique_ptr<ErasedSerde> key_;
+  std::unique_ptr<ErasedSerde> value_;  // null if the values have no serde
+};
+
+class GraceJoin final : public StreamTableJoin {
+ public:
+  GraceJoin(const StreamTableSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : StreamTableJoin(spec, slot, wiring),
+        grace_ms_(spec.grace_ms),
+        time_(wiring.operator_time(slot.stores.front())),
+        buffer_(wiring.store(slot.stores.front()).store(),
+                wiring.operator_time(slot.stores.front() + "#")),
+        buffered_key_(spec.left.key()),
+        buffered_value_(spec.left.value()) {}
+
+  void advance_time(Timestamp time, Flow& flow) override {
+    time_ = std::max(time_, time);
+    check(release(flow));
+  }
+
+  Timestamp closing_time() override {
+    const Result<Timestamp> latest = buffer_.latest_timestamp();
+    check(latest.status());
+    return latest.ok() && *latest != kNoTimestamp ? add_or_max(*latest, grace_ms_) : kNoTimestamp;
+  }
+
+ private:
+  Status process(const JoinKey& key, const void* value, Flow& flow) override {
+    time_ = std::max(time_, flow.record.timestamp);
+    if (flow.record.timestamp < time_ - grace_ms_) {
+      return join(key, value, flow);
+    }
+    WEIR_TRY(buffer_.add(key.bytes, buffered_value_->write(value), flow.record));
+    return release(flow);
+  }
+
+  Status release(const Flow& cause) {
+    return buffer_.release(
+        time_ - grace_ms_, [&](ByteView key, ByteView value, const RecordContext& context) {
+          const RecordView source{key, value, context.offset, context.timestamp, context.headers};
+          Flow flow;
+          flow.record = context;
+          flow.record.stream_time = cause.record.stream_time;
+          flow.key_bytes = key;
+          flow.has_key_bytes = true;
+          flow.source = &source;
+          run(flow, [&] { return join_buffered(key, value, flow); });
+          return site_.task.status();
+        });
+  }
+
+  Status join_buffered(ByteView key, ByteView value, Flow& flow) {
+    WEIR_TRY_ASSIGN(const void* key_object, buffered_key_->read(key));
+    WEIR_TRY_ASSIGN(const void* value_object, buffered_value_->read(value));
+    return join({key_object, key}, value_object, flow);
+  }
+
+  std::int64_t grace_ms_;
+  Timestamp& time_;
+  GraceBuffer buffer_;
+  std::unique_ptr<ErasedSerde> buffered_key_;
+  std::unique_ptr<ErasedSerde> buffered_value_;
+};
+
+void add_grace_buffer(const JoinPlanner& planner, NodeId join, const JoinInput& stream,
+                      std::int64_t grace_ms) {
+  const PlanNode& node = planner.node(join);
+  const PlanStore& table = planner.plan().store(node.read_stores.front());
+  if (grace_ms < 0 || grace_ms > kJoinDurationMsMax) {
+    planner.refuse(
+        fmt::format("has a grace period of {} ms: use 0 to {}", grace_ms, kJoinDurationMsMax));
+  } else if (!planner.node(node.join_inputs.back()).is_versioned) {
+    planner.refuse("has a grace period, but its table is not versioned: use a VersionedStore");
+  } else if (table.schema.retention_ms < grace_ms) {
+    planner.refuse(fmt::format(
+        "has a grace period of {} ms, but store '{}' keeps {} ms: raise its history retention",
+        grace_ms, table.name, table.schema.retention_ms));
+  } else if (stream.types.value == nullptr) {
+    planner.refuse("must buffer values that have no serde: specialize weir::Serde for them");
+  }
+  planner.require_name("grace buffer");
+  planner.add_private_store(join, node.name + "-Buffer", stream.rows);
+  planner.plan().stores.back().is_buffer = true;
+}
+
+}  // namespace
+
+Handle add_stream_table_join(const JoinInput& stream, const JoinInput& table,
+                             const JoinOutput& output, const Joined& options) {
+  const JoinPlanner planner(stream, options.name);
+  if (!planner.accepts(table.handle.plan)) {
+    return stream.handle;
+  }
+  const NodeId parent = planner.partition_by_key(stream, "");
+  StreamTableSpec spec{{stream.types, table.types, output}};
+  FactoryPtr factory;
+  if (options.grace.has_value()) {
+    spec.grace_ms = options.grace->count();
+    factory = std::make_shared<JoinFactory<GraceJoin, StreamTableSpec>>(spec, spec.grace_ms);
+  } else {
+    factory = std::make_shared<JoinFactory<StreamTableJoin, StreamTableSpec>>(spec);
+  }
+  const bool is_left = output.kind == JoinKind::kLeft;
+  const NodeId join = planner.builder().add_node(
+      {parent}, planner.next_name(is_left ? "KSTREAM-LEFTJOIN-" : "KSTREAM-JOIN-", ""), factory);
+  planner.node(join).join_inputs = {parent, table.handle.node};
+  planner.connect_table(join, table.handle.node);
+  for (const NodeId id : planner.upstream_of(table.handle.node)) {
+    planner.node(id).feeds_joined_table = planner.node(id).kind == NodeKind::kSource;
+  }
+  if (stream.key_changed) {
+    planner.require_partitioning_by_key(table.handle.node);
+  }
+  if (is_left) {
+    planner.keep_null_keys(join);
+  }
+  if (options.grace.has_value()) {
+    add_grace_buffer(planner, join, stream, spec.grace_ms);
+  }
+  return planner.handle(join);
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,176 @@
+#include "operators/join/table_reader.h"
+
+#include <weir/runtime/endian.h>
+#include <weir/state/timed_store.h>
+#include <weir/state/versioned_store.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+Result<state::NullableValue> find_row(state::KeyValueStore* store, ByteView key,
+                                      Timestamp /*as_of*/) {
+  return store->peek(key);
+}
+
+Result<state::NullableValue> find_row(state::VersionedByteStore& store, ByteView key,
+                                      Timestamp as_of) {
+  return store.get(key, as_of);
+}
+
+// A windowed key ends with the window's start, which for a session follows its end.
+Timestamp pop_time(ByteView& key) {
+  if (key.size() < sizeof(Timestamp)) {
+    return INT64_MIN;
+  }
+  key.remove_suffix(sizeof(Timestamp));
+  return load_be<Timestamp>(key.data() + key.size());
+}
+
+Result<state::NullableValue> find_row(state::WindowByteStore& store, ByteView key,
+                                      Timestamp /*as_of*/) {
+  const Timestamp start = pop_time(key);
+  return store.get(key, start);
+}
+
+Result<state::NullableValue> find_row(state::SessionByteStore& store, ByteView key,
+                                      Timestamp /*as_of*/) {
+  const Timestamp start = pop_time(key);
+  const Timestamp end = pop_time(key);
+  return store.get(key, start, end);
+}
+
+template <class Store>
+class StoredTableReader final : public TableReader {
+ public:
+  StoredTableReader(Store store, SerdeFactory value) : store_(std::move(store)), value_(value()) {}
+
+  Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& /*flow*/) override {
+    WEIR_TRY_ASSIGN(const state::NullableValue found, find_row(store_, key.bytes, as_of));
+    if (!found.has_value()) {
+      return TableRow();
+    }
+    WEIR_TRY_ASSIGN(const void* value, value_->read(found->value));
+    return TableRow{value, found->timestamp};
+  }
+  state::KeyValueStore* hashed_store() override {
+    if constexpr (std::is_pointer_v<Store>) {
+      return store_;
+    } else {
+      return nullptr;
+    }
+  }
+
+ private:
+  Store store_;
+  std::unique_ptr<ErasedSerde> value_;
+};
+
+class MappedTableReader final : public TableReader {
+ public:
+  MappedTableReader(std::unique_ptr<TableReader> parent, std::unique_ptr<ErasedFunction> function)
+      : parent_(std::move(parent)), function_(std::move(function)) {}
+
+  Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& flow) override {
+    WEIR_TRY_ASSIGN(TableRow row, parent_->get(key, as_of, flow));
+    if (row.value != nullptr) {
+      row.value =
+          function_->invoke(key.object, row.value, nullptr, result_flow(flow, key, row.timestamp));
+    }
+    return row.value == nullptr ? TableRow() : row;
+  }
+  state::KeyValueStore* hashed_store() override { return parent_->hashed_store(); }
+
+ private:
+  std::unique_ptr<TableReader> parent_;
+  std::unique_ptr<ErasedFunction> function_;
+};
+
+std::unique_ptr<TableReader> open_stored_table(state::KeyValueStore& store, SerdeFactory value) {
+  const auto open = [value]<class Store>(Store view) -> std::unique_ptr<TableReader> {
+    return std::make_unique<StoredTableReader<Store>>(std::move(view), value);
+  };
+  switch (store.options().schema.kind) {
+    case state::StoreKind::kVersioned:
+      return open(state::VersionedByteStore(store));
+    case state::StoreKind::kWindow:
+      return open(state::WindowByteStore(store));
+    case state::StoreKind::kSession:
+      return open(state::SessionByteStore(store));
+    default:
+      return open(&store);
+  }
+}
+
+bool holds_rows(const Plan& plan, const PlanNode& node) {
+  return node.stores.empty() ? node.deferred_store.has_value()
+                             : !plan.store(node.stores.front()).is_buffer;
+}
+
+void collect_ancestors(const Plan& plan, NodeId node, std::set<NodeId>& found) {
+  if (found.insert(node).second) {
+    for (const NodeId parent : plan.nodes[node].parents) {
+      collect_ancestors(plan, parent, found);
+    }
+  }
+}
+
+bool delays_changes(const Plan& plan, NodeId table) {
+  const PlanNode& node = plan.nodes[table];
+  if (!node.stores.empty()) {
+    const PlanStore& store = plan.store(node.stores.front());
+    return store.is_buffer || (store.schema.is_timed() && !node.is_versioned);
+  }
+  return !holds_rows(plan, node) && std::ranges::any_of(node.parents, [&](NodeId parent) {
+    return delays_changes(plan, parent);
+  });
+}
+
+}  // namespace
+
+std::unique_ptr<TableReader> open_table_reader(const Plan& plan, NodeId table, SerdeFactory value,
+                                               Wiring& wiring) {
+  const PlanNode& node = plan.nodes[table];
+  if (holds_rows(plan, node)) {
+    return open_stored_table(wiring.store(node.stores.front()).store(), value);
+  }
+  if (const auto* combined = dynamic_cast<const CombinedTable*>(node.factory.get())) {
+    return combined->open_reader(plan, table, wiring);
+  }
+  if (const auto* mapped = dynamic_cast<const MappedTableFactory*>(node.factory.get())) {
+    return std::make_unique<MappedTableReader>(
+        open_table_reader(plan, node.parents.front(), mapped->input_serde(), wiring),
+        mapped->make_function({wiring.task(), node.name}));
+  }
+  return open_table_reader(plan, node.parents.front(), value, wiring);
+}
+
+std::vector<NodeId> row_holders(const Plan& plan, NodeId table) {
+  if (holds_rows(plan, plan.nodes[table])) {
+    return {table};
+  }
+  std::vector<NodeId> holders;
+  for (const NodeId parent : plan.nodes[table].parents) {
+    std::ranges::copy(row_holders(plan, parent), std::back_inserter(holders));
+  }
+  return holders;
+}
+
+void bypass_caches(const Plan& plan, NodeId table, Wiring& wiring) {
+  for (const NodeId holder : row_holders(plan, table)) {
+    wiring.store(plan.nodes[holder].stores.front()).disable_caching();
+  }
+}
+
+bool is_read_ahead(const Plan& plan, NodeId table, NodeId other) {
+  std::set<NodeId> ancestors;
+  collect_ancestors(plan, other, ancestors);
+  return delays_changes(plan, table) ||
+         std::ranges::any_of(row_holders(plan, table),
+                             [&](NodeId holder) { return ancestors.contains(holder); });
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,163 @@
+#include "operators/join/unmatched_records.h"
+
+#include "operators/join/join_bytes.h"
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+constexpr const char* kUnmatchedRow = "a row of the shared join store";
+constexpr char kListFormat = 1;
+
+}  // namespace
+
+std::string encode_unmatched_key(const UnmatchedKey& key) {
+  std::string bytes;
+  append_number(key.timestamp, bytes);
+  bytes.push_back(static_cast<char>(key.side));
+  bytes.append(key.key);
+  return bytes;
+}
+
+Result<UnmatchedKey> parse_unmatched_key(ByteView bytes) {
+  JoinFieldReader fields(bytes);
+  const UnmatchedKey key{fields.number<Timestamp>(),
+                         static_cast<JoinSide>(fields.number<std::uint8_t>()), fields.all_but(0)};
+  fields.require(key.side == kLeftSide || key.side == kRightSide);
+  WEIR_TRY(fields.status(kUnmatchedRow));
+  return key;
+}
+
+void append_unmatched_value(JoinSide side, ByteView value, std::string& list) {
+  if (list.empty()) {
+    list.push_back(kListFormat);
+    append_number(std::uint32_t{0}, list);
+  }
+  store_be(&list[1], load_be<std::uint32_t>(&list[1]) + 1);
+  append_number(static_cast<std::uint32_t>(value.size() + 1), list);
+  list.push_back(static_cast<char>(side));
+  list.append(value);
+}
+
+Result<std::vector<ByteView>> parse_unmatched_values(ByteView list) {
+  JoinFieldReader fields(list);
+  fields.require(fields.number<char>() == kListFormat);
+  std::vector<ByteView> values;
+  for (auto count = fields.number<std::int32_t>(); count > 0 && fields.is_valid(); --count) {
+    const auto size = fields.number<std::uint32_t>();
+    fields.bytes(1);
+    values.push_back(fields.bytes(size - 1));
+  }
+  WEIR_TRY(fields.status(kUnmatchedRow));
+  return values;
+}
+
+Status UnmatchedRecords::load() {
+  WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
+  for (; rows->valid(); rows->next()) {
+    WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
+    WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(rows->value()));
+    counts_[key.side][key.timestamp] += values.size();
+    trigger_ = std::min(trigger_, key.timestamp);
+  }
+  return rows->status();
+}
+
+Status UnmatchedRecords::add(const UnmatchedKey& key, ByteView value) {
+  const std::string row = encode_unmatched_key(key);
+  WEIR_TRY_ASSIGN(auto* entry, store_.find_or_load(row, state::KeyValueStore::hash(row)));
+  list_ = state::KeyValueStore::value(*entry).view_or_empty();
+  append_unmatched_value(key.side, value, list_);
+  Counts& counts = counts_[key.side];
+  ++counts.try_emplace(counts.end(), key.timestamp)->second;
+  trigger_ = std::min(trigger_, key.timestamp);
+  return store_.put(entry, ByteView(list_), key.timestamp);
+}
+
+Status UnmatchedRecords::remove(const UnmatchedKey& key, Timestamp now) {
+  const auto count = counts_[key.side].find(key.timestamp);
+  if (count == counts_[key.side].end()) {
+    return {};
+  }
+  const std::string row = encode_unmatched_key(key);
+  WEIR_TRY_ASSIGN(const state::NullableValue list, store_.peek(row));
+  if (!list.has_value()) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(list->value));
+  count->second -= values.size();
+  if (count->second == 0) {
+    counts_[key.side].erase(count);
+  }
+  return store_.put(row, {}, now);
+}
+
+bool UnmatchedRecords::is_release_due(JoinSide side, Timestamp time) const {
+  return trigger_ != INT64_MAX && shift_time(trigger_, wait_ms_[side]) < time;
+}
+
+bool UnmatchedRecords::has_closed(JoinSide side, Timestamp time) const {
+  return !counts_[side].empty() && shift_time(first(side), wait_ms_[side]) < time;
+}
+
+// Kafka Streams scans its store until it has passed an open window on each side, and the last
+// record that it reads decides when it scans again. The counters give the same time without a scan.
+Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now, const Visitor& visit) {
+  std::optional<Timestamp> last;
+  for (const Counts& counts : counts_) {
+    if (!counts.empty()) {
+      last = std::max(last.value_or(INT64_MIN), counts.rbegin()->first);
+    }
+  }
+  while (has_closed(kLeftSide, time) || has_closed(kRightSide, time)) {
+    const bool is_left = !has_closed(kRightSide, time) ||
+                         (has_closed(kLeftSide, time) && first(kLeftSide) < first(kRightSide));
+    WEIR_TRY(release_first(is_left ? kLeftSide : kRightSide, now, visit));
+  }
+  const bool has_both = !counts_[kLeftSide].empty() && !counts_[kRightSide].empty();
+  trigger_ = has_both ? time_after_both_firsts() : last.value_or(INT64_MAX);
+  return {};
+}
+
+Timestamp UnmatchedRecords::time_after_both_firsts() const {
+  const JoinSide later = first(kLeftSide) >= first(kRightSide) ? kLeftSide : kRightSide;
+  const auto [time, count] = *counts_[later].begin();
+  if (count > 1 || (later == kRightSide && counts_[kLeftSide].contains(time))) {
+    return time;
+  }
+  std::optional<Timestamp> next;
+  for (const Counts& counts : counts_) {
+    if (const auto found = counts.upper_bound(time); found != counts.end()) {
+      next = std::min(next.value_or(INT64_MAX), found->first);
+    }
+  }
+  return next.value_or(time);
+}
+
+Status UnmatchedRecords::release_first(JoinSide side, std::optional<Timestamp> now, const Visitor& visit) {
+  WEIR_TRY_ASSIGN(const auto rows, store_.scan_prefix(encode_unmatched_key({first(side), side})));
+  counts_[side].erase(counts_[side].begin());
+  for (; rows->valid(); rows->next()) {
+    WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
+    WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(rows->value()));
+    WEIR_TRY(store_.put(rows->key(), {}, now.value_or(key.timestamp)));
+    for (const ByteView value : values) {
+      WEIR_TRY(visit(key, value));
+    }
+  }
+  return rows->status();
+}
+
+Timestamp UnmatchedRecords::closing_time() const {
+  Timestamp time = kNoTimestamp;
+  for (const JoinSide side : {kLeftSide, kRightSide}) {
+    if (!counts_[side].empty()) {
+      time = std::max(
+          {time, Timestamp{0}, shift_time(counts_[side].rbegin()->first, wait_ms_[side] + 1)});
+    }
+  }
+  return time;
+}
+
+}  // namespace weir::internal

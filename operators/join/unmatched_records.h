@@ -1,0 +1,78 @@
+#pragma once
+
+#include <weir/state/key_value_store.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// The numbers are stored, and order the records of one timestamp.
+enum JoinSide : std::uint8_t { kRightSide = 0, kLeftSide = 1 };
+
+inline JoinSide other_side(JoinSide side) {
+  return side == kLeftSide ? kRightSide : kLeftSide;
+}
+
+// Saturates at the limits of Timestamp.
+inline Timestamp shift_time(Timestamp time, std::int64_t by_ms) {
+  return by_ms < 0 ? std::max(time, INT64_MIN - by_ms) + by_ms : std::min(time, INT64_MAX - by_ms) + by_ms;
+}
+
+struct UnmatchedKey {
+  Timestamp timestamp = 0;
+  JoinSide side = kLeftSide;
+  ByteView key = {};
+};
+std::string encode_unmatched_key(const UnmatchedKey& key);
+Result<UnmatchedKey> parse_unmatched_key(ByteView bytes);
+// Adds a value to an encoded list, or starts one if `list` is empty.
+void append_unmatched_value(JoinSide side, ByteView value, std::string& list);
+Result<std::vector<ByteView>> parse_unmatched_values(ByteView list);
+
+// The records of a left or outer stream-stream join that wait for a partner.
+//
+// Bounds: those of the store, plus one counter in memory per side and timestamp in an open window.
+class UnmatchedRecords {
+ public:
+  using Visitor = std::function<Status(const UnmatchedKey& key, ByteView value)>;
+
+  // `wait_ms`, by side: a record is released when the join's time exceeds its own by more.
+  UnmatchedRecords(state::KeyValueStore& store, const std::array<std::int64_t, 2>& wait_ms)
+      : store_(store), wait_ms_(wait_ms) {}
+
+  // Call once, after the store has been restored.
+  Status load();
+  Status add(const UnmatchedKey& key, ByteView value);
+  // Removes all records of this key. `now` is the timestamp of the tombstone.
+  Status remove(const UnmatchedKey& key, Timestamp now);
+  // Whether a record that arrives on `side` triggers a release. As in Kafka Streams, this can be
+  // false although some window has closed.
+  bool is_release_due(JoinSide side, Timestamp time) const;
+  // Removes and visits the records whose windows have closed, oldest first. Without `now`, each
+  // tombstone has its record's timestamp.
+  Status release(Timestamp time, std::optional<Timestamp> now, const Visitor& visit);
+  // The time that closes every window; kNoTimestamp if no record waits.
+  Timestamp closing_time() const;
+
+ private:
+  using Counts = std::map<Timestamp, std::size_t>;
+
+  bool has_closed(JoinSide side, Timestamp time) const;
+  Timestamp first(JoinSide side) const { return counts_[side].begin()->first; }
+  Status release_first(JoinSide side, std::optional<Timestamp> now, const Visitor& visit);
+  Timestamp time_after_both_firsts() const;
+
+  state::KeyValueStore& store_;
+  std::array<std::int64_t, 2> wait_ms_;
+  std::array<Counts, 2> counts_;  // by side
+  Timestamp trigger_ = INT64_MAX;
+  std::string list_;
+};
+
+}  // namespace weir::internal

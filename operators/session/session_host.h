@@ -1,0 +1,36 @@
+#pragma once
+
+#include <weir/operators/async_session.h>
+#include <weir/runtime/executor.h>
+#include <weir/state/checkpoint_store.h>
+
+#include <memory>
+#include <string>
+
+namespace weir::internal {
+
+class StoreRegistry;
+
+// What a session processor borrows from its application or from its own SessionDirectory.
+struct SessionHost {
+  std::string application_id = {};                // empty: a standalone processor
+  std::string process_id = {};                    // empty: no identity survives a restart
+  state::CheckpointDatabase* database = nullptr;  // null: state is kept in memory
+  Executor* executor = nullptr;                   // null: the polling thread builds checkpoints
+  StoreRegistry* registry = nullptr;              // serves the state as `query_name`
+  std::string query_name = {};
+};
+
+// Exactly one of the two is set.
+struct SessionHandlers {
+  SessionHandler blocking = {};
+  AsyncSessionHandler coroutine = {};
+};
+
+// As SessionProcessor::open().
+Result<std::unique_ptr<SessionProcessor>> open_sessions(Backend& backend, const Clock& clock,
+                                                        SessionProcessorOptions options,
+                                                        SessionHandlers handlers,
+                                                        SessionHost host = {});
+
+}  // namespace weir::internal

@@ -1,0 +1,89 @@
+#include "operators/session/session_producer.h"
+
+#include <algorithm>
+
+namespace weir::internal {
+
+SessionProducer::SessionProducer(Backend& log, Group& group, SessionShared& shared)
+    : log_(log), group_(group), topics_(shared.topics), options_(shared.options) {
+  if (has_configured_id()) {
+    stable_id_ = options_.transactional_id;
+  } else if (log.is_shared() && !shared.host.process_id.empty()) {
+    stable_id_ = options_.group + "/process/" + shared.host.process_id;
+  }
+}
+
+bool SessionProducer::has_configured_id() const {
+  return is_exactly_once(options_) && !options_.transactional_id.empty();
+}
+
+std::string SessionProducer::exactly_once_id() const {
+  return options_.transactional_id.empty() ? options_.group + "-sessions"
+                                           : options_.transactional_id;
+}
+
+Status SessionProducer::start() {
+  if (!stable_id_.empty()) {
+    return open(stable_id_);
+  }
+  if (is_exactly_once(options_) && !log_.is_shared() && open_id_.empty()) {
+    // Aborts what version 0.1 left open, and fails early on a log without transactions.
+    WEIR_TRY(open(exactly_once_id()));
+    discard();
+  }
+  return {};
+}
+
+Status SessionProducer::open(const std::string& transactional_id) {
+  if (is_open() && transactional_id == open_id_) {
+    return {};
+  }
+  const SinkOptions producer{.client_id = options_.group,
+                             .checks_timestamps = false,  // SessionTopics has checked them
+                             .transactional_id = transactional_id,
+                             .transaction_timeout = options_.transaction_timeout};
+  WEIR_TRY_ASSIGN(
+      committer_,
+      Committer::open(log_, group_,
+                      {.producer = producer, .requires_transactions = is_exactly_once(options_)}));
+  open_id_ = transactional_id;
+  handles_.clear();
+  return {};
+}
+
+Status SessionProducer::take_over() {
+  const std::string prefix = options_.group + "/member/";
+  WEIR_TRY(open(stable_id_.empty() ? prefix + group_.metadata().member_id : stable_id_));
+  return fence_producers(log_, [&](const TransactionListing& producer) -> Result<bool> {
+    const bool is_of_other_guarantee =
+        !is_exactly_once(options_) && producer.transactional_id == exactly_once_id();
+    if (!producer.is_open ||
+        (!is_of_other_guarantee && !producer.transactional_id.starts_with(prefix))) {
+      return false;
+    }
+    WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(options_.group));
+    if (is_of_other_guarantee) {
+      return group.members.size() == 1;
+    }
+    return std::ranges::none_of(group.members, [&](const GroupMemberDescription& member) {
+      return prefix + member.member_id == producer.transactional_id;
+    });
+  });
+}
+
+Result<SinkTopic> SessionProducer::handle(SinkTopic topic, PartitionId partition) {
+  if (topic >= handles_.size()) {
+    handles_.resize(topic + 1);
+  }
+  if (partition.value() >= handles_[topic].partitions) {
+    WEIR_TRY_ASSIGN(handles_[topic], committer_->open_topic(topics_.name(topic)));
+  }
+  return handles_[topic].handle;
+}
+
+Result<SinkTopic> SessionProducer::handle(const TopicPartition& partition) {
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topics_.open(partition.topic));
+  return handle(topic.handle, partition.partition);
+}
+
+}  // namespace weir::internal

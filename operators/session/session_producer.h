@@ -1,0 +1,55 @@
+#pragma once
+
+#include "operators/commit/committer.h"
+#include "operators/session/session_shared.h"
+
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// The transactional producer of a session processor: its id, its replacement and its topics.
+//
+// Ids:       the configured one under exactly-once. Otherwise "<group>/process/<process id>" on a
+//            remote log, so that a restart aborts what the previous run left open, or else
+//            "<group>/member/<member id>". The group's generation fences previous owners.
+// Threading: confined to the polling thread.
+class SessionProducer {
+ public:
+  // The arguments outlive it.
+  SessionProducer(Backend& log, Group& group, SessionShared& shared);
+
+  // Call before joining the group. Fences the previous run.
+  Status start();
+  // Call at each assignment. Creates the producer if there is none, and aborts the transactions
+  // that departed members left open instead of waiting for their timeout.
+  Status take_over();
+  // Destroys a producer that may be fenced; the next take_over() replaces it.
+  void discard() { committer_.reset(); }
+
+  // Such a producer is never replaced, because that would fence its successor.
+  bool has_configured_id() const;
+  bool is_open() const { return committer_ != nullptr; }
+  // The remaining functions require is_open().
+  Committer& committer() { return *committer_; }
+  // The committer's handle for a topic of SessionTopics. A topic that has grown is reopened.
+  Result<SinkTopic> handle(SinkTopic topic, PartitionId partition);
+  Result<SinkTopic> handle(const TopicPartition& partition);
+
+ private:
+  Status open(const std::string& transactional_id);
+  // The configured id, or the default of version 0.1.
+  std::string exactly_once_id() const;
+
+  Backend& log_;
+  Group& group_;
+  SessionTopics& topics_;
+  const SessionProcessorOptions& options_;
+  std::string stable_id_;  // empty: the id follows the member id
+  std::string open_id_;
+  std::unique_ptr<Committer> committer_;
+  std::vector<SinkTopicInfo> handles_;  // by handle of topics_; no partitions: not opened yet
+};
+
+}  // namespace weir::internal

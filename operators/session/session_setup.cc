@@ -1,0 +1,85 @@
+#include "operators/session/session_setup.h"
+
+#include "operators/commit/expired_offsets.h"
+#include "operators/session/checked_group.h"
+#include "operators/session/dead_letter_writer.h"
+#include "operators/session/state_topics.h"
+#include "operators/upgrade/session_changelog.h"
+
+#include <weir/runtime/session_settings.h>
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+
+Status check_processor_options(const SessionProcessorOptions& given) {
+  if (given.group.empty() || given.topics.empty()) {
+    return Error(Errc::kInvalidConfig, "a session processor needs group.id and a topic");
+  }
+  WEIR_TRY(check_session_options(given.lanes));
+  if (given.replication_factor < 1 && given.replication_factor != -1) {
+    return Error(Errc::kInvalidConfig,
+                 "replication_factor must be positive, or -1 for the broker's default");
+  }
+  if (given.skips_applied && (!given.has_state || given.lanes.has_unordered_null_sessions)) {
+    return Error(Errc::kInvalidConfig,
+                 given.has_state ? "skips_applied keeps a mark for each session, and "
+                                   "session.null.session=unordered makes one of each record "
+                                   "without a key: choose one of them"
+                                 : "skips_applied looks into the state: it needs has_state");
+  }
+  const std::string& reset = given.auto_offset_reset;
+  if (reset != "earliest" && reset != "latest" && reset != "none") {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("auto.offset.reset is \"{}\": earliest, latest and none are possible", reset));
+  }
+  if (given.isolation_level != "read_uncommitted" && given.isolation_level != "read_committed") {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("isolation.level is \"{}\"; use read_uncommitted or read_committed",
+                             given.isolation_level));
+  }
+  for (const std::string& topic : given.topics) {
+    if (dead_letter_topic_of(given, topic) == topic) {
+      return Error(Errc::kInvalidConfig,
+                   fmt::format("{} is both an input and the dead-letter topic: choose another "
+                               "errors.dead.letter.queue.topic.name",
+                               topic));
+    }
+  }
+  return {};
+}
+
+Status prepare_session_topics(Backend& backend, const SessionProcessorOptions& options) {
+  std::vector<std::string> changelogs;
+  for (const std::string& topic : options.topics) {
+    WEIR_TRY_ASSIGN(const TopicDescription input, backend.admin().describe_topic(topic));
+    if ((options.skips_applied || is_exactly_once(options)) && may_lose_records(input)) {
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("{} relies on stable offsets of {}, but a power cut "
+                      "can reassign them: the topic needs weir.durability=fsync",
+                      is_exactly_once(options) ? "exactly_once_v2" : "skips_applied", topic));
+    }
+    WEIR_TRY(prepare_session_changelog(backend, options, input));
+    WEIR_TRY(create_if_missing(backend.admin(), {dead_letter_topic_of(options, topic),
+                                                 input.partitions,
+                                                 {{"retention.ms", "-1"},
+                                                  {"weir.durability", options.internal_durability}},
+                                                 options.replication_factor}));
+    WEIR_TRY(prepare_state_topics(backend, options, input));
+    changelogs.push_back(changelog_of(options, topic));
+  }
+  const bool may_count_twice = options.has_state && !options.skips_applied;
+  return may_count_twice ? check_offsets_exist(backend, options.group, changelogs) : Status();
+}
+
+Status prepare_state_topics(Backend& backend, const SessionProcessorOptions& options,
+                            const TopicDescription& input) {
+  WEIR_TRY(check_session_changelog(backend, options, input));
+  return is_exactly_once(options) ? ensure_lane_map_topic(backend.admin(), options.group,
+                                                          input.name, options.replication_factor)
+                                  : Status();
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,45 @@
+#pragma once
+
+#include "operators/session/output_queue.h"
+#include "operators/session/session_host.h"
+#include "operators/session/session_partition.h"
+#include "operators/session/session_topics.h"
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <vector>
+
+namespace weir::internal {
+
+// Counters of all workers. Threading: thread-safe.
+struct SessionCounters {
+  std::atomic<std::uint64_t> attempts{0};
+  std::atomic<std::uint64_t> handled{0};
+  std::atomic<std::uint64_t> failures{0};
+  std::array<std::atomic<std::uint64_t>, kErrorsMax> failures_by_code{};  // by Errc
+  std::atomic<std::uint64_t> retries{0};
+  std::atomic<std::uint64_t> dead_letters{0};
+  std::atomic<std::uint64_t> letter_failures{0};
+  std::atomic<std::uint64_t> outputs{0};
+  std::atomic<std::uint64_t> skipped_applied{0};
+};
+
+// What the threads of a processor share; outlives them.
+// Threading: each member is thread-safe or constant once the processor is open.
+struct SessionShared {
+  SessionShared(Admin& admin, const Clock& time) : clock(time), topics(admin, time) {}
+
+  const Clock& clock;
+  SessionProcessorOptions options;
+  SessionHandlers handlers;
+  SessionHost host;
+  SessionTopics topics;
+  std::vector<SinkTopicInfo> outputs;         // options.outputs in `topics`
+  std::unique_ptr<OutputQueue> output_queue;  // null if outputs are transactional
+  SessionPartitions partitions;
+  SessionCounters counters;
+  std::atomic<bool> is_closing{false};
+};
+
+}  // namespace weir::internal

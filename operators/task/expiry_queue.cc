@@ -1,0 +1,67 @@
+#include "operators/task/expiry_queue.h"
+
+namespace weir::internal {
+namespace {
+
+constexpr std::size_t kQueuedKeyOverhead = 128;
+
+}  // namespace
+
+void ExpiryQueue::written(ByteView key, Timestamp timestamp) {
+  if (timestamp >= complete_before_) {
+    return;
+  }
+  if (const auto found = queued_.find(key); found != queued_.end()) {
+    if (found->second <= timestamp) {
+      return;
+    }
+    remove({found->second, found->first});
+  }
+  order_.emplace_hint(order_.end(), timestamp, queued_.emplace(key, timestamp).first->first);
+  bytes_ += key.size() + kQueuedKeyOverhead;
+  while (bytes_ > bytes_max_ && order_.size() > 1) {
+    complete_before_ = order_.rbegin()->first;
+    remove(*order_.rbegin());
+  }
+}
+
+std::string ExpiryQueue::remove(Item item) {
+  order_.erase(item);
+  bytes_ -= item.second.size() + kQueuedKeyOverhead;
+  return std::move(queued_.extract(queued_.find(item.second)).key());
+}
+
+Timestamp ExpiryQueue::oldest() const {
+  return order_.empty() ? complete_before_ : order_.begin()->first;
+}
+
+Status ExpiryQueue::scan() {
+  WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
+  complete_before_ = INT64_MAX;
+  for (; rows->valid(); rows->next()) {
+    written(rows->key(), rows->timestamp());
+  }
+  return rows->status();
+}
+
+Result<ExpiryQueue::Entry*> ExpiryQueue::pop(Timestamp limit) {
+  while (oldest() <= limit) {
+    if (order_.empty()) {
+      WEIR_TRY(scan());
+      continue;
+    }
+    const Timestamp queued_at = oldest();
+    const std::string key = remove(*order_.begin());
+    WEIR_TRY_ASSIGN(const state::NullableValue row, store_.peek(key));
+    if (!row.has_value()) {
+      continue;
+    }
+    if (row->timestamp <= queued_at) {
+      return store_.find_or_load(key, state::KeyValueStore::hash(key));
+    }
+    written(key, row->timestamp);
+  }
+  return static_cast<Entry*>(nullptr);
+}
+
+}  // namespace weir::internal

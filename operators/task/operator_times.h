@@ -1,0 +1,34 @@
+#pragma once
+
+#include <weir/runtime/result.h>
+#include <weir/runtime/types.h>
+
+#include <map>
+#include <string>
+#include <string_view>
+
+namespace weir::internal {
+
+// The named times of a task's operators. They are stored in the metadata of the task's committed
+// offsets, and therefore change atomically with its state. Threading: confined to the task.
+class OperatorTimes {
+ public:
+  using Values = std::map<std::string, Timestamp>;
+
+  // The address is stable. The value starts at kNoTimestamp and must never decrease.
+  Timestamp& declare(std::string_view name);
+  // Errors: kInvalidConfig if the declared times do not fit into the metadata of an offset.
+  Status check_size() const;
+
+  // Call with the metadata of each input. The highest value wins; unknown names are ignored.
+  void restore(const Values& stored);
+  const Values& values() const { return values_; }
+  bool has_changed() const { return values_ != committed_; }
+  void committed() { committed_ = values_; }
+
+ private:
+  Values values_;
+  Values committed_;
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,50 @@
+#include <weir/operators/internal/store_binding.h>
+#include <weir/runtime/assert.h>
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+
+StoreBinding::StoreBinding(ProcessorCore& core, std::string_view name, const StoreTypes& types,
+                           state::StoreKind kind)
+    : core_(&core), store_(core.find_store(name, types)) {
+  const state::StoreKind actual = store_ == nullptr ? kind : store_->options().schema.kind;
+  if (actual != kind &&
+      (kind != state::StoreKind::kWindow || actual != state::StoreKind::kWindowWithDuplicates)) {
+    core.fail(Error(Errc::kInvalidArgument,
+                    fmt::format("operator '{}' opens the {} store '{}' as a {} store; use the "
+                                "handle that was given to process()",
+                                core.site().name, state::store_kind_name(actual), name,
+                                state::store_kind_name(kind))));
+    store_ = nullptr;
+  }
+}
+
+bool StoreBinding::usable() const {
+  WEIR_ASSERT(core_ != nullptr);
+  return store_ != nullptr;
+}
+
+Timestamp StoreBinding::time() const {
+  WEIR_ASSERT(core_ != nullptr);
+  return core_->time();
+}
+
+bool StoreBinding::check(const Status& status) const {
+  if (!status.ok()) {
+    core_->fail(status.error(), FailureKind::kInfrastructure);
+  }
+  return status.ok();
+}
+
+bool StoreBinding::check_write(const Result<bool>& accepted) const {
+  if (!check(accepted.status())) {
+    return false;
+  }
+  if (!*accepted) {
+    core_->site().task.drop(DropReason::kLate, core_->flow_for(kNoTimestamp, {}));
+  }
+  return *accepted;
+}
+
+}  // namespace weir::internal

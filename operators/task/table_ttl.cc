@@ -1,0 +1,112 @@
+#include "operators/plan/plan.h"
+#include "operators/task/expiry_queue.h"
+#include "operators/task/time_plan.h"
+
+#include <weir/operators/internal/store_cache.h>
+#include <weir/operators/internal/table_ttl.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+namespace weir::internal {
+namespace {
+
+// Deletes through the table's cache, so that the table emits the tombstones like its own updates.
+class TableTtlNode final : public Node, public StreamTimer {
+ public:
+  TableTtlNode(StoreCache& cache, std::int64_t ttl_ms)
+      : cache_(cache), queue_(cache.store()), ttl_ms_(ttl_ms) {
+    cache.watch_updates([this](const StoreCache::Entry& entry) { updated(entry); });
+  }
+
+  Timestamp due() const override { return add_or_max(queue_.oldest(), ttl_ms_); }
+
+  void fire(Timestamp stream_time) override {
+    if (Status done = expire(stream_time); !done.ok()) {
+      cache_.task().fail(
+          std::move(done).error().with_context("store " + cache_.store().options().name),
+          FailureKind::kInfrastructure);
+    }
+  }
+
+ private:
+  using Store = state::KeyValueStore;
+
+  void updated(const StoreCache::Entry& entry) {
+    if (Store::value(entry).is_null()) {
+      return;
+    }
+    if (Store::timestamp(entry) < queue_.oldest()) {
+      cache_.task().interrupt();
+    }
+    queue_.written(Store::key(entry), Store::timestamp(entry));
+  }
+
+  Status expire(Timestamp stream_time) {
+    while (!cache_.task().failed()) {
+      WEIR_TRY_ASSIGN(StoreCache::Entry* const entry, queue_.pop(stream_time - ttl_ms_));
+      if (entry == nullptr) {
+        break;
+      }
+      Flow flow;
+      flow.record.timestamp = Store::timestamp(*entry) + ttl_ms_;
+      flow.record.stream_time = stream_time;
+      const std::string old_value(Store::value(*entry).view());
+      WEIR_TRY(cache_.store().put(entry, NullableBytes(), flow.record.timestamp));
+      cache_.updated(entry, cache_.wants_old_value() ? NullableBytes(old_value) : NullableBytes(),
+                     flow.record.timestamp, flow);
+      if (cache_.store().needs_early_commit()) {
+        cache_.task().set_awaits_commit(true);
+        break;
+      }
+    }
+    return {};
+  }
+
+  StoreCache& cache_;
+  ExpiryQueue queue_;
+  std::int64_t ttl_ms_;
+};
+
+class TableTtlFactory final : public NodeFactory {
+ public:
+  explicit TableTtlFactory(std::int64_t ttl_ms) : ttl_ms_(ttl_ms) {}
+
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    auto node = std::make_unique<TableTtlNode>(wiring.store(slot.stores.front()), ttl_ms_);
+    wiring.add_timer(*node);
+    return node;
+  }
+
+ private:
+  std::int64_t ttl_ms_;
+};
+
+}  // namespace
+
+void add_table_ttl(const Handle& table, std::chrono::milliseconds ttl) {
+  PlanBuilder& builder = *table.plan;
+  Plan& plan = builder.plan();
+  const PlanNode& owner = plan.nodes[table.node];
+  if (owner.stores.empty() || plan.store(owner.stores.front()).is_buffer ||
+      plan.store(owner.stores.front()).schema.is_timed()) {
+    builder.mistake(fmt::format(
+        "expire_after() needs a table with a key-value store: pass a KvStore to '{}'", owner.name));
+    return;
+  }
+  const std::string store = owner.stores.front();
+  const std::string name = store + "-ttl";
+  if (ttl.count() <= 0 || std::ranges::count(plan.nodes, name, &PlanNode::name) != 0) {
+    builder.mistake(
+        fmt::format("store '{}': call expire_after() once, with a positive duration", store));
+    return;
+  }
+  const NodeId node =
+      builder.add_node({table.node}, name, std::make_shared<TableTtlFactory>(ttl.count()));
+  plan.nodes[node].stores.push_back(store);
+}
+
+}  // namespace weir::internal

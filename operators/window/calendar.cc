@@ -1,0 +1,72 @@
+#include "operators/window/calendar.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+
+namespace weir::internal {
+namespace {
+
+struct CalendarUnitInfo {
+  std::string_view name;
+  std::int64_t days_max;
+  std::int64_t months;
+};
+
+const CalendarUnitInfo& info_of(CalendarUnit unit) {
+  static constexpr std::array<CalendarUnitInfo, 5> kUnits{{{"days", 1, 0}, {"weeks", 7, 0}, {"months", 31, 1}, {"quarters", 92, 3}, {"years", 366, 12}}};
+  return kUnits.at(static_cast<std::size_t>(unit));
+}
+
+// cctz also accepts paths and "localtime", which may mean something else on each instance.
+bool is_zone_name(std::string_view name) {
+  return !name.empty() && name.front() >= 'A' && name.front() <= 'Z' && name.find('.') == std::string_view::npos;
+}
+
+}  // namespace
+
+Calendar::Calendar(CalendarUnit unit, std::string_view time_zone)
+    : unit_(unit), zone_name_(time_zone), is_known_(is_zone_name(time_zone) && cctz::load_time_zone(zone_name_, &zone_)) {}
+
+Status Calendar::validate() const {
+  if (is_known_) {
+    return {};
+  }
+  return Error(Errc::kInvalidArgument, fmt::format("time zone '{}' is unknown: use an IANA name such as 'Europe/Berlin' and check that the tzdata package is installed", zone_name_));
+}
+
+cctz::civil_day Calendar::first_day(cctz::civil_day day, std::int64_t periods) const {
+  if (const std::int64_t months = info_of(unit_).months; months != 0) {
+    return cctz::civil_month(day) - ((day.month() - 1) % months) + (periods * months);
+  }
+  if (unit_ == CalendarUnit::kWeek) {
+    day = cctz::prev_weekday(day + 1, cctz::weekday::monday);
+  }
+  return day + (periods * info_of(unit_).days_max);
+}
+
+Timestamp Calendar::first_instant(cctz::civil_day day) const {
+  return std::chrono::milliseconds(cctz::convert(day, zone_).time_since_epoch()).count();
+}
+
+Calendar::Period Calendar::period_of(Timestamp time) const {
+  const cctz::time_point<cctz::seconds> instant{cctz::seconds(time / 1000)};
+  const cctz::civil_day day(cctz::convert(instant, zone_));
+  const Timestamp next = first_instant(first_day(day, 1));
+  if (time >= next) {  // the clocks were set back across midnight
+    return {next, first_instant(first_day(day, 2))};
+  }
+  return {std::max<Timestamp>(0, first_instant(first_day(day, 0))), next};
+}
+
+std::int64_t Calendar::length_max_ms() const {
+  // The extra day covers any change of the zone's offset.
+  return std::chrono::milliseconds(std::chrono::days(info_of(unit_).days_max + 1)).count();
+}
+
+std::string Calendar::describe() const {
+  return fmt::format("calendar {} in {}", info_of(unit_).name, zone_name_);
+}
+
+}  // namespace weir::internal

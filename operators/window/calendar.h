@@ -1,0 +1,43 @@
+#pragma once
+
+#include <weir/operators/windows.h>
+
+#include <cctz/time_zone.h>
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace weir::internal {
+
+// Divides time into the days, weeks, months, quarters or years of a time zone. A period starts at
+// the first instant of its first day, also where midnight is skipped or repeated. Immutable.
+class Calendar {
+ public:
+  struct Period {
+    Timestamp start = 0;
+    Timestamp end = 0;  // exclusive
+  };
+
+  Calendar(CalendarUnit unit, std::string_view time_zone);
+
+  // Errors: kInvalidArgument if the time zone is unknown. The calendar then uses UTC.
+  Status validate() const;
+  // Requires: time >= 0. The period that contains the epoch starts at 0.
+  Period period_of(Timestamp time) const;
+  // No period is longer.
+  std::int64_t length_max_ms() const;
+  std::string describe() const;
+
+ private:
+  // The first day of the period that lies `periods` after the one that contains `day`.
+  cctz::civil_day first_day(cctz::civil_day day, std::int64_t periods) const;
+  Timestamp first_instant(cctz::civil_day day) const;
+
+  CalendarUnit unit_;
+  std::string zone_name_;
+  cctz::time_zone zone_;
+  bool is_known_;
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,10 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+namespace weir::internal {
+
+// Whether the node or one downstream in its task suppresses updates until their window closes.
+bool feeds_final_suppress(const Plan& plan, NodeId id);
+
+}  // namespace weir::internal

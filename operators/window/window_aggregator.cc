@@ -1,0 +1,199 @@
+#include "operators/window/window_aggregator.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+WindowAggregator::WindowAggregator(const WindowParts& parts)
+    : site_(parts.site),
+      cache_(parts.cache),
+      options_(parts.options),
+      shape_(*parts.options.shape),
+      input_(parts.input),
+      rows_(parts.cache.store()),
+      open_from_(parts.open_from) {
+  if (!emits_on_close()) {
+    const bool can_delete = !input_.is_count || shape_.kind == WindowKind::kSession;
+    cache_.set_emission(*this, can_delete, parts.sends_old_values);
+  }
+}
+
+void WindowAggregator::fail(Error error, FailureKind kind) {
+  site_.task.fail(std::move(error).with_context("store " + rows().options().name), kind);
+  throw_returned(site_.task.status().error());
+}
+
+bool WindowAggregator::init() {
+  if (open_from_ == kNoTimestamp && !can_lag() && rows_.observed_time() >= 0) {
+    open_from_ = shape_.open_from(rows_.observed_time());  // a renamed store has no committed time
+  }
+  // With a shorter grace period than in the previous run, windows may expire before their emission.
+  if (emits_on_close()) {
+    rows_.retain_from(open_from_);
+  }
+  return false;
+}
+
+bool WindowAggregator::process(ByteView key, Flow& flow) {
+  const Timestamp time = flow.record.timestamp;
+  if (time < 0 || time > kWindowTimeMax) [[unlikely]] {
+    site_.task.reject(ErrorStage::kProcessing,
+                      Error(Errc::kInvalidTimestamp,
+                            fmt::format("store '{}' has no window for timestamp {}; timestamps "
+                                        "must be milliseconds since the Unix epoch",
+                                        rows().options().name, time)),
+                      flow);
+    return true;
+  }
+  // A record never belongs to a window that its own timestamp closes.
+  if (time >= next_close_) {
+    advance_time(time, flow);
+  }
+  bool is_on_time = true;
+  site_.guard(flow, [&] { is_on_time = aggregate(key, flow); });
+  // One record may add many rows, so a full store cannot wait for the end of the run.
+  if (rows().needs_early_commit()) [[unlikely]] {
+    site_.task.set_awaits_commit(true);
+    site_.task.interrupt();
+  }
+  return is_on_time;
+}
+
+void WindowAggregator::receive_run(std::span<const RecordView> records, Flow& flow,
+                                   std::size_t& progress) {
+  constexpr std::size_t kBatch = 32;
+  constexpr std::size_t kRowsInCpuCache = 16'384;
+  for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    if (progress % kBatch == 0 && rows().entries() > kRowsInCpuCache) {
+      prefetch(records.subspan(progress, std::min(kBatch, records.size() - progress)));
+    }
+    receive_raw(records[progress], flow);
+  }
+}
+
+void WindowAggregator::receive_raw(const RecordView& record, Flow& flow) {
+  begin_record(record, flow);
+  const auto is_valid = [&](CheckBytes read, NullableBytes bytes, const char* what) {
+    return read == nullptr || bytes.is_null() ||
+           site_.read(flow, what, [&] { return read(bytes.view()); });
+  };
+  if (!is_valid(input_.check_key, record.key, "key") ||
+      !is_valid(input_.check_value, record.value, "value")) {
+    return;
+  }
+  if (record.key.is_null()) [[unlikely]] {
+    site_.task.drop(DropReason::kNullKey, flow);
+  } else if (record.value.is_null() && !input_.takes_null_values) [[unlikely]] {
+    site_.task.drop(DropReason::kNullValue, flow);
+  } else {
+    process(record.key.view(), flow);
+  }
+}
+
+void WindowAggregator::update(Entry* entry, Timestamp position, NullableBytes base,
+                              Timestamp timestamp, Flow& flow) {
+  if (!cache_.wants_old_value() || !state::KeyValueStore::value(*entry).is_null()) [[likely]] {
+    write(entry, position, add(base), timestamp, flow);
+    return;
+  }
+  std::optional<std::string> seed = (base.is_null() ? input_.types.initial() : base).to_owned();
+  const NullableBytes value = add(base);
+  seed_ = std::move(seed);
+  write(entry, position, value, timestamp, flow);
+  seed_.reset();
+}
+
+void WindowAggregator::write(Entry* entry, Timestamp position, NullableBytes value,
+                             Timestamp timestamp, Flow& flow) {
+  NullableBytes old_value;
+  if (cache_.wants_old_value() && !state::KeyValueStore::value(*entry).is_null()) {
+    old_value_.assign(state::KeyValueStore::value(*entry).view());
+    old_value = ByteView(old_value_);
+  }
+  check(rows_.put(entry, value, value.is_null() ? flow.record.timestamp : timestamp));
+  if (emits_on_close()) {
+    pending_from_ = std::min(pending_from_, position);
+  } else if (!value.is_null() || forwards_delete(position)) {
+    cache_.updated(entry, old_value, timestamp, flow);
+  }
+}
+
+// As in Kafka Streams, a record cache does not forward the delete of an expired time window.
+bool WindowAggregator::forwards_delete(Timestamp position) const {
+  return shape_.kind == WindowKind::kSession || !cache_.is_caching() ||
+         position >= rows_.visible_from();
+}
+
+// Kafka Streams finds expired windows in its record cache, but not in its store.
+Timestamp WindowAggregator::readable_from() const {
+  return rows_.visible_from() - (cache_.is_caching() ? rows_.schema().extra_retention_ms : 0);
+}
+
+void WindowAggregator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
+  state::TimedRow row = rows_.row_of(entry);
+  row.timestamp = flow.record.timestamp;
+  if (shape_.kind == WindowKind::kSession && !cache_.is_caching()) {
+    flow.record.headers = {};  // as in Kafka Streams
+  }
+  forward(row,
+          {.key = row.key,
+           .value = state::KeyValueStore::value(entry),
+           .old_value = old_value,
+           .seed = seed_.has_value() ? NullableBytes(*seed_) : NullableBytes()},
+          flow);
+}
+
+void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, Flow flow) {
+  result.start = row.start;
+  result.end = shape_.end_of(row.time);
+  flow.record.timestamp = shape_.kind == WindowKind::kSession ? row.time : row.timestamp;
+  flow.has_key_bytes = false;
+  site_.guard(flow, [&] { input_.types.forward(result, flow); });
+}
+
+void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
+  if (options_.clock != WindowClock::kPerInput) {
+    time = std::max(time, rows_.observed_time());  // reached in an earlier run
+  }
+  const Timestamp before = open_from_;
+  open_from_ = std::max(before, shape_.open_from(time));
+  next_close_ = shape_.closes_at(open_from_);
+  if (emits_on_close() && open_from_ > before) {
+    flush_buffered(flow.record.stream_time, true);
+    // The other inputs of a cogroup write windows that pending_from_ does not reflect.
+    emit_closed(options_.clock == WindowClock::kShared ? before : std::max(before, pending_from_),
+                flow);
+    rows_.retain_from(open_from_);
+  }
+}
+
+void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
+  if (from >= open_from_) {
+    return;
+  }
+  Flow closing = flow;
+  closing.source = nullptr;  // the record that closes a window is not to blame for its result
+  pending_from_ = INT64_MAX;
+  check(rows_.scan({.from = from, .includes_expired = true}, [&](const state::TimedRow& row) {
+    if (row.time >= open_from_) {
+      pending_from_ = row.time;
+      return false;
+    }
+    forward(row, {.key = row.key, .value = row.value}, closing);
+    return !site_.task.failed();
+  }));
+}
+
+Timestamp WindowAggregator::closing_time() {
+  if (shape_.kind == WindowKind::kUnlimited) {
+    return kNoTimestamp;
+  }
+  flush_buffered(kNoTimestamp, true);
+  const Timestamp last = rows_.observed_time();
+  return last < open_from_ ? kNoTimestamp : shape_.closes_at(last);
+}
+
+}  // namespace weir::internal

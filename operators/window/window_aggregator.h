@@ -1,0 +1,126 @@
+#pragma once
+
+#include "operators/window/window_shape.h"
+
+#include <weir/operators/internal/window_node.h>
+#include <weir/state/timed_store.h>
+
+#include <array>
+#include <memory>
+#include <span>
+#include <string>
+
+namespace weir::internal {
+
+struct WindowParts {
+  NodeSite site;
+  StoreCache& cache;
+  const WindowOptions& options;  // owned by the plan
+  WindowInput input;
+  // Windows at lower positions are closed and, with Emit::kOnClose, emitted. It is committed in
+  // place of the event time, so that a longer grace period in a later run reopens no window.
+  Timestamp& open_from;
+  bool sends_old_values = false;
+};
+
+// What all kinds of windows share: event time, writing aggregates, and emitting them on update or
+// on close. A subclass assigns records to windows. Threading: confined to the task.
+class WindowAggregator : public WindowLogic, public StoreCache::Emission {
+ public:
+  using Entry = StoreCache::Entry;
+
+  explicit WindowAggregator(const WindowParts& parts);
+
+  bool init() final;
+  bool process(ByteView key, Flow& flow) final;
+  void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
+  void advance_time(Timestamp time, Flow& flow) final;
+  Timestamp closing_time() final;
+  void emit(const Entry& entry, NullableBytes old_value, Flow& flow) final;
+
+ protected:
+  // Adds the current record to its open windows. Returns false if they are all closed.
+  virtual bool aggregate(ByteView key, Flow& flow) = 0;
+  // Announces records that aggregate() is about to receive.
+  virtual void prefetch(std::span<const RecordView> /*records*/) {}
+
+  // As in WindowTypes.
+  NullableBytes add(NullableBytes aggregate) {
+    return input_.is_count ? add_count(aggregate, 1) : input_.types.add(aggregate);
+  }
+  NullableBytes merge(NullableBytes aggregate, ByteView other) {
+    return input_.is_count ? add_count(aggregate, count_of(other))
+                           : input_.types.merge(aggregate, other);
+  }
+  NullableBytes add_count(NullableBytes aggregate, std::int64_t records) {
+    store_be(count_.data(), count_of(aggregate) + records);
+    return ByteView(count_.data(), count_.size());
+  }
+
+  // Adds the current record to `base` and writes the result. Null is the initial aggregate.
+  void update(Entry* entry, Timestamp position, NullableBytes base, Timestamp timestamp,
+              Flow& flow);
+  // Stores a window's aggregate and, with Emit::kOnUpdate, passes it on.
+  void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp,
+             Flow& flow);
+  void drop_late(const Flow& flow) { site_.task.drop(DropReason::kLate, flow); }
+
+  // On an error of the store, these fail the task and unwind to it.
+  void check(const Status& status) {
+    if (!status.ok()) [[unlikely]] {
+      fail(status.error(), FailureKind::kInfrastructure);
+    }
+  }
+  Entry* checked(const Result<Entry*>& entry) {
+    if (!entry.ok()) [[unlikely]] {
+      fail(entry.error(), FailureKind::kInfrastructure);
+    }
+    return *entry;
+  }
+
+  const WindowShape& shape() const { return shape_; }
+  Timestamp open_from() const { return open_from_; }
+  // Time windows at lower positions count as absent.
+  Timestamp readable_from() const;
+  // Whether other inputs can cause windows to expire that are still open for this one.
+  bool can_lag() const { return options_.clock == WindowClock::kPerInput; }
+  bool emits_on_close() const { return options_.emit == Emit::kOnClose; }
+  state::KeyValueStore& rows() const { return rows_.rows(); }
+
+ private:
+  [[noreturn]] void fail(Error error, FailureKind kind);
+  std::int64_t count_of(NullableBytes aggregate) {
+    if (aggregate.size() == sizeof(std::int64_t)) [[likely]] {
+      return load_be<std::int64_t>(aggregate.view().data());
+    }
+    if (!aggregate.is_null()) {
+      fail(wrong_size("count", sizeof(std::int64_t), aggregate.size()), FailureKind::kRecord);
+    }
+    return 0;
+  }
+  bool forwards_delete(Timestamp position) const;
+  void receive_raw(const RecordView& record, Flow& flow);
+  void emit_closed(Timestamp from, const Flow& flow);
+  void forward(const state::TimedRow& row, WindowResult result, Flow flow);
+
+  NodeSite site_;
+  StoreCache& cache_;
+  const WindowOptions& options_;
+  const WindowShape& shape_;
+  WindowInput input_;
+  state::TimedStore rows_;
+  Timestamp& open_from_;
+  Timestamp next_close_ = 0;    // open_from_ does not change before this time
+  Timestamp pending_from_ = 0;  // no window that awaits emission has a lower position
+  std::array<char, sizeof(std::int64_t)> count_{};
+  std::optional<std::string> seed_;  // of the update in progress
+  std::string old_value_;
+};
+
+std::unique_ptr<WindowLogic> make_aligned_aggregator(const WindowParts& parts);
+// For counts in overlapping windows that are emitted on close.
+std::unique_ptr<WindowLogic> make_pane_counter(const WindowParts& parts);
+std::unique_ptr<WindowLogic> make_sliding_aggregator(const WindowParts& parts);
+std::unique_ptr<WindowLogic> make_session_aggregator(const WindowParts& parts);
+
+}  // namespace weir::internal

@@ -1,0 +1,57 @@
+#include "operators/window/suppress_plan.h"
+#include "operators/window/window_aggregator.h"
+
+#include <weir/operators/internal/window_node.h>
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+namespace {
+
+std::unique_ptr<WindowLogic> make_window_logic(const WindowParts& parts) {
+  const WindowShape& shape = *parts.options.shape;
+  if (shape.kind == WindowKind::kSession) {
+    return make_session_aggregator(parts);
+  }
+  if (shape.kind == WindowKind::kSliding) {
+    return make_sliding_aggregator(parts);
+  }
+  const bool overlaps = shape.kind == WindowKind::kHopping && shape.advance_ms < shape.size_ms;
+  if (overlaps && parts.input.is_count && parts.options.emit == Emit::kOnClose) {
+    return make_pane_counter(parts);
+  }
+  return make_aligned_aggregator(parts);
+}
+
+}  // namespace
+
+void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowOptions& options,
+                             WindowInput input) {
+  if (options.shape->kind == WindowKind::kSliding) {
+    input.takes_null_values = false;
+  }
+  takes_null_values_ = input.takes_null_values;
+  has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
+  const std::string& store = slot.stores.front();
+  logic_ = make_window_logic(
+      {.site = site_,
+       .cache = wiring.store(store),
+       .options = options,
+       .input = input,
+       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),
+       .sends_old_values = slot.sends_old_values});
+  if (options.late_topic.has_value()) {
+    late_records_ = &wiring.sink(*options.late_topic);
+  } else if (input.is_count) {
+    raw_ = logic_.get();
+  }
+}
+
+std::int64_t WindowFactoryBase::result_delay_ms() const {
+  const WindowShape& shape = *options_.shape;
+  return options_.emit == Emit::kOnClose
+             ? shape.size_ms + shape.grace_ms + (shape.is_aligned() ? 0 : 1)
+             : 0;
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,130 @@
+#include "operators/plan/plan.h"
+#include "operators/window/window_shape.h"
+
+#include <weir/operators/internal/window_plan.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+// How long the aggregation still reads a row that has expired for queries.
+std::int64_t extra_retention_ms(const WindowOptions& options, std::int64_t retention_ms) {
+  if (options.shape->kind == WindowKind::kSession) {
+    // A record can merge a closed session into an open one, unless it was emitted as final.
+    return options.emit == Emit::kOnClose ? 0 : options.shape->size_ms;
+  }
+  constexpr std::int64_t kLagMsMin = 60'000;
+  return options.clock == WindowClock::kPerInput
+             ? std::clamp(retention_ms, kLagMsMin, kWindowDurationMax)
+             : 0;
+}
+
+// The node that delivers a cogroup's input by key.
+NodeId partitioned_input(const GroupInput& input, const std::string& default_name,
+                         bool is_generated) {
+  PlanBuilder& plan = *input.plan;
+  PlanBuilder::Group& group = plan.group(input.group);
+  if (!group.key_changed) {
+    return group.parent;
+  }
+  if (group.name.empty()) {
+    return plan.add_repartition_nodes(default_name, is_generated, 0, group.parent,
+                                      input.repartition);
+  }
+  if (!group.shared_repartition.has_value()) {
+    group.shared_repartition =
+        plan.add_repartition_nodes(group.name, false, 0, group.parent, input.repartition);
+  }
+  return *group.shared_repartition;
+}
+
+}  // namespace
+
+void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options,
+                          std::optional<std::chrono::milliseconds> retention,
+                          StoreDeclaration& store) {
+  const WindowShape& shape = *options.shape;
+  const auto report = [&](std::string_view text) {
+    plan.mistake(fmt::format("store '{}': {}", store.name, text));
+  };
+  if (const Status valid = shape.validate(); !valid.ok()) {
+    report(valid.error().message());
+    return;
+  }
+  state::StoreSchema& schema = store.schema;
+  schema.retention_ms = retention.has_value() ? retention->count() : shape.retention_min_ms();
+  if (schema.retention_ms < shape.retention_min_ms()) {
+    report(
+        fmt::format("a retention of {} ms is too short for {} with this grace period: omit it or "
+                    "use at least {} ms",
+                    schema.retention_ms, shape.describe(), shape.retention_min_ms()));
+  }
+  if (schema.kind == state::StoreKind::kWindowWithDuplicates) {
+    report("an aggregation has one value per window: remove retain_duplicates");
+  }
+  if (shape.kind == WindowKind::kUnlimited && options.emit == Emit::kOnClose) {
+    report("an unlimited window never closes: use Emit::kOnUpdate");
+  }
+  const bool has_size = shape.kind == WindowKind::kHopping || shape.kind == WindowKind::kSliding;
+  schema.window_size_ms = has_size ? shape.size_ms : 0;
+  schema.extra_retention_ms = extra_retention_ms(options, schema.retention_ms);
+  schema.is_aligned = shape.is_aligned();
+  schema.parameters = shape.describe();
+}
+
+void skip_count_name(PlanBuilder& plan, const WindowOptions& options) {
+  if (options.shape->kind != WindowKind::kSliding) {
+    plan.next_name({});
+  }
+}
+
+void apply_window_options(PlanBuilder& plan, NodeId node) {
+  const auto* factory =
+      dynamic_cast<const WindowFactoryBase*>(plan.plan().nodes[node].factory.get());
+  if (factory == nullptr) {
+    return;
+  }
+  if (factory->options().emit == Emit::kOnClose) {
+    // Only the task's time tells which rows were emitted, so they cannot move to another partition.
+    plan.plan().stores.back().is_keyed_by_record = false;
+  }
+  if (factory->options().late_topic.has_value()) {
+    // Only declares the topic. The aggregation writes to it.
+    plan.add_sink(*factory->options().late_topic, node, std::make_shared<const PassFactory>());
+  }
+}
+
+Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store,
+                   FactoryPtr merge) {
+  constexpr std::string_view kPrefix = "COGROUPKSTREAM-AGGREGATE-";
+  PlanBuilder& plan = *parts.front().input.plan;
+  const std::string name = plan.store_name(store, kPrefix);
+  std::vector<NodeId> nodes;
+  for (const CogroupPart& part : parts) {
+    if (part.input.plan.get() != &plan) {
+      plan.mistake(
+          fmt::format("the inputs of cogroup '{}' must come from one StreamBuilder", name));
+      break;
+    }
+    const bool is_taken = plan.plan().is_repartition_topic(name + "-repartition");
+    nodes.push_back(partitioned_input(part.input,
+                                      is_taken ? fmt::format("{}-{}", name, nodes.size()) : name,
+                                      store.name.empty()));
+  }
+  for (std::size_t i = 0; i < nodes.size(); ++i) {
+    nodes[i] = plan.add_processor(kPrefix, {nodes[i]}, parts[i].factory);
+    if (i == 0) {
+      plan.add_store(nodes[i], name, store, store.name.empty());
+    } else {
+      plan.plan().nodes[nodes[i]].stores.push_back(name);
+    }
+    apply_window_options(plan, nodes[i]);
+  }
+  return {parts.front().input.plan,
+          plan.add_processor("COGROUPKSTREAM-MERGE-", std::move(nodes), std::move(merge))};
+}
+
+}  // namespace weir::internal

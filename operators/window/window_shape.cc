@@ -1,0 +1,108 @@
+#include "operators/window/window_shape.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::int64_t kWindowsPerRecordMax = 100'000;
+
+}  // namespace
+
+Status WindowShape::validate() const {
+  const auto check = [&](std::string_view what, std::int64_t value, std::int64_t min,
+                         std::int64_t max) -> Status {
+    if (value >= min && value <= max) {
+      return {};
+    }
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("{}: the {} is {} ms but must be {} {} ms", describe(), what, value,
+                             value < min ? "at least" : "at most", std::clamp(value, min, max)));
+  };
+  WEIR_TRY(check("grace period", grace_ms, 0, kGraceMax));
+  switch (kind) {
+    case WindowKind::kCalendar:
+      return calendar->validate();
+    case WindowKind::kUnlimited:
+      return check("start", unlimited_start, 0, kWindowTimeMax);
+    case WindowKind::kSliding:
+      return check("time difference", size_ms, 0, kWindowDurationMax);
+    case WindowKind::kSession:
+      return check("gap", size_ms, 0, kWindowDurationMax);
+    case WindowKind::kHopping:
+      break;
+  }
+  WEIR_TRY(check("size", size_ms, 1, kWindowDurationMax));
+  return check("advance", advance_ms, ((size_ms - 1) / kWindowsPerRecordMax) + 1, size_ms);
+}
+
+std::string WindowShape::describe() const {
+  switch (kind) {
+    case WindowKind::kCalendar:
+      return calendar->describe();
+    case WindowKind::kUnlimited:
+      return fmt::format("an unlimited window from {}", unlimited_start);
+    case WindowKind::kSliding:
+      return fmt::format("sliding windows of {} ms", size_ms);
+    case WindowKind::kSession:
+      return fmt::format("session windows with a gap of {} ms", size_ms);
+    case WindowKind::kHopping:
+      break;
+  }
+  return size_ms == advance_ms
+             ? fmt::format("tumbling windows of {} ms", size_ms)
+             : fmt::format("hopping windows of {} ms every {} ms", size_ms, advance_ms);
+}
+
+Timestamp WindowShape::end_of(Timestamp position) const {
+  if (kind == WindowKind::kSession) {
+    return position;
+  }
+  if (kind == WindowKind::kCalendar) {
+    return calendar->period_of(std::clamp<Timestamp>(position, 0, kWindowEndMax)).end;
+  }
+  Timestamp end = 0;
+  return kind == WindowKind::kUnlimited || __builtin_add_overflow(position, size_ms, &end)
+             ? INT64_MAX
+             : end;
+}
+
+Pane WindowShape::pane_of(Timestamp time) const {
+  if (kind == WindowKind::kCalendar) {
+    const Calendar::Period period = calendar->period_of(time);
+    return {period.start, period.end, period.start, period.start};
+  }
+  if (kind == WindowKind::kUnlimited) {
+    return time < unlimited_start
+               ? Pane{.to = unlimited_start}
+               : Pane{unlimited_start, INT64_MAX, unlimited_start, unlimited_start};
+  }
+  const Timestamp first =
+      std::max<Timestamp>(0, time - size_ms + advance_ms) / advance_ms * advance_ms;
+  const Timestamp last = time / advance_ms * advance_ms;
+  const Timestamp previous_end = first == 0 ? 0 : first - advance_ms + size_ms;
+  return {std::max(last, previous_end), std::min(last + advance_ms, first + size_ms), first, last};
+}
+
+Timestamp WindowShape::open_from(Timestamp time) const {
+  const Timestamp settled = std::clamp<Timestamp>(time - grace_ms, 0, kWindowEndMax);
+  return is_aligned() ? pane_of(settled).first_start : std::max<Timestamp>(0, settled - size_ms);
+}
+
+Timestamp WindowShape::closes_at(Timestamp position) const {
+  return grace_ms + (is_aligned() ? end_of(position) : position + size_ms + 1);
+}
+
+std::int64_t WindowShape::retention_min_ms() const {
+  if (kind == WindowKind::kUnlimited) {
+    return INT64_MAX;
+  }
+  // A new sliding window starts from the aggregate of an earlier one.
+  return std::max<std::int64_t>(
+      1, grace_ms + (kind == WindowKind::kSliding ? size_ms + std::max<std::int64_t>(1, size_ms)
+                                                  : size_ms));
+}
+
+}  // namespace weir::internal

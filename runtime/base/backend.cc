@@ -1,0 +1,16 @@
+#include <weir/runtime/backend.h>
+
+namespace weir {
+
+Result<std::vector<PartitionOffsets>> Admin::list_partition_offsets(
+    std::span<const TopicPartition> partitions) {
+  std::vector<PartitionOffsets> all;
+  all.reserve(partitions.size());
+  for (const TopicPartition& partition : partitions) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets found, offsets(partition));
+    all.push_back(found);
+  }
+  return all;
+}
+
+}  // namespace weir

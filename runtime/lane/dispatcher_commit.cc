@@ -1,0 +1,376 @@
+#include "runtime/lane/dispatcher.h"
+
+#include <weir/runtime/assert.h>
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+// What the dispatcher commits, what it reads back, and which gaps it lets go of.
+
+namespace weir::internal {
+
+namespace {
+
+constexpr std::size_t kUnfinishedMax = 8'192;  // more never fit into a lane map
+constexpr std::size_t kAttemptBytes = 5;       // an offset delta below 2^28 and a count
+constexpr std::size_t kSessionsMax = 512;
+constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kSessionsMax
+constexpr std::uint64_t kGapSkipsSaved = 16;  // an outage must not dump the log
+
+// True when `hash` was not in `table` (open addressing; 0 is no entry).
+bool insert_hash(std::vector<std::uint64_t>& table, std::uint64_t hash) {
+  for (std::size_t i = hash % kSeenSessions;; i = (i + 1) % kSeenSessions) {
+    if (table[i] == hash + 1) {
+      return false;
+    }
+    if (table[i] == 0) {
+      table[i] = hash + 1;
+      return true;
+    }
+  }
+}
+
+// Those with the highest counts: they are the next to be given up.
+std::map<Offset, std::uint8_t> most_crashes(const std::map<Offset, std::uint8_t>& all,
+                                            std::size_t count_max) {
+  if (all.size() <= count_max) {
+    return all;
+  }
+  std::vector<std::pair<Offset, std::uint8_t>> most(all.begin(), all.end());
+  std::stable_sort(most.begin(), most.end(),
+                   [](const auto& a, const auto& b) { return a.second > b.second; });
+  return {most.begin(), most.begin() + static_cast<std::ptrdiff_t>(count_max)};
+}
+
+}  // namespace
+
+// Everything that decides which records are one session.
+std::uint16_t Dispatcher::session_maker() const {
+  const unsigned nulls = options_.has_unordered_null_sessions ? kUnorderedNullSessions : 0U;
+  return static_cast<std::uint16_t>(options_.extractor | nulls);
+}
+
+void Dispatcher::read_map(Partition& partition, const CommittedOffset& committed, Offset log_end) {
+  Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
+  if (!metadata.ok()) {
+    ++counters_.maps_ignored;
+    return;
+  }
+  const std::string bytes = std::exchange(metadata->lane_map, {});
+  partition.crashes = std::exchange(metadata->crashes, {});
+  if (log_end != kNoOffset) {
+    partition.crashes.erase(partition.crashes.lower_bound(log_end), partition.crashes.end());
+  }
+  partition.times = std::move(metadata).value();
+  if (bytes.empty()) {
+    return;
+  }
+  Result<LaneMap> map = decode_lane_map(bytes);
+  if (!map.ok() || map->base != committed.offset ||
+      (map->form == LaneMap::Form::kSessions && map->extractor != session_maker())) {
+    ++counters_.maps_ignored;
+    return;
+  }
+  partition.finished.emplace(std::move(map).value());
+  if (log_end != kNoOffset) {
+    partition.finished->cut(log_end);
+  }
+}
+
+void Dispatcher::suspect(std::uint32_t number, const std::map<Offset, std::uint8_t>& crashes) {
+  Partition& partition = partitions_[number];
+  WEIR_ASSERT(is_assigned(number) && partition.tracker->next() == 0);
+  for (const auto& [offset, count] : crashes) {
+    if (offset < partition.acked) {
+      continue;  // finished all the same
+    }
+    std::uint8_t& known = partition.crashes[offset];
+    if (count > known) {
+      known = count;
+      partition.awaits_commit = true;
+    }
+  }
+  if (partition.awaits_commit) {
+    partition.tracker->touch();
+  }
+}
+
+bool Dispatcher::recall(Partition& partition, std::uint64_t seq, Delivery& delivery) {
+  const Offset offset = delivery.record->offset;
+  if (partition.finished.has_value()) {
+    if (partition.finished->contains(offset, delivery.hash)) {
+      ++counters_.replay_skipped;
+      ++counters_.terminal;
+      partition.tracker->done(seq);
+      partition.crashes.erase(offset);
+      return true;
+    }
+    delivery.failures = partition.finished->failures(offset);
+    if (delivery.failures > 0) {
+      partition.failures[seq] = delivery.failures;
+    }
+    if (offset > partition.finished->highest()) {
+      partition.finished.reset();
+    }
+  }
+  const auto crashed = partition.crashes.find(offset);
+  delivery.crashes = crashed == partition.crashes.end() ? std::uint8_t{0} : crashed->second;
+  return false;
+}
+
+void Dispatcher::list_unfinished(const CommitTracker& tracker, Offset highest, LaneMap& offsets,
+                                 LaneMap& sessions) {
+  offsets.last = sessions.last = highest;
+  seen_sessions_.assign(kSeenSessions, 0);
+  bool takes_offsets = true;
+  bool takes_sessions = true;
+  std::size_t left = options_.lane_map_records_max;
+  tracker.for_each_unfinished([&](std::uint64_t, Offset offset, std::uint64_t hash) {
+    if (offset > highest) {
+      return false;
+    }
+    if (left-- == 0) {
+      offsets.last = std::min(offsets.last, offset.plus(-1));
+      sessions.last = std::min(sessions.last, offset.plus(-1));
+      return false;
+    }
+    if (takes_offsets && offsets.unfinished.size() == kUnfinishedMax) {
+      offsets.last = offset.plus(-1);
+      takes_offsets = false;
+    }
+    if (takes_offsets) {
+      offsets.unfinished.push_back(offset);
+    }
+    const std::uint64_t session = hash & kSessionHashMask;
+    if (takes_sessions && insert_hash(seen_sessions_, session)) {
+      if (sessions.heads.size() == kSessionsMax) {
+        sessions.last = offset.plus(-1);
+        takes_sessions = false;
+      } else {
+        sessions.heads.push_back({session, offset});
+      }
+    }
+    return takes_offsets || takes_sessions;
+  });
+}
+
+// The partition's records are being read again, and there are more that its former owner finished:
+// another crash must not forget them. Only the form that is known says it.
+void Dispatcher::add_inherited(const Partition& partition, LaneMap& offsets, LaneMap& sessions) {
+  const LaneMap& before = partition.finished->map();
+  const Offset next = partition.tracker->fetch_next();
+  std::copy_if(before.unfinished.begin(), before.unfinished.end(),
+               std::back_inserter(offsets.unfinished),
+               [&](Offset offset) { return offset >= next && offset <= offsets.last; });
+  for (const LaneMap::Head& head : before.heads) {
+    const Offset first = std::max(head.first_unfinished, next);
+    if (first <= sessions.last && insert_hash(seen_sessions_, head.session_hash)) {
+      sessions.heads.push_back({head.session_hash, first});
+    }
+  }
+  std::sort(sessions.heads.begin(), sessions.heads.end(),
+            [](const auto& a, const auto& b) { return a.first_unfinished < b.first_unfinished; });
+}
+
+std::string Dispatcher::lane_map(const Partition& partition, std::size_t bytes_max) {
+  const CommitTracker& tracker = *partition.tracker;
+  const Offset base = tracker.commit_value();
+  LaneMap offsets{.base = base, .last = base.plus(-1)};
+  // The oldest records' counts, in at most half of the space.
+  const std::size_t attempts_max = std::min(kLaneMapAttemptsMax, bytes_max / 2 / kAttemptBytes);
+  for (const auto& [seq, failures] : partition.failures) {
+    if (offsets.attempts.size() < attempts_max) {
+      offsets.attempts.push_back(
+          {tracker.offset_of(seq), static_cast<std::uint8_t>(std::min<unsigned>(failures, 255))});
+    }
+  }
+  if (partition.finished.has_value()) {
+    for (const LaneMap::Attempts& entry : partition.finished->map().attempts) {
+      if (entry.offset >= tracker.fetch_next() && offsets.attempts.size() < attempts_max) {
+        offsets.attempts.push_back(entry);
+      }
+    }
+  }
+  LaneMap sessions = offsets;
+  sessions.form = LaneMap::Form::kSessions;
+  sessions.extractor = session_maker();
+  if (partition.finished.has_value() && partition.finished->last() >= tracker.fetch_next()) {
+    list_unfinished(tracker, partition.finished->last(), offsets, sessions);
+    add_inherited(partition, offsets, sessions);
+    const bool has_offsets = partition.finished->map().form == LaneMap::Form::kOffsets;
+    return encode_lane_map({has_offsets ? &offsets : &sessions, 1}, bytes_max);
+  }
+  if (tracker.highest_done() >= base) {
+    list_unfinished(tracker, tracker.highest_done(), offsets, sessions);
+  } else if (offsets.attempts.empty()) {
+    return {};
+  }
+  const LaneMap forms[] = {std::move(offsets), std::move(sessions)};
+  return encode_lane_map(forms, bytes_max);
+}
+
+CommitMetadata Dispatcher::commit_metadata(Partition& partition, Offset value) {
+  // Records that the log has no longer are below it at some time.
+  partition.crashes.erase(partition.crashes.begin(), partition.crashes.lower_bound(value));
+  CommitMetadata metadata = partition.times;
+  if (partition.drops_map) {
+    return metadata;
+  }
+  // Before the lane map, as far as times leave room.
+  metadata.crashes =
+      most_crashes(partition.crashes,
+                   std::min(kCommitCrashesMax, lane_map_room(metadata) / kCommitCrashBytesMax));
+  if (options_.writes_lane_map) {
+    metadata.lane_map =
+        lane_map(partition, options_.lane_map_bytes_max > 0 ? options_.lane_map_bytes_max
+                                                            : lane_map_room(metadata));
+  }
+  return metadata;
+}
+
+std::optional<PartitionCommit> Dispatcher::snapshot(std::uint32_t number) {
+  Partition& partition = partitions_[number];
+  if (partition.state == State::kUnassigned) {
+    return std::nullopt;
+  }
+  const CommitTracker& tracker = *partition.tracker;
+  if (tracker.version() == partition.acked_version) {
+    return std::nullopt;
+  }
+  const Offset value = tracker.commit_value();
+  if (value < partition.acked) {
+    ++counters_.commit_regressions;
+    return std::nullopt;
+  }
+  const CommitMetadata metadata = commit_metadata(partition, value);
+  PartitionCommit commit{
+      .partition = number,
+      .epoch = partition.epoch,
+      .version = tracker.version(),
+      .offset = {value, tracker.commit_epoch(), encode_commit_metadata(metadata)},
+      .crashes = metadata.crashes,
+      .may_have_map =
+          !partition.drops_map && (options_.writes_lane_map || !metadata.crashes.empty())};
+  if (value == partition.acked && commit.offset.metadata == partition.acked_metadata) {
+    partition.acked_version = commit.version;
+    return std::nullopt;
+  }
+  return commit;
+}
+
+bool Dispatcher::is_commit_due(MonotonicTime now) const {
+  if (!in_flight_.empty()) {
+    return false;
+  }
+  const bool is_time = now - last_commit_ >= options_.commit_interval;
+  const bool may_be_early = now - last_commit_ >= 10 * commit_took_;
+  return std::any_of(partitions_.begin(), partitions_.end(), [&](const Partition& partition) {
+    if (partition.state == State::kUnassigned ||
+        partition.tracker->version() == partition.acked_version) {
+      return false;
+    }
+    // After a crash what is under way is repeated anyhow: a commit for less is not worth its cost.
+    const std::uint64_t enough =
+        std::max<std::uint64_t>(options_.commit_records, partition.tracker->unfinished());
+    const bool frees_memory = partition.is_held && partition.newly_terminal > 0;
+    return is_time || frees_memory || partition.drops_map ||
+           (may_be_early && partition.newly_terminal >= enough);
+  });
+}
+
+std::vector<PartitionCommit> Dispatcher::begin_commit(MonotonicTime now,
+                                                      std::span<const std::uint32_t> only) {
+  WEIR_ASSERT(in_flight_.empty());
+  last_commit_ = now;
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
+    if (!only.empty() && std::find(only.begin(), only.end(), number) == only.end()) {
+      continue;
+    }
+    std::optional<PartitionCommit> commit = snapshot(number);
+    if (commit.has_value()) {
+      partitions_[number].newly_terminal = 0;
+      in_flight_.push_back(std::move(*commit));
+    }
+  }
+  return in_flight_;
+}
+
+void Dispatcher::finish_commit(CommitResult result, Duration took) {
+  commit_took_ = took;
+  for (PartitionCommit& commit : std::exchange(in_flight_, {})) {
+    Partition& partition = partitions_[commit.partition];
+    if (partition.epoch != commit.epoch) {
+      continue;
+    }
+    switch (result) {
+      case CommitResult::kOk:
+        partition.acked = commit.offset.offset;
+        partition.acked_metadata = std::move(commit.offset.metadata);
+        partition.acked_version = commit.version;
+        partition.drops_map = false;
+        if (std::exchange(partition.awaits_commit, false)) {
+          pump(commit.partition, last_commit_);
+        }
+        break;
+      case CommitResult::kMetadataTooLarge:
+        ++counters_.maps_dropped;
+        partition.drops_map = true;
+        break;
+      case CommitResult::kRetry:
+      case CommitResult::kFenced:
+        break;
+    }
+  }
+}
+
+bool Dispatcher::may_skip(const Partition& partition, Duration age) const {
+  if (age <= options_.gap_timeout || partition.gap_credit < options_.gap_token_records) {
+    return false;
+  }
+  const CommitTracker& tracker = *partition.tracker;
+  const std::size_t done = tracker.window() - tracker.unfinished();
+  const bool is_nearly_full =
+      tracker.window() * 10 > options_.window_max * 9 && done * 100 >= tracker.window() * 98;
+  return !options_.has_gap_guard || is_nearly_full || age > options_.gap_timeout * 10;
+}
+
+void Dispatcher::check_gaps(MonotonicTime now) {
+  if (options_.gap_timeout == Duration::zero()) {
+    return;
+  }
+  for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
+    Partition& partition = partitions_[number];
+    if (partition.state != State::kOpen || partition.tracker->empty()) {
+      continue;
+    }
+    partition.gap_credit =
+        std::min(partition.gap_credit, kGapSkipsSaved * options_.gap_token_records);
+    const std::uint64_t first = partition.tracker->base();
+    if (std::exchange(partition.stuck, first) != first) {
+      partition.stuck_since = now;
+    }
+    // Asked for again when the first time came to nothing (no skip while no letter is written).
+    const bool is_asked =
+        first == partition.skipping && now - partition.skipping_since <= options_.gap_timeout;
+    if (is_asked || !may_skip(partition, now - partition.stuck_since)) {
+      continue;
+    }
+    partition.gap_credit -= options_.gap_token_records;
+    partition.skipping = first;
+    partition.skipping_since = now;
+    send_command(worker_of(number, partition.tracker->session_of(first)),
+                 {.kind = ShardCommand::Kind::kSkip,
+                  .partition = number,
+                  .epoch = partition.epoch,
+                  .seq = static_cast<std::uint32_t>(first)});
+  }
+}
+
+std::vector<CommitTracker::Unfinished> Dispatcher::stuck(std::uint32_t partition,
+                                                         std::size_t count) const {
+  return is_assigned(partition) ? partitions_[partition].tracker->stuck(count)
+                                : std::vector<CommitTracker::Unfinished>();
+}
+
+}  // namespace weir::internal

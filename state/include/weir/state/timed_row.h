@@ -1,0 +1,38 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/types.h>
+
+#include <cstdint>
+#include <functional>
+
+namespace weir::state {
+
+// The range of row times. Rows before kEarliestTime count as expired.
+inline constexpr Timestamp kEarliestTime = -(Timestamp{1} << 62U);
+inline constexpr Timestamp kLatestTime = INT64_MAX;
+
+// A row of a window, session or versioned store.
+struct TimedRow {
+  ByteView key = {};
+  Timestamp time = 0;          // window start, session end, or the start of a version's validity
+  Timestamp start = 0;         // session start; otherwise equal to `time`
+  std::uint32_t sequence = 0;  // distinguishes duplicates
+  ByteView value = {};
+  Timestamp timestamp = kNoTimestamp;
+};
+
+// Returns false to end the scan. The row is a copy that is valid during the call, so the visitor
+// may read and write the store. The scan may or may not see those writes.
+using RowVisitor = std::function<bool(const TimedRow&)>;
+
+// Selects the rows with from <= TimedRow::time <= to.
+struct TimeRange {
+  Timestamp from = kEarliestTime;
+  Timestamp to = kLatestTime;
+  bool reverse = false;
+  // Also selects expired rows that have not been deleted yet.
+  bool includes_expired = false;
+};
+
+}  // namespace weir::state

@@ -1,0 +1,227 @@
+#include "state/timed/key_index.h"
+
+#include "state/timed/indexed_checkpoint.h"
+
+#include <weir/runtime/endian.h>
+#include <weir/state/row_key.h>
+
+#include <algorithm>
+#include <cstring>
+#include <iterator>
+
+namespace weir::state {
+namespace {
+
+// The sizes of the containers' nodes, with allocator overhead.
+constexpr std::size_t kIndexBytesPerRow = 64;
+constexpr std::size_t kIndexBytesPerKey = 120;
+
+constexpr std::size_t kFetchRowsMax = 1024;
+constexpr std::size_t kFetchBytesMax = 256U << 10U;
+
+}  // namespace
+
+// The state of one fetch: the remaining range and a copy of its next rows.
+class KeyIndex::Page {
+ public:
+  // The buffer starts with a copy of the key, because the visitor may overwrite the original.
+  // Reverse fetches start with one row, because most of them look for the latest one.
+  Page(const KeyIndex& index, ByteView key, const TimeRange& range, ReadView view,
+       std::string& buffer)
+      : index_(index),
+        store_(index.store_),
+        buffer_(buffer.assign(key)),
+        key_size_(key.size()),
+        view_(view),
+        reverse_(range.reverse),
+        first_(range.from, index.position_of({.start = kEarliestTime}).second),
+        last_(range.to, index.position_of({.start = kLatestTime, .sequence = UINT32_MAX}).second),
+        limit_(range.reverse ? 1 : 16) {}
+
+  Status fill() {
+    const internal::FairMutex::Lock latch(store_.latch_);
+    WEIR_TRY(open_stored());
+    if (const auto found = index_.keys_.find(key()); found != index_.keys_.end()) {
+      const auto begin = found->second.lower_bound(first_);
+      const auto end = found->second.upper_bound(last_);
+      WEIR_TRY(reverse_ ? merge(std::reverse_iterator(end), std::reverse_iterator(begin))
+                        : merge(begin, end));
+    }
+    return stored_ == nullptr ? Status() : add_stored_before(nullptr);
+  }
+
+  // Returns whether the fetch continues with another page.
+  bool drain(const RowVisitor& visit) {
+    for (std::size_t at = key_size_; at < buffer_.size();) {
+      Header header{};
+      std::memcpy(&header, buffer_.data() + at, sizeof(header));
+      visited_ = Position(header.time, header.rank);
+      TimedRow row = index_.row_at(key(), visited_);
+      row.value = ByteView(buffer_).substr(at + sizeof(header), header.size);
+      row.timestamp = header.timestamp;
+      if (!visit(row)) {
+        return false;
+      }
+      at += sizeof(header) + header.size;
+    }
+    const bool has_more = is_full();
+    (reverse_ ? last_ : first_) = visited_;
+    buffer_.resize(key_size_);
+    rows_ = 0;
+    limit_ = std::min(limit_ * 8, kFetchRowsMax);
+    return has_more;
+  }
+
+ private:
+  struct Header {
+    Timestamp time;
+    std::int64_t rank;
+    Timestamp timestamp;
+    std::size_t size;
+  };
+
+  ByteView key() const { return {buffer_.data(), key_size_}; }
+  bool is_full() const { return rows_ == limit_ || buffer_.size() - key_size_ > kFetchBytesMax; }
+
+  void add(const Position& position, const NullableValue& value) {
+    if (!value.has_value() || position == visited_ || is_full()) {
+      return;
+    }
+    const Header header{position.first, position.second, value->timestamp, value->value.size()};
+    buffer_.append(reinterpret_cast<const char*>(&header), sizeof(header)).append(value->value);
+    ++rows_;
+  }
+
+  template <class Iterator>
+  Status merge(Iterator resident, const Iterator& end) {
+    for (; resident != end && !is_full(); ++resident) {
+      if (stored_ != nullptr) {
+        WEIR_TRY(add_stored_before(&resident->first));
+      }
+      add(resident->first, store_.read(*resident->second, view_));
+    }
+    return {};
+  }
+
+  Status open_stored() {
+    stored_.reset();
+    if (store_.may_be_checkpointed()) {
+      const auto bound = [&](const Position& position) {
+        return IndexedCheckpoint::index_key(index_.kind_, index_.row_at(key(), position));
+      };
+      const std::string from = bound(first_);
+      const std::string to = KeyRange::after(bound(last_));
+      WEIR_TRY_ASSIGN(stored_, reverse_ ? store_.checkpoints_->scan_reverse(from, to)
+                                        : store_.checkpoints_->scan(from, to));
+    }
+    return {};
+  }
+
+  // Adds the rows that are only in the checkpoint, up to `end` if it is not null.
+  Status add_stored_before(const Position* end) {
+    for (; stored_->valid() && !is_full(); stored_->next()) {
+      std::string row_key(
+          stored_->key().substr(stored_->key().size() - row_prefix_size(index_.kind_)));
+      row_key += key();
+      const Position position = index_.position_of(parse_row_key(index_.kind_, row_key));
+      if (end != nullptr && (reverse_ ? position < *end : position > *end)) {
+        break;
+      }
+      if (store_.lookup(row_key, KeyValueStore::hash(row_key)) == nullptr) {
+        WEIR_TRY(add_stored(position, row_key));
+      }
+    }
+    return stored_->status();
+  }
+
+  Status add_stored(const Position& position, ByteView row_key) {
+    WEIR_TRY_ASSIGN(const std::optional<std::string> row, store_.checkpoints_->get(row_key));
+    if (!row.has_value()) {
+      return {};  // a direct store has just committed its deletion
+    }
+    if (row->size() < sizeof(Timestamp)) {
+      return store_.short_value(row->size());
+    }
+    add(position,
+        ValueView{ByteView(*row).substr(sizeof(Timestamp)), load_be<Timestamp>(row->data())});
+    return {};
+  }
+
+  const KeyIndex& index_;
+  KeyValueStore& store_;
+  std::string& buffer_;
+  const std::size_t key_size_;
+  const ReadView view_;
+  const bool reverse_;
+  Position first_;
+  Position last_;
+  Position visited_ = {INT64_MIN, 0};
+  std::size_t limit_;
+  std::size_t rows_ = 0;
+  std::unique_ptr<CheckpointIterator> stored_;
+};
+
+KeyIndex::Position KeyIndex::position_of(const TimedRow& row) const {
+  return {row.time, kind_ == StoreKind::kSession ? row.start : std::int64_t{row.sequence}};
+}
+
+TimedRow KeyIndex::row_at(ByteView key, const Position& position) const {
+  const auto [time, rank] = position;
+  if (kind_ == StoreKind::kSession) {
+    return {.key = key, .time = time, .start = rank};
+  }
+  return {.key = key, .time = time, .start = time, .sequence = static_cast<std::uint32_t>(rank)};
+}
+
+bool KeyIndex::is_stale(const Entry& entry) {
+  const bool has_value =
+      entry.committed_size != KeyValueStore::kNull || !KeyValueStore::value(entry).is_null();
+  return has_value != ((entry.flags & KeyValueStore::kIndexed) != 0);
+}
+
+void KeyIndex::update(Entry& entry) {
+  if (!is_stale(entry)) {
+    return;
+  }
+  if ((entry.flags & KeyValueStore::kIndexed) != 0) {
+    remove(entry);
+    return;
+  }
+  const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
+  auto found = keys_.find(row.key);
+  if (found == keys_.end()) {
+    found = keys_.try_emplace(std::string(row.key)).first;
+    store_.key_index_bytes_ += kIndexBytesPerKey + row.key.size();
+  }
+  found->second.emplace_hint(found->second.end(), position_of(row), &entry);
+  store_.key_index_bytes_ += kIndexBytesPerRow;
+  entry.flags |= KeyValueStore::kIndexed;
+}
+
+void KeyIndex::remove(Entry& entry) {
+  const TimedRow row = parse_row_key(kind_, KeyValueStore::key(entry));
+  const auto found = keys_.find(row.key);
+  found->second.erase(position_of(row));
+  store_.key_index_bytes_ -= kIndexBytesPerRow;
+  if (found->second.empty()) {
+    keys_.erase(found);
+    store_.key_index_bytes_ -= kIndexBytesPerKey + row.key.size();
+  }
+  entry.flags &= static_cast<std::uint8_t>(~KeyValueStore::kIndexed);
+}
+
+void KeyIndex::clear() {
+  keys_.clear();
+  store_.key_index_bytes_ = 0;
+}
+
+Status KeyIndex::fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,
+                       const RowVisitor& visit) const {
+  Page page(*this, key, range, view, buffer);
+  do {
+    WEIR_TRY(page.fill());
+  } while (page.drain(visit));
+  return {};
+}
+
+}  // namespace weir::state

@@ -1,0 +1,50 @@
+#pragma once
+
+#include <weir/state/key_value_store.h>
+
+#include <map>
+#include <string>
+#include <unordered_map>
+#include <utility>
+
+namespace weir::state {
+
+// Finds the rows of one record key in a timed store. It lists the resident entries that have a
+// committed or an uncommitted value; the other rows are found through the IndexedCheckpoint.
+//
+// Threading: fetch() takes the store's latch; the other functions require it.
+// Bounds:    counts toward KeyValueStore::bytes_used().
+class KeyIndex {
+ public:
+  using Entry = KeyValueStore::Entry;
+
+  explicit KeyIndex(KeyValueStore& store) : store_(store), kind_(store.options().schema.kind) {}
+
+  // Whether update() has anything to do. Needs no latch on the store's thread.
+  static bool is_stale(const Entry& entry);
+  // Adds or removes the entry after its value has changed.
+  void update(Entry& entry);
+  void remove(Entry& entry);
+  void clear();
+
+  // Copies rows into `buffer` a page at a time and visits them without the latch.
+  Status fetch(ByteView key, const TimeRange& range, ReadView view, std::string& buffer,
+               const RowVisitor& visit) const;
+
+ private:
+  class Page;
+  using Position = std::pair<Timestamp, std::int64_t>;  // time, then session start or sequence
+  using Rows = std::map<Position, const Entry*>;
+  struct Hash : std::equal_to<> {  // the base class enables lookups by ByteView
+    std::size_t operator()(ByteView key) const { return KeyValueStore::hash(key); }
+  };
+
+  Position position_of(const TimedRow& row) const;
+  TimedRow row_at(ByteView key, const Position& position) const;
+
+  KeyValueStore& store_;
+  const StoreKind kind_;
+  std::unordered_map<std::string, Rows, Hash, std::equal_to<>> keys_;
+};
+
+}  // namespace weir::state

@@ -1,0 +1,297 @@
+#include "tests/operators/support/app_world.h"
+#include "tests/support/succeeds.h"
+
+#include <weir/operators/testing/topology_test_driver.h>
+#include <weir/runtime/murmur2.h>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <stdexcept>
+#include <thread>
+
+// What the recordings of Kafka Streams cannot show: partitions, races, errors and restarts.
+namespace weir::test::join_test {
+namespace {
+
+using std::chrono::milliseconds;
+using ::testing::AllOf;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using testing::succeeds;
+using ::testing::UnorderedElementsAre;
+using Text = std::string;
+using TextStore = KvStore<Text, Text>;
+
+constexpr Topic<Text, Text> kLeft{"left"};
+constexpr Topic<Text, Text> kRight{"right"};
+constexpr Topic<Text, Text> kOut{"out"};
+constexpr JoinWindows kWindows{milliseconds(10), milliseconds(10), milliseconds(5)};
+
+Text both(const Text& left, const Text& right) {
+  if (left == "throw") {
+    throw std::runtime_error("joiner");
+  }
+  return left + "+" + right;
+}
+Text maybe_both(const Text& left, const Text* right) {
+  return both(left, right == nullptr ? "none" : *right);
+}
+Text initial(const Text& value) {
+  return value.substr(0, 1);
+}
+
+class Joins : public ::testing::Test {
+ protected:
+  void create_topics(std::int32_t left = 1, std::int32_t right = 1) {
+    world_.make_topic("left", left);
+    world_.make_topic("right", right);
+    world_.make_topic("out", 1);
+  }
+  auto table(Topic<Text, Text> topic) { return builder_.table_from(topic, TextStore{topic.name}); }
+  Status start() {
+    if (!topology_.has_value()) {
+      topology_ = std::move(builder_).build();
+    }
+    app_.reset();
+    app_ = world_.make_app(*topology_, options_);
+    return app_->start();
+  }
+  Text refusal() {
+    const Status started = start();
+    return started.ok() ? "started" : started.error().message();
+  }
+  void send(const Text& topic, const Text& key, const char* value, Timestamp time = 1) {
+    const NullableBytes bytes = value == nullptr ? NullableBytes() : NullableBytes(ByteView(value));
+    world_.produce(topic, partition_for_key(key, world_.partitions(topic)).value(),
+                   {{ByteView(key), bytes, time, {}}});
+  }
+  // The records that were written since the last call.
+  std::vector<Text> results() {
+    EXPECT_TRUE(succeeds(drain(world_, *app_)));
+    const auto records = world_.memory.records({"out", PartitionId(0)});
+    std::vector<Text> lines;
+    for (; seen_ < records.size(); ++seen_) {
+      lines.push_back(*records[seen_].key + "=" + records[seen_].value.value_or("deleted"));
+      EXPECT_TRUE(records[seen_].headers.view().empty());
+    }
+    return lines;
+  }
+  void join_global_table() {
+    builder_.from(kLeft)
+        .left_join(builder_.global_table_from(kRight, TextStore{"global"}), initial, maybe_both)
+        .to(kOut);
+  }
+
+  World world_;
+  StreamBuilder builder_;
+  AppOptions options_ = world_.options("app");
+  std::optional<Topology> topology_;
+  std::unique_ptr<App> app_;
+  std::size_t seen_ = 0;
+};
+
+TEST_F(Joins, RefusesInputsWithDifferentPartitionCounts) {
+  create_topics(2, 3);
+  builder_.from(kLeft).join(table(kRight), both).to(kOut);
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("left (2 partitions) and right (3 partitions) are joined"),
+                               HasSubstr("call repartition()")));
+}
+
+TEST_F(Joins, RepartitionsAStreamToTheCountOfTheTable) {
+  create_topics(5, 3);
+  const auto right = table(kRight);
+  builder_.from(kLeft).select_key(initial).join(right, both, {"rekeyed"}).to(kOut);
+  builder_.from(kLeft).repartition({"explicit"}).join(right, both).to(kOut);
+  send("right", "a", "A");
+  send("right", "b", "B");
+  send("left", "a", "b1");
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), UnorderedElementsAre("b=b1+B", "a=b1+A"));
+  EXPECT_EQ(world_.partitions("app-rekeyed-repartition"), 3);
+  EXPECT_EQ(world_.partitions("app-explicit-repartition"), 3);
+}
+
+TEST_F(Joins, RepartitionsTwoStreamsToTheLargerCount) {
+  create_topics(2, 3);
+  const auto right = builder_.from(kRight).select_key(initial);
+  builder_.from(kLeft).select_key(initial).join(right, kWindows, both, {"j"}).to(kOut);
+  send("left", "x", "a1");
+  send("right", "y", "a2");
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("a=a1+a2"));
+  EXPECT_EQ(world_.partitions("app-j-left-repartition"), 3);
+}
+
+TEST_F(Joins, ReportsEveryInvalidJoin) {
+  StreamBuilder other;
+  const auto left = builder_.from(kLeft);
+  const auto right = table(kRight);
+  left.join(left, kWindows, both);
+  left.join(other.from(kRight), kWindows, both, {"foreign"});
+  left.join(left, {milliseconds::max(), milliseconds(1), milliseconds(0)}, both, {"huge"});
+  left.join(right, both, {"late", milliseconds(1)});
+  left.join(builder_.table_from(kOut), both);
+  EXPECT_THAT(refusal(), AllOf(HasSubstr("needs a name for its stores"), HasSubstr("two builders"),
+                               HasSubstr("'huge' has before="), HasSubstr("use a VersionedStore"),
+                               HasSubstr("pass a KvStore")));
+}
+
+TEST_F(Joins, ReadsAMappedTableAndPrefersItOnEqualTimestamps) {
+  create_topics();
+  builder_.from(kLeft).left_join(table(kRight).map_values(initial), maybe_both).to(kOut);
+  send("left", "a", "x");
+  send("right", "a", "yes");
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("a=x+y"));
+}
+
+TEST_F(Joins, DeletesAResultWhoseRowsAreDeletedInOneCommit) {
+  create_topics();
+  const auto left = table(kLeft);
+  left.join(table(kRight), both).to_stream().to(kOut);
+  left.join(left, both).to_stream().to(kOut);
+  ASSERT_TRUE(succeeds(start()));
+  send("left", "a", "1");
+  send("right", "a", "2");
+  EXPECT_THAT(results(), UnorderedElementsAre("a=1+2", "a=1+1", "a=1+1"));
+  send("left", "a", nullptr);
+  send("right", "a", nullptr);
+  EXPECT_THAT(results(), ElementsAre("a=deleted", "a=deleted", "a=deleted"));
+}
+
+TEST_F(Joins, DeletesAForeignKeyResultThatChangesWhileItsPartnerIsDeleted) {
+  create_topics(2, 3);
+  table(kLeft).join_on(table(kRight), initial, both, "j").to_stream().to(kOut);
+  ASSERT_TRUE(succeeds(start()));
+  send("right", "f", "");
+  send("left", "a", "f1");
+  EXPECT_THAT(results(), ElementsAre("a=f1+"));
+  send("right", "f", nullptr);
+  send("left", "a", "f2");
+  EXPECT_THAT(results(), ElementsAre("a=deleted"));
+}
+
+TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
+  create_topics();
+  const auto windowed = [&](Topic<Text, Text> topic) {
+    return builder_.from(topic)
+        .group_by_key()
+        .windowed_by(TimeWindows::tumbling(milliseconds(10), kNoGrace))
+        .reduce(WindowStore<Text, Text>{topic.name}, both);
+  };
+  windowed(kLeft)
+      .left_join(windowed(kRight), maybe_both)
+      .to_stream()
+      .select_key([](const Windowed<Text>& window, const auto& /*value*/) { return window.key; })
+      .to(kOut);
+  send("right", "a", "1", 1);
+  send("left", "a", "2", 2);
+  send("left", "a", "3", 12);
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("a=2+1", "a=3+none"));
+}
+
+TEST_F(Joins, RefusesRepartitionedLookupsInAWindowedTable) {
+  const auto windowed = builder_.from(kRight)
+                            .group_by_key()
+                            .windowed_by(TimeWindows::tumbling(milliseconds(10), kNoGrace))
+                            .reduce(WindowStore<Text, Text>{"w"}, both);
+  builder_.from(kLeft)
+      .select_key([](const Text& /*value*/) { return Windowed<Text>(); })
+      .join(windowed, both, {"j"});
+  EXPECT_THAT(refusal(), HasSubstr("repartitioned keys in windowed store 'w'"));
+}
+
+TEST_F(Joins, SkipsOnlyTheResultWhoseJoinerThrows) {
+  create_topics();
+  options_.processing_exception_handler = "continue";
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  for (const char* key : {"a", "b"}) {
+    send("left", key, "throw");
+    send("left", key, "1");
+  }
+  send("right", "a", "2", 2);
+  send("right", "c", "3", 100);
+  ASSERT_TRUE(succeeds(start()));
+  EXPECT_THAT(results(), ElementsAre("a=1+2", "b=1+none"));
+}
+
+TEST_F(Joins, ReleasesWaitingRecordsAtTheEndOfInput) {
+  const auto left = builder_.from(kLeft);
+  const auto versions =
+      builder_.table_from(Topic<Text, Text>{"t"}, VersionedStore<Text, Text>{"t", milliseconds(9)});
+  left.left_join(builder_.from(kRight), kWindows, maybe_both, {"j"})
+      .left_join(versions, maybe_both, {"g", milliseconds(5)})
+      .to(kOut);
+  testing::TopologyTestDriver driver(std::move(builder_).build());
+  ASSERT_TRUE(succeeds(driver.pipe(kLeft, "a", "1", 7)));
+  EXPECT_FALSE(driver.read(kOut).has_value());
+  ASSERT_TRUE(succeeds(driver.finish_input()));
+  EXPECT_THAT(driver.read_all(kOut),
+              ElementsAre(testing::TestRecord<Text, Text>{"a", "1+none+none", 7, {}}));
+}
+
+TEST_F(Joins, RequiresTheTopicOfAGlobalTableAndValidRows) {
+  builder_.global_table_from(Topic<Text, std::int64_t>{"right"});
+  EXPECT_THAT(refusal(), HasSubstr("topic right does not exist"));
+  create_topics();
+  send("right", "a", "short");
+  EXPECT_THAT(refusal(), HasSubstr("right-0 offset 0"));
+  options_.deserialization_exception_handler = "continue";
+  EXPECT_TRUE(succeeds(start()));
+}
+
+TEST_F(Joins, ResumesAGlobalTableFromItsCheckpointUnlessItsTopicIsNew) {
+  create_topics();
+  join_global_table();
+  send("right", "a", "A");
+  ASSERT_TRUE(succeeds(start()));
+  ASSERT_TRUE(succeeds(app_->stop(std::chrono::minutes(1))));
+  Admin& admin = world_.memory.admin();
+  ASSERT_TRUE(succeeds(admin.delete_records({"right", PartitionId(0)}, Offset(1))));
+  ASSERT_TRUE(succeeds(start()));
+  send("left", "k", "a");
+  EXPECT_THAT(results(), ElementsAre("k=a+A"));
+
+  ASSERT_TRUE(succeeds(admin.delete_topic("right")));
+  world_.make_topic("right", 1);
+  EXPECT_THAT(step_until(world_, *app_, [] { return false; }).error().message(),
+              HasSubstr("restart the application"));
+  ASSERT_TRUE(succeeds(start()));
+  ASSERT_TRUE(succeeds(admin.grow_topic("right", 2)));
+  world_.produce("right", 1, {{ByteView("b"), ByteView("B"), 1, {}}});
+  ASSERT_TRUE(succeeds(step_until(world_, *app_, [&] {
+    return app_->store(TextStore{"global"}).get("b").value().has_value();
+  })));
+  send("left", "k", "a");
+  send("left", "k", "b");
+  EXPECT_THAT(results(), ElementsAre("k=a+none", "k=b+B"));
+}
+
+TEST_F(Joins, ReadsAGlobalTableWhileItsThreadUpdatesIt) {
+  constexpr std::size_t kRecords = 200;
+  create_topics(2, 2);
+  join_global_table();
+  options_.manual_stepping = false;
+  options_.num_stream_threads = 2;
+  send("right", "a", "a long value");
+  ASSERT_TRUE(succeeds(start()));
+  for (std::size_t i = 0; i < kRecords; ++i) {
+    send("right", i % 2 == 0 ? "a" : std::to_string(i), "a long value");
+    send("left", std::to_string(i), "a");
+  }
+  const TopicPartition out{"out", PartitionId(0)};
+  while (world_.memory.records(out).size() < kRecords && app_->error().ok()) {
+    world_.clock.advance(std::chrono::microseconds(10));
+    std::this_thread::yield();
+  }
+  ASSERT_TRUE(succeeds(app_->error()));
+  ASSERT_TRUE(succeeds(app_->stop(std::chrono::minutes(1))));
+  for (const auto& record : world_.memory.records(out)) {
+    EXPECT_EQ(record.value, "a+a long value");
+  }
+}
+
+}  // namespace
+}  // namespace weir::test::join_test

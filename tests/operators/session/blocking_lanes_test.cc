@@ -1,0 +1,201 @@
+// in_lanes() with state and handlers that block, on real threads and under both guarantees.
+#include "tests/operators/session/exactly_once_fixture.h"
+#include "tests/runtime/lane/handler_gate.h"
+
+#include <weir/operators/app.h>
+#include <weir/operators/store_reader.h>
+#include <weir/operators/stream_builder.h>
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+
+namespace weir::blocking_lanes_test {
+namespace {
+
+using Text = std::string;
+using Values = std::vector<Text>;
+using Message = Record<Text, Text>;
+
+constexpr Topic<Text, Text> kRequests{"requests"};
+constexpr Topic<Text, Text> kAnswers{"answers"};
+constexpr Lanes<Text, Text, std::int64_t> kBot{"bot"};
+using Lane = decltype(kBot)::Context;
+
+bool eventually(const std::function<bool()>& condition) {
+  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::seconds(60);
+  while (!condition() && system_clock().monotonic() < deadline) {
+    testing::block_handler_for(std::chrono::milliseconds(2));
+  }
+  return condition();
+}
+
+Outcome count(const Message& message, Lane& lane) {
+  lane.state() = lane.state().value_or(0) + 1;
+  lane.forward({.key = message.key, .value = std::to_string(*lane.state())});
+  return Outcome::ok();
+}
+
+SessionTask count_later(const Message& message, Lane& lane) {
+  const bool is_due =
+      co_await lane.async().wait_for(std::chrono::hours(message.value == "block" ? 1 : 0));
+  co_return is_due ? count(message, lane) : Outcome::retry({Errc::kClosed, "stopped"});
+}
+
+class BlockingLanes : public ::testing::TestWithParam<const char*> {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(world_.start());
+    ASSERT_TRUE(world_.log->admin().create_topic({"requests.dlq", 2, {}}).ok());
+    options_.application_id = "app";
+    options_.state_dir = "/state";
+    options_.processing_guarantee = GetParam();
+    options_.commit_interval_ms = 10;
+  }
+  void TearDown() override { release(); }
+
+  void create(std::int32_t partitions) {
+    partitions_ = partitions;
+    ASSERT_TRUE(world_.log->admin().create_topic({"requests", partitions, {}}).ok());
+  }
+  // One record for each of the sessions "<value>0", "<value>1" and so on.
+  void send(const Text& value, int sessions) {
+    for (int i = 0; i < sessions; ++i) {
+      testing::send_to(*world_.log, {"requests", PartitionId(i % partitions_)},
+                       value + std::to_string(i), value);
+    }
+  }
+  template <class Handler>
+  void start(Handler handler) {
+    StreamBuilder builder;
+    builder.from(kRequests).in_lanes(kBot, lanes_, handler).to(kAnswers);
+    app_.emplace(std::move(builder).build(), options_, *world_.log,
+                 Environment{system_clock(), world_.files, *executor_});
+    const Status started = app_->start();
+    ASSERT_TRUE(started.ok()) << started.error().to_string();
+  }
+  void start() {
+    start([this](const Message& message, Lane& lane) {
+      ++calls_;
+      if (message.value == "block") {
+        is_released_.wait(false);
+      }
+      const std::chrono::hours delay(lane.attempt().attempt == 2 ? 1 : 0);
+      return message.value == "fail" ? Outcome::retry({Errc::kIo, "down"}, delay)
+                                     : count(message, lane);
+    });
+  }
+  void stop() { ASSERT_TRUE(app_->stop(std::chrono::seconds(60)).ok()); }
+  void release() {
+    is_released_ = true;
+    is_released_.notify_all();
+  }
+  bool commits_sessions(std::size_t sessions) {
+    return eventually(
+        [&] { return app_->store(kBot.store<Text>()).all().value().size() == sessions; });
+  }
+  void expect_that_only_the_blocked_session_waits() {
+    send("block", 1);
+    send("block", 1);
+    send("ok", 99);
+    start();
+    ASSERT_TRUE(commits_sessions(99));
+    EXPECT_EQ(world_.read("answers").size(), 99U);
+    release();
+    ASSERT_TRUE(
+        eventually([&] { return app_->store(kBot.store<Text>()).get("block0").value() == 2; }));
+    EXPECT_EQ(world_.read("answers")["block0"], (Values{"1", "2"}));
+  }
+  void expect_concurrent_handlers(int handlers) {
+    send("block", handlers);
+    start();
+    ASSERT_TRUE(eventually([&] { return calls_ == handlers; }));
+    release();
+    EXPECT_TRUE(commits_sessions(static_cast<std::size_t>(handlers)));
+  }
+
+  testing::ExactlyOnceWorld world_;
+  std::unique_ptr<Executor> executor_ = make_asio_executor(1);
+  AppOptions options_;
+  SessionProcessorOptions lanes_;
+  std::int32_t partitions_ = 1;
+  std::atomic<int> calls_{0};
+  std::atomic<bool> is_released_{false};
+  std::optional<App> app_;
+};
+
+INSTANTIATE_TEST_SUITE_P(Guarantees, BlockingLanes,
+                         ::testing::Values("at_least_once", "exactly_once_v2"));
+
+TEST_P(BlockingLanes, OtherSessionsOfThePartitionCommit) {
+  create(1);
+  lanes_.lanes.workers = 8;
+  expect_that_only_the_blocked_session_waits();
+}
+
+TEST_P(BlockingLanes, OtherPartitionsCommit) {
+  create(4);
+  lanes_.lanes.workers = 4;
+  expect_that_only_the_blocked_session_waits();
+}
+
+TEST_P(BlockingLanes, AllWorkersRunOnOnePartition) {
+  create(1);
+  lanes_.lanes.workers = 64;
+  expect_concurrent_handlers(64);
+}
+
+TEST_P(BlockingLanes, ThePoolGrowsBeyondThePartitions) {
+  create(8);
+  lanes_.lanes.workers_max = 100;
+  expect_concurrent_handlers(100);
+}
+
+TEST_P(BlockingLanes, OnlyExactlyOnceOutputsWaitForTheCommit) {
+  create(1);
+  options_.commit_interval_ms = 30'000;
+  send("ok", 1);
+  start();
+  if (options_.processing_guarantee == "at_least_once") {
+    ASSERT_TRUE(eventually([&] { return !world_.read("answers").empty(); }));
+  } else {
+    ASSERT_TRUE(eventually([&] { return calls_ == 1; }));
+    EXPECT_TRUE(world_.read("answers").empty());
+  }
+  EXPECT_TRUE(commits_sessions(0));
+  stop();
+  EXPECT_EQ(world_.read("answers")["ok0"], Values{"1"});
+}
+
+TEST_P(BlockingLanes, AttemptsCountAcrossACleanRestart) {
+  create(1);
+  lanes_.lanes.retry.attempts_max = 3;
+  lanes_.lanes.retry.elapsed_max = Duration::zero();
+  send("fail", 1);
+  start();
+  ASSERT_TRUE(eventually([&] { return calls_ == 2; }));
+  stop();
+  start();
+  ASSERT_TRUE(eventually([&] { return !world_.read("requests.dlq").empty(); }));
+  stop();
+  EXPECT_EQ(calls_, 3);
+  EXPECT_EQ(world_.read("requests.dlq")["fail0"], Values{"fail"});
+}
+
+TEST_P(BlockingLanes, CoroutinesShareOneWorkerAndTheirStateIsReadable) {
+  create(1);
+  send("block", 5);
+  send("ok", 20);
+  start(count_later);
+  ASSERT_TRUE(commits_sessions(20));
+  const auto rows = app_->store(kBot.store<Text>()).range("ok18", "ok2").value();
+  ASSERT_EQ(rows.size(), 3U);
+  EXPECT_EQ(rows[1].key, "ok19");
+  stop();
+  const auto reader =
+      StoreReader::open(*world_.log, world_.files, {"/state", "app", "bot"}).value();
+  EXPECT_EQ(reader->get("ok7").value().value().value, Text("\0\0\0\0\0\0\0\1", 8));
+}
+
+}  // namespace
+}  // namespace weir::blocking_lanes_test

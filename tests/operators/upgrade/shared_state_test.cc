@@ -1,0 +1,118 @@
+#include "operators/commit/store_lifecycle.h"
+#include "operators/query/store_registry.h"
+#include "operators/upgrade/changelog_editor.h"
+#include "tests/operators/upgrade/upgrade_world.h"
+#include "tests/support/succeeds.h"
+
+#include <weir/log/embedded_log.h>
+#include <weir/runtime/testing/manual_executor.h>
+
+namespace weir::test::shared_state_test {
+namespace {
+
+using std::chrono::seconds;
+using ::testing::HasSubstr;
+using testing::succeeds;
+
+// An embedded log that claims to be used by other processes too.
+class SharedLog final : public Backend {
+ public:
+  explicit SharedLog(World& world) {
+    log::EmbeddedLogOptions options;
+    options.files = &world.files;
+    options.clock = &world.clock;
+    options.executor = &world.executor;
+    options.wal_file_bytes_min = options.wal_file_bytes_max = 256U << 10U;
+    options.disk_reserve_bytes = 64U << 10U;
+    options.offsets_partitions = options.transaction_partitions = 1;
+    log_ = log::EmbeddedLog::open("data", options).value();
+  }
+  bool is_shared() const override { return true; }
+  Admin& admin() override { return log_->admin(); }
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    return log_->make_source(options);
+  }
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
+    return log_->make_sink(options);
+  }
+  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
+    return log_->make_group(id);
+  }
+  Result<std::unique_ptr<Group>> make_group_member(const std::string& id,
+                                                   const GroupOptions& options) override {
+    return log_->make_group_member(id, options);
+  }
+
+ private:
+  std::unique_ptr<log::EmbeddedLog> log_;
+};
+
+TEST(SharedState, IsNotMigratedWhileAnotherInstanceRuns) {
+  World world;
+  SharedLog log(world);
+  world.backend = &log;
+  ASSERT_TRUE(log.admin().create_topic({"lines", 1, {}}).ok());
+  ASSERT_TRUE(log.admin().create_topic({"word-counts", 1, {}}).ok());
+  const auto first = world.make_app(word_count(), world.options());
+  ASSERT_TRUE(succeeds(first->start()));
+  ASSERT_TRUE(succeeds(step_until(world, *first, [&] { return first->stores().at(0).is_ready; })));
+  const auto start_without_store = [&] {
+    StreamBuilder builder;
+    builder.from(kLines).to(Topic<std::string, std::string>{"word-counts"});
+    AppOptions options = world.options();
+    options.state_dir = "second";
+    return world.make_app(std::move(builder).build(), options)->start();
+  };
+
+  const Status refused = start_without_store();
+  ASSERT_FALSE(refused.ok());
+  EXPECT_THAT(refused.error().to_string(), HasSubstr("another instance is running"));
+  EXPECT_TRUE(log.admin().describe_topic("wc-counts-changelog").ok());
+  ASSERT_TRUE(succeeds(first->stop(seconds(5))));
+  EXPECT_TRUE(succeeds(start_without_store()));
+  EXPECT_FALSE(log.admin().describe_topic("wc-counts-changelog").ok());
+}
+
+TEST(SharedState, ARecreatedChangelogIsDetectedWithoutTopicIds) {
+  for (const std::string stored : {"b", "from the deleted topic"}) {
+    UpgradeWorld world;
+    world.send("abcde");
+    const auto lifecycle =
+        internal::StoreLifecycle::open({.store = {.name = "s", .mode = state::StoreMode::kMemory},
+                                        .changelog = {"in", PartitionId(0)}},
+                                       world.clock)
+            .value();
+    ASSERT_TRUE(succeeds(lifecycle->store().put("b", ByteView(stored), 1000)));
+    ASSERT_TRUE(succeeds(
+        lifecycle->store().promote({Uuid(), Offset(2), kNoLeaderEpoch, world.clock.now()})));
+    EXPECT_EQ(lifecycle->prepare_restore(world.memory).value().start.next_offset,
+              Offset(stored == "b" ? 2 : 0));
+  }
+}
+
+TEST(SharedState, WindowsMoveToThePartitionOfTheirRecordKey) {
+  UpgradeWorld world;
+  for (char window = 0; window < 20; ++window) {
+    const std::string key = "key" + std::string(12, window);
+    world.produce("in", 0, {{ByteView(key), ByteView("v"), 1000, {}}});
+  }
+  internal::PlanRegistry registry(world.memory);
+  const internal::ChangelogEditor editor(world.memory, "in", internal::ChangelogKind::kStore, 12);
+  ASSERT_TRUE(succeeds(editor.redistribute(7, registry)));
+  EXPECT_EQ(world.memory.records({"in", partition_for_key("key", 7)}).size(), 20U);
+}
+
+TEST(SharedState, AQueryForARemoteKeyNamesItsOwner) {
+  const auto registry =
+      std::make_shared<internal::StoreRegistry>("app", std::vector<internal::PlanStore>());
+  registry->declare("s", {});
+  registry->open();
+  registry->set_remote("s", 1, {{0, "other:80"}});
+  const ReadOnlyByteStore rows(registry, "s", Duration::zero());
+  EXPECT_THAT(rows.get("key").error().to_string(), HasSubstr("other:80"));
+  EXPECT_TRUE(succeeds(rows.scan({}, [](const ReadOnlyByteStore::Row&) { return true; })));
+  EXPECT_EQ(registry->describe().at(0).remote_partitions, std::vector{0});
+}
+
+}  // namespace
+}  // namespace weir::test::shared_state_test
