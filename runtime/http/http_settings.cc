@@ -1,5 +1,7 @@
 #include <weir/runtime/http_settings.h>
 
+#include <fmt/format.h>
+
 #include <array>
 #include <chrono>
 #include <span>
@@ -55,7 +57,7 @@ Result<std::optional<HttpEndpointOptions>> parse_http_settings(
     if (address.ok()) {
       options = std::move(address).value();
     } else {
-      problems.push_back(std::string(kHttpListen) + ": " + address.error().message());
+      problems.push_back(fmt::format("{}: {}", kHttpListen, address.error().message()));
     }
   }
   WEIR_TRY_ASSIGN(

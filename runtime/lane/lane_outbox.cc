@@ -33,7 +33,7 @@ void LaneOutbox::add_flushes(std::uint32_t count, Status result) {
 }
 
 void LaneOutbox::announce() {
-  if (const Urgency urgency = unannounced_.exchange(Urgency::kNone); urgency != Urgency::kNone) {
+  if (const Urgency urgency = unannounced_.exchange(Urgency::kIdle); urgency != Urgency::kIdle) {
     notify_(urgency);
   }
 }

@@ -24,7 +24,7 @@ class LaneOutbox {
     Status flush_error;
     bool empty() const { return reports.empty() && flushes == 0; }
   };
-  enum class Urgency : std::uint8_t { kNone, kNextPoll, kInterruptPoll };
+  enum class Urgency : std::uint8_t { kIdle, kNextPoll, kInterruptPoll };
   using Notify = std::function<void(Urgency)>;
 
   explicit LaneOutbox(Notify notify) : notify_(std::move(notify)) {}
@@ -42,7 +42,7 @@ class LaneOutbox {
   static constexpr std::size_t kSpareReportsMax = 8;
 
   const Notify notify_;
-  std::atomic<Urgency> unannounced_{Urgency::kNone};
+  std::atomic<Urgency> unannounced_{Urgency::kIdle};
   Mutex mutex_;
   Contents contents_ WEIR_GUARDED_BY(mutex_);
   std::vector<ShardReport> spare_reports_ WEIR_GUARDED_BY(mutex_);
