@@ -1,9 +1,9 @@
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
 #include "bench/plain_file.h"
-#include "log/broker/log_directory.h"
 #include "log/partition/notifier.h"
 #include "log/record/batch_builder.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/executor.h>
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
 #include "log/client/assignors.h"
 #include "log/coordinator/consumer_protocol.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/thread_annotations.h>

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
 #include "log/client/batch_accumulator.h"
 #include "log/client/transaction_session.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/backend.h>
 

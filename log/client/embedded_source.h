@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
 #include "log/partition/await.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/backend.h>
 

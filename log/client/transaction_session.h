@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
 #include "log/record/batch_builder.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/backend.h>
 

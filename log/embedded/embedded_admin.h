@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
+#include "log/storage/log_directory.h"
 
 namespace weir::log {
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/broker/log_directory.h"
 #include "log/embedded/embedded_admin.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/thread_annotations.h>

@@ -1,10 +1,10 @@
-#include "log/broker/directory_owner.h"
-#include "log/broker/log_directory.h"
 #include "log/partition/leader_epoch_cache.h"
 #include "log/partition/partition_folder.h"
 #include "log/partition/partition_metadata.h"
 #include "log/partition/placeholder_segment.h"
 #include "log/segment/segment_names.h"
+#include "log/storage/directory_owner.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/log/log_repair.h>
 

@@ -1,6 +1,6 @@
 #include "log/stored/stored_topics.h"
 
-#include "log/broker/log_directory.h"
+#include "log/storage/log_directory.h"
 
 #include <fmt/core.h>
 

@@ -1,6 +1,6 @@
-#include "log/broker/log_directory.h"
 #include "log/record/batch_builder.h"
 #include "log/record/batch_decoder.h"
+#include "log/storage/log_directory.h"
 #include "tests/crash/support/log_ledger.h"
 #include "tests/runtime/observe/capture.h"
 #include "tests/support/size_of_run.h"

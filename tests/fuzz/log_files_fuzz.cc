@@ -1,4 +1,3 @@
-#include "log/broker/kafka_files.h"
 #include "log/coordinator/offsets_codec.h"
 #include "log/dump/partition_files.h"
 #include "log/dump/record_decoder.h"
@@ -12,6 +11,7 @@
 #include "log/partition/watermarks.h"
 #include "log/segment/offset_index.h"
 #include "log/segment/time_index.h"
+#include "log/storage/kafka_files.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/runtime/assert.h>

@@ -1,7 +1,7 @@
 // The driver of the group coordinator, over the offsets topic of a directory on a disk in memory.
 #include "log/coordinator/group_service.h"
 
-#include "log/broker/log_directory.h"
+#include "log/storage/log_directory.h"
 
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/memory_file_system.h>

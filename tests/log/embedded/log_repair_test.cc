@@ -1,5 +1,5 @@
-#include "tests/log/broker/directory_on_disk.h"
 #include "tests/log/partition/producer_support.h"
+#include "tests/log/storage/directory_on_disk.h"
 
 #include <weir/log/log_repair.h>
 
