@@ -39,13 +39,18 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
 endif()
 
 weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers)
-weir_library(log DEPENDS runtime EXCLUDE "/log/kafka/[^/]*$|/kafka_backend\\.h$"
+weir_library(log DEPENDS runtime
+  EXCLUDE "/log/(kafka|broker|security|server|attach)/[^/]*$|/(kafka_backend|server|shared_log)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
+weir_messages(log log/protocol/requests.schema)
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
+file(GLOB server_sources CONFIGURE_DEPENDS log/broker/*.cc log/security/*.cc log/server/*.cc log/attach/*.cc)
+weir_library(server DEPENDS log kafka SOURCES ${server_sources} HEADERS log/include/weir/log/server.h
+  BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto)
 weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
 weir_proto(state state/checkpoint/position_record.proto)
@@ -57,7 +62,7 @@ add_library(weir_weir INTERFACE)
 add_library(weir::weir ALIAS weir_weir)
 set_target_properties(weir_weir PROPERTIES EXPORT_NAME weir VERIFY_INTERFACE_HEADER_SETS ON)
 target_sources(weir_weir INTERFACE FILE_SET HEADERS BASE_DIRS operators/include FILES operators/include/weir/weir.h)
-target_link_libraries(weir_weir INTERFACE weir::log weir::operators)
+target_link_libraries(weir_weir INTERFACE weir::log weir::server weir::operators)
 install(TARGETS weir_weir EXPORT weirTargets FILE_SET HEADERS)
 
 # weir::testing: TopologyTestDriver and, in a library of its own so that tests of the lower layers need

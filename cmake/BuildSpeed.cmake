@@ -3,12 +3,10 @@
 # Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
 # others.
 find_program(WEIR_PYTHON NAMES python3 PATHS /usr/bin NO_DEFAULT_PATH)
-if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS OR WEIR_GROUP_FILES)
-  find_program(WEIR_PYTHON NAMES python3 REQUIRED)
-endif()
+find_program(WEIR_PYTHON NAMES python3 REQUIRED)
 # A project that fetches Weir does not edit it, so it gets the shortest full build.
 set(weir_group_files 0)
-if(WEIR_PYTHON AND NOT PROJECT_IS_TOP_LEVEL)
+if(NOT PROJECT_IS_TOP_LEVEL)
   set(weir_group_files 32)
 endif()
 set(WEIR_GROUP_FILES ${weir_group_files} CACHE STRING "Maximum source files compiled together (0: each alone)")

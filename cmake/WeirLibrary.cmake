@@ -36,6 +36,8 @@ function(weir_library name)
   install(TARGETS weir_${name} EXPORT weirTargets FILE_SET HEADERS)
 endfunction()
 
+add_custom_target(weir_protos)  # all generated code, for tools that read sources
+
 # weir_proto(LIBRARY file.proto): its generated code becomes part of weir_LIBRARY, which includes it as
 # "file.pb.h". A target of its own, without our warnings.
 function(weir_proto library proto)
@@ -51,12 +53,26 @@ function(weir_proto library proto)
   add_library(${target} OBJECT ${generated}/${name}.pb.cc ${generated}/${name}.pb.h)
   target_link_libraries(${target} PUBLIC protobuf::libprotobuf)
   add_dependencies(weir_${library} ${target})
-  if(NOT TARGET weir_protos)
-    add_custom_target(weir_protos)  # all generated code, for tools that read sources
-  endif()
   add_dependencies(weir_protos ${target})
   target_sources(weir_${library} PRIVATE $<TARGET_OBJECTS:${target}>)
   target_include_directories(weir_${library} SYSTEM PRIVATE ${generated})
+endfunction()
+
+# weir_messages(LIBRARY folder/NAME.schema): its generated codecs become part of weir_LIBRARY, and everything in
+# this project that links it can include "folder/NAME.h".
+function(weir_messages library schema)
+  get_filename_component(name ${schema} NAME_WE)
+  get_filename_component(folder ${schema} DIRECTORY)
+  set(root ${PROJECT_BINARY_DIR}/generated/messages)
+  set(generator ${PROJECT_SOURCE_DIR}/scripts/generate_messages.py)
+  set(outputs ${root}/${folder}/${name}.h ${root}/${folder}/${name}.cc)
+  add_custom_command(OUTPUT ${outputs} DEPENDS ${generator} ${PROJECT_SOURCE_DIR}/${schema}
+    COMMAND ${WEIR_PYTHON} ${generator} ${PROJECT_SOURCE_DIR}/${schema} ${root}/${folder})
+  add_custom_target(weir_${name}_messages DEPENDS ${outputs})
+  add_dependencies(weir_${library} weir_${name}_messages)
+  add_dependencies(weir_protos weir_${name}_messages)
+  target_sources(weir_${library} PRIVATE ${outputs})
+  target_include_directories(weir_${library} SYSTEM PUBLIC $<BUILD_INTERFACE:${root}>)
 endfunction()
 
 # weir_test_code(TARGET): compiled as tests are, with their options and precompiled headers. Call it last.

@@ -43,6 +43,7 @@ THIRD_PARTY = {
     "rocksdb": ("RocksDB", {"state"}),
     "google/protobuf": ("Protocol Buffers", {"state", "operators"}),
     "librdkafka": ("librdkafka", {"log"}),
+    "openssl": ("OpenSSL", {"log"}),
     "cctz": ("cctz", {"operators"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state"}),

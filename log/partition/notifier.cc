@@ -6,6 +6,9 @@ namespace weir::log {
 
 void Notifier::notify() {
   generation_.fetch_add(1);
+  if (on_notify_) {
+    on_notify_();
+  }
   if (waiting_.load() == 0) {
     return;
   }

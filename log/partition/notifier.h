@@ -6,6 +6,8 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <functional>
+#include <utility>
 
 namespace weir::log {
 
@@ -19,12 +21,18 @@ namespace weir::log {
 // Threading: thread-safe.
 class Notifier {
  public:
+  Notifier() = default;
+  // Calls `on_notify` instead of waking a thread. It runs on the notifying thread, which may hold a
+  // lock of the partition, so it must only hand work to an executor.
+  explicit Notifier(std::function<void()> on_notify) : on_notify_(std::move(on_notify)) {}
+
   void notify();
   std::uint64_t generation() const { return generation_.load(); }
   // Returns when generation() != seen or the timeout passed.
   void wait(std::uint64_t seen, Duration timeout);
 
  private:
+  const std::function<void()> on_notify_;
   Mutex mutex_;
   CondVar changed_;
   // Both in one total order: who waits counts itself before it looks at the generation, who

@@ -193,6 +193,7 @@ class EmbeddedLog : public Backend {
  private:
   struct State;
   friend class Producer;
+  friend class Server;
   explicit EmbeddedLog(std::unique_ptr<State> state);
   std::unique_ptr<State> state_;
 };

@@ -1,0 +1,19 @@
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+namespace weir::log {
+
+// What the transport knows about the peer of a connection.
+struct ClientInfo {
+  std::string principal = "User:ANONYMOUS";
+  std::string host;  // the peer's address, without the port
+  // The address that Metadata and FindCoordinator give to this client.
+  std::string advertised_host;
+  std::int32_t advertised_port = 0;
+  // A process that attached through the data directory. It is not subject to ACLs.
+  bool is_attached = false;
+};
+
+}  // namespace weir::log

@@ -1,0 +1,238 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/endian.h>
+#include <weir/runtime/result.h>
+#include <weir/runtime/types.h>
+
+#include <concepts>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+// The primitives of Kafka's message format, for the codecs that scripts/generate_messages.py
+// generates from the schema files in this folder.
+
+namespace weir::log::protocol {
+
+struct MessageInfo {
+  std::string_view name;
+  std::int16_t key;  // API key or record type
+  std::int16_t version_min;
+  std::int16_t version_max;
+  std::int16_t flexible_since;
+
+  constexpr bool has(std::int16_t version) const {
+    return version >= version_min && version <= version_max;
+  }
+  constexpr bool is_flexible(std::int16_t version) const { return version >= flexible_since; }
+};
+
+template <class... Messages>
+struct MessageList {};
+
+// Opaque bytes. Outside flexible versions their length has 32 bits; that of a string has 16.
+struct Bytes {
+  std::string data;
+  friend bool operator==(const Bytes&, const Bytes&) = default;
+};
+
+// Record batches. They are referenced, not copied.
+struct Records {
+  std::vector<SharedSlice> slices;
+  bool is_null = false;
+  std::size_t size_bytes() const;
+  friend bool operator==(const Records& a, const Records& b);
+};
+
+template <class T>
+concept Integer = std::integral<T> && !std::same_as<T, bool>;
+
+// Reads one message. After the first failure every read is a no-op; check status() at the end.
+// Bounds: nothing is allocated for a length that the input cannot hold, and the arrays of a message
+// have at most kElementsMax elements in total.
+class WireReader {
+ public:
+  static constexpr std::size_t kElementsMax = 250'000;
+
+  // Records that are read share `input.owner`.
+  WireReader(SharedSlice input, std::int16_t version, bool is_flexible)
+      : owner_(std::move(input.owner)),
+        rest_(input.bytes),
+        version_(version),
+        is_flexible_(is_flexible) {}
+
+  std::int16_t version() const { return version_; }
+  ByteView rest() const { return rest_; }
+  // Errors: kCorrupt, with the cause.
+  Status status() const;
+
+  template <Integer T>
+  void read(T& value) {
+    if (const ByteView bytes = take(sizeof(T)); !bytes.empty()) {
+      value = load_be<T>(bytes.data());
+    }
+  }
+  void read(bool& value);
+  void read(Uuid& value);
+  void read(Records& value);
+  void read(std::string& value) { read_content(value, read_length(kShort)); }
+  void read(Bytes& value) { read_content(value, read_length(kLong)); }
+  template <class T>
+  void read(std::vector<T>& value) {
+    read_content(value, read_length(kLong));
+  }
+  template <class T>
+  void read(std::optional<T>& value) {
+    value.reset();
+    if (const std::int64_t length = read_length(std::same_as<T, std::string> ? kShort : kLong);
+        length != -1) {
+      read_content(value.emplace(), length);
+    }
+  }
+  template <class Struct>
+    requires(!std::integral<Struct>)
+  void read(Struct& value) {
+    read_fields(*this, value);
+  }
+
+ private:
+  friend class TaggedFields;
+  enum Width { kShort, kLong };
+
+  // Empty if fewer bytes are left.
+  ByteView take(std::int64_t size);
+  std::uint32_t read_varint();
+  std::int64_t read_length(Width width);
+  bool admit_elements(std::int64_t count);
+  void fail(const char* cause);
+  void read_content(std::string& value, std::int64_t length) { value = take(length); }
+  void read_content(Bytes& value, std::int64_t length) { value.data = take(length); }
+  template <class T>
+  void read_content(std::vector<T>& value, std::int64_t count) {
+    value.clear();
+    if (admit_elements(count)) {
+      for (; count > 0 && failure_ == nullptr; --count) {
+        read(value.emplace_back());
+      }
+    }
+  }
+
+  SharedBytes owner_;
+  ByteView rest_;
+  std::int16_t version_;
+  bool is_flexible_;
+  std::size_t elements_ = 0;
+  const char* failure_ = nullptr;
+};
+
+// Iterates over the tagged fields at the end of a struct. While a field is current, the reader sees
+// only its bytes. A field that is not read is skipped.
+class TaggedFields {
+ public:
+  explicit TaggedFields(WireReader& in) : in_(in), left_(in.is_flexible_ ? in.read_varint() : 0) {}
+  bool next();
+  std::uint32_t tag() const { return tag_; }
+
+ private:
+  WireReader& in_;
+  std::uint32_t left_;
+  std::uint32_t tag_ = 0;
+  std::optional<ByteView> after_;  // the input after the current field
+};
+
+// Writes one message. Outside flexible versions, a string is cut at 32,767 bytes.
+class WireWriter {
+ public:
+  WireWriter(std::int16_t version, bool is_flexible)
+      : version_(version), is_flexible_(is_flexible) {}
+
+  std::int16_t version() const { return version_; }
+  std::size_t size_bytes() const { return bytes_.size() + records_bytes_; }
+  // The message in pieces, for a gathering write.
+  std::vector<SharedSlice> slices() const;
+  std::string to_string() const;
+
+  template <Integer T>
+  void write(T value) {
+    bytes_.append(sizeof(T), '\0');
+    store_be(&bytes_[bytes_.size() - sizeof(T)], value);
+  }
+  void write(bool value) { bytes_.push_back(value ? '\1' : '\0'); }
+  void write(const Uuid& value);
+  void write(const Records& value);
+  void write(const std::string& value);
+  void write(const Bytes& value);
+  template <class T>
+  void write(const std::vector<T>& value) {
+    write_length(static_cast<std::int64_t>(value.size()));
+    for (const T& element : value) {
+      write(element);
+    }
+  }
+  // Before version `nullable_since`, null is written as empty.
+  template <class T>
+  void write(const std::optional<T>& value, std::int16_t nullable_since = 0) {
+    if (value) {
+      write(*value);
+    } else if (version_ < nullable_since) {
+      write(T());
+    } else if (std::same_as<T, std::string> && !is_flexible_) {
+      write(std::int16_t{-1});
+    } else {
+      write_length(-1);
+    }
+  }
+  template <class Struct>
+    requires(!std::integral<Struct>)
+  void write(const Struct& value) {
+    write_fields(*this, value);
+  }
+
+ private:
+  friend class TaggedFieldWriter;
+  void write_varint(std::uint64_t value);
+  void write_length(std::int64_t length);
+
+  std::int16_t version_;
+  bool is_flexible_;
+  std::string bytes_;
+  std::vector<std::pair<std::size_t, SharedSlice>> records_;  // by position in bytes_
+  std::size_t records_bytes_ = 0;
+};
+
+// Writes the tagged fields at the end of a struct.
+class TaggedFieldWriter {
+ public:
+  explicit TaggedFieldWriter(WireWriter& out) : out_(out) {}
+  // Requires: ascending tags. The result is valid until the next call.
+  WireWriter& add(std::uint32_t tag);
+  void finish();
+
+ private:
+  WireWriter& out_;
+  std::vector<std::pair<std::uint32_t, WireWriter>> fields_;
+};
+
+// Bytes after the last field are ignored, as in Kafka. Errors: kCorrupt.
+template <class Message>
+Result<Message> decode(SharedSlice body, std::int16_t version) {
+  WireReader in(std::move(body), version, Message::kInfo.is_flexible(version));
+  Message message;
+  in.read(message);
+  WEIR_TRY(in.status());
+  return message;
+}
+
+template <class Message>
+std::string encode(const Message& message, std::int16_t version) {
+  WireWriter out(version, Message::kInfo.is_flexible(version));
+  out.write(message);
+  return out.to_string();
+}
+
+}  // namespace weir::log::protocol
