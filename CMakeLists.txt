@@ -49,7 +49,8 @@ file(GLOB kafka_sources CONFIGURE_DEPENDS log/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
 file(GLOB server_sources CONFIGURE_DEPENDS log/broker/*.cc log/security/*.cc log/server/*.cc log/attach/*.cc)
-weir_library(server DEPENDS log kafka SOURCES ${server_sources} HEADERS log/include/weir/log/server.h
+weir_library(server DEPENDS log kafka SOURCES ${server_sources}
+  HEADERS log/include/weir/log/server.h log/include/weir/log/shared_log.h
   BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto)
 weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)

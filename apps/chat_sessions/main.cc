@@ -15,6 +15,7 @@ int run(int argc, char** argv) {
       "Simulates travellers chatting with a booking bot and verifies the order of each session",
       "chat_sessions");
   cli::add_common_options(app, options.common);
+  cli::add_listen_options(app, options.common);
   app.set_version_flag("--version", "chat_sessions " WEIR_VERSION);
   const auto probability = CLI::Range(0.0, 1.0).description("");
   app.add_option("--sessions", options.sessions, "Number of sessions")
@@ -44,7 +45,10 @@ int run(int argc, char** argv) {
   app.add_option("--workers", options.workers, "Threads that run handlers")
       ->check(CLI::Range(std::uint32_t{1}, std::uint32_t{256}).description(""))
       ->capture_default_str();
-  app.add_option("--workers-max", options.workers_max, "Threads to which the pool grows while handlers block")->check(CLI::Range(std::uint32_t{1}, std::uint32_t{4096}).description(""))->capture_default_str();
+  app.add_option("--workers-max", options.workers_max,
+                 "Threads to which the pool grows while handlers block")
+      ->check(CLI::Range(std::uint32_t{1}, std::uint32_t{4096}).description(""))
+      ->capture_default_str();
   app.add_option("--topic", options.topic,
                  "Input topic; answers go to TOPIC.answers and failed messages to TOPIC.dlq")
       ->capture_default_str();

@@ -2,7 +2,7 @@
 
 #include "apps/cli/options.h"
 
-#include <weir/log/embedded_log.h>
+#include <weir/log/shared_log.h>
 #include <weir/runtime/backend.h>
 
 #include <memory>
@@ -12,9 +12,10 @@ namespace weir::cli {
 
 // What a program needs from a data directory. A cluster allows everything its ACLs allow.
 enum class Access {
-  kRead,    // works while another process holds the directory
-  kWrite,   // the directory must exist
-  kCreate,  // the directory is created if necessary
+  kRead,       // reads the files, whether or not another process holds the directory
+  kWrite,      // holds the directory, which must exist, or attaches to its holder
+  kCreate,     // the same, but the directory is created if necessary
+  kExclusive,  // holds the directory, which must exist, and serves no other process
 };
 
 // The log that the command line selects: a data directory or a Kafka cluster. This is the only
@@ -27,19 +28,21 @@ class LogHandle {
 
   Backend& backend() { return *backend_; }
   Admin& admin() { return backend_->admin(); }
-  // Null if the log is reached over the network.
+  // Null if the log is in another process.
   log::EmbeddedLog* embedded() { return embedded_; }
   // Where applications keep their local state. The directory may not exist yet.
   const std::string& state_directory() const { return state_directory_; }
   // Empty for a data directory.
   const std::string& cluster_id() const { return cluster_id_; }
   // Marks a data directory as cleanly closed. Idempotent.
-  Status close() { return embedded_ != nullptr ? embedded_->close() : Status(); }
+  Status close();
 
  private:
   LogHandle() = default;
+  Status open_directory(const LogLocation& location, Access access);
 
   std::unique_ptr<Backend> backend_;
+  log::SharedLog* shared_ = nullptr;
   log::EmbeddedLog* embedded_ = nullptr;
   std::string state_directory_;
   std::string cluster_id_;

@@ -20,6 +20,9 @@ struct LogLocation {
   std::string bootstrap_server = {};
   std::string command_config = {};  // file of Kafka client properties
   std::string state_dir = {};       // empty: the log's default
+  std::string listen = {};          // serves the data directory to Kafka clients
+  std::string server_config = {};   // file of server settings
+  bool allow_unauthenticated = false;
 
   bool is_cluster() const { return !bootstrap_server.empty(); }
   // Empty if no log is selected.
@@ -36,9 +39,12 @@ struct CommonOptions : LogLocation {
 // $WEIR_DATA, else ./weir-data.
 std::string default_data_directory();
 // Adds `prefix`data, `prefix`bootstrap-server and `prefix`command-config. `role` ends their help.
-void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix, const std::string& role);
+void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix,
+                          const std::string& role);
 // Adds --data, --bootstrap-server, --command-config, --state-dir, -o, -v and -q.
 void add_common_options(CLI::App& app, CommonOptions& options);
+// Adds --listen, --server-config and --allow-unauthenticated. Call it after add_common_options().
+void add_listen_options(CLI::App& app, LogLocation& location);
 // Parses; true to go on, else *exit_code is what the program returns (help 0, mistakes 2).
 bool parse(CLI::App& app, int argc, char** argv, CommonOptions& options, int* exit_code);
 

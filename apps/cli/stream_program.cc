@@ -333,6 +333,7 @@ class Run {
 
 void add_stream_options(CLI::App& app, StreamOptions& options, const std::string& rows) {
   add_common_options(app, options.common);
+  add_listen_options(app, options.common);
   app.add_option("--application-id", options.application_id,
                  "An existing id resumes; a new id reads the input topic from the beginning")
       ->capture_default_str();

@@ -81,7 +81,7 @@ weir::Status process(weir::log::EmbeddedLog& log) {
 }
 
 weir::Status run() {
-  WEIR_TRY_ASSIGN(const auto log, weir::log::EmbeddedLog::open("weir-data"));
+  WEIR_TRY_ASSIGN(const auto log, weir::log::SharedLog::open("weir-data"));
   WEIR_TRY(create_topics(log->admin()));
   WEIR_TRY(feed(*log));
   WEIR_TRY(process(*log));

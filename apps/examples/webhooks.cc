@@ -42,7 +42,7 @@ weir::Status deliver_events(weir::log::EmbeddedLog& log, const std::string& serv
 
 weir::Status run(const std::string& server) {
   WEIR_TRY(weir::HttpEndpointOptions::parse(server));
-  WEIR_TRY_ASSIGN(const auto log, weir::log::EmbeddedLog::open("weir-data"));
+  WEIR_TRY_ASSIGN(const auto log, weir::log::SharedLog::open("weir-data"));
   WEIR_TRY(deliver_events(*log, server));
   return log->close();
 }

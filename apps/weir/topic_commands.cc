@@ -188,7 +188,7 @@ int topic_compact(const CommonOptions& common, const std::string& name) {
                                   "Kafka compacts topics only in the background; to compact "
                                   "sooner, lower max.compaction.lag.ms with `weir topic alter`"));
   }
-  return with_log(common, Access::kWrite, [&](LogHandle& handle) -> Status {
+  return with_log(common, Access::kExclusive, [&](LogHandle& handle) -> Status {
     log::EmbeddedLog& log = *handle.embedded();
     {
       // A closed log ends the pass that is under way; what it has not replaced stays as it was.

@@ -1,6 +1,8 @@
 #include "log/client/sink_producer.h"
 #include "log/embedded/embedded_producer.h"
 
+#include <weir/log/shared_log.h>
+
 namespace weir::log {
 namespace {
 
@@ -35,7 +37,9 @@ Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptio
 }
 
 Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptions options) {
-  if (auto* embedded = dynamic_cast<EmbeddedLog*>(&backend)) {
+  auto* shared = dynamic_cast<SharedLog*>(&backend);
+  if (auto* embedded =
+          shared != nullptr ? shared->embedded() : dynamic_cast<EmbeddedLog*>(&backend)) {
     return open(*embedded, std::move(options));
   }
   WEIR_TRY(check_producer_options(options));

@@ -1,5 +1,6 @@
 #include "log/kafka/client.h"
 
+#include "log/kafka/unix_socket.h"
 #include "log/partition/topic_settings.h"
 
 #include <weir/runtime/logger.h>
@@ -97,6 +98,13 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
                    settings.redact(text));
         }
       });
+  if (!config().unix_socket.empty()) {
+    rd_kafka_conf_set_socket_cb(conf, [](int, int, int, void*) { return open_unix_socket(); });
+    rd_kafka_conf_set_connect_cb(
+        conf, [](int descriptor, const sockaddr*, int, const char*, void* self) {
+          return connect_unix_socket(descriptor, static_cast<Client*>(self)->config().unix_socket);
+        });
+  }
   if (on_delivery_) {
     rd_kafka_conf_set_dr_msg_cb(conf,
                                 [](rd_kafka_t*, const rd_kafka_message_t* message, void* self) {
@@ -167,8 +175,12 @@ Error Client::describe(Code code, std::string_view action, const char* detail) {
       errc = Errc::kUnavailable;
       cause = failure.cause;
     }
-    cause += fmt::format("; check that Kafka is reachable at {} and that security.protocol matches",
-                         config().bootstrap_servers);
+    cause = config().unix_socket.empty()
+                ? fmt::format(
+                      "{}; check that Kafka is reachable at {} and that security.protocol matches",
+                      cause, config().bootstrap_servers)
+                : fmt::format("the process that serves {} exited or does not respond; try again",
+                              config().unix_socket);
   }
   return Error(errc, fmt::format("cannot {}: {}", action, cause));
 }
@@ -224,7 +236,7 @@ Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration tim
   }
   if (errc_of(code) == Errc::kUnknownTopic) {
     return Error(Errc::kUnknownTopic, fmt::format("topic {} does not exist on {}; create it first",
-                                                  name, config().bootstrap_servers));
+                                                  name, config().location()));
   }
   WEIR_TRY(check(code, "describe topic " + name));
   return metadata;

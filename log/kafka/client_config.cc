@@ -178,6 +178,7 @@ Result<ClientConfig> ClientConfig::parse(const std::string& bootstrap_servers,
   WEIR_TRY(check_servers(bootstrap_servers));
   ClientConfig config;
   config.bootstrap_servers = bootstrap_servers;
+  config.unix_socket = options.unix_socket;
   config.properties = options.properties;
   WEIR_TRY(translate_names(config.properties));
   WEIR_TRY(translate_jaas(config.properties));

@@ -32,7 +32,9 @@ Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& boot
   char* id = rd_kafka_clusterid(state->client->get(), kafka::to_ms(timeout));
   state->cluster_id = kafka::text_of(id);
   rd_kafka_mem_free(state->client->get(), id);
-  context->enable_outage_warnings();
+  if (options.unix_socket.empty()) {  // there, a brief outage is a change of the holder
+    context->enable_outage_warnings();
+  }
   return std::unique_ptr<KafkaBackend>(new KafkaBackend(std::move(state)));
 }
 

@@ -299,9 +299,10 @@ class Locked(ToolCase):
                                                       capture_output=True, check=False).stdout:
             self.assertLess(time.monotonic(), deadline, "it did not start")
 
-    def test_readers_read_and_writers_are_told_who_holds_it(self):
+    def test_readers_read_and_offline_commands_are_told_who_holds_it(self):
         for verb in VERBS:
-            if not verb.needs_data:
+            is_offline = verb.words in (("topic", "compact"), ("log", "seal"), ("log", "recover"))
+            if not verb.needs_data or (verb.writes and not is_offline):
                 continue
             with self.subTest(str(verb)):
                 code, output, errors = self.tool(verb, *verb.good)
@@ -311,6 +312,15 @@ class Locked(ToolCase):
                 else:
                     self.assertEqual(code, 0, errors)
                     self.assertNotEqual(output, b"")
+
+    def test_writers_attach_to_it(self):
+        for verb in VERBS:
+            if verb.writes and verb.words[0] not in ("app", "log") and verb.words[-1] not in ("compact", "delete"):
+                with self.subTest(str(verb)):
+                    code, _, errors = self.tool(verb, *verb.good)
+                    self.assertEqual(code, 0, errors)
+        self.weir("group", "delete", "readers")
+        self.weir("topic", "delete", "new")
 
     def test_a_running_application_is_shown_as_such_and_not_reset(self):
         described = json.loads(self.weir("app", "describe", "words", "-o", "json"))

@@ -132,12 +132,18 @@ void BackendFixture::SetUp() {
   prefix_ = "test-" + std::to_string(entropy_seed()) + "-";
   if (GetParam() == "memory") {
     backend_ = std::make_unique<testing::MemoryBackend>(system_clock());
-  } else if (GetParam() == "embedded") {
+  } else if (GetParam() == "embedded" || GetParam() == "server") {
     log::EmbeddedLogOptions options;
     options.files = &files_;
     options.offsets_partitions = options.transaction_partitions = 1;
     options.wal_file_bytes_min = options.disk_reserve_bytes = 64U << 10U;
-    backend_ = must(log::EmbeddedLog::open("data", options));
+    served_ = must(log::EmbeddedLog::open("data", options));
+    if (GetParam() == "server") {
+      server_ = must(log::Server::start(*served_, {.listen = "127.0.0.1:0"}));
+      backend_ = must(log::KafkaBackend::open(server_->addresses().front()));
+    } else {
+      backend_ = std::move(served_);
+    }
   } else {
     backend_ = must(log::KafkaBackend::open(environment("WEIR_TEST_KAFKA"),
                                             {.api_timeout = std::chrono::minutes(1)}));

@@ -1,13 +1,14 @@
 #pragma once
 
 #include <weir/log/kafka_backend.h>
+#include <weir/log/server.h>
 #include <weir/runtime/testing/memory_file_system.h>
 
 #include <gtest/gtest.h>
 
 #include <set>
 
-// One suite for every backend. Kafka takes part if WEIR_TEST_KAFKA has the address of a broker, which
+// One suite for every backend; "server" is the embedded log through librdkafka. Kafka takes part if WEIR_TEST_KAFKA has the address of a broker, which
 // tests/compat/backend_test.py arranges.
 
 namespace weir::backend_test {
@@ -79,6 +80,8 @@ class BackendFixture : public ::testing::TestWithParam<std::string> {
 
   std::string prefix_;
   testing::MemoryFileSystem files_{testing::MemoryFileSystem::Options{}};
+  std::unique_ptr<log::EmbeddedLog> served_;
+  std::unique_ptr<log::Server> server_;
   std::unique_ptr<Backend> backend_;
 };
 

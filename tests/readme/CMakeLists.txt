@@ -8,7 +8,8 @@ add_custom_command(OUTPUT blocks.cc
 add_library(manual_blocks OBJECT ${CMAKE_CURRENT_BINARY_DIR}/blocks.cc)
 target_link_libraries(manual_blocks PRIVATE weir::log weir::testing)
 # Examples may leave variables unused, but must not ignore errors.
-target_compile_options(manual_blocks PRIVATE -O0 -g0 -Werror=unused-result -Werror=return-type)
+target_compile_options(manual_blocks PRIVATE -O0 -g0 -Werror=unused-result -Werror=return-type
+  $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)  # #line makes g++ treat the blocks as headers
 set_target_properties(manual_blocks PROPERTIES EXPORT_COMPILE_COMMANDS OFF)
 
 weir_tests(readme DEPENDS weir::log weir::testing LABELS rocksdb)

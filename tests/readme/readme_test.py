@@ -10,6 +10,7 @@ import signal
 import subprocess
 import sys
 import tempfile
+import time
 import unittest
 
 import manual
@@ -58,13 +59,26 @@ class Readme(unittest.TestCase):
         with tempfile.TemporaryDirectory() as folder:
             self.folder = folder
             self.env = {name: value for name, value in os.environ.items() if name != "WEIR_DATA"}
-            for line in ["./build/bin/weir topic create lines", "./build/bin/weir topic create word-counts",
-                         "echo 'to be or not to be' | ./build/bin/weir produce lines"]:
+            for line in ["./build/bin/weir topic create lines", "./build/bin/weir topic create word-counts"]:
                 result = self.command(line)
                 self.assertEqual(result.returncode, 0, f"{line}\n{result.stderr}")
             program = subprocess.Popen([BIN / "count_words"], cwd=folder, env=self.env, stdin=subprocess.DEVNULL,
                                        stderr=subprocess.PIPE, text=True)
+            follow = "./build/bin/weir consume word-counts --from-beginning --follow --print-key --value-format long"
+            self.assertIn(follow, README)
+            consumer = subprocess.Popen([BIN / "weir", *follow.split()[1:]], cwd=folder, env=self.env,
+                                        stdout=subprocess.PIPE, text=True)
+            self.addCleanup(consumer.communicate)
+            self.addCleanup(consumer.kill)
             try:
+                while program.poll() is None and not pathlib.Path(folder, "weir-data/wal/socket").exists():
+                    time.sleep(0.005)
+                fed = self.command("echo 'to be or not to be' | ./build/bin/weir produce lines")
+                self.assertEqual(fed.returncode, 0, fed.stderr)
+                shown = {}
+                while shown != {"be": "2", "not": "1", "or": "1", "to": "2"}:
+                    word, count = consumer.stdout.readline().split()
+                    shown[word] = count
                 counts = {}
                 for _ in range(ATTEMPTS_MAX):
                     scan = self.command("./build/bin/weir state scan my-count counts")
@@ -75,7 +89,7 @@ class Readme(unittest.TestCase):
                 self.assertEqual(counts, {"be": "2", "not": "1", "or": "1", "to": "2"}, scan.stderr)
                 second = self.command("./build/bin/count_words")
                 self.assertEqual(second.returncode, 1, second.stderr)
-                self.assertIn(str(program.pid), second.stderr, "a second one is told who holds the directory")
+                self.assertIn(str(program.pid), second.stderr, "a second one is told who runs the application")
             finally:
                 program.send_signal(signal.SIGINT)
                 _, diagnostics = program.communicate(timeout=60)

@@ -17,6 +17,8 @@ struct KafkaOptions {
   Duration api_timeout = std::chrono::seconds(15);
   // replication.factor of created topics whose TopicSpec has none. -1: the broker's default.
   std::int32_t replication_factor = -1;
+  // If set, every connection goes to this Unix socket instead of the broker's address.
+  std::string unix_socket = {};
 };
 
 // An Apache Kafka cluster, accessed through librdkafka. Link weir::kafka.

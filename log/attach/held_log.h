@@ -1,0 +1,46 @@
+#pragma once
+
+#include <weir/log/shared_log.h>
+#include <weir/runtime/thread_annotations.h>
+
+namespace weir::log {
+
+// The SharedLog of the process that holds the directory: an embedded log and its server.
+// Threading: thread-safe.
+class HeldLog final : public SharedLog {
+ public:
+  // Errors: kLocked if another process holds the directory.
+  static Result<std::unique_ptr<HeldLog>> hold(const std::string& path,
+                                               const SharedLogOptions& options);
+
+  Admin& admin() override { return log_->admin(); }
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    return log_->make_source(options);
+  }
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
+    return log_->make_sink(options);
+  }
+  Result<std::unique_ptr<Group>> make_group(const std::string& group_id) override {
+    return log_->make_group(group_id);
+  }
+  Result<std::unique_ptr<Group>> make_group_member(const std::string& group_id,
+                                                   const GroupOptions& options) override {
+    return log_->make_group_member(group_id, options);
+  }
+
+  EmbeddedLog* embedded() override { return log_.get(); }
+  const std::string& state_directory() const override { return log_->state_directory(); }
+  std::vector<std::string> addresses() const override { return addresses_; }
+  Status close() override;
+
+ private:
+  HeldLog(std::unique_ptr<EmbeddedLog> log, std::unique_ptr<Server> server)
+      : log_(std::move(log)), addresses_(server->addresses()), server_(std::move(server)) {}
+
+  const std::unique_ptr<EmbeddedLog> log_;
+  const std::vector<std::string> addresses_;
+  Mutex mutex_;
+  std::unique_ptr<Server> server_ WEIR_GUARDED_BY(mutex_);
+};
+
+}  // namespace weir::log
