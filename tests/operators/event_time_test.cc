@@ -63,11 +63,11 @@ struct TimeWorld : ModelWorld {
     }
     produce(topic, 0, records);
   }
-  Status run(const Topology& topology, bool crashes = false) {
+  Status run(const Topology& topology, bool ends_in_crash = false) {
     const auto app = make_app(topology, settings);
     WEIR_TRY(app->start());
     WEIR_TRY(drain(*this, *app));
-    return crashes ? Status() : app->stop(Ms(60'000));
+    return ends_in_crash ? Status() : app->stop(Ms(60'000));
   }
   AppOptions settings = options("m");
 };
