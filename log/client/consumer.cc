@@ -312,7 +312,13 @@ Result<bool> Consumer::fetch(Duration timeout) {
 Status Consumer::recover_position(std::uint32_t index, const Error& error) {
   Fetches::Assigned& assigned = fetches_->at(index);
   if (error.code() == Errc::kUnknownTopic && membership_) {
-    return {};  // the group tells that the partition is lost
+    // The group tells that the partition is lost, unless the topic is back before a remote group
+    // has noticed. Then the partition starts as if it had just been assigned.
+    if (backend_.is_shared()) {
+      fetches_->seek_later(index, *reset_);
+      assigned.start.reset();
+    }
+    return {};
   }
   if (error.code() != Errc::kOffsetOutOfRange || reset_->kind == OffsetReset::Kind::kNone) {
     assigned.failure =
@@ -326,7 +332,13 @@ Status Consumer::recover_position(std::uint32_t index, const Error& error) {
     return assigned.failure;
   }
   const Offset lost = assigned.position;
-  WEIR_TRY(reset_position(index, error.message()));
+  if (Status reset = reset_position(index, error.message()); !reset.ok()) {
+    // The source is silent after an error. A seek makes it repeat the error, and so this reset.
+    const Uuid topic_id = assigned.topic_id;
+    WEIR_TRY(fetches_->seek(index, lost, assigned.leader_epoch));
+    assigned.topic_id = topic_id;
+    return reset;
+  }
   WEIR_WARN(
       "position was outside the log partition={} group={} position={} records_gone={} "
       "continues_at={}",
