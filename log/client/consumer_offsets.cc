@@ -186,15 +186,21 @@ Result<std::optional<OffsetAndTimestamp>> Consumer::offset_for_time(RecordSource
   }
   WEIR_TRY(reader.assign({partition}));
   WEIR_TRY(reader.seek(0, *found));
-  WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, next_blocks(backend_, reader, partition));
-  for (const RecordBlock& block : blocks) {
-    WEIR_TRY(block.status);
-    if (!block.records.empty()) {
-      const RecordView& record = block.records.front();
-      return std::optional(OffsetAndTimestamp{record.offset, record.timestamp, block.leader_epoch});
+  for (;;) {  // the offset can be that of a transaction marker
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks,
+                    next_blocks(backend_, reader, partition));
+    if (blocks.empty()) {
+      return std::optional<OffsetAndTimestamp>();
+    }
+    for (const RecordBlock& block : blocks) {
+      WEIR_TRY(block.status);
+      if (!block.records.empty()) {
+        const RecordView& record = block.records.front();
+        return std::optional(
+            OffsetAndTimestamp{record.offset, record.timestamp, block.leader_epoch});
+      }
     }
   }
-  return std::optional<OffsetAndTimestamp>();  // above the high watermark yet
 }
 
 Result<std::map<TopicPartition, std::optional<OffsetAndTimestamp>>> Consumer::offsets_for_times(

@@ -1,5 +1,6 @@
 #include "tests/backend/backend_fixture.h"
 
+#include <weir/log/consumer.h>
 #include <weir/log/lag.h>
 #include <weir/log/producer.h>
 
@@ -73,6 +74,25 @@ TEST_P(BrokerContract, ShowsRecordsAndOffsetsOnlyAfterTheCommit) {
   EXPECT_EQ(read(partition), Strings{"kept"});
   EXPECT_EQ(must(group->committed_stable({&partition, 1})).at(0).value().metadata, "m");
   EXPECT_EQ(must(log::lag_between(*backend_, partition, Offset(1), Offset(4))), 0);
+}
+
+TEST_P(BrokerContract, ATimeLookupLooksPastATransactionMarker) {
+  const TopicPartition partition = create("t");
+  const auto sink = transactional_sink();
+  must(sink->begin());
+  must(send(*sink, partition, {"at time 1000"}));
+  EXPECT_EQ(must(sink->end(true)), TransactionOutcome::kCommitted);
+  EXPECT_EQ(read(partition).size(), 1U);  // the marker at offset 1 has the current time
+  const auto consumer = must(log::Consumer::open(*backend_, {}));
+  EXPECT_FALSE(must(consumer->offsets_for_times({{partition, 2000}})).at(partition).has_value());
+
+  const std::string large(5000, 'x');  // too large to be fetched with the marker
+  must(must(log::Producer::open(*backend_))
+           ->send_sync({partition.topic, {}, {}, ByteView(large), 3000, {}}));
+  const auto found = must(consumer->offsets_for_times({{partition, 2000}})).at(partition);
+  ASSERT_TRUE(found.has_value());
+  EXPECT_EQ(found->offset, Offset(2));
+  EXPECT_EQ(found->timestamp, 3000);
 }
 
 TEST_P(BrokerContract, ANewSinkFencesTheOldOne) {
