@@ -3,6 +3,18 @@
 #include <cstring>
 
 namespace weir::log {
+namespace {
+
+// A record that the sink accepted may have been written, which kTimedOut says and the other
+// retriable codes deny.
+Status outcome_after_sending(const Status& status) {
+  if (status.ok() || !is_retriable(status.error().code())) {
+    return status;
+  }
+  return Error(Errc::kTimedOut, status.error().message());
+}
+
+}  // namespace
 
 void WriteRound::add(const RecordRouter::Route& route, const RecordRef& record,
                      Producer::Callback done) {
@@ -75,7 +87,7 @@ Status RoundWriter::send(WriteRound::Entry& entry, MonotonicTime deadline) {
 void RoundWriter::on_delivery(const DeliveryReport& report) {
   if (report.sequence >= first_sequence_ && report.sequence - first_sequence_ < in_flight_.size()) {
     WriteRound::Entry& entry = *in_flight_[report.sequence - first_sequence_];
-    entry.outcome = report.status;
+    entry.outcome = outcome_after_sending(report.status);
     entry.offset = report.offset;
     entry.record.timestamp = report.timestamp;
   }
@@ -127,9 +139,7 @@ void RoundWriter::write(WriteRound& round) {
   if (flushed.ok()) {
     derive_offsets(*flushed);
   } else {
-    // Some records may have been written, which kTimedOut says and the other retriable codes deny.
-    const Errc code = flushed.error().code();
-    round.fail(Error(is_retriable(code) ? Errc::kTimedOut : code, flushed.error().message()));
+    round.fail(outcome_after_sending(flushed.status()));
   }
   first_sequence_ += in_flight_.size();
   in_flight_.clear();

@@ -161,6 +161,11 @@ TEST_P(KafkaFaults, AnOutageLosesNothing) {
   const auto closing = must(log::Producer::open(*backend_));
   must(producer->send_sync({plain.topic, {}, {}, ByteView("before"), 5, {}}));
   must(closing->send_sync({atomic.topic, {}, {}, ByteView("first"), 5, {}}));
+  log::ProducerOptions brief;
+  brief.delivery_timeout_ms = 3000;
+  const auto expiring = must(log::Producer::open(*backend_, brief));
+  const log::ProducerRecord spare{create("spare").topic, {}, {}, {}, 5, {}};
+  eventually([&] { return expiring->send_sync(spare).ok(); });
   const auto source = source_of({plain});
   EXPECT_EQ(drain(*source), Strings{"before"});
   const auto sink = transactional_sink();
@@ -176,6 +181,7 @@ TEST_P(KafkaFaults, AnOutageLosesNothing) {
   EXPECT_TRUE(is_retriable(impatient->admin().describe_group(name("group")).error().code()));
   EXPECT_TRUE(fails(impatient->admin().offsets(plain), Errc::kUnavailable));
   EXPECT_EQ(must(admin().describe_topic(plain.topic)).partitions, 1);
+  EXPECT_TRUE(fails(expiring->send_sync(spare), Errc::kTimedOut));
   must(member->group->leave());
   must(closing->send({atomic.topic, {}, {}, ByteView("given up"), 5, {}}));
   EXPECT_FALSE(closing->close(std::chrono::milliseconds(100)).ok());
