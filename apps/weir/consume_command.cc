@@ -57,6 +57,11 @@ class ConsumeRun final : private GroupListener {
  private:
   bool commits() const { return !settings_.group_id.empty() && settings_.auto_commit; }
   bool has_enough() const { return options_.max_messages && printed_ >= *options_.max_messages; }
+  // A follower waits for an unavailable cluster; any other reader fails.
+  bool waits_out(const Status& status) const {
+    return options_.follow && common_.is_cluster() && !status.ok() &&
+           is_retriable(status.error().code());
+  }
   void note_failure(const Status& status) {
     if (failure_.ok()) {
       failure_ = status;
@@ -67,7 +72,8 @@ class ConsumeRun final : private GroupListener {
     if (commits() && !plan_.initial_commit.empty()) {
       WEIR_TRY(consumer_->commit(plan_.initial_commit));
     }
-    is_member_ = options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
+    is_member_ =
+        options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
     if (is_member_) {
       return consumer_->subscribe({options_.topic}, this);
     }
@@ -110,6 +116,9 @@ class ConsumeRun final : private GroupListener {
         break;
       }
       const auto records = consumer_->poll(options_.follow ? kFollowInterval : kFetchWait);
+      if (waits_out(records.status())) {
+        continue;
+      }
       if (records.ok()) {
         failed_polls = 0;
         WEIR_TRY(print(*records));
@@ -135,7 +144,6 @@ class ConsumeRun final : private GroupListener {
     return true;
   }
 
-  // A follower waits for an unavailable cluster; any other reader fails.
   Status check_topic() {
     if (log_.embedded() != nullptr) {
       return options_.follow ? follow_topic() : Status();
@@ -145,7 +153,7 @@ class ConsumeRun final : private GroupListener {
     }
     const Status checked = options_.follow ? follow_topic() : check_partitions();
     next_check_ = system_clock().monotonic() + kClusterCheckInterval;
-    return options_.follow && !checked.ok() && is_retriable(checked.error().code()) ? Status() : checked;
+    return waits_out(checked) ? Status() : checked;
   }
 
   Status check_partitions() {
@@ -192,11 +200,21 @@ class ConsumeRun final : private GroupListener {
     if (options_.follow && records.empty()) {
       out_.check_reader();
     }
-    Status committed = system_clock().monotonic() >= next_commit_ ? commit() : Status();
-    if (is_member_ && !committed.ok() && (committed.error().code() == Errc::kTimedOut || committed.error().code() == Errc::kFenced)) {
-      return {};  // a rebalance or an outage; the next commit includes these records
+    return system_clock().monotonic() >= next_commit_ ? commit_periodically() : Status();
+  }
+
+  // After a rebalance or an outage, the next commit includes the records of a failed one.
+  Status commit_periodically() {
+    Status committed = commit();
+    if (committed.ok()) {
+      return {};
     }
-    return committed;
+    const Errc code = committed.error().code();
+    if (code == Errc::kUnavailable && waits_out(committed) && !common_.quiet) {
+      say("{}: warning: retrying: {}\n", kProgram, committed.error().message());
+    }
+    const bool is_rebalancing = is_member_ && (code == Errc::kTimedOut || code == Errc::kFenced);
+    return is_rebalancing || waits_out(committed) ? Status() : committed;
   }
 
   void print_batch(const log::ConsumerBatch& batch) {

@@ -154,6 +154,27 @@ class Tool(OnKafka):
         self.assert_fails(1, "uthentication", arguments=(*login, "topic", "list"))
         self.assertNotIn("s3cret", self.stderr)
 
+    @unittest.skipUnless(support.FULL, "restarts the broker")
+    def test_a_following_group_outlasts_an_outage(self):
+        self.tool("topic", "create", self.topic)
+        line = b"x" * 500_000 + b"\n"  # fills the pipe, which delays the commit until the broker is down
+        self.tool("produce", self.topic, stdin=line)
+        pathlib.Path("client.properties").write_text("default.api.timeout.ms=5000\n")
+        process = self.enterContext(subprocess.Popen(
+            self.command("weir", *self.kafka, "--command-config", "client.properties", "consume", self.topic,
+                         "--follow", "--group", self.topic, "--config", "auto.commit.interval.ms=1"),
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        self.addCleanup(process.kill)
+        process.stdout.peek()
+        self.cluster.kill()
+        try:
+            self.assertTrue(process.stdout.readline() == line)
+            self.assertIn(b"retrying", next(text for text in process.stderr if b"cannot commit" in text))
+        finally:
+            self.cluster.start()
+        support.wait_until(lambda: [row["lag"] for row in self.rows("group", "describe", self.topic)] == [0])
+        self.stop(process)
+
 
 class Mirror(OnKafka):
     def test_to_kafka_is_exact_after_kills(self):
