@@ -87,7 +87,9 @@ Result<std::optional<std::string>> remote_members(LogHandle& log, const std::str
     return found.error();
   }
   if (found.ok() && !found->members.empty()) {
-    members = escaped(fmt::format("group {} has {}, one on {}", group, count_with_noun(found->members.size(), "member"), found->members.front().host));
+    members = escaped(fmt::format("group {} has {}, one on {}", group,
+                                  count_with_noun(found->members.size(), "member"),
+                                  found->members.front().host));
   }
   return members;
 }
@@ -95,6 +97,10 @@ Result<std::optional<std::string>> remote_members(LogHandle& log, const std::str
 Status check_group_may_move(LogHandle& log, const std::string& group) {
   const ApplicationFolder folder{log.state_directory(), group};
   Result<ApplicationPlan> plan = read_application_plan(log.backend(), posix_file_system(), folder);
+  if (!plan.ok() && plan.error().code() == Errc::kUnauthorized) {
+    // An ordinary consumer has no permission for the plan topic, which may not even exist.
+    plan = read_application_plan(posix_file_system(), folder);
+  }
   if (!plan.ok()) {
     return plan.error().code() == Errc::kNotFound ? Status() : plan.status();
   }
@@ -255,7 +261,8 @@ void print_moves(const CommonOptions& common, const GroupResetOptions& options,
 
 // Offsets that have expired may be set even for an application with stores: it cannot start
 // without them.
-Status check_reset(LogHandle& log, const std::string& group, const std::vector<TopicPartition>& partitions) {
+Status check_reset(LogHandle& log, const std::string& group,
+                   const std::vector<TopicPartition>& partitions) {
   WEIR_TRY_ASSIGN(const auto members, remote_members(log, group));
   if (members) {
     return Error(Errc::kLocked, *members + "; stop its consumers before resetting their offsets");
@@ -300,8 +307,7 @@ Status reset(LogHandle& log, const CommonOptions& common, const GroupResetOption
 }  // namespace
 
 int group_list(const CommonOptions& common) {
-  return with_log(common, Access::kRead,
-                  [&](LogHandle& log) { return list(log.admin(), common); });
+  return with_log(common, Access::kRead, [&](LogHandle& log) { return list(log.admin(), common); });
 }
 int group_describe(const CommonOptions& common, const GroupDescribeOptions& options) {
   return with_log(common, Access::kRead, [&](LogHandle& log) {

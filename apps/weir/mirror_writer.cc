@@ -8,19 +8,29 @@ namespace {
 Status prepare_position_topic(Admin& admin, const std::string& name) {
   Result<TopicDescription> topic = admin.describe_topic(name);
   if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {
-    topic = admin.create_topic({name, 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "4194304"}}});
+    topic = admin.create_topic(
+        {name, 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "4194304"}}});
     return !topic.ok() && topic.error().code() == Errc::kTopicExists ? Status() : topic.status();
   }
   WEIR_TRY(topic.status());
   if (topic->config["cleanup.policy"] != "compact") {
-    return Error(Errc::kInvalidArgument, fmt::format("topic {} cannot hold the mirror's position because it does not have cleanup.policy=compact; alter it or choose another --to-topic", name));
+    const Status readable = admin.topic_settings(name).status();
+    if (!readable.ok() && readable.error().code() == Errc::kUnauthorized) {
+      return {};  // without the DescribeConfigs permission, the policy is unknown
+    }
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} cannot hold the mirror's position because it does not have "
+                             "cleanup.policy=compact; alter it or choose another --to-topic",
+                             name));
   }
   return {};
 }
 
 }  // namespace
 
-Result<std::unique_ptr<MirrorWriter>> MirrorWriter::open(Backend& log, const std::string& topic, const std::string& key, Compression compression) {
+Result<std::unique_ptr<MirrorWriter>> MirrorWriter::open(Backend& log, const std::string& topic,
+                                                         const std::string& key,
+                                                         Compression compression) {
   WEIR_TRY(prepare_position_topic(log.admin(), topic + kMirrorPositionSuffix));
   std::unique_ptr<MirrorWriter> writer(new MirrorWriter(topic, key));
   SinkOptions options;
@@ -71,7 +81,8 @@ Status MirrorWriter::send(SinkTopic topic, PartitionId partition, const RecordRe
 
 Status MirrorWriter::try_commit(const MirrorPosition& position) {
   const std::string value = position.encode();
-  WEIR_TRY(send(positions_.handle, PartitionId(0), {ByteView(key_), ByteView(value), kNoTimestamp, {}}));
+  WEIR_TRY(
+      send(positions_.handle, PartitionId(0), {ByteView(key_), ByteView(value), kNoTimestamp, {}}));
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, sink_->end(true));
   in_transaction_ = false;
   if (outcome == TransactionOutcome::kFenced) {

@@ -109,6 +109,9 @@ Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
 Status send_all(LogHandle& log, const ProduceOptions& options,
                 const log::ProducerOptions& producer_options, ProduceRun& run) {
   if (Result<TopicDescription> topic = log.admin().describe_topic(options.topic); !topic.ok()) {
+    if (topic.error().code() != Errc::kUnknownTopic) {
+      return topic.status();
+    }
     return Error(topic.error().code(), fmt::format("{}; create it with: weir topic create {}",
                                                    topic.error().message(), options.topic));
   }

@@ -26,8 +26,17 @@ Result<TopicConfig> config_of_copy(const MirrorContext& context, const TopicDesc
     }
   }
   // These two matter even if they come from a broker's defaults.
-  WEIR_TRY_ASSIGN(const auto settings, context.source.admin().topic_settings(source.name));
-  for (const TopicSetting& setting : settings) {
+  const auto settings = context.source.admin().topic_settings(source.name);
+  if (!settings.ok() && settings.error().code() == Errc::kUnauthorized) {
+    if (!context.quiet) {
+      say("{}: warning: the copy of {} does not inherit its settings, which need the "
+          "DescribeConfigs permission; set them with `weir topic alter`\n",
+          kProgram, source.name);
+    }
+    return config;
+  }
+  WEIR_TRY(settings.status());
+  for (const TopicSetting& setting : *settings) {
     if (setting.name == "cleanup.policy" || setting.name == "max.message.bytes") {
       config.emplace(setting.name, setting.value);
     }

@@ -154,6 +154,24 @@ class Tool(OnKafka):
         self.assert_fails(1, "uthentication", arguments=(*login, "topic", "list"))
         self.assertNotIn("s3cret", self.stderr)
 
+    def test_the_permissions_of_a_producer_and_a_consumer_are_enough(self):
+        self.create(self.kafka, 1)
+        self.cluster.tool("org.apache.kafka.tools.AclCommand", "--add", "--allow-principal", "User:guest", "--producer",
+                          "--consumer", "--resource-pattern-type", "prefixed", "--topic", self.topic,
+                          "--group", self.topic, "--transactional-id", "weir-mirror/" + self.topic)
+        pathlib.Path("client.properties").write_bytes(
+            f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=guest\nsasl.password={PASSWORD}"
+            .encode())
+        login = ("--bootstrap-server", self.cluster.sasl_bootstrap, "--command-config", "client.properties")
+        for line in (b"a\n", b"b\n"):
+            self.weir(*login, "produce", self.topic, stdin=line)
+            self.assertEqual(self.weir(*login, "consume", self.topic, "--group", self.topic), line)
+            self.weir(*login, "mirror", self.topic, "--to-topic", self.topic + "-copy")
+            self.assertEqual("DescribeConfigs" in self.stderr, line == b"a\n")
+        self.assertEqual(self.tool("consume", self.topic + "-copy"), b"a\nb\n")
+        self.assert_fails(1, "kafka-acls", arguments=(*login, "produce", "forbidden"))
+        self.assertNotIn("topic create", self.stderr)
+
     @unittest.skipUnless(support.FULL, "restarts the broker")
     def test_a_following_group_outlasts_an_outage(self):
         self.tool("topic", "create", self.topic)
