@@ -20,7 +20,8 @@ namespace weir::cli {
 namespace {
 
 CLI::Validator not_empty(const char* message) {
-  return {[message](const std::string& text) { return std::string(text.empty() ? message : ""); }, ""};
+  return {[message](const std::string& text) { return std::string(text.empty() ? message : ""); },
+          ""};
 }
 
 }  // namespace
@@ -31,15 +32,21 @@ std::string default_data_directory() {
                                                                   : "./weir-data";
 }
 
-void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix, const std::string& role) {
+void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix,
+                          const std::string& role) {
   CLI::Option* data = app.add_option(prefix + "data", location.data, "Data directory" + role)
-      ->type_name("DIR")->check(not_empty("the path is empty; specify a directory"));
+                          ->type_name("DIR")
+                          ->check(not_empty("the path is empty; specify a directory"));
   CLI::Option* servers = app.add_option(prefix + "bootstrap-server", location.bootstrap_server,
-                 "Comma-separated Kafka brokers" + role)
-      ->type_name("HOST:PORT")->check(not_empty("the address is empty; specify HOST:PORT"))->excludes(data);
+                                        "Comma-separated Kafka brokers" + role)
+                             ->type_name("HOST:PORT")
+                             ->check(not_empty("the address is empty; specify HOST:PORT"))
+                             ->excludes(data);
   app.add_option(prefix + "command-config", location.command_config,
                  "File of Kafka client properties, such as TLS and SASL settings")
-      ->type_name("FILE")->check(not_empty("the path is empty; specify a file"))->needs(servers);
+      ->type_name("FILE")
+      ->check(not_empty("the path is empty; specify a file"))
+      ->needs(servers);
 }
 
 void add_common_options(CLI::App& app, CommonOptions& options) {
@@ -48,7 +55,8 @@ void add_common_options(CLI::App& app, CommonOptions& options) {
   app.get_option("--data")->description("Data directory (default $WEIR_DATA, else ./weir-data)");
   app.add_option("--state-dir", options.state_dir,
                  "Local application state (default: DATA/state, or ./weir-state/CLUSTER_ID)")
-      ->type_name("DIR")->check(not_empty("the path is empty; specify a directory"));
+      ->type_name("DIR")
+      ->check(not_empty("the path is empty; specify a directory"));
   app.add_option("-o,--output-format", options.format,
                  "Output format; json prints one object per line")
       ->type_name("text|json")

@@ -36,7 +36,8 @@ struct CommonOptions : LogLocation {
 // $WEIR_DATA, else ./weir-data.
 std::string default_data_directory();
 // Adds `prefix`data, `prefix`bootstrap-server and `prefix`command-config. `role` ends their help.
-void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix, const std::string& role);
+void add_location_options(CLI::App& app, LogLocation& location, const std::string& prefix,
+                          const std::string& role);
 // Adds --data, --bootstrap-server, --command-config, --state-dir, -o, -v and -q.
 void add_common_options(CLI::App& app, CommonOptions& options);
 // Parses; true to go on, else *exit_code is what the program returns (help 0, mistakes 2).

@@ -22,7 +22,8 @@ bool writes(const ApplicationPlan& plan, const std::string& topic) {
 
 // Whether the application reads exactly these topics. One that was read from a folder (--from-dir) has
 // the same name in the plan, but its offsets are committed for another.
-Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::vector<std::string>& topics) {
+Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan,
+                        const std::vector<std::string>& topics) {
   if (!std::ranges::is_permutation(plan.input_topics, topics)) {
     return false;
   }
@@ -41,8 +42,8 @@ Result<bool> reads_only(Admin& admin, const ApplicationPlan& plan, const std::ve
 
 }  // namespace
 
-Status check_output(Admin& admin, const ApplicationFolder& application, const std::vector<std::string>& inputs,
-                    const std::string& output) {
+Status check_output(Admin& admin, const ApplicationFolder& application,
+                    const std::vector<std::string>& inputs, const std::string& output) {
   if (contains(inputs, output)) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} is the input and cannot also receive the results; choose "
@@ -62,11 +63,12 @@ Status check_output(Admin& admin, const ApplicationFolder& application, const st
     }
     WEIR_TRY_ASSIGN(const bool is_same, reads_only(admin, *plan, inputs));
     if (!is_same) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("topic {} holds the results of application {} over another input "
-                               "({}), which would be mixed with those of {}; choose another "
-                               "--output",
-                               output, id, fmt::join(plan->input_topics, ", "), fmt::join(inputs, ", ")));
+      return Error(
+          Errc::kInvalidArgument,
+          fmt::format("topic {} holds the results of application {} over another input "
+                      "({}), which would be mixed with those of {}; choose another "
+                      "--output",
+                      output, id, fmt::join(plan->input_topics, ", "), fmt::join(inputs, ", ")));
     }
   }
   return {};

@@ -12,8 +12,8 @@ namespace weir::cli {
 // input: a table of it would mix both. Over the same input several may share one, since they come
 // to the same results. `admin` is that of the backend that the application reads from. Errors:
 // kInvalidArgument.
-Status check_output(Admin& admin, const ApplicationFolder& application, const std::vector<std::string>& inputs,
-                    const std::string& output);
+Status check_output(Admin& admin, const ApplicationFolder& application,
+                    const std::vector<std::string>& inputs, const std::string& output);
 
 // Topics that the application has read; empty when it is new.
 std::vector<std::string> known_inputs(const ApplicationFolder& application);

@@ -97,13 +97,19 @@ Result<std::map<std::string, std::string>> read_properties_file(const std::strin
     WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
     bytes += line ? line->size + 1 : 0;
     if (bytes > kPropertiesBytesMax) {
-      return Error(Errc::kInvalidConfig, fmt::format("{} is larger than 1 MiB; specify a file of client properties", path));
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("{} is larger than 1 MiB; specify a file of client properties", path));
     }
     if (line && append_property_line(line->text, entry)) {
       continue;
     }
     if (!add_property(entry, properties)) {
-      return Error(Errc::kInvalidConfig, fmt::format("{} line {} is not a valid property; write name=value, with backslashes doubled", path, number));
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format(
+              "{} line {} is not a valid property; write name=value, with backslashes doubled",
+              path, number));
     }
     if (!line) {
       return properties;

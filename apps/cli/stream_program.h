@@ -29,8 +29,8 @@ struct StreamOptions {
   std::string from_dir;  // of the input topic; empty: the data directory
   bool until_end = false;
   std::optional<std::size_t> top;
-  std::string http;                 // [HOST:]PORT; empty: none
-  std::vector<std::string> config;  // of the application, "k=v"
+  std::string http;                       // [HOST:]PORT; empty: none
+  std::vector<std::string> config;        // of the application, "k=v"
   std::vector<std::string> other_inputs;  // further input topics
 };
 

@@ -4,7 +4,8 @@
 
 namespace weir::cli {
 
-Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment, Offset end) {
+Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment,
+                                             Offset end) {
   constexpr auto kWaitMax = std::chrono::seconds(90);
   const MonotonicTime deadline = system_clock().monotonic() + kWaitMax;
   while (system_clock().monotonic() < deadline) {
@@ -14,7 +15,8 @@ Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t
     }
   }
   return Error(Errc::kTimedOut,
-               fmt::format("no records arrived for {} seconds at offset {} of {}; check that the log is available and that no transaction is left open",
+               fmt::format("no records arrived for {} seconds at offset {} of {}; check that the "
+                           "log is available and that no transaction is left open",
                            kWaitMax.count(), source.position(assignment).value(), end.value()));
 }
 
@@ -53,7 +55,7 @@ Status TopicReader::deliver(const std::vector<RecordBlock>& blocks, const Take& 
   return {};
 }
 
-Status TopicReader::update_to_end(const Take& take, Offset PartitionOffsets::*end) {
+Status TopicReader::update_to_end(const Take& take, Offset PartitionOffsets::* end) {
   std::vector<Offset> ends;
   for (const TopicPartition& partition : partitions_) {
     WEIR_TRY_ASSIGN(const PartitionOffsets at, log_.admin().offsets(partition));

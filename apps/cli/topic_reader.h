@@ -12,7 +12,8 @@ namespace weir::cli {
 // Polls until there are blocks or the position of `assignment` reaches `end`. An empty poll of a
 // remote log does not mean that the partition has ended. Errors: kTimedOut after 90 seconds, which
 // is longer than an abandoned transaction blocks readers by default.
-Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment, Offset end);
+Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment,
+                                             Offset end);
 
 // Reads a topic from its start, all partitions, without what is not committed. Threading: confined
 // to its owner.
@@ -26,7 +27,8 @@ class TopicReader {
   // partition and offset in front.
   Result<bool> update(const Take& take);
   // Reads up to the end as of now. With the high watermark as `end`, waits for open transactions.
-  Status update_to_end(const Take& take, Offset PartitionOffsets::*end = &PartitionOffsets::last_stable);
+  Status update_to_end(const Take& take,
+                       Offset PartitionOffsets::* end = &PartitionOffsets::last_stable);
 
  private:
   explicit TopicReader(Backend& log) : log_(log) {}

@@ -62,7 +62,8 @@ Result<std::optional<std::string>> remote_instances(LogHandle& log, const Applic
 }
 
 Result<std::optional<std::string>> find_holder(LogHandle& log, const ApplicationPlan& plan) {
-  WEIR_TRY_ASSIGN(auto local, application_holder(posix_file_system(), {log.state_directory(), plan.application_id}));
+  WEIR_TRY_ASSIGN(auto local, application_holder(posix_file_system(),
+                                                 {log.state_directory(), plan.application_id}));
   if (local) {
     return local;
   }
@@ -75,7 +76,8 @@ Status list_one(LogHandle& log, const CommonOptions& common, const std::string& 
   const ApplicationFolder folder{log.state_directory(), id};
   const Result<ApplicationPlan> plan =
       path_exists(posix_file_system(), join_path(folder.state_dir, id)) && log.embedded() != nullptr
-          ? read_application_plan(posix_file_system(), folder) : read_application_plan(log.backend(), posix_file_system(), folder);
+          ? read_application_plan(posix_file_system(), folder)
+          : read_application_plan(log.backend(), posix_file_system(), folder);
   if (!plan.ok()) {
     if (common.format == Format::kJson) {
       out.line(fmt::format(R"({{"application":{},"error":{}}})", json_string(id),
@@ -85,8 +87,7 @@ Status list_one(LogHandle& log, const CommonOptions& common, const std::string& 
     }
     return plan.status();
   }
-  WEIR_TRY_ASSIGN(const std::optional<std::string> holder,
-                  find_holder(log, *plan));
+  WEIR_TRY_ASSIGN(const std::optional<std::string> holder, find_holder(log, *plan));
   std::vector<std::string> stores;
   for (const ApplicationPlan::Store& store : plan->stores) {
     stores.push_back(store.name);
@@ -334,8 +335,7 @@ Result<Reset::Offsets> plan_group_reset(Admin& admin, const std::string& group,
   return reset;
 }
 
-Result<Reset> plan_reset(LogHandle& log, const ApplicationPlan& plan,
-                         const OffsetTarget& target) {
+Result<Reset> plan_reset(LogHandle& log, const ApplicationPlan& plan, const OffsetTarget& target) {
   Reset reset;
   Admin& admin = log.admin();
   const std::vector<std::string> internal = plan.internal_topics();
@@ -430,7 +430,10 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   }
   WEIR_TRY_ASSIGN(const auto instances, remote_instances(log, plan));
   if (instances) {
-    return Error(Errc::kLocked, fmt::format("application {} is running ({}); stop every instance first. A killed instance counts until its session times out", options.application, *instances));
+    return Error(Errc::kLocked,
+                 fmt::format("application {} is running ({}); stop every instance first. A killed "
+                             "instance counts until its session times out",
+                             options.application, *instances));
   }
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
   if (options.execute) {
@@ -446,7 +449,8 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
     say("{}: nothing was changed; add --execute to do this\n", kProgram);
   }
   if (options.execute && common.is_cluster() && !common.quiet) {
-    say("{}: before restarting, also delete {} from the state directory of every other instance\n", kProgram, options.application);
+    say("{}: before restarting, also delete {} from the state directory of every other instance\n",
+        kProgram, options.application);
   }
   return {};
 }

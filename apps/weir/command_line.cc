@@ -8,7 +8,8 @@
 namespace weir::cli {
 
 CommandLine::CommandLine()
-    : root_("Inspect and manage topics, groups and state in a data directory or on Kafka", kProgram) {
+    : root_("Inspect and manage topics, groups and state in a data directory or on Kafka",
+            kProgram) {
   root_.require_subcommand(1);
   root_.set_version_flag("--version", "weir " WEIR_VERSION, "Print the version and exit");
   add_common_options(root_, common_);

@@ -42,7 +42,8 @@ void define_log_commands(CommandLine& line) {
   CLI::App& parent = line.add_group("log", "Inspect, verify and recover log files");
   parent.callback([&root = line.root()] {
     if (root.count("--bootstrap-server") > 0) {
-      throw CLI::ValidationError("--bootstrap-server", "this command reads local files; specify a path");
+      throw CLI::ValidationError("--bootstrap-server",
+                                 "this command reads local files; specify a path");
     }
   });
   define_log_dump(line, parent);

@@ -149,18 +149,30 @@ void define_mirror(CommandLine& line) {
        "Keys, values, headers, timestamps and the order of each key are preserved; offsets are\n"
        "not. Records are written in transactions, so read the copy with read_committed."},
       mirror);
-  command.add_option("topic,--topic", options.topics, "Topic names, or patterns such as 'shop.*'")->type_name("TOPIC")->required();
+  command.add_option("topic,--topic", options.topics, "Topic names, or patterns such as 'shop.*'")
+      ->type_name("TOPIC")
+      ->required();
   add_location_options(command, options.from, "--from-", " to copy from");
   add_location_options(command, options.to, "--to-", " to copy to");
   command.add_option("--to-topic", options.to_topic, "Name of the copy; requires a single topic");
-  command.add_option("--partitions", options.partitions, "Partitions of new topics (default: as in the source)")->check(CLI::Range(1, 100'000));
+  command
+      .add_option("--partitions", options.partitions,
+                  "Partitions of new topics (default: as in the source)")
+      ->check(CLI::Range(1, 100'000));
   repeatable(command.add_option("--config", options.config, "Setting of new topics"), "K=V");
-  one_of(command.add_option("--compression", options.compression, "Compression codec (default: none)"), {"none", "gzip", "snappy", "lz4", "zstd"});
-  as_time(command.add_option("--from-time", options.from_time, "Start a new copy at the first record at or after this time"));
+  one_of(
+      command.add_option("--compression", options.compression, "Compression codec (default: none)"),
+      {"none", "gzip", "snappy", "lz4", "zstd"});
+  as_time(command.add_option("--from-time", options.from_time,
+                             "Start a new copy at the first record at or after this time"));
   command.add_flag("-f,--follow", options.follow, "Copy new records until interrupted");
-  command.add_flag("--append", options.append, "Start a new copy in a topic that already has records");
-  command.add_flag("--accept-loss", options.accept_loss, "Continue if the source deleted records before they were copied");
-  command.add_option("--mirror-id", options.id, "Name of the saved position; use one per source log")->capture_default_str();
+  command.add_flag("--append", options.append,
+                   "Start a new copy in a topic that already has records");
+  command.add_flag("--accept-loss", options.accept_loss,
+                   "Continue if the source deleted records before they were copied");
+  command
+      .add_option("--mirror-id", options.id, "Name of the saved position; use one per source log")
+      ->capture_default_str();
 }
 
 }  // namespace

@@ -46,28 +46,29 @@ std::string letter_json(const StoredDeadLetter& letter) {
 Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
   bool is_found = false;
   Output out;
-  WEIR_TRY(read_dead_letters(log.backend(), options.topic, {}, [&](const StoredDeadLetter& letter) -> Status {
-    if (letter.partition.partition.value() != options.partition ||
-        letter.record.offset.value() != options.offset) {
-      return {};
-    }
-    is_found = true;
-    if (common.format == Format::kJson) {
-      out.line(json_record(letter.partition, letter.record));
-      return {};
-    }
-    const auto text = [](const NullableBytes& bytes) {
-      return bytes.is_null() ? std::string("(null)") : printable(bytes.view());
-    };
-    out.line(fmt::format("key        {}", text(letter.record.key)));
-    out.line(fmt::format("value      {}", text(letter.record.value)));
-    out.line(fmt::format("timestamp  {}", letter.record.timestamp));
-    out.line(fmt::format("redriven   {}", letter.is_redriven ? "yes" : "no"));
-    for (const HeaderView& header : letter.record.headers) {
-      out.line(fmt::format("header     {} = {}", printable(header.name), text(header.value)));
-    }
-    return {};
-  }));
+  WEIR_TRY(read_dead_letters(
+      log.backend(), options.topic, {}, [&](const StoredDeadLetter& letter) -> Status {
+        if (letter.partition.partition.value() != options.partition ||
+            letter.record.offset.value() != options.offset) {
+          return {};
+        }
+        is_found = true;
+        if (common.format == Format::kJson) {
+          out.line(json_record(letter.partition, letter.record));
+          return {};
+        }
+        const auto text = [](const NullableBytes& bytes) {
+          return bytes.is_null() ? std::string("(null)") : printable(bytes.view());
+        };
+        out.line(fmt::format("key        {}", text(letter.record.key)));
+        out.line(fmt::format("value      {}", text(letter.record.value)));
+        out.line(fmt::format("timestamp  {}", letter.record.timestamp));
+        out.line(fmt::format("redriven   {}", letter.is_redriven ? "yes" : "no"));
+        for (const HeaderView& header : letter.record.headers) {
+          out.line(fmt::format("header     {} = {}", printable(header.name), text(header.value)));
+        }
+        return {};
+      }));
   if (!is_found) {
     return Error(Errc::kNotFound,
                  fmt::format("{} has no record at offset {} in partition {}; see weir dlq list {}",
@@ -81,7 +82,8 @@ Status list(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
   Columns columns(
       {"PARTITION", "OFFSET", "SESSION", "REASON", "ATTEMPTS", "SOURCE", "REDRIVEN", "ERROR"});
   WEIR_TRY(read_dead_letters(
-      log.backend(), options.topic, filter_of(options), [&](const StoredDeadLetter& letter) -> Status {
+      log.backend(), options.topic, filter_of(options),
+      [&](const StoredDeadLetter& letter) -> Status {
         if (common.format == Format::kJson) {
           out.line(letter_json(letter));
         } else {

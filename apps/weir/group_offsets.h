@@ -3,7 +3,6 @@
 #include "apps/cli/log_handle.h"
 #include "apps/cli/options.h"
 
-
 #include <optional>
 #include <string>
 #include <vector>

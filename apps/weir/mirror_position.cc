@@ -23,7 +23,9 @@ Result<MirrorPosition> position_from_json(const nlohmann::json& json) {
   json.at("records").get_to(position.records);
   json.at("clean").get_to(position.is_clean);
   for (const nlohmann::json& entry : json.at("partitions")) {
-    position.partitions.push_back({Offset(entry.at(0).get<std::int64_t>()), Offset(entry.at(1).get<std::int64_t>()), entry.at(2).get<std::uint32_t>()});
+    position.partitions.push_back({Offset(entry.at(0).get<std::int64_t>()),
+                                   Offset(entry.at(1).get<std::int64_t>()),
+                                   entry.at(2).get<std::uint32_t>()});
   }
   return position;
 }
@@ -37,7 +39,8 @@ Result<bool> last_record_matches(RecordSource& reader, const MirrorPosition::Par
       WEIR_TRY(block.status);
       if (!block.records.empty()) {
         const RecordView& first = block.records.front();
-        return first.offset == saved.last ? record_checksum(first) == saved.last_checksum : first.offset >= saved.next;
+        return first.offset == saved.last ? record_checksum(first) == saved.last_checksum
+                                          : first.offset >= saved.next;
       }
     }
   }
@@ -49,19 +52,24 @@ Result<bool> last_record_matches(RecordSource& reader, const MirrorPosition::Par
 std::string MirrorPosition::encode() const {
   std::string entries;
   for (const Partition& partition : partitions) {
-    entries += fmt::format("{}[{},{},{}]", entries.empty() ? "" : ",", partition.next.value(), partition.last.value(), partition.last_checksum);
+    entries += fmt::format("{}[{},{},{}]", entries.empty() ? "" : ",", partition.next.value(),
+                           partition.last.value(), partition.last_checksum);
   }
   return fmt::format(R"({{"version":{},"sourceId":"{}","targetId":"{}","keyPartitions":{},)"
                      R"("records":{},"clean":{},"partitions":[{}]}})",
-                     kPositionVersion, source_id.to_string(), target_id.to_string(), key_partitions, records, is_clean, entries);
+                     kPositionVersion, source_id.to_string(), target_id.to_string(), key_partitions,
+                     records, is_clean, entries);
 }
 
 std::uint32_t record_checksum(const RecordView& record) {
   const std::uint32_t crc = crc32c(std::to_string(record.timestamp));
-  return crc32c_extend(crc32c_extend(crc, record.key.view_or_empty()), record.value.view_or_empty());
+  return crc32c_extend(crc32c_extend(crc, record.key.view_or_empty()),
+                       record.value.view_or_empty());
 }
 
-Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target, const std::string& topic, const std::string& key) {
+Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target,
+                                                           const std::string& topic,
+                                                           const std::string& key) {
   WEIR_TRY_ASSIGN(const auto reader, TopicReader::open(target, topic));
   std::string text;
   const auto keep_latest = [&](const RecordView& record) {
@@ -78,16 +86,20 @@ Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target, cons
     WEIR_TRY_ASSIGN(MirrorPosition position, position_from_json(nlohmann::json::parse(text)));
     return std::optional(std::move(position));
   } catch (const nlohmann::json::exception& error) {
-    return Error(Errc::kCorrupt, fmt::format("record {} of topic {} is not a mirror position ({}); to start over, delete that topic and the copy", key, topic, error.what()));
+    return Error(Errc::kCorrupt, fmt::format("record {} of topic {} is not a mirror position ({}); "
+                                             "to start over, delete that topic and the copy",
+                                             key, topic, error.what()));
   }
 }
 
-Result<bool> position_matches_source(const MirrorPosition& position, Backend& source, const TopicDescription& topic) {
+Result<bool> position_matches_source(const MirrorPosition& position, Backend& source,
+                                     const TopicDescription& topic) {
   if ((!topic.id.is_zero() && !position.source_id.is_zero() && topic.id != position.source_id) ||
       std::ssize(position.partitions) > topic.partitions) {
     return false;
   }
-  WEIR_TRY_ASSIGN(const auto reader, source.make_source({.partition_bytes_max = 64U << 10U, .read_committed = true}));
+  WEIR_TRY_ASSIGN(const auto reader,
+                  source.make_source({.partition_bytes_max = 64U << 10U, .read_committed = true}));
   std::int32_t number = 0;
   for (const MirrorPosition::Partition& saved : position.partitions) {
     const TopicPartition partition{topic.name, PartitionId(number++)};

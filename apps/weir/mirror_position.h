@@ -33,10 +33,13 @@ std::uint32_t record_checksum(const RecordView& record);
 
 // The last committed position under `key`. Waits for open transactions on the topic.
 // Errors: kCorrupt, kUnsupported, kTimedOut.
-Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target, const std::string& topic, const std::string& key);
+Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target,
+                                                           const std::string& topic,
+                                                           const std::string& key);
 
 // False if the source is not the topic that `position` refers to: it was recreated or truncated, or
 // belongs to another log.
-Result<bool> position_matches_source(const MirrorPosition& position, Backend& source, const TopicDescription& topic);
+Result<bool> position_matches_source(const MirrorPosition& position, Backend& source,
+                                     const TopicDescription& topic);
 
 }  // namespace weir::cli

@@ -24,8 +24,9 @@ void MirrorReader::Input::drop_finished_blocks() {
   }
 }
 
-Result<std::unique_ptr<MirrorReader>> MirrorReader::open(Backend& log, const std::string& topic,
-    const std::vector<MirrorPosition::Partition>& from, const std::vector<Offset>& ends, Options options) {
+Result<std::unique_ptr<MirrorReader>> MirrorReader::open(
+    Backend& log, const std::string& topic, const std::vector<MirrorPosition::Partition>& from,
+    const std::vector<Offset>& ends, Options options) {
   std::unique_ptr<MirrorReader> reader(new MirrorReader(topic, options));
   std::vector<TopicPartition> partitions;
   for (std::size_t i = 0; i < from.size(); ++i) {
@@ -57,7 +58,8 @@ Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
   if (!blocks.empty() || is_caught_up()) {
     last_arrival_ = now;
   } else if (now - last_arrival_ > std::chrono::minutes(1)) {
-    return Error(Errc::kTimedOut, "the source returned no records for a minute; check that it is available");
+    return Error(Errc::kTimedOut,
+                 "the source returned no records for a minute; check that it is available");
   }
   return !blocks.empty();
 }
@@ -75,7 +77,8 @@ void MirrorReader::pause_or_resume() {
 void MirrorReader::buffer(RecordBlock block) {
   Input& input = inputs_[block.assignment];
   if (!options_.follows && block.next_offset > input.end) {
-    std::erase_if(block.records, [&](const RecordView& record) { return record.offset >= input.end; });
+    std::erase_if(block.records,
+                  [&](const RecordView& record) { return record.offset >= input.end; });
     block.next_offset = input.end;
   }
   input.blocks.push_back(std::move(block));
@@ -100,8 +103,10 @@ Status MirrorReader::deliver(const Take& take) {
     const std::size_t index = heads.top().second;
     heads.pop();
     Input& input = inputs_[index];
-    if (Status taken = take(PartitionId(static_cast<std::int32_t>(index)), input.head()); !taken.ok()) {
-      return std::move(taken).error().with_context(fmt::format("{}-{} offset {}", topic_, index, input.head().offset.value()));
+    if (Status taken = take(PartitionId(static_cast<std::int32_t>(index)), input.head());
+        !taken.ok()) {
+      return std::move(taken).error().with_context(
+          fmt::format("{}-{} offset {}", topic_, index, input.head().offset.value()));
     }
     ++input.taken;
     input.drop_finished_blocks();
@@ -114,7 +119,8 @@ Status MirrorReader::deliver(const Take& take) {
 }
 
 bool MirrorReader::is_caught_up() const {
-  return std::ranges::all_of(inputs_, [](const Input& input) { return input.position.next >= input.end; });
+  return std::ranges::all_of(inputs_,
+                             [](const Input& input) { return input.position.next >= input.end; });
 }
 
 std::vector<MirrorPosition::Partition> MirrorReader::positions() const {

@@ -20,8 +20,9 @@ class MirrorReader {
   using Take = std::function<Status(PartitionId, const RecordView&)>;
 
   // Requires: `from` and `ends` have one entry for each partition.
-  static Result<std::unique_ptr<MirrorReader>> open(Backend& log, const std::string& topic,
-      const std::vector<MirrorPosition::Partition>& from, const std::vector<Offset>& ends, Options options);
+  static Result<std::unique_ptr<MirrorReader>> open(
+      Backend& log, const std::string& topic, const std::vector<MirrorPosition::Partition>& from,
+      const std::vector<Offset>& ends, Options options);
 
   // Polls once and passes records to `take`. A record that `take` rejects stays unread. Returns
   // whether anything arrived. Errors: those of `take` and the log; kTimedOut if nothing arrives for

@@ -12,7 +12,9 @@ class MirrorWriter {
  public:
   // Fences any earlier writer of `topic` and `key` and resolves its transaction, so the position
   // that is loaded afterwards is final. Creates the position topic if necessary.
-  static Result<std::unique_ptr<MirrorWriter>> open(Backend& log, const std::string& topic, const std::string& key, Compression compression);
+  static Result<std::unique_ptr<MirrorWriter>> open(Backend& log, const std::string& topic,
+                                                    const std::string& key,
+                                                    Compression compression);
   // Aborts an open transaction.
   ~MirrorWriter();
 
@@ -25,7 +27,8 @@ class MirrorWriter {
   Status commit(const MirrorPosition& position);
 
  private:
-  MirrorWriter(std::string topic, std::string key) : topic_(std::move(topic)), key_(std::move(key)) {}
+  MirrorWriter(std::string topic, std::string key)
+      : topic_(std::move(topic)), key_(std::move(key)) {}
   Status send(SinkTopic topic, PartitionId partition, const RecordRef& record);
   Status try_commit(const MirrorPosition& position);
 

@@ -1,5 +1,5 @@
-#include "apps/cli/history_config.h"
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/history_config.h"
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"

@@ -66,9 +66,8 @@ Status confirm_deletion(LogHandle& log, const std::string& topic) {
 int topic_delete(const CommonOptions& common, const TopicDeleteOptions& options) {
   const bool asks = !options.yes && was_typed_at_terminal();
   if (asks) {
-    const int code = with_log(common, Access::kRead, [&](LogHandle& log) {
-      return confirm_deletion(log, options.name);
-    });
+    const int code = with_log(common, Access::kRead,
+                              [&](LogHandle& log) { return confirm_deletion(log, options.name); });
     if (code != kOk) {
       return code;
     }

@@ -16,7 +16,9 @@ struct MirrorContext {
   std::optional<Timestamp> from_time;
   bool quiet = false;
 
-  std::string target_name(const std::string& topic) const { return options.to_topic.empty() ? topic : options.to_topic; }
+  std::string target_name(const std::string& topic) const {
+    return options.to_topic.empty() ? topic : options.to_topic;
+  }
 };
 
 // Copies one topic, starting at the position saved in the target. After an error, close it and
@@ -25,7 +27,8 @@ class TopicMirror {
  public:
   // Creates the target topic if necessary. Errors: kUnknownTopic, kInvalidArgument (the topics do
   // not match the saved position), kOffsetOutOfRange (the source deleted uncopied records).
-  static Result<std::unique_ptr<TopicMirror>> open(const MirrorContext& context, const std::string& topic);
+  static Result<std::unique_ptr<TopicMirror>> open(const MirrorContext& context,
+                                                   const std::string& topic);
 
   // Copies and commits for a fraction of a second, waiting up to `timeout` for the first records.
   // Returns the number of records.
