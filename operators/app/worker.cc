@@ -96,7 +96,7 @@ void Worker::step(Duration timeout) {
     if (Status committed = commit_last(); !committed.ok()) {
       handle(std::move(committed).error());
     }
-    close_tasks();
+    close_tasks(true);  // the rebalance checkpoints the stores, whose changelogs may be gone
     membership_.leave();
     if (!directive.assignment.has_value()) {
       core_.released(index_, directive.generation);
@@ -343,7 +343,7 @@ void Worker::handle(Error error) {
     core_.request_rebalance();
   }
   // Any other error may come from the stores themselves, so they are reopened.
-  close_tasks(is_retriable(error.code()));
+  close_tasks(is_retriable(error.code()) || error.code() == Errc::kUnknownTopic);
 }
 
 void Worker::close_tasks(bool keep_stores) {

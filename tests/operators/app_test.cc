@@ -421,6 +421,34 @@ TEST(App, SurvivesThatItsChangelogIsDeletedWhileItRuns) {
   }
 }
 
+// Only one of two threads notices the deletion, or it comes while the tasks are rolled back.
+TEST(App, KeepsEveryStoreWhenItsChangelogIsDeleted) {
+  for (const bool is_rolled_back : {false, true}) {
+    World world;
+    world.make_topic("lines", 2);
+    world.make_topic("word-counts", 1);
+    world.produce_lines(kText);
+    AppOptions options = world.options();
+    options.num_stream_threads = is_rolled_back ? 1 : 2;
+    const std::unique_ptr<App> app = world.make_app(word_count(), options);
+    ASSERT_TRUE(app->start().ok());
+    ASSERT_TRUE(drain(world, *app).ok());
+    if (is_rolled_back) {
+      world.memory.fail_next(testing::MemoryBackend::FaultPoint::kPoll,
+                             Error(Errc::kUnavailable, "outage"));
+      ASSERT_TRUE(app->run_once(Duration(0)).ok());
+    }
+
+    ASSERT_TRUE(world.memory.admin().delete_topic("wc-counts-changelog").ok());
+    world.produce_lines({"a"});
+    ASSERT_TRUE(drain(world, *app).ok());
+
+    Counts expected = count_words(kText);
+    ++expected["a"];
+    EXPECT_EQ(world.last_counts("wc-counts-changelog"), expected) << is_rolled_back;
+  }
+}
+
 TEST(App, EmptiesRepartitionTopicsUpToTheCommit) {
   World world;
   world.make_topic("lines", 1);
