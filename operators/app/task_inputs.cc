@@ -174,6 +174,15 @@ Status TaskInputs::poll(Duration timeout) {
   return {};
 }
 
+bool TaskInputs::is_at_end() const {
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (!inputs_[i].gone && !source_->at_end(i)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 void TaskInputs::update_lagging() {
   for (const Input& input : inputs_) {
     input.task->set_lagging(false);

@@ -34,6 +34,8 @@ class TaskInputs {
 
   // Waits up to `timeout`, unless a task has records to process.
   Status poll(Duration timeout);
+  // Whether the last poll() left nothing to fetch.
+  bool is_at_end() const;
 
   bool has_uncommitted() const;
   // The positions that changed since the last commit, without those of deleted topics.

@@ -249,11 +249,14 @@ Status Worker::process(Duration timeout) {
   }
   WEIR_TRY(tasks_.process(pacer_));
   const MonotonicTime now = core_.now();
-  if (tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted())) {
+  const bool commits =
+      tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
+  if (commits) {
     WEIR_TRY(commit());
   }
-  // A store that is still loading may fail again at the same key.
-  if (failing_since_.has_value() && !has_uncommitted() && !tasks_.is_warming()) {
+  // The error may recur once the records are fetched again, or a store has loaded the same key.
+  if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
+      !tasks_.is_warming()) {
     failing_since_.reset();
   }
   // After a restart, loading the stores gets as much time as processing.

@@ -1,4 +1,5 @@
 #include "tests/operators/support/app_world.h"
+#include "tests/support/forwarding_source.h"
 
 #include <weir/runtime/executor.h>
 #include <weir/runtime/logger.h>
@@ -575,6 +576,66 @@ TEST(App, EndsWithTheLogsErrorWhenItLastsLongerThanTaskTimeout) {
   EXPECT_EQ(stepped.error().code(), Errc::kIo);
   EXPECT_EQ(app->state(), AppState::kError);
   EXPECT_THAT(app->error().error().message(), HasSubstr("task.timeout.ms=2000"));
+}
+
+// As on a remote log, the first poll of a source returns nothing.
+class SlowToConnect final : public Backend {
+ public:
+  explicit SlowToConnect(Backend& inner) : inner_(inner) {}
+  Admin& admin() override { return inner_.admin(); }
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    WEIR_TRY_ASSIGN(auto source, inner_.make_source(options));
+    return std::unique_ptr<RecordSource>(std::make_unique<Source>(std::move(source)));
+  }
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
+    return inner_.make_sink(options);
+  }
+  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
+    return inner_.make_group(id);
+  }
+
+ private:
+  class Source final : public ForwardingSource {
+   public:
+    using ForwardingSource::ForwardingSource;
+    Result<std::vector<RecordBlock>> poll(Duration timeout) override {
+      if (++polls_ == 1) {
+        return std::vector<RecordBlock>();
+      }
+      return ForwardingSource::poll(timeout);
+    }
+    bool at_end(std::uint32_t index) const override {
+      return polls_ > 1 && ForwardingSource::at_end(index);
+    }
+
+   private:
+    int polls_ = 0;
+  };
+  Backend& inner_;
+};
+
+TEST(App, AnEmptyPollDoesNotRestartTheTaskTimeout) {
+  World world;
+  world.make_topic("lines", 1);
+  world.make_topic("word-counts", 1);
+  world.produce_lines({"a"});
+  SlowToConnect slow(world.memory);
+  world.backend = &slow;
+  StreamBuilder builder;
+  builder.from(kLines)
+      .peek([&](const std::string&) {
+        world.memory.fail_next(testing::MemoryBackend::FaultPoint::kSend,
+                               Error(Errc::kNoSpace, "the output is full"));
+      })
+      .to(Topic<std::string, std::string>{"word-counts"});
+  AppOptions options = world.options();
+  options.task_timeout_ms = 2000;
+  const std::unique_ptr<App> app = world.make_app(std::move(builder).build(), options);
+  ASSERT_TRUE(app->start().ok());
+
+  const Status stepped = step_until(world, *app, [] { return false; }, 500);
+
+  EXPECT_THAT(stepped.error().message(), HasSubstr("task.timeout.ms=2000"));
 }
 
 TEST(App, ReportsUnknownSettingsAndBadValuesTogether) {
