@@ -13,6 +13,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -160,6 +161,7 @@ Status App::Impl::stop(Duration deadline) {
   if (runners_.empty() || core_.state() == AppState::kNotRunning) {
     return {};
   }
+  deadline = std::min<Duration>(deadline, internal::kLongestAppWait);
   const MonotonicTime until = core_.now() + deadline;
   core_.set_state(AppState::kPendingShutdown);
   core_.request_stop(false, until);

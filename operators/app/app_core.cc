@@ -37,11 +37,18 @@ TaskSpec task_spec(TaskId id, const std::map<std::string, std::int32_t>& inputs)
   return spec;
 }
 
+AppOptions with_bounded_waits(AppOptions options) {
+  for (std::int64_t* wait_ms : {&options.task_timeout_ms, &options.checkpoint_interval_ms}) {
+    *wait_ms = std::min<std::int64_t>(*wait_ms, kLongestAppWait.count());
+  }
+  return options;
+}
+
 }  // namespace
 
 AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Environment environment)
     : topology_(repartition_inputs(std::move(topology), options.accepted_changes)),
-      options_(std::move(options)),
+      options_(with_bounded_waits(std::move(options))),
       backend_(backend),
       environment_(environment) {
   for (const RepartitionTopic& topic : topology_.plan().repartition_topics) {

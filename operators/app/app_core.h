@@ -12,6 +12,7 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -24,6 +25,9 @@
 namespace weir::internal {
 
 class InternalTopicManager;
+
+// Longer waits are shortened to this, so that times in nanoseconds do not overflow.
+inline constexpr std::chrono::milliseconds kLongestAppWait = std::chrono::years(10);
 
 struct TaskSpec {
   TaskId id;

@@ -638,6 +638,24 @@ TEST(App, AnEmptyPollDoesNotRestartTheTaskTimeout) {
   EXPECT_THAT(stepped.error().message(), HasSubstr("task.timeout.ms=2000"));
 }
 
+TEST(App, TreatsTheLargestTimeoutsAsUnlimited) {
+  World world;
+  world.make_topic("lines", 1);
+  world.make_topic("word-counts", 1);
+  world.produce_lines(kText);
+  const LogLines lines;
+  AppOptions options = world.options();
+  options.task_timeout_ms = options.checkpoint_interval_ms = INT64_MAX;
+  const std::unique_ptr<App> app = world.make_app(word_count(), options);
+  ASSERT_TRUE(app->start().ok());
+  world.memory.fail_next(testing::MemoryBackend::FaultPoint::kPoll, Error(Errc::kIo, "once"));
+
+  EXPECT_TRUE(drain(world, *app).ok());
+  EXPECT_TRUE(app->stop(Duration::max()).ok());
+
+  EXPECT_THAT(lines.text(), ::testing::Not(HasSubstr("deadline passed")));
+}
+
 TEST(App, ReportsUnknownSettingsAndBadValuesTogether) {
   const Result<AppOptions> parsed = AppOptions::parse(
       {{"application.idd", "x"}, {"num.stream.threads", "0"}, {"auto.offset.reset", "newest"}});
