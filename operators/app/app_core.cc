@@ -447,6 +447,9 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
   {
     const MutexLock lock(mutex_);
     missing_ = std::set<std::string>(topics.missing_inputs.begin(), topics.missing_inputs.end());
+    // A repartition topic may have been recreated; old offsets would purge its unread records.
+    std::erase_if(committed_,
+                  [this](const auto& entry) { return is_repartition(entry.first.topic); });
     known_inputs_.clear();
     for (std::size_t worker = 0; worker < slots_.size(); ++worker) {
       Assignment& assignment = slots_[worker].assignment;

@@ -323,6 +323,25 @@ TEST_F(Instances, StateWithExpiredOffsetsIsRefused) {
   EXPECT_THAT(try_start("b").error().message(), HasSubstr("no committed offsets"));
 }
 
+// The repartition purger deletes records up to these offsets.
+TEST_F(Instances, ForgetTheOffsetsOfARecreatedRepartitionTopic) {
+  start("a");
+  start("b");
+  step(20);
+  produce();
+  step(30);
+
+  ASSERT_TRUE(succeeds(admin().delete_topic("wc-counts-repartition")));
+  step(60);
+
+  for (const auto& [name, app] : apps_) {
+    EXPECT_EQ(app->state(), AppState::kRunning);
+    for (const auto& [partition, offset] : app->committed_offsets()) {
+      EXPECT_EQ(offset, Offset(partition.topic == "lines" ? 10 : 0)) << partition.to_string();
+    }
+  }
+}
+
 TEST_F(Instances, RandomFailuresRepeatNoOutputUnderExactlyOnce) {
   run_random_failures();
   EXPECT_EQ(outputs(true), expected_);
