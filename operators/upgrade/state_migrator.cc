@@ -1,6 +1,7 @@
 #include "operators/upgrade/state_migrator.h"
 
 #include "operators/commit/committer.h"
+#include "operators/instances/peers.h"
 #include "operators/session/lane_map_topic.h"
 
 #include <weir/runtime/logger.h>
@@ -8,6 +9,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::internal {
@@ -35,6 +37,29 @@ Status infer_repartitions(Admin& admin, RecordedPlan& plan) {
           std::ranges::any_of(plan.sub_topologies, writes_it)) {
         WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(admin, name));
         plan.repartitions.push_back({name, "", "", topic ? topic->partitions : 0});
+      }
+    }
+  }
+  return {};
+}
+
+// Errors: kLocked if a transaction is open in a changelog or repartition topic of the plan.
+Status check_no_open_transaction(Admin& admin, const RecordedPlan& plan) {
+  std::vector<std::string> topics;
+  std::ranges::transform(states_of(plan), std::back_inserter(topics), &RecordedState::changelog);
+  std::ranges::transform(plan.repartitions, std::back_inserter(topics),
+                         &RecordedPlan::Repartition::topic);
+  for (const std::string& name : topics) {
+    WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(admin, name));
+    for (std::int32_t p = 0; topic && p < topic->partitions; ++p) {
+      const TopicPartition partition{name, PartitionId(p)};
+      WEIR_TRY_ASSIGN(const PartitionOffsets offsets, admin.offsets(partition));
+      if (offsets.last_stable < offsets.high_watermark) {
+        return Error(Errc::kLocked,
+                     fmt::format("application {} must migrate its state, but a killed instance "
+                                 "left a transaction open in {}; nothing was changed. Start again "
+                                 "after transaction.timeout.ms",
+                                 plan.application_id, partition.to_string()));
       }
     }
   }
@@ -131,6 +156,18 @@ Status StateMigrator::abort_open_transactions() {
   });
 }
 
+// Kafka's client cannot list transactions, so only this instance's own ids can be fenced.
+Status StateMigrator::end_unlisted_transactions() {
+  if (!log_.is_shared() || check_no_open_transaction(log_.admin(), recorded_).ok()) {
+    return {};
+  }
+  for (std::size_t i = 0; std::cmp_less(i, options_.num_stream_threads); ++i) {
+    WEIR_TRY(fence_producer(log_, fmt::format("{}/{}/{}", options_.application_id,
+                                              directory_.process_id(), Peers::thread_role(i))));
+  }
+  return check_no_open_transaction(log_.admin(), recorded_);
+}
+
 Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
   const std::string application = options_.application_id + "/";
   const std::string own = application + directory_.process_id() + "/";
@@ -192,6 +229,7 @@ Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& nex
   const RecordedPlan before = recorded_;
   WEIR_TRY(load());
   WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  const Status is_readable = other.has_value() ? Status() : end_unlisted_transactions();
   // On a shared log, an instance may also have written its last records in the meantime.
   if (recorded_ != before || log_.is_shared()) {
     WEIR_TRY_ASSIGN(migration, plan_migration(plan, next));
@@ -203,6 +241,9 @@ Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& nex
                     "(client {}); nothing was changed. Stop all instances and start again. An "
                     "instance that was killed counts as running for session.timeout.ms",
                     options_.application_id, *other));
+  }
+  if (!is_readable.ok() && changes_data(migration, next)) {
+    return is_readable.error();
   }
   migration.lock = std::move(lock);
   return migration;

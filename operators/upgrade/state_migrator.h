@@ -26,7 +26,7 @@ class StateMigrator {
   const RecordedPlan& recorded() const { return recorded_; }
 
   // Changes no data. Errors: those of MigrationPlanner::run(); kLocked if data must change while
-  // another instance runs.
+  // another instance runs or its transaction is open.
   Result<Migration> check(const Plan& plan, const RecordedPlan& next);
   Status apply(const Migration& migration, RecordedPlan next);
 
@@ -36,6 +36,7 @@ class StateMigrator {
   // The client id of a group member in another instance.
   Result<std::optional<std::string>> find_other_instance() const;
   Status abort_open_transactions();
+  Status end_unlisted_transactions();
   Status clear_checkpoints(const std::string& changelog);
   Status clear_stale_checkpoints();
   void assign_generations(const Migration& migration, RecordedPlan& next) const;

@@ -73,6 +73,34 @@ TEST(SharedState, IsNotMigratedWhileAnotherInstanceRuns) {
   EXPECT_FALSE(log.admin().describe_topic("wc-counts-changelog").ok());
 }
 
+// The open transaction hides the committed record after it.
+TEST(SharedState, IsNotMigratedBehindAnOpenTransaction) {
+  World world;
+  SharedLog log(world);
+  world.backend = &log;
+  ASSERT_TRUE(log.admin().create_topic({"lines", 1, {}}).ok());
+  ASSERT_TRUE(log.admin().create_topic({"word-counts", 1, {}}).ok());
+  ASSERT_TRUE(succeeds(world.make_app(word_count(), world.options())->start()));
+  const auto write = [](RecordSink& sink) {
+    const RecordRef record{.key = ByteView("a"), .value = ByteView("a"), .headers = {}};
+    const SinkTopic topic = sink.open_topic("wc-counts-repartition").value().handle;
+    return sink.send(topic, PartitionId(0), {&record, 1}).ok() && sink.flush().ok();
+  };
+  const auto killed = log.make_sink({.client_id = {}, .transactional_id = "unlisted"}).value();
+  ASSERT_TRUE(killed->begin().ok() && write(*killed) && write(*log.make_sink({}).value()));
+  StreamBuilder builder;
+  builder.from(kLines).to(Topic<std::string, std::string>{"word-counts"});
+  const Topology without_store = std::move(builder).build();
+  const auto refusal = [&] {
+    const Status started = world.make_app(without_store, world.options())->start();
+    return started.ok() ? "started" : started.error().to_string();
+  };
+
+  EXPECT_THAT(refusal(), HasSubstr("transaction open in wc-counts-repartition-0"));
+  ASSERT_TRUE(killed->end(false).ok());
+  EXPECT_THAT(refusal(), HasSubstr("has unread records"));
+}
+
 TEST(SharedState, ARecreatedChangelogIsDetectedWithoutTopicIds) {
   for (const std::string stored : {"b", "from the deleted topic"}) {
     UpgradeWorld world;
