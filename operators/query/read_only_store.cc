@@ -3,9 +3,12 @@
 #include "operators/query/timed_rows.h"
 
 #include <weir/operators/read_only_store.h>
+#include <weir/runtime/murmur2.h>
 #include <weir/state/headers_value.h>
 
 #include <fmt/core.h>
+
+#include <algorithm>
 
 namespace weir {
 namespace {
@@ -45,7 +48,32 @@ class LiveRows final : public internal::PartitionedRows {
   state::StoreKind kind() const { return declared_->schema.kind; }
   state::KeyOrder key_order() const { return state::key_order_of(declared_->types.key.serde); }
 
+  // Whether a key that the query did not find is really absent.
+  Status check_absent(ByteView key) const {
+    WEIR_TRY(registry_.check_local(name_, key));
+    if (skipped_.empty() ||
+        std::ranges::count(skipped_, partition_for_key(key, partitions_).value()) == 0) {
+      return {};
+    }
+    return Error(
+        Errc::kTimedOut,
+        fmt::format("the key moved to this instance while store {} was read; retry", name_));
+  }
+
  private:
+  template <class Reader>
+  Status read_partition(std::int32_t partition, const Reader& reader) {
+    bool is_local = false;
+    WEIR_TRY(registry_.read(name_, partition, timeout_, [&](state::KeyValueStore& store) {
+      is_local = true;
+      return reader(store);
+    }));
+    if (!is_local) {
+      skipped_.push_back(partition);
+    }
+    return {};
+  }
+
   std::string without_headers(std::string value) const {
     if (kind() == state::StoreKind::kKeyValueWithHeaders) {
       return std::string(state::HeadersValue::parse(value).value);
@@ -53,7 +81,10 @@ class LiveRows final : public internal::PartitionedRows {
     return value;
   }
 
-  Result<std::int32_t> partitions() override { return registry_.partitions(name_, timeout_); }
+  Result<std::int32_t> partitions() override {
+    WEIR_TRY_ASSIGN(partitions_, registry_.partitions(name_, timeout_));
+    return partitions_;
+  }
 
   Result<std::optional<Row>> get_in(std::int32_t partition, ByteView key) override {
     std::optional<Row> row;
@@ -64,7 +95,7 @@ class LiveRows final : public internal::PartitionedRows {
       }
       return {};
     };
-    WEIR_TRY(registry_.read(name_, partition, timeout_, reader));
+    WEIR_TRY(read_partition(partition, reader));
     return row;
   }
 
@@ -83,7 +114,7 @@ class LiveRows final : public internal::PartitionedRows {
       }
       return rows->status();
     };
-    WEIR_TRY(registry_.read(name_, partition, timeout_, reader));
+    WEIR_TRY(read_partition(partition, reader));
     return page;
   }
 
@@ -92,6 +123,8 @@ class LiveRows final : public internal::PartitionedRows {
   const Duration timeout_;
   const internal::StoreRegistry::Declaration* declared_ = nullptr;
   const TimedQuery* query_ = nullptr;
+  std::int32_t partitions_ = 0;
+  std::vector<std::int32_t> skipped_;  // were remote when their turn came
 };
 
 }  // namespace
@@ -118,7 +151,7 @@ Result<std::optional<ReadOnlyByteStore::Row>> ReadOnlyByteStore::get(ByteView ke
   WEIR_TRY(rows.open());
   WEIR_TRY_ASSIGN(std::optional<Row> row, rows.get(key));
   if (!row.has_value()) {
-    WEIR_TRY(registry_->check_local(name_, key));
+    WEIR_TRY(rows.check_absent(key));
   }
   return row;
 }
@@ -144,7 +177,7 @@ Status ReadOnlyByteStore::scan_timed(const TimedQuery& query, const TimedVisitor
     is_empty = false;
     return visit(internal::decode_timed_row(rows.kind(), row), row.key);
   }));
-  return is_empty && query.key.has_value() ? registry_->check_local(name_, *query.key) : Status();
+  return is_empty && query.key.has_value() ? rows.check_absent(*query.key) : Status();
 }
 
 }  // namespace weir

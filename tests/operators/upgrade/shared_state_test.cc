@@ -7,6 +7,9 @@
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/testing/manual_executor.h>
 
+#include <latch>
+#include <thread>
+
 namespace weir::test::shared_state_test {
 namespace {
 
@@ -140,6 +143,36 @@ TEST(SharedState, AQueryForARemoteKeyNamesItsOwner) {
   EXPECT_THAT(rows.get("key").error().to_string(), HasSubstr("other:80"));
   EXPECT_TRUE(succeeds(rows.scan({}, [](const ReadOnlyByteStore::Row&) { return true; })));
   EXPECT_EQ(registry->describe().at(0).remote_partitions, std::vector{0});
+}
+
+TEST(SharedState, AKeyThatArrivesDuringAQueryIsNotReportedAbsent) {
+  World world;
+  const auto open = [&] {
+    const state::StoreOptions options{.name = "s", .mode = state::StoreMode::kMemory};
+    return state::KeyValueStore::open(options, nullptr, nullptr, world.clock).value();
+  };
+  const auto arriving = open();
+  const auto empty = open();
+  ASSERT_TRUE(succeeds(arriving->put("key", ByteView("v"), 1000)));
+  ASSERT_TRUE(succeeds(arriving->promote({})));
+  const PartitionId home = partition_for_key("key", 2);
+  for (int round = 0; round < 200; ++round) {
+    const auto registry =
+        std::make_shared<internal::StoreRegistry>("app", std::vector<internal::PlanStore>());
+    registry->declare("s", {});
+    registry->open();
+    registry->set_remote("s", 2, {{home.value(), "other:80"}});
+    // The query skips the remote partition and waits for the other one.
+    std::latch started(1);
+    const std::jthread query([&] {
+      started.count_down();
+      const auto row = ReadOnlyByteStore(registry, "s", std::chrono::minutes(1)).get("key");
+      EXPECT_TRUE(!row.ok() || row->has_value());
+    });
+    started.wait();
+    registry->publish(*arriving, home, 2);
+    registry->publish(*empty, PartitionId(1 - home.value()), 2);
+  }
 }
 
 }  // namespace
