@@ -232,6 +232,9 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     WEIR_TRY_ASSIGN(
         const Offset start,
         start_of(input.partition, CommittedOffset{input.position(), kNoLeaderEpoch, {}}, log));
+    if (start <= input.position()) {
+      input.task->fifos().reset(input.fifo);  // the buffered records are fetched again
+    }
     input.task->fifos().set_position(input.fifo, start, kNoLeaderEpoch);
     return source_->seek(block.assignment, start);
   }

@@ -100,6 +100,13 @@ Result<bool> StoreLifecycle::matches_changelog(Backend& backend, Offset next_off
 Result<StoreLifecycle::Tail> StoreLifecycle::rewrite_changelog(Backend& backend) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, backend.make_sink({}));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(changelog().topic));
+  // Without topic ids, a partly rewritten changelog would look like a truncated one.
+  if (const auto old = store_->position();
+      topic.id.is_zero() || old->changelog_topic_id.is_zero()) {
+    WEIR_TRY(store_->finish_restore(
+        {old->changelog_topic_id, state::kRewritingChangelog, kNoLeaderEpoch, clock_.now()}));
+    WEIR_TRY(checkpoint());
+  }
   WEIR_TRY(store_->rewrite_changelog(*sink, topic.handle, changelog().partition));
   WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> flushed, sink->flush());
   state::StorePosition position{topic.id, Offset(0), kNoLeaderEpoch, clock_.now()};

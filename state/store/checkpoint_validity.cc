@@ -53,6 +53,9 @@ CheckpointDecision judge_checkpoint(const std::optional<StorePosition>& position
   if (!changelog.exists) {
     return lost("the changelog is gone");
   }
+  if (next == kRewritingChangelog) {
+    return lost("an earlier attempt to rewrite the changelog was interrupted");
+  }
   const bool knows_ids = !position->changelog_topic_id.is_zero() && !changelog.topic_id.is_zero();
   if (knows_ids && position->changelog_topic_id != changelog.topic_id) {
     return lost(fmt::format("the changelog was recreated: its topic id was {} and is {}",

@@ -121,6 +121,26 @@ TEST(SharedState, ARecreatedChangelogIsDetectedWithoutTopicIds) {
   }
 }
 
+TEST(SharedState, AnInterruptedRewriteOfAChangelogIsRepeatedWithoutTopicIds) {
+  World world;
+  world.make_topic("changelog", 1);
+  const auto lifecycle =
+      internal::StoreLifecycle::open({.store = {.name = "s", .mode = state::StoreMode::kMemory},
+                                      .changelog = {"changelog", PartitionId(0)}},
+                                     world.clock)
+          .value();
+  ASSERT_TRUE(succeeds(lifecycle->store().put("a", ByteView("1"), 1000)));
+  ASSERT_TRUE(succeeds(lifecycle->store().put("b", ByteView("2"), 1000)));
+  ASSERT_TRUE(
+      succeeds(lifecycle->store().promote({Uuid(), Offset(9), kNoLeaderEpoch, world.clock.now()})));
+  world.memory.fail_next(testing::MemoryBackend::FaultPoint::kSend, Error(Errc::kIo, "outage"));
+  ASSERT_FALSE(lifecycle->prepare_restore(world.memory).ok());
+  world.produce("changelog", 0, {{ByteView("a"), ByteView("1"), 1000, {}}});  // what got through
+
+  ASSERT_TRUE(lifecycle->prepare_restore(world.memory).ok());
+  EXPECT_EQ(world.memory.records({"changelog", PartitionId(0)}).back().key, "b");
+}
+
 TEST(SharedState, WindowsMoveToThePartitionOfTheirRecordKey) {
   UpgradeWorld world;
   for (char window = 0; window < 20; ++window) {

@@ -25,6 +25,9 @@ struct ChangelogFacts {
   Timestamp now = kNoTimestamp;
 };
 
+// The next offset of a checkpoint that is being written into a recreated changelog.
+inline constexpr Offset kRewritingChangelog{INT64_MAX};
+
 enum class CheckpointVerdict {
   kValid,          // go on from its next offset
   kNoCheckpoint,   // nothing was checkpointed: restore from the log's start
