@@ -87,7 +87,16 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
   }
 
   bool is_stop_requested() const override { return stop_.stop_requested() || is_overdue(); }
-  std::stop_token stop_token() const override { return stop_.get_token(); }
+  // The worker delivers the timeout only while the handler is suspended, and wait_for() does not
+  // suspend an overdue handler.
+  std::stop_token stop_token() const override {
+    if (!is_overdue()) {
+      return stop_.get_token();
+    }
+    std::stop_source overdue;
+    overdue.request_stop();
+    return overdue.get_token();
+  }
 
   RunId run() const { return run_; }
   std::uint64_t wait() const { return wait_; }

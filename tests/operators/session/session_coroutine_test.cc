@@ -125,5 +125,26 @@ TEST(SessionCoroutine, AwaitsAsioAndCancelsItAtTheHandlerTimeout) {
   EXPECT_EQ(world.values("chat.dlq"), Values{"hang"});
 }
 
+SessionTask count_naps(const SessionRecord& /*record*/, AsyncSessionContext& session) {
+  int naps = 0;
+  for (; naps < 1'000; ++naps) {
+    const bool has_slept = co_await session.wait_for(std::chrono::milliseconds(10));
+    if (!has_slept) {
+      break;
+    }
+  }
+  co_return to_outcome(session.emit_as(0, Text("s"), std::to_string(naps)));
+}
+
+TEST(SessionCoroutine, ALoopOfWaitsEndsAtTheHandlerTimeout) {
+  SessionWorld world;
+  world.options.lanes.handler_timeout = std::chrono::milliseconds(48);
+  world.processor =
+      open_async_sessions(world.backend, world.clock, world.options, count_naps).value();
+  world.send("s", "");
+  world.run_ok();
+  EXPECT_EQ(world.values("replies"), Values{"4"});
+}
+
 }  // namespace
 }  // namespace weir::session_coroutine_test
