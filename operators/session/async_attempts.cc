@@ -74,9 +74,10 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
         all_(all),
         run_(attempt.run),
         scope_(std::move(scope)),
-        event_id_(event_id_of(scope_.partition()->source, *attempt.record)),
+        source_(scope_.partition()->source),
+        event_id_(event_id_of(source_, *attempt.record)),
         trace_(std::move(trace)),
-        record_{.partition = scope_.partition()->source,
+        record_{.partition = source_,
                 .record = *attempt.record,
                 .session = attempt.session,
                 .attempt = attempt.number,
@@ -109,6 +110,7 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
       all_.mailbox_->post({run_, wait_, false});
     }
   }
+  void release_partition() { scope_.release_partition(); }
   void set_dropped(bool is_dropped) { is_dropped_ = is_dropped; }
 
   // False: the handler waits.
@@ -162,6 +164,7 @@ class AsyncAttempts::Open final : public ScopedContext<AsyncSessionContext> {
   AsyncAttempts& all_;
   const RunId run_;
   SessionEffects::Scope scope_;
+  const TopicPartition source_;
   const std::string event_id_;
   const std::optional<TraceContext> trace_;
   const SessionRecord record_;
@@ -191,6 +194,8 @@ AsyncAttempts::~AsyncAttempts() {
 
 // Never freed: reachable for ever, and never touched again.
 void AsyncAttempts::abandon(std::unique_ptr<Open> open) {
+  open->request_stop();
+  open->release_partition();  // or its whole store would stay in memory
   static Mutex mutex;
   static auto* const abandoned = new std::vector<Open*>;
   const MutexLock lock(mutex);

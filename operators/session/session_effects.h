@@ -26,6 +26,8 @@ class SessionEffects {
     Status put(ByteView name, NullableBytes value);
     Status emit(std::uint32_t output, const RecordRef& record);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
+    // For an attempt that is never resumed. Views that get() has returned stay valid.
+    void release_partition() { partition_.reset(); }
     // The assignment in which the attempt started has ended.
     bool is_revoked() const { return !partition_->is_owned_in(attempt_.fence.epoch); }
     // The effects of this record, or of a later one of its session, are in the state already.

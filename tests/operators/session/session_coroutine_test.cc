@@ -1,4 +1,5 @@
 // Handlers that are composed of coroutines, Asio operations and typed records.
+#include "operators/session/async_attempts.h"
 #include "tests/operators/session/session_world.h"
 
 #include <weir/operators/asio_session.h>
@@ -144,6 +145,35 @@ TEST(SessionCoroutine, ALoopOfWaitsEndsAtTheHandlerTimeout) {
   world.send("s", "");
   world.run_ok();
   EXPECT_EQ(world.values("replies"), Values{"4"});
+}
+
+SessionTask wait_for_stop(bool* was_stopped, const SessionRecord& /*record*/,
+                          AsyncSessionContext& session) {
+  const std::stop_callback on_stop(session.stop_token(), [was_stopped] { *was_stopped = true; });
+  std::optional<SessionResume> kept;
+  const auto keep = [&kept](const SessionResume& resume) { kept = resume; };
+  const Status ended = co_await session.until(keep);
+  co_return to_outcome(ended);
+}
+
+TEST(SessionCoroutine, AnAbandonedHandlerIsAskedToStopAndReleasesItsPartition) {
+  SessionWorld world;
+  internal::SessionShared shared(world.backend.admin(), world.clock);
+  shared.partitions.set(0, std::make_shared<internal::SessionPartition>());
+  const std::weak_ptr<internal::SessionPartition> partition = shared.partitions.get(0);
+  bool was_stopped = false;
+  {
+    const RecordView record;
+    const Attempt attempt{.run = {0, 1}, .record = &record, .session = {}, .fence = {}};
+    internal::SessionEffects effects(shared);
+    internal::AsyncAttempts attempts(world.clock, {}, std::bind_front(wait_for_stop, &was_stopped),
+                                     retry_thrown);
+    attempts.start(attempt, effects.begin_attempt(attempt), std::nullopt, {});
+    ASSERT_EQ(attempts.count(), 1U);
+  }
+  shared.partitions.retire(0);
+  EXPECT_TRUE(was_stopped);
+  EXPECT_TRUE(partition.expired());
 }
 
 }  // namespace
