@@ -172,12 +172,13 @@ Status SessionTransactions::send_outputs(const Part& part) {
   return {};
 }
 
-Status SessionTransactions::send_state(const Part& part) {
+Status SessionTransactions::send_state(Part& part) {
   if (part.changes.empty()) {
     return {};
   }
   const TopicPartition& changelog = part.partition->state->changelog();
   WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
+  part.changelog_end.topic = topic;  // a later part may reopen a topic that has grown
   return producer_.committer().send(topic, changelog.partition, part.changes);
 }
 
@@ -196,7 +197,7 @@ Status SessionTransactions::send_lane_map(const Part& part) {
   return producer_.committer().send(topic, maps.partition, {&record, 1});
 }
 
-Status SessionTransactions::send_effects(const Part& part) {
+Status SessionTransactions::send_effects(Part& part) {
   WEIR_TRY(send_outputs(part));
   WEIR_TRY(send_state(part));
   return send_lane_map(part);
@@ -223,9 +224,8 @@ Status SessionTransactions::find_changelog_ends(std::vector<Part>& parts) {
       WEIR_TRY_ASSIGN(ends, producer_.committer().flush());
     }
     const TopicPartition& changelog = part.partition->state->changelog();
-    WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
     const auto found = std::ranges::find_if(ends, [&](const FlushedPartition& flushed) {
-      return flushed.topic == topic && flushed.partition == changelog.partition;
+      return flushed.topic == part.changelog_end.topic && flushed.partition == changelog.partition;
     });
     if (found == ends.end()) {
       return Error(Errc::kInternal, "the log did not report the end of " + changelog.to_string());
@@ -242,7 +242,7 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
         is_retriable(code) || (is_fence(code) && !producer_.has_configured_id());
     return may_recover ? std::move(begun) : fail(begun.error());
   }
-  for (const Part& part : parts) {
+  for (Part& part : parts) {
     if (const Status sent = send_effects(part); !sent.ok()) {
       if (is_transient(sent.error().code())) {
         return abort_after(sent.error());

@@ -79,10 +79,11 @@ class SessionTransactions final : public Group {
   // Nothing: it is committed already.
   Result<std::optional<Part>> make_part(const PartitionOffset& offset);
   Status send_outputs(const Part& part);
-  Status send_state(const Part& part);
+  Status send_state(Part& part);
   Status send_lane_map(const Part& part);
-  Status send_effects(const Part& part);
+  Status send_effects(Part& part);
   Status send_offsets(const std::vector<Part>& parts, const GroupMetadata& member);
+  // Requires: send_state().
   Status find_changelog_ends(std::vector<Part>& parts);
   Status commit_parts(std::vector<Part>& parts);
   Status write(std::vector<Part>& parts);

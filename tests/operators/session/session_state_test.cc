@@ -185,6 +185,22 @@ TEST_P(SessionState, SurvivesTheReplacementOfAFencedProducer) {
   EXPECT_EQ(count_of("a"), 3);
 }
 
+TEST_P(SessionState, CommitsAnOldAndAnAddedPartitionTogether) {
+  world.options.accepted_changes = "keep:chat";
+  start();
+  process({"a"});
+  ASSERT_TRUE(world.log->admin().grow_topic("chat", 3).ok());
+  for (int round = 0; round < 100 && world.processor->positions().size() < 3; ++round) {
+    world.clock.advance(seconds(1));
+    run(1);
+  }
+  world.send("a");
+  testing::send_to(*world.log, {"chat", PartitionId(2)}, "z", "1");
+  run();
+  EXPECT_EQ(count_of("a"), 2);
+  EXPECT_EQ(world.committed(2), 1);
+}
+
 // Three processors share two partitions and one state directory.
 TEST_P(SessionState, MovesBetweenProcessorsWithDefaultSettings) {
   std::vector<std::unique_ptr<SessionProcessor>> running;
