@@ -52,7 +52,8 @@ SessionTransactions::SessionTransactions(Backend& log, SessionShared& shared,
     : log_(log),
       options_(shared.options),
       group_(std::move(group)),
-      producer_(log, *group_, shared) {}
+      producer_(log, *group_, shared),
+      keeps_maps_in_topic_(is_exactly_once(options_)) {}
 
 Status SessionTransactions::join(std::vector<std::string> topics, std::string user_data,
                                  GroupListener& listener) {
@@ -149,7 +150,7 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
       reach.ahead.emplace(std::move(map));
     }
   }
-  if (is_exactly_once(options_) || part.offset.metadata.size() > kCommitMetadataBytesMax) {
+  if (keeps_maps_in_topic_ || part.offset.metadata.size() > kCommitMetadataBytesMax) {
     part.lane_map = take_lane_map(metadata);
     part.offset.metadata = encode_commit_metadata(metadata);
   }
@@ -262,12 +263,28 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
   if (!sent.ok()) {
     WEIR_TRY(abort());
     const Errc code = sent.error().code();
+    if (code == Errc::kInvalidArgument) {
+      return handle_invalid_offsets(parts, sent.error());
+    }
     const bool is_retried =
         code == Errc::kInvalidTxnState || (code == Errc::kFenced && may_be_rebalancing());
     return is_retried ? Error(Errc::kTimedOut, sent.error().to_string()) : sent;
   }
   refused_since_.reset();
   return end(parts);
+}
+
+// The broker's offset.metadata.max.bytes may be lower than the default. The engine would retry
+// without the lane maps, and the records that they name would be applied twice after a restart.
+Status SessionTransactions::handle_invalid_offsets(const std::vector<Part>& parts,
+                                                   const Error& error) {
+  if (std::ranges::all_of(parts, [](const Part& part) { return part.ahead == kNoOffset; })) {
+    return error;
+  }
+  if (std::exchange(keeps_maps_in_topic_, true)) {
+    return fail(error);
+  }
+  return Error(Errc::kTimedOut, error.to_string());  // the engine retries this code
 }
 
 // During a cooperative rebalance, Kafka refuses the offsets of a member that has yet to learn the

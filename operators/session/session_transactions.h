@@ -89,6 +89,7 @@ class SessionTransactions final : public Group {
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
   bool may_be_rebalancing();
+  Status handle_invalid_offsets(const std::vector<Part>& parts, const Error& error);
   Status abort_after(const Error& error);
   Status mark_committed(std::vector<Part>& parts);
   Status judge_fence(const std::vector<Part>& parts, Status refused);
@@ -105,6 +106,7 @@ class SessionTransactions final : public Group {
   std::map<TopicPartition, Owned> owned_;
   std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
   std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since
+  bool keeps_maps_in_topic_;                    // however short they are
   Status failure_;
 };
 

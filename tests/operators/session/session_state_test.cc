@@ -201,6 +201,27 @@ TEST_P(SessionState, CommitsAnOldAndAnAddedPartitionTogether) {
   EXPECT_EQ(world.committed(2), 1);
 }
 
+TEST_P(SessionState, KeepsItsLaneMapWhenTheCommitMetadataIsRejected) {
+  world.options.transaction = SessionTransaction::kBulk;
+  world.options.lanes.retry.backoff_base = seconds(30);
+  start();
+  world.send("a", "s");
+  world.send("c");
+  run();
+  ASSERT_EQ(count_of("c"), 1);
+  world.stepped->on_step = [is_first = true](Step step) mutable {
+    return step == Step::kOffsets && std::exchange(is_first, false)
+               ? Status(Error(Errc::kInvalidArgument, "OFFSET_METADATA_TOO_LARGE"))
+               : Status();
+  };
+  world.send("e");
+  // Under exactly-once the metadata has no lane map that could be moved to the topic.
+  EXPECT_EQ(world.run(20).ok(), GetParam() == ProcessingGuarantee::kAtLeastOnce);
+  restart_after(Crash::kKill);
+  EXPECT_EQ(count_of("c"), 1);
+  EXPECT_EQ(count_of("e"), 1);
+}
+
 // Three processors share two partitions and one state directory.
 TEST_P(SessionState, MovesBetweenProcessorsWithDefaultSettings) {
   std::vector<std::unique_ptr<SessionProcessor>> running;
