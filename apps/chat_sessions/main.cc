@@ -44,7 +44,10 @@ int run(int argc, char** argv) {
   app.add_option("--workers", options.workers, "Threads that run handlers")
       ->check(CLI::Range(std::uint32_t{1}, std::uint32_t{256}).description(""))
       ->capture_default_str();
-  app.add_option("--workers-max", options.workers_max, "Threads to which the pool grows while handlers block")->check(CLI::Range(std::uint32_t{1}, std::uint32_t{4096}).description(""))->capture_default_str();
+  app.add_option("--workers-max", options.workers_max,
+                 "Threads to which the pool grows while handlers block")
+      ->check(CLI::Range(std::uint32_t{1}, std::uint32_t{4096}).description(""))
+      ->capture_default_str();
   app.add_option("--topic", options.topic,
                  "Input topic; answers go to TOPIC.answers and failed messages to TOPIC.dlq")
       ->capture_default_str();
