@@ -172,6 +172,40 @@ TEST_P(BlockingHandlers, StateAndRepliesStayInOrderAcrossFailuresAndARestart) {
   finish(300, 5, "a ab abc abcd abcde ");
 }
 
+TEST_P(BlockingHandlers, WorkersReadStateWhileItIsCheckpointedAndEvicted) {
+  prepare(1, 16);
+  options.state_dir = "/state";
+  options.files = fixture.files.get();
+  options.state_bytes_max = 16U << 10U;
+  options.checkpoint_changelog_bytes = 1;
+  options.lanes.commit_records_max = 1;
+  options.lanes.window_records_max = 64;  // or all records could finish before the first commit
+  send(400, "abc");
+  open(testing::append);
+  finish(400, 3, "a ab abc ");
+}
+
+TEST_P(BlockingHandlers, AHandlerThatOutlivesItsPartitionHasNoEffect) {
+  prepare(2, 4);
+  options.state_dir = "/state";
+  options.files = fixture.files.get();
+  options.lanes.drain_max = Duration::zero();
+  send(2, "ab");
+  open_blocking("");
+  await([&] { return gate.waiting() == 2; });
+  const auto successor =
+      SessionProcessor::open(*fixture.log, system_clock(), options, testing::append).value();
+  const auto has_committed = [&](std::int64_t records) {
+    EXPECT_TRUE(succeeds(successor->run_once(Duration::zero())));
+    return committed() == records;
+  };
+  await([&] { return has_committed(2); });
+  EXPECT_EQ(gate.waiting(), 2);
+  gate.open();
+  await([&] { return has_committed(4); });
+  finish(2, 2, "a ab ");
+}
+
 TEST_P(BlockingHandlers, TheAttemptLimitHoldsAcrossCleanRestarts) {
   prepare(1, 4);
   options.lanes.retry.attempts_max = 3;
