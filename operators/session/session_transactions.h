@@ -79,15 +79,17 @@ class SessionTransactions final : public Group {
   // Nothing: it is committed already.
   Result<std::optional<Part>> make_part(const PartitionOffset& offset);
   Status send_outputs(const Part& part);
-  Status send_state(const Part& part);
+  Status send_state(Part& part);
   Status send_lane_map(const Part& part);
-  Status send_effects(const Part& part);
+  Status send_effects(Part& part);
   Status send_offsets(const std::vector<Part>& parts, const GroupMetadata& member);
+  // Requires: send_state().
   Status find_changelog_ends(std::vector<Part>& parts);
   Status commit_parts(std::vector<Part>& parts);
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
   bool may_be_rebalancing();
+  Status handle_invalid_offsets(const std::vector<Part>& parts, const Error& error);
   Status abort_after(const Error& error);
   Status mark_committed(std::vector<Part>& parts);
   Status judge_fence(const std::vector<Part>& parts, Status refused);
@@ -104,6 +106,7 @@ class SessionTransactions final : public Group {
   std::map<TopicPartition, Owned> owned_;
   std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
   std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since
+  bool keeps_maps_in_topic_;                    // however short they are
   Status failure_;
 };
 

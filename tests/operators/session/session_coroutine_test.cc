@@ -1,4 +1,5 @@
 // Handlers that are composed of coroutines, Asio operations and typed records.
+#include "operators/session/async_attempts.h"
 #include "tests/operators/session/session_world.h"
 
 #include <weir/operators/asio_session.h>
@@ -123,6 +124,56 @@ TEST(SessionCoroutine, AwaitsAsioAndCancelsItAtTheHandlerTimeout) {
   }
   EXPECT_EQ(world.values("replies"), (Values{"re: a", "re: b"}));
   EXPECT_EQ(world.values("chat.dlq"), Values{"hang"});
+}
+
+SessionTask count_naps(const SessionRecord& /*record*/, AsyncSessionContext& session) {
+  int naps = 0;
+  for (; naps < 1'000; ++naps) {
+    const bool has_slept = co_await session.wait_for(std::chrono::milliseconds(10));
+    if (!has_slept) {
+      break;
+    }
+  }
+  co_return to_outcome(session.emit_as(0, Text("s"), std::to_string(naps)));
+}
+
+TEST(SessionCoroutine, ALoopOfWaitsEndsAtTheHandlerTimeout) {
+  SessionWorld world;
+  world.options.lanes.handler_timeout = std::chrono::milliseconds(48);
+  world.processor =
+      open_async_sessions(world.backend, world.clock, world.options, count_naps).value();
+  world.send("s", "");
+  world.run_ok();
+  EXPECT_EQ(world.values("replies"), Values{"4"});
+}
+
+SessionTask wait_for_stop(bool* was_stopped, const SessionRecord& /*record*/,
+                          AsyncSessionContext& session) {
+  const std::stop_callback on_stop(session.stop_token(), [was_stopped] { *was_stopped = true; });
+  std::optional<SessionResume> kept;
+  const auto keep = [&kept](const SessionResume& resume) { kept = resume; };
+  const Status ended = co_await session.until(keep);
+  co_return to_outcome(ended);
+}
+
+TEST(SessionCoroutine, AnAbandonedHandlerIsAskedToStopAndReleasesItsPartition) {
+  SessionWorld world;
+  internal::SessionShared shared(world.backend.admin(), world.clock);
+  shared.partitions.set(0, std::make_shared<internal::SessionPartition>());
+  const std::weak_ptr<internal::SessionPartition> partition = shared.partitions.get(0);
+  bool was_stopped = false;
+  {
+    const RecordView record;
+    const Attempt attempt{.run = {0, 1}, .record = &record, .session = {}, .fence = {}};
+    internal::SessionEffects effects(shared);
+    internal::AsyncAttempts attempts(world.clock, {}, std::bind_front(wait_for_stop, &was_stopped),
+                                     retry_thrown);
+    attempts.start(attempt, effects.begin_attempt(attempt), std::nullopt, {});
+    ASSERT_EQ(attempts.count(), 1U);
+  }
+  shared.partitions.retire(0);
+  EXPECT_TRUE(was_stopped);
+  EXPECT_TRUE(partition.expired());
 }
 
 }  // namespace
