@@ -74,7 +74,8 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
         extractor_(spec.foreign_key.create()),
         foreign_key_(spec.right.key()),
         foreign_value_(spec.right.value()),
-        results_(spec.output, slot, wiring) {}
+        results_(spec.output, slot, wiring),
+        result_store_(slot.stores.empty() ? nullptr : &wiring.store(slot.stores.front()).store()) {}
 
  private:
   using ForeignKey = std::optional<std::string>;
@@ -122,6 +123,8 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     if (response.hash != hash_of(row.value)) {
       if (deletes) {
         confirm_deletion(key, row, flow);
+      } else {
+        WEIR_TRY(retract_aborted_result(key, flow));
       }
     } else if (deletes || row.value == nullptr) {
       results_.emit_tombstone(key.object, flow);
@@ -143,6 +146,20 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     } else {
       results_.emit_tombstone(key.object, flow);
     }
+  }
+
+  // Before a crash, this response may have been current and its result may have reached consumers.
+  // The store does not have that result, so it would omit the tombstone of a later response.
+  Status retract_aborted_result(const JoinKey& key, Flow& flow) {
+    if (result_store_ == nullptr || result_store_->options().schema.is_timed() ||
+        !site_.task.exposes_aborted_output() || !site_.task.is_catching_up()) {
+      return {};
+    }
+    WEIR_TRY_ASSIGN(const state::NullableValue result, result_store_->peek(key.bytes));
+    if (!result.has_value()) {
+      results_.emit_tombstone(key.object, flow);
+    }
+    return {};
   }
 
   // If the error policy skips an exception, the row has no foreign key. Skipping the whole change
@@ -175,6 +192,7 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
   std::unique_ptr<ErasedSerde> foreign_key_;
   std::unique_ptr<ErasedSerde> foreign_value_;
   JoinResults results_;
+  state::KeyValueStore* result_store_;  // null if the result is not stored
 };
 
 class ForeignKeyResponder final : public ForeignKeyEnd {

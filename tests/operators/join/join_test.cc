@@ -172,6 +172,53 @@ TEST_F(Joins, DeletesAForeignKeyResultThatChangesWhileItsPartnerIsDeleted) {
   EXPECT_THAT(results(), ElementsAre("a=deleted"));
 }
 
+// Kills the application `calls` calls after it has responded to the subscription of a row, deletes
+// that row, and returns the last result after a restart.
+std::optional<Text> last_result_after_crash(std::uint64_t calls) {
+  World world;
+  for (const char* topic : {"left", "right", "out"}) {
+    world.make_topic(topic, 1);
+  }
+  StreamBuilder builder;
+  const auto left = builder.table_from(kLeft, TextStore{"left"});
+  const auto right = builder.table_from(kRight, TextStore{"right"});
+  left.join_on(right, initial, both, "j", TextStore{"result"}).to_stream().to(kOut);
+  const Topology topology = std::move(builder).build();
+  AppOptions options = world.options("app");
+  options.store_mode = "memory";
+  options.commit_interval_ms = 20;
+  world.produce("right", 0, {{ByteView("f"), ByteView("F"), 5, {}}});
+  world.produce("left", 0, {{ByteView("a"), ByteView("f1"), 1, {}}});
+
+  DyingBackend dying(world.memory);
+  world.backend = &dying;
+  std::unique_ptr<App> app = world.make_app(topology, options);
+  EXPECT_TRUE(succeeds(app->start()));
+  const TopicPartition responses{"app-j-subscription-response-topic", PartitionId(0)};
+  EXPECT_TRUE(succeeds(step_until(world, *app, [&] {
+    return world.memory.admin().describe_topic(responses.topic).ok() &&
+           !world.memory.records(responses).empty();
+  })));
+  dying.die_at(dying.calls() + calls);
+  step_until(world, *app, [&] { return dying.is_dead(); }).ignore("it is killed anyway");
+  app.reset();
+
+  // The deletion is older than the response, so it is processed first.
+  world.produce("left", 0, {{ByteView("a"), NullableBytes(), 2, {}}});
+  world.backend = &world.memory;
+  app = world.make_app(topology, options);
+  EXPECT_TRUE(succeeds(app->start()));
+  EXPECT_TRUE(succeeds(drain(world, *app)));
+  const auto results = world.memory.records({"out", PartitionId(0)});
+  return results.empty() ? std::nullopt : results.back().value;
+}
+
+TEST_F(Joins, DeletesAForeignKeyResultThatAnAbortedCommitHasExposed) {
+  for (std::uint64_t calls = 0; calls < 30; ++calls) {
+    EXPECT_EQ(last_result_after_crash(calls), std::nullopt) << "killed at call " << calls;
+  }
+}
+
 TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
   create_topics();
   const auto windowed = [&](Topic<Text, Text> topic) {
