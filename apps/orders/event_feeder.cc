@@ -4,9 +4,12 @@
 #include "apps/cli/text_decoder.h"
 #include "apps/orders/events.h"
 
+#include <weir/runtime/clock.h>
+
 #include <algorithm>
 #include <array>
 #include <future>
+#include <type_traits>
 #include <utility>
 
 namespace weir::orders {
@@ -18,6 +21,11 @@ constexpr std::uint64_t kReportedLinesMax = 20;
 template <class Event>
 Result<std::string> event_key(ByteView line) {
   WEIR_TRY_ASSIGN(const Event event, Serde<Event>::read(line));
+  if constexpr (!std::is_same_v<Event, Customer>) {
+    if (event.time - system_clock().now() > kFutureMsMax) {
+      return Error(Errc::kInvalidTimestamp, R"("time" is more than an hour in the future)");
+    }
+  }
   return event.key();
 }
 

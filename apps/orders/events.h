@@ -13,6 +13,10 @@
 
 namespace weir::orders {
 
+// The time of an order or a payment becomes the timestamp of changelog and output records. The log
+// refuses those that are further ahead than this (message.timestamp.after.max.ms).
+inline constexpr std::int64_t kFutureMsMax = 3'600'000;
+
 // From `time` on, the customer is in `region`.
 struct Customer {
   std::string id;

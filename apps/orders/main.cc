@@ -3,10 +3,13 @@
 #include "apps/cli/stream_program.h"
 #include "apps/cli/window_table.h"
 #include "apps/orders/event_feeder.h"
+#include "apps/orders/events.h"
 #include "apps/orders/pipeline.h"
 #include "apps/orders/revenue.h"
 
 #include <CLI/CLI.hpp>
+
+#include <algorithm>
 
 namespace weir::orders {
 namespace {
@@ -44,6 +47,15 @@ Examples:
   orders --application-id weekly --output weekly --window 7d --until-end   # stored history)");
 }
 
+// A record that the log refuses for its time would stop the application at every start.
+void drop_future_records(std::vector<std::string>& config) {
+  const std::string setting = "weir.timestamp.after.max.ms=";
+  const auto is_setting = [&](const std::string& pair) { return pair.starts_with(setting); };
+  if (std::ranges::none_of(config, is_setting)) {
+    config.push_back(setting + std::to_string(kFutureMsMax));
+  }
+}
+
 int run(int argc, char** argv) {
   cli::StreamOptions options;
   options.application_id = "orders";
@@ -60,6 +72,7 @@ int run(int argc, char** argv) {
   if (!cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
+  drop_future_records(options.config);
   topics.orders = options.input;
   options.other_inputs = {topics.customers, topics.payments};
   const auto topology = [&](Admin&, const ApplicationFolder&) -> Result<Topology> {

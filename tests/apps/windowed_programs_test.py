@@ -139,3 +139,13 @@ class Orders(Case):
                          [("unknown", "2026-03-01T00:00:00Z", -5)])
         for part in ('line 1: "amount"', 'line 2: "time"', 'line 3: "order"', "line 5: expected"):
             self.assertIn(part, self.stderr)
+
+    def test_a_payment_in_the_future_does_not_stop_the_others(self):
+        valid = {"order": "o", "amount": 1, "time": "2025-03-01"}
+        future = valid | {"time": "2925-03-01"}
+        files = self.files(orders=[{"id": "o", "customer": "c", "time": "2025-03-01"}], payments=[future, valid])
+        self.assertEqual([row["payments"] for row in self.orders(*files, code=1)], [1])
+        self.assertIn('line 1: "time" is more than an hour in the future', self.stderr)
+        keyed = "".join(f"o={json.dumps(payment)}\n" for payment in (future, valid))
+        self.run_program("weir", "produce", "payments", "--key-separator", "=", stdin=keyed.encode())
+        self.assertEqual([row["payments"] for row in self.orders()], [2])
