@@ -20,4 +20,6 @@ if(WEIR_BUILD_TESTS AND "streams_cases" IN_LIST WEIR_TEST_PARTS)
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
   set_tests_properties(streams_cases.recorded streams_cases.program PROPERTIES LABELS rocksdb TIMEOUT 600
     ENVIRONMENT "WEIR_STREAMS_CASES=$<TARGET_FILE:streams_cases>")
+  # The program's exit code is 0 for skipped cases.
+  set_tests_properties(streams_cases.recorded PROPERTIES FAIL_REGULAR_EXPRESSION " [1-9][0-9]* skipped")
 endif()
