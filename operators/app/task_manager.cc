@@ -38,7 +38,9 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
                   .global_stores = core_.global_stores(),
                   .idle_advance_ms = options.idle_advance_ms,
                   .timestamp_after_max_ms = options.timestamp_after_max_ms,
-                  .exposes_aborted_output = !is_exactly_once(options)};
+                  .exposes_aborted_output = !is_exactly_once(options),
+                  .commit_interval_ms =
+                      std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2)};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));

@@ -152,7 +152,8 @@ Status Task::init() {
 void Task::make_nodes() {
   Builder builder(*this);
   const Plan& plan = *parts_.plan;
-  const std::vector<NodeTiming> timings = plan_timing(plan, parts_.idle_advance_ms);
+  const std::vector<NodeTiming> timings =
+      plan_timing(plan, add_or_max(parts_.idle_advance_ms, parts_.commit_interval_ms));
   std::set<StoreCache*> emitting;
   for (const NodeId id : plan.sub_topologies[parts_.id.sub_topology].nodes) {
     const PlanNode& node = plan.nodes[id];

@@ -40,6 +40,7 @@ struct TaskParts {
   std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
   bool exposes_aborted_output = false;       // see TaskContext
+  std::int64_t commit_interval_ms = 0;       // delays the records of repartition topics
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.

@@ -154,6 +154,29 @@ TEST(EndOfInput, UnmatchedRecordsReachADownstreamWindowBeforeItCloses) {
   }
 }
 
+TEST(EndOfInput, WaitingForAnUpstreamCommitMakesNoRecordLate) {
+  constexpr int kRecords = 300;
+  ClosingWorld world(1);
+  world.settings.idle_advance_ms = 50;
+  world.settings.commit_interval_ms = 1000;
+  StreamBuilder builder;
+  final_counts(builder.from(kLeft).repartition({.name = "keys"}), "counts",
+               TimeWindows::tumbling(Ms(100), kNoGrace))
+      .to(kFinal);
+  world.restart(std::move(builder).build());
+  Results expected;
+  for (Timestamp time = 0; time < Timestamp{kRecords} * 10; time += 10) {
+    world.send("in", "a", time);
+    int steps = 1;
+    ASSERT_TRUE(step_until(world, *world.app, [&] { return --steps < 0; }).ok());
+    if (time % 100 == 0) {
+      expected.insert(fmt::format("a@{}=10", time));
+    }
+  }
+  ASSERT_TRUE(world.finish().ok());
+  EXPECT_EQ(world.results(), expected);
+}
+
 // For each count, the number of windows that have it.
 Results histogram_of(const ModelWorld& world) {
   std::map<std::pair<Text, Timestamp>, int> counts;
