@@ -1,5 +1,7 @@
 #include "operators/task/time_plan.h"
 
+#include <weir/operators/internal/window_node.h>
+
 #include <algorithm>
 #include <string>
 
@@ -29,6 +31,21 @@ class TimingSearch {
     return node.factory == nullptr ? 0 : node.factory->result_delay_ms();
   }
 
+  static const WindowOptions* windows_of(const PlanNode& node) {
+    const auto* factory = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
+    return factory == nullptr ? nullptr : &factory->options();
+  }
+  // Whether `node` must also wait for the input of `other`: they are the sides of a join, or
+  // inputs of a cogroup that close their windows together.
+  static bool shares_time(const PlanNode& node, const PlanNode& other) {
+    if (const WindowOptions* windows = windows_of(node)) {
+      return windows->clock == WindowClock::kShared && windows_of(other) != nullptr &&
+             intersect(node.stores, other.stores);
+    }
+    return delay_of(node) > 0 &&
+           (intersect(node.stores, other.stores) || intersect(node.read_stores, other.stores));
+  }
+
   // In a cycle, the search stops at the first node that it reaches twice.
   void visit(NodeId id) {
     if (is_visited_[id]) {
@@ -42,10 +59,7 @@ class TimingSearch {
           intersect(node.topics, other.topics)) {
         follow(id, other_id, {1, topic_lag_ms_});
       }
-      // One side of a join also waits for the input of the other side.
-      const bool shares_store =
-          intersect(node.stores, other.stores) || intersect(node.read_stores, other.stores);
-      if (other_id == id || (delay_of(node) > 0 && shares_store)) {
+      if (other_id == id || shares_time(node, other)) {
         follow_parents(id, other);
       }
     }

@@ -177,6 +177,41 @@ TEST(EndOfInput, WaitingForAnUpstreamCommitMakesNoRecordLate) {
   EXPECT_EQ(world.results(), expected);
 }
 
+TEST(EndOfInput, ACogroupWithSharedTimeWaitsForItsSlowestInput) {
+  const auto add = [](const Text& /*value*/, std::int64_t count) { return count + 1; };
+  StreamBuilder builder;
+  const auto delayed =
+      final_counts(builder.from(kRight), "first", TimeWindows::tumbling(Ms(5000), kNoGrace))
+          .group_by([](const Text& /*count*/) { return Text("a"); });
+  builder.from(kLeft)
+      .group_by_key()
+      .cogroup(add)
+      .cogroup(delayed, add)
+      .windowed_by(TimeWindows::tumbling(Ms(1000), kNoGrace))
+      .with_shared_time()
+      .aggregate(WindowStore<Text, std::int64_t>{"both"}, [] { return 0; })
+      .suppress(Suppressed::until_window_closes().named("final"))
+      .to_stream()
+      .map([](const Windowed<Text>& window, const std::optional<std::int64_t>& count) {
+        return std::pair(window.key, std::to_string(count.value_or(0)));
+      })
+      .to(kFinal);
+  const Topology topology = std::move(builder).build();
+  for (const bool by_idle_time : {false, true}) {
+    ClosingWorld world(1);
+    world.settings.idle_advance_ms = by_idle_time ? 200 : 0;
+    world.send("in", "a", 100);
+    world.send("right", "b", 200);
+    world.restart(topology);
+    if (by_idle_time) {
+      world.idle(Ms(12'000));
+    } else {
+      ASSERT_TRUE(world.finish().ok());
+    }
+    EXPECT_EQ(world.results(), Results{"a=2"});
+  }
+}
+
 // For each count, the number of windows that have it.
 Results histogram_of(const ModelWorld& world) {
   std::map<std::pair<Text, Timestamp>, int> counts;
