@@ -44,6 +44,19 @@ Status ExpiryQueue::scan() {
   return rows->status();
 }
 
+// One pop() may read any number of rows, and a loaded row stays in memory until the next commit.
+Result<std::optional<Timestamp>> ExpiryQueue::timestamp_of(ByteView key) {
+  const auto time_of = [](const auto& row) {
+    return row.has_value() ? std::optional(row->timestamp) : std::nullopt;
+  };
+  if (store_.needs_early_commit() && store_.find(key, state::KeyValueStore::hash(key)) == nullptr) {
+    WEIR_TRY_ASSIGN(const std::optional<state::OwnedValue> stored, store_.get_committed(key));
+    return time_of(stored);
+  }
+  WEIR_TRY_ASSIGN(const state::NullableValue row, store_.peek(key));
+  return time_of(row);
+}
+
 Result<ExpiryQueue::Entry*> ExpiryQueue::pop(Timestamp limit) {
   while (oldest() <= limit) {
     if (order_.empty()) {
@@ -52,14 +65,14 @@ Result<ExpiryQueue::Entry*> ExpiryQueue::pop(Timestamp limit) {
     }
     const Timestamp queued_at = oldest();
     const std::string key = remove(*order_.begin());
-    WEIR_TRY_ASSIGN(const state::NullableValue row, store_.peek(key));
-    if (!row.has_value()) {
+    WEIR_TRY_ASSIGN(const std::optional<Timestamp> timestamp, timestamp_of(key));
+    if (!timestamp.has_value()) {
       continue;
     }
-    if (row->timestamp <= queued_at) {
+    if (*timestamp <= queued_at) {
       return store_.find_or_load(key, state::KeyValueStore::hash(key));
     }
-    written(key, row->timestamp);
+    written(key, *timestamp);
   }
   return static_cast<Entry*>(nullptr);
 }

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <unordered_map>
@@ -42,6 +43,7 @@ class ExpiryQueue {
 
   std::string remove(Item item);
   Status scan();
+  Result<std::optional<Timestamp>> timestamp_of(ByteView key);
 
   state::KeyValueStore& store_;
   std::size_t bytes_max_;

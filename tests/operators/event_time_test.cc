@@ -281,6 +281,29 @@ TEST(EventTime, ExpiryQueueHandlesMoreKeysThanItHolds) {
   }
 }
 
+TEST(EventTime, ExpiryQueueSkipsMoreUpdatedRowsThanFitInMemory) {
+  const testing::ManualClock clock;
+  const auto database = state::make_memory_checkpoints();
+  const auto checkpoints = database->open_store("s-0").value();
+  const auto store = state::KeyValueStore::open({.name = "s", .hot_bytes_max = 100'000},
+                                                checkpoints.get(), nullptr, clock)
+                         .value();
+  internal::ExpiryQueue queue(*store);
+  ASSERT_EQ(queue.pop(0).value(), nullptr);
+  const Text value(20'000, 'v');
+  for (std::int64_t i = 0; i < 200; ++i) {
+    const Text key = std::to_string(i % 100);
+    const Timestamp time = i < 100 ? 1 : 50;
+    ASSERT_TRUE(store->put(key, ByteView(value), time).ok());
+    queue.written(key, time);
+    ASSERT_TRUE(store->promote({.changelog_topic_id = {}, .next_offset = Offset(i + 1)}).ok());
+  }
+  const auto expired = queue.pop(49);
+  ASSERT_TRUE(expired.ok()) << expired.error().message();
+  EXPECT_EQ(*expired, nullptr);
+  EXPECT_EQ(queue.oldest(), 50);
+}
+
 void expect_by_last_digit(const ModelWorld& world) {
   ModelRows counts;
   Counts sums;
