@@ -90,7 +90,10 @@ class TableTtlFactory final : public NodeFactory {
 void add_table_ttl(const Handle& table, std::chrono::milliseconds ttl) {
   PlanBuilder& builder = *table.plan;
   Plan& plan = builder.plan();
-  const PlanNode& owner = plan.nodes[table.node];
+  const PlanNode& last = plan.nodes[table.node];
+  // The store of a cogroup belongs to its inputs.
+  const PlanNode& owner =
+      last.name.starts_with("COGROUPKSTREAM-MERGE-") ? plan.nodes[last.parents.front()] : last;
   if (owner.stores.empty() || plan.store(owner.stores.front()).is_buffer ||
       plan.store(owner.stores.front()).schema.is_timed()) {
     builder.mistake(fmt::format(

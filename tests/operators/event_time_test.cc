@@ -157,6 +157,26 @@ TEST(EventTime, IdleTimeExpiresRows) {
   EXPECT_EQ(lines_of(driver.read_all(kResults)), (Lines{"k=v@20", "k=-@120"}));
 }
 
+TEST(EventTime, RowsOfACogroupExpire) {
+  constexpr Topic<Text, Text> kOther{"other"};
+  const auto append = [](const Text& value, const Text& all) { return all + value; };
+  StreamBuilder builder;
+  builder.from(kEvents)
+      .group_by_key()
+      .cogroup(append)
+      .cogroup(builder.from(kOther).group_by_key(), append)
+      .aggregate(kLatest, [] { return Text(); })
+      .expire_after(Ms(100))
+      .to_stream()
+      .to(kResults);
+  Driver driver(std::move(builder).build());
+  ASSERT_TRUE(driver.pipe(kEvents, "k", "a", 10).ok());
+  ASSERT_TRUE(driver.pipe(kOther, "k", "b", 20).ok());
+  ASSERT_TRUE(driver.pipe(kEvents, "k", "c", 120).ok());
+  EXPECT_EQ(lines_of(driver.read_all(kResults)),
+            (Lines{"k=a@10", "k=ab@20", "k=-@120", "k=c@120"}));
+}
+
 Topology changes_only() {
   StreamBuilder builder;
   builder.table_from(kEvents, kLatest).emit_on_change().to(kResults);
