@@ -30,6 +30,12 @@ bool WindowAggregator::init() {
   if (open_from_ == kNoTimestamp && !can_lag() && rows_.observed_time() >= 0) {
     open_from_ = shape_.open_from(rows_.observed_time());  // a renamed store has no committed time
   }
+  // The committed position outlives a discarded store, and may lie inside one of the new windows.
+  if (open_from_ > 0 && shape_.is_aligned() && rows_.observed_time() < 0) {
+    if (const Pane pane = shape_.pane_of(open_from_); pane.last_start != open_from_) {
+      open_from_ = pane.first_start;
+    }
+  }
   // With a shorter grace period than in the previous run, windows may expire before their emission.
   if (emits_on_close()) {
     rows_.retain_from(open_from_);

@@ -268,6 +268,17 @@ TEST_F(WindowsInApp, AShorterGracePeriodLosesNoWindow) {
   EXPECT_EQ(results(), (Texts{"k 0 10 1", "k 90 100 1"}));
 }
 
+TEST_F(WindowsInApp, TheCurrentWindowIsOpenAfterTheStoreWasDiscarded) {
+  send("k", 125);
+  ASSERT_TRUE(succeeds(run(final_counts(TimeWindows::tumbling(kTen, kNoGrace)))));
+  options_.accepted_changes = "discard:s";
+  send("k", 99);
+  send("k", 126);
+  send("k", 500);
+  ASSERT_TRUE(succeeds(run(final_counts(TimeWindows::tumbling(10 * kTen, kNoGrace)))));
+  EXPECT_EQ(results(), Texts{"k 100 200 1"});
+}
+
 TEST_F(WindowsInApp, SuppressReleasesMoreUpdatesAtOnceThanFitInMemory) {
   constexpr std::size_t kKeys = 600;
   options_.store_hot_max_bytes = 200'000;
