@@ -8,7 +8,7 @@
 
 #include <set>
 
-// Window operators in an App that crashes, against the reference model.
+// Window operators in an App that crashes and aborts commits, against the reference model.
 
 namespace weir::window_model_test {
 namespace {
@@ -237,6 +237,13 @@ class WindowModel : public ::testing::TestWithParam<Scenario> {
     return options;
   }
 
+  // The tasks roll back and continue with the same stores.
+  Status abort_a_commit(App& app) {
+    world_.memory.fail_next(testing::MemoryBackend::FaultPoint::kCommit,
+                            Error(Errc::kUnavailable, "a fault of the test"));
+    return test::drain(world_, app);
+  }
+
   void run(const Text& guarantee) {
     const Topology topology = topology_of(GetParam());
     const std::size_t records = testing::is_full_run() ? 20'000 : 600;
@@ -245,6 +252,9 @@ class WindowModel : public ::testing::TestWithParam<Scenario> {
       ASSERT_TRUE(succeeds(app->start()));
       for (int round = 0; round < 3; ++round) {
         world_.produce_random(50);
+        if (world_.rng.chance(1, 5)) {
+          ASSERT_TRUE(succeeds(abort_a_commit(*app)));
+        }
         int steps = static_cast<int>(world_.rng.below(12));
         ASSERT_TRUE(succeeds(test::step_until(world_, *app, [&] { return --steps < 0; })));
       }
