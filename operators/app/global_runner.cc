@@ -88,7 +88,8 @@ void GlobalRunner::handle(GlobalReplica& replica, Error error) {
       now - *failing_since_ >= std::chrono::milliseconds(core_.options().task_timeout_ms)) {
     core_.fail(std::move(error).with_context("update global store " + name));
   } else {
-    WEIR_WARN("global store update failed; retrying store={} error=\"{}\"", name, error.to_string());
+    WEIR_WARN("global store update failed; retrying store={} error=\"{}\"", name,
+              error.to_string());
   }
 }
 

@@ -116,8 +116,7 @@ class Counts {
       if (counts_.contains(topic.name)) {
         continue;
       }
-      if (const std::optional<std::int32_t> count =
-              derive(topic.name, leaves_out_internal)) {
+      if (const std::optional<std::int32_t> count = derive(topic.name, leaves_out_internal)) {
         counts_[topic.name] = *count;
         found = true;
       }
@@ -216,16 +215,18 @@ class Planner {
     const bool has_join = std::ranges::any_of(
         sub_topology.nodes, [&](NodeId id) { return !plan_.nodes[id].join_inputs.empty(); });
     const char* remedy =
-        has_join ? "joined and must have equally many: call repartition() without a partition count "
-                   "on one side (for a table: from(topic).repartition().to_table()); if partitions "
-                   "were added to an input, set weir.upgrade.accept=repartition:<input>"
-                 : "aggregated together and must have equally many: call repartition() before the "
-                   "aggregation";
+        has_join
+            ? "joined and must have equally many: call repartition() without a partition count "
+              "on one side (for a table: from(topic).repartition().to_table()); if partitions "
+              "were added to an input, set weir.upgrade.accept=repartition:<input>"
+            : "aggregated together and must have equally many: call repartition() before the "
+              "aggregation";
     for (const auto& [topic, count] : inputs) {
       if (count != inputs.begin()->second) {
-        return Error(Errc::kInvalidConfig,
-                     fmt::format("topics {} ({} partitions) and {} ({} partitions) are {}",
-                                 inputs.begin()->first, inputs.begin()->second, topic, count, remedy));
+        return Error(
+            Errc::kInvalidConfig,
+            fmt::format("topics {} ({} partitions) and {} ({} partitions) are {}",
+                        inputs.begin()->first, inputs.begin()->second, topic, count, remedy));
       }
     }
     return {};

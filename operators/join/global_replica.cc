@@ -19,9 +19,10 @@ constexpr std::int64_t kGlobalLoadWaitMsMin = 10'000;
 constexpr std::chrono::seconds kGlobalTopicCheck(1);
 
 Error global_topic_lost(const std::string& topic, std::string_view cause) {
-  return {Errc::kInvalidConfig,
-          fmt::format("topic {} was deleted or truncated ({}); restart the application to reload it",
-                      topic, cause)};
+  return {
+      Errc::kInvalidConfig,
+      fmt::format("topic {} was deleted or truncated ({}); restart the application to reload it",
+                  topic, cause)};
 }
 
 }  // namespace
@@ -55,7 +56,8 @@ Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
   }
   JoinFieldReader fields(*offsets);
   const auto count = fields.number<std::int32_t>();
-  fields.require(count <= partitions && fields.with_length().view_or_empty() == table_.store.layout.key &&
+  fields.require(count <= partitions &&
+                 fields.with_length().view_or_empty() == table_.store.layout.key &&
                  fields.with_length().view_or_empty() == table_.store.layout.value);
   while (fields.is_valid() && std::ssize(positions_) < count) {
     position->next_offset = Offset(fields.number<std::int64_t>());

@@ -39,9 +39,9 @@ Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordVie
       WEIR_TRY(store_.put(record.key.view(), record.value, record.timestamp));
     } else if (context_.failed()) {
       return Error(context_.status().error())
-          .with_context(fmt::format(
-              "{}-{} offset {} (to skip such records, set deserialization.exception.handler=continue)",
-              table_.topic, partition.value(), record.offset.value()));
+          .with_context(fmt::format("{}-{} offset {} (to skip such records, set "
+                                    "deserialization.exception.handler=continue)",
+                                    table_.topic, partition.value(), record.offset.value()));
     }
     if (store_.needs_early_commit()) {
       WEIR_TRY(publish());

@@ -103,7 +103,8 @@ bool UnmatchedRecords::has_closed(JoinSide side, Timestamp time) const {
 
 // Kafka Streams scans its store until it has passed an open window on each side, and the last
 // record that it reads decides when it scans again. The counters give the same time without a scan.
-Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now, const Visitor& visit) {
+Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now,
+                                 const Visitor& visit) {
   std::optional<Timestamp> last;
   for (const Counts& counts : counts_) {
     if (!counts.empty()) {
@@ -135,7 +136,8 @@ Timestamp UnmatchedRecords::time_after_both_firsts() const {
   return next.value_or(time);
 }
 
-Status UnmatchedRecords::release_first(JoinSide side, std::optional<Timestamp> now, const Visitor& visit) {
+Status UnmatchedRecords::release_first(JoinSide side, std::optional<Timestamp> now,
+                                       const Visitor& visit) {
   WEIR_TRY_ASSIGN(const auto rows, store_.scan_prefix(encode_unmatched_key({first(side), side})));
   counts_[side].erase(counts_[side].begin());
   for (; rows->valid(); rows->next()) {

@@ -21,7 +21,8 @@ inline JoinSide other_side(JoinSide side) {
 
 // Saturates at the limits of Timestamp.
 inline Timestamp shift_time(Timestamp time, std::int64_t by_ms) {
-  return by_ms < 0 ? std::max(time, INT64_MIN - by_ms) + by_ms : std::min(time, INT64_MAX - by_ms) + by_ms;
+  return by_ms < 0 ? std::max(time, INT64_MIN - by_ms) + by_ms
+                   : std::min(time, INT64_MAX - by_ms) + by_ms;
 }
 
 struct UnmatchedKey {

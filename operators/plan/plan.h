@@ -53,7 +53,7 @@ struct PlanNode {
   bool is_versioned = false;
 
   // Joins.
-  std::vector<NodeId> join_inputs;  // the nodes that the operator reads, left first
+  std::vector<NodeId> join_inputs;       // the nodes that the operator reads, left first
   std::vector<std::string> read_stores;  // stores of other nodes
   bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
   bool feeds_joined_table = false;       // kSource

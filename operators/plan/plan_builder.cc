@@ -282,8 +282,10 @@ void PlanBuilder::connect_store(NodeId node, const StoreDeclaration& store) {
                         store.value.serde));
   }
   if (std::ranges::count(plan_->stores, name, &PlanStore::name) == 0) {
-    mistake(fmt::format("store '{}' belongs to a global table: do not pass it to process(), and "
-                        "read it with context.global_store()", name));
+    mistake(
+        fmt::format("store '{}' belongs to a global table: do not pass it to process(), and "
+                    "read it with context.global_store()",
+                    name));
   }
   if (present->schema != store.schema) {
     mistake(
@@ -351,8 +353,10 @@ void PlanBuilder::add_deferred_store(NodeId node) {
   if (table.stores.empty() && table.deferred_store.has_value()) {
     const PlanStore& store = *table.deferred_store;
     if (store.value.serde.empty()) {
-      mistake(fmt::format("table '{}' must be stored, but its values have no serde: specialize "
-                          "weir::Serde for them", table.name));
+      mistake(
+          fmt::format("table '{}' must be stored, but its values have no serde: specialize "
+                      "weir::Serde for them",
+                      table.name));
     }
     add_store(node, store.name, {store.name, store.key, store.value, store.layout}, true);
   }

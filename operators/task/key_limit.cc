@@ -54,7 +54,8 @@ class KeyLimitNode final : public Node {
       append(key);
     }
     while (order_.size() > keys_max_) {
-      WEIR_TRY(cache_.store().put(order_.front(), NullableBytes(), state::KeyValueStore::timestamp(entry)));
+      WEIR_TRY(cache_.store().put(order_.front(), NullableBytes(),
+                                  state::KeyValueStore::timestamp(entry)));
       remove(order_.front());
     }
     return {};
@@ -79,10 +80,12 @@ class KeyLimitNode final : public Node {
 
 class KeyLimitFactory final : public NodeFactory {
  public:
-  KeyLimitFactory(FactoryPtr aggregation, std::size_t keys_max) : aggregation_(std::move(aggregation)), keys_max_(keys_max) {}
+  KeyLimitFactory(FactoryPtr aggregation, std::size_t keys_max)
+      : aggregation_(std::move(aggregation)), keys_max_(keys_max) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return std::make_unique<KeyLimitNode>(aggregation_->make(slot, wiring), wiring.store(slot.stores.front()), keys_max_);
+    return std::make_unique<KeyLimitNode>(aggregation_->make(slot, wiring),
+                                          wiring.store(slot.stores.front()), keys_max_);
   }
 
  private:
@@ -95,7 +98,8 @@ class KeyLimitFactory final : public NodeFactory {
 void limit_keys(PlanBuilder& plan, NodeId node, std::size_t keys_max) {
   PlanNode& aggregation = plan.plan().nodes[node];
   if (keys_max == 0 || aggregation.is_versioned) {
-    plan.mistake(fmt::format("store '{}': max_keys() needs a KvStore and a limit of at least 1", aggregation.stores.front()));
+    plan.mistake(fmt::format("store '{}': max_keys() needs a KvStore and a limit of at least 1",
+                             aggregation.stores.front()));
   }
   aggregation.factory = std::make_shared<KeyLimitFactory>(aggregation.factory, keys_max);
 }

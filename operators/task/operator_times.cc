@@ -18,12 +18,12 @@ Status OperatorTimes::check_size() const {
   if (bytes <= kCommitMetadataBytesMax) {
     return {};
   }
-  return Error(Errc::kInvalidConfig,
-               fmt::format("the times of '{}' and {} other operators need {} bytes of offset "
-                           "metadata, but the limit is {}; shorten the store names or split the "
-                           "sub-topology with repartition()",
-                           values_.begin()->first, values_.size() - 1, bytes,
-                           kCommitMetadataBytesMax));
+  return Error(
+      Errc::kInvalidConfig,
+      fmt::format("the times of '{}' and {} other operators need {} bytes of offset "
+                  "metadata, but the limit is {}; shorten the store names or split the "
+                  "sub-topology with repartition()",
+                  values_.begin()->first, values_.size() - 1, bytes, kCommitMetadataBytesMax));
 }
 
 void OperatorTimes::restore(const Values& stored) {

@@ -24,7 +24,8 @@ StoreOperator::StoreOperator(const NodeSite& site, StoreCache& cache, const RawC
 StoreOperator::~StoreOperator() = default;
 
 void StoreOperator::emit(const Entry& entry, NullableBytes old_value, Flow& flow) {
-  emit_change(state::KeyValueStore::key(entry), state::KeyValueStore::value(entry), old_value, flow);
+  emit_change(state::KeyValueStore::key(entry), state::KeyValueStore::value(entry), old_value,
+              flow);
 }
 
 // A versioned table has no record cache, because a cache would merge versions.
@@ -37,7 +38,8 @@ Status StoreOperator::update_versioned(const Input& input, const Flow& flow) {
   if (!applied.has_result) {
     return {};
   }
-  const NullableBytes value = new_version_.has_value() ? NullableBytes(*new_version_) : NullableBytes();
+  const NullableBytes value =
+      new_version_.has_value() ? NullableBytes(*new_version_) : NullableBytes();
   WEIR_TRY_ASSIGN(const Timestamp valid_to, versions_->put(input.key, value, applied.timestamp));
   if (valid_to == state::VersionedByteStore::kRejected) {
     site_.task.drop(DropReason::kLate, flow);

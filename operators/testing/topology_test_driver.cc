@@ -163,18 +163,18 @@ void TopologyTestDriver::State::build() {
 }
 
 state::KeyValueStore& TopologyTestDriver::State::open_store(const std::string& name) {
-    const std::string changelog =
-        internal::internal_topic_name(options.application_id, internal::changelog_name(name));
-    std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
-    store = internal::StoreLifecycle::open({.store = {.name = name,
-                                                      .mode = state::StoreMode::kMemory,
-                                                      .schema = topology.plan().store(name).schema,
-                                                      .deletes_expired_rows = false},
-                                            .changelog = {changelog, PartitionId(0)}},
-                                           clock)
-                .value();
-    WEIR_ASSERT(store->attach(committer).ok());
-    registry->publish(store->store(), PartitionId(0), 1);
+  const std::string changelog =
+      internal::internal_topic_name(options.application_id, internal::changelog_name(name));
+  std::unique_ptr<internal::StoreLifecycle>& store = stores[name];
+  store = internal::StoreLifecycle::open({.store = {.name = name,
+                                                    .mode = state::StoreMode::kMemory,
+                                                    .schema = topology.plan().store(name).schema,
+                                                    .deletes_expired_rows = false},
+                                          .changelog = {changelog, PartitionId(0)}},
+                                         clock)
+              .value();
+  WEIR_ASSERT(store->attach(committer).ok());
+  registry->publish(store->store(), PartitionId(0), 1);
   return store->store();
 }
 
@@ -231,7 +231,8 @@ Status TopologyTestDriver::State::process_one() {
   waiting.pop_front();
   for (auto& [topic, writer] : global_writers) {
     if (topic == record.topic) {
-      const RecordView row{borrow(record.key), borrow(record.value), kNoOffset, record.timestamp, {}};
+      const RecordView row{
+          borrow(record.key), borrow(record.value), kNoOffset, record.timestamp, {}};
       WEIR_TRY(writer.apply(PartitionId(0), {&row, 1}));
     }
   }

@@ -10,7 +10,8 @@ namespace weir::internal {
 // Tumbling, hopping, calendar and unlimited windows: one hash lookup per record and window.
 class AlignedAggregator : public WindowAggregator {
  public:
-  explicit AlignedAggregator(const WindowParts& parts) : WindowAggregator(parts), store_(parts.cache.store()) {}
+  explicit AlignedAggregator(const WindowParts& parts)
+      : WindowAggregator(parts), store_(parts.cache.store()) {}
 
  protected:
   bool aggregate(ByteView key, Flow& flow) final;

@@ -15,25 +15,35 @@ struct CalendarUnitInfo {
 };
 
 const CalendarUnitInfo& info_of(CalendarUnit unit) {
-  static constexpr std::array<CalendarUnitInfo, 5> kUnits{{{"days", 1, 0}, {"weeks", 7, 0}, {"months", 31, 1}, {"quarters", 92, 3}, {"years", 366, 12}}};
+  static constexpr std::array<CalendarUnitInfo, 5> kUnits{{{"days", 1, 0},
+                                                           {"weeks", 7, 0},
+                                                           {"months", 31, 1},
+                                                           {"quarters", 92, 3},
+                                                           {"years", 366, 12}}};
   return kUnits.at(static_cast<std::size_t>(unit));
 }
 
 // cctz also accepts paths and "localtime", which may mean something else on each instance.
 bool is_zone_name(std::string_view name) {
-  return !name.empty() && name.front() >= 'A' && name.front() <= 'Z' && name.find('.') == std::string_view::npos;
+  return !name.empty() && name.front() >= 'A' && name.front() <= 'Z' &&
+         name.find('.') == std::string_view::npos;
 }
 
 }  // namespace
 
 Calendar::Calendar(CalendarUnit unit, std::string_view time_zone)
-    : unit_(unit), zone_name_(time_zone), is_known_(is_zone_name(time_zone) && cctz::load_time_zone(zone_name_, &zone_)) {}
+    : unit_(unit),
+      zone_name_(time_zone),
+      is_known_(is_zone_name(time_zone) && cctz::load_time_zone(zone_name_, &zone_)) {}
 
 Status Calendar::validate() const {
   if (is_known_) {
     return {};
   }
-  return Error(Errc::kInvalidArgument, fmt::format("time zone '{}' is unknown: use an IANA name such as 'Europe/Berlin' and check that the tzdata package is installed", zone_name_));
+  return Error(Errc::kInvalidArgument,
+               fmt::format("time zone '{}' is unknown: use an IANA name such as 'Europe/Berlin' "
+                           "and check that the tzdata package is installed",
+                           zone_name_));
 }
 
 cctz::civil_day Calendar::first_day(cctz::civil_day day, std::int64_t periods) const {

@@ -3,7 +3,6 @@
 #include <weir/operators/windows.h>
 
 #include <cctz/time_zone.h>
-
 #include <cstdint>
 #include <string>
 #include <string_view>

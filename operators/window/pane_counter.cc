@@ -20,7 +20,8 @@ class PaneCounter final : public AlignedAggregator {
       for (Timestamp start = sum.first; start <= sum.last; start += shape().advance_ms) {
         Entry* entry = checked(store_.find_or_load(sum.key, start));
         const NullableBytes stored = state::KeyValueStore::value(*entry);
-        const Timestamp latest = stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
+        const Timestamp latest =
+            stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
         write(entry, start, add_count(stored, sum.count), std::max(latest, sum.latest), flow);
       }
       slots_[sum.slot] = 0;
@@ -66,7 +67,8 @@ class PaneCounter final : public AlignedAggregator {
   // The slot of the sum, or the empty one where it belongs.
   std::size_t find_slot(ByteView key, Timestamp first, Timestamp last) const {
     constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
-    const std::uint64_t hash = state::KeyValueStore::hash(key) + (static_cast<std::uint64_t>(last) * kGoldenRatio);
+    const std::uint64_t hash =
+        state::KeyValueStore::hash(key) + (static_cast<std::uint64_t>(last) * kGoldenRatio);
     const std::size_t mask = slots_.size() - 1;
     std::size_t slot = (hash >> 32U) & mask;
     for (; slots_[slot] != 0; slot = (slot + 1) & mask) {

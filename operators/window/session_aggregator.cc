@@ -9,7 +9,8 @@ namespace {
 // A record replaces the sessions within the gap around it by one that spans them all.
 class SessionAggregator final : public WindowAggregator {
  public:
-  explicit SessionAggregator(const WindowParts& parts) : WindowAggregator(parts), store_(parts.cache.store()) {}
+  explicit SessionAggregator(const WindowParts& parts)
+      : WindowAggregator(parts), store_(parts.cache.store()) {}
 
  protected:
   bool aggregate(ByteView key, Flow& flow) override {
@@ -49,14 +50,19 @@ class SessionAggregator final : public WindowAggregator {
 
   void find_neighbors(ByteView key, Timestamp time) {
     // Older rows may or may not have been deleted, which must not affect the results.
-    const Timestamp now = std::max(store_.observed_time(), open_from() == 0 ? 0 : shape().closes_at(open_from()) - 1);
-    const Timestamp kept_from = std::max<Timestamp>(0, now - store_.schema().retention_ms) - store_.schema().extra_retention_ms;
+    const Timestamp now =
+        std::max(store_.observed_time(), open_from() == 0 ? 0 : shape().closes_at(open_from()) - 1);
+    const Timestamp kept_from = std::max<Timestamp>(0, now - store_.schema().retention_ms) -
+                                store_.schema().extra_retention_ms;
     const std::int64_t gap = shape().size_ms;
     neighbors_.clear();
-    check(store_.find_sessions(key, {.from = std::max(time - gap, kept_from), .includes_expired = true}, time + gap, [this](const state::TimedRow& row) {
-      neighbors_.push_back({row.start, row.time, checked(store_.find_or_load(row.key, row.start, row.time))});
-      return true;
-    }));
+    check(store_.find_sessions(
+        key, {.from = std::max(time - gap, kept_from), .includes_expired = true}, time + gap,
+        [this](const state::TimedRow& row) {
+          neighbors_.push_back(
+              {row.start, row.time, checked(store_.find_or_load(row.key, row.start, row.time))});
+          return true;
+        }));
   }
 
   state::SessionByteStore store_;

@@ -16,7 +16,8 @@ Result<TimeWindows> time_windows(const Params& window) {
     return TimeWindows::tumbling(duration_param(window, "size"), grace);
   }
   if (kind == "hopping") {
-    return TimeWindows::hopping(duration_param(window, "size"), duration_param(window, "advance"), grace);
+    return TimeWindows::hopping(duration_param(window, "size"), duration_param(window, "advance"),
+                                grace);
   }
   if (kind == "sliding") {
     return TimeWindows::sliding(duration_param(window, "diff"), grace);
@@ -28,11 +29,14 @@ Result<TimeWindows> time_windows(const Params& window) {
 }
 
 SessionWindows session_windows(const Params& window) {
-  return SessionWindows::with_gap(duration_param(window, "gap"), Grace{duration_param(window, "grace")});
+  return SessionWindows::with_gap(duration_param(window, "gap"),
+                                  Grace{duration_param(window, "grace")});
 }
 
 Suppressed suppress_rule(const Params& suppress) {
-  Suppressed rule = suppress.text("kind") == "windowCloses" ? Suppressed::until_window_closes() : Suppressed::until_time_limit(duration_param(suppress, "limit"));
+  Suppressed rule = suppress.text("kind") == "windowCloses"
+                        ? Suppressed::until_window_closes()
+                        : Suppressed::until_time_limit(duration_param(suppress, "limit"));
   if (const auto records = suppress.number("maxRecords")) {
     rule = rule.max_records(static_cast<std::uint64_t>(*records));
   }

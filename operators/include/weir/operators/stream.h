@@ -175,15 +175,18 @@ class Stream {
   // (docs/joins.md). A joiner takes ([key,] left, right); a side that may be absent is a pointer.
   // A stream whose key was changed is repartitioned first.
   template <class K2, class V2, class F>
-  auto join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+  auto join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner,
+            const StreamJoined& options = {}) const {
     return join_stream<Kind::kInner>(other, windows, std::move(joiner), options);
   }
   template <class K2, class V2, class F>
-  auto left_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+  auto left_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner,
+                 const StreamJoined& options = {}) const {
     return join_stream<Kind::kLeft>(other, windows, std::move(joiner), options);
   }
   template <class K2, class V2, class F>
-  auto outer_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner, const StreamJoined& options = {}) const {
+  auto outer_join(const Stream<K2, V2>& other, const JoinWindows& windows, F joiner,
+                  const StreamJoined& options = {}) const {
     return join_stream<Kind::kOuter>(other, windows, std::move(joiner), options);
   }
 
@@ -314,11 +317,12 @@ class Stream {
   using Joiner = internal::Joiner<How, K, internal::PlainOf<V>, internal::PlainOf<V2>, F>;
 
   internal::JoinInput join_input() const {
-    internal::JoinInput input{handle_,
-                              {internal::serde_factory<internal::PlainOf<K>>(),
-                               internal::serde_factory<internal::PlainOf<V>>(),
-                               internal::JoinInlet<K, V>::connect},
-                              internal::declare_store<K, V>({}), key_changed_};
+    internal::JoinInput input{
+        handle_,
+        {internal::serde_factory<internal::PlainOf<K>>(),
+         internal::serde_factory<internal::PlainOf<V>>(), internal::JoinInlet<K, V>::connect},
+        internal::declare_store<K, V>({}),
+        key_changed_};
     if constexpr (internal::NullableSerdeable<K> && internal::NullableSerdeable<V>) {
       input.repartition = internal::repartition_factories<K, V>();
     }
@@ -330,19 +334,28 @@ class Stream {
     internal::require_same_join_key<internal::PlainOf<K>, internal::PlainOf<K2>>();
     static_assert(internal::kRequireSerdes<K, V, V2>);
     using J = Joiner<How, V2, F>;
-    return Stream<K, typename J::Value>(internal::add_stream_join(join_input(), other.join_input(), J::to_stream(std::move(joiner)), windows, options), false);
+    return Stream<K, typename J::Value>(
+        internal::add_stream_join(join_input(), other.join_input(), J::to_stream(std::move(joiner)),
+                                  windows, options),
+        false);
   }
   template <Kind How, class K2, class V2, class F>
   auto join_table(const Table<K2, V2>& table, F joiner, const Joined& options) const {
     internal::require_same_join_key<internal::PlainOf<K>, K2>();
     using J = Joiner<How, V2, F>;
-    return Stream<K, typename J::Value>(internal::add_stream_table_join(join_input(), table.join_input(), J::to_stream(std::move(joiner)), options), false);
+    return Stream<K, typename J::Value>(
+        internal::add_stream_table_join(join_input(), table.join_input(),
+                                        J::to_stream(std::move(joiner)), options),
+        false);
   }
   template <Kind How, class K2, class V2, class G, class F>
   auto join_global(const GlobalTable<K2, V2>& table, G table_key, F joiner) const {
     using J = Joiner<How, V2, F>;
     using TableKey = internal::KeyFunction<K2, K, internal::PlainOf<V>, G>;
-    return Stream<K, typename J::Value>(internal::add_global_join(join_input(), table.handle_, J::to_stream(std::move(joiner)), TableKey::of(std::move(table_key))), key_changed_);
+    return Stream<K, typename J::Value>(
+        internal::add_global_join(join_input(), table.handle_, J::to_stream(std::move(joiner)),
+                                  TableKey::of(std::move(table_key))),
+        key_changed_);
   }
 
   template <class Node, class F>
@@ -363,12 +376,13 @@ class Stream {
      ...);
     return {handle_.plan, node};
   }
-  Table<internal::PlainOf<K>, V> add_to_table(const internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>& store) const {
+  Table<internal::PlainOf<K>, V> add_to_table(
+      const internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>& store) const {
     return Table<internal::PlainOf<K>, V>(
-        {handle_.plan, handle_.plan->add_to_table(
-                           handle_.node, key_changed_, store.declaration(),
-                           internal::repartition_factories<K, V>(),
-                           std::make_shared<internal::TableInputFactory<K, V>>())});
+        {handle_.plan,
+         handle_.plan->add_to_table(handle_.node, key_changed_, store.declaration(),
+                                    internal::repartition_factories<K, V>(),
+                                    std::make_shared<internal::TableInputFactory<K, V>>())});
   }
   static void rename(const internal::Handle& node, std::string_view name) {
     if (!name.empty()) {

@@ -102,7 +102,8 @@ class StreamBuilder {
   // A topic as a table that every instance holds in full. The store has no changelog; it needs a
   // name only for queries and processors.
   template <class K, class V>
-  auto global_table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store = {}) {
+  auto global_table_from(Topic<K, V> topic,
+                         KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store = {}) {
     using Key = internal::PlainOf<K>;
     using Value = internal::PlainOf<V>;
     return GlobalTable<Key, Value>(internal::add_global_table(

@@ -30,7 +30,8 @@ class Suppressed {
 
   template <class K, class V>
   Table<K, V> apply_to(const Table<K, V>& table) const {  // for the library
-    return Table<K, V>(internal::add_suppress(internal::Access::handle(table), options_, internal::suppress_types<K, internal::PlainOf<V>>()));
+    return Table<K, V>(internal::add_suppress(internal::Access::handle(table), options_,
+                                              internal::suppress_types<K, internal::PlainOf<V>>()));
   }
 
  private:

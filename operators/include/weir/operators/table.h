@@ -62,7 +62,8 @@ class Table {
   }
   // With results kept in a store.
   template <class F, class Store>
-    requires internal::Predicate<F, K, Value> && std::convertible_to<Store, internal::TableStore<K, Value>>
+    requires internal::Predicate<F, K, Value> &&
+             std::convertible_to<Store, internal::TableStore<K, Value>>
   Table<K, std::optional<Value>> filter(F function, Store store) const {
     return add_filter<true>(std::move(function), store);
   }
@@ -72,7 +73,8 @@ class Table {
     return add_filter<false>(std::move(function), {});
   }
   template <class F, class Store>
-    requires internal::Predicate<F, K, Value> && std::convertible_to<Store, internal::TableStore<K, Value>>
+    requires internal::Predicate<F, K, Value> &&
+             std::convertible_to<Store, internal::TableStore<K, Value>>
   Table<K, std::optional<Value>> filter_not(F function, Store store) const {
     return add_filter<false>(std::move(function), store);
   }
@@ -96,26 +98,31 @@ class Table {
   // Joins the rows with equal keys whenever either changes (docs/joins.md). The joiner takes
   // ([key,] left, right); a side that may be absent is a pointer. `store` keeps the result.
   template <class K2, class V2, class F>
-  auto join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kInner, V2, F>& store = {}) const {
+  auto join(const Table<K2, V2>& other, F joiner,
+            const JoinStore<Kind::kInner, V2, F>& store = {}) const {
     return add_join<Kind::kInner>(other, std::move(joiner), store);
   }
   template <class K2, class V2, class F>
-  auto left_join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
+  auto left_join(const Table<K2, V2>& other, F joiner,
+                 const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
     return add_join<Kind::kLeft>(other, std::move(joiner), store);
   }
   template <class K2, class V2, class F>
-  auto outer_join(const Table<K2, V2>& other, F joiner, const JoinStore<Kind::kOuter, V2, F>& store = {}) const {
+  auto outer_join(const Table<K2, V2>& other, F joiner,
+                  const JoinStore<Kind::kOuter, V2, F>& store = {}) const {
     return add_join<Kind::kOuter>(other, std::move(joiner), store);
   }
 
   // Joins each row with the row of `other` whose key `foreign_key` returns (std::nullopt: none).
   // The result has this table's key. `name` names the internal topics and the subscription store.
   template <class K2, class V2, internal::RecordFunction<K, Value> G, class F>
-  auto join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name, const JoinStore<Kind::kInner, V2, F>& store = {}) const {
+  auto join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name,
+               const JoinStore<Kind::kInner, V2, F>& store = {}) const {
     return add_join_on<Kind::kInner>(other, std::move(foreign_key), std::move(joiner), name, store);
   }
   template <class K2, class V2, internal::RecordFunction<K, Value> G, class F>
-  auto left_join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name, const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
+  auto left_join_on(const Table<K2, V2>& other, G foreign_key, F joiner, std::string_view name,
+                    const JoinStore<Kind::kLeft, V2, F>& store = {}) const {
     return add_join_on<Kind::kLeft>(other, std::move(foreign_key), std::move(joiner), name, store);
   }
 
@@ -129,8 +136,10 @@ class Table {
     using Node = internal::RegroupNode<K, Value, F>;
     using Factory = internal::FunctionFactory<Node, K, internal::Change<Value>, F, bool>;
     return GroupedTable<internal::RegroupedKey<F, K, Value>, internal::RegroupedValue<F, K, Value>>(
-        handle_.plan, handle_.plan->add_table_group(
-                          handle_.node, std::make_shared<Factory>(std::move(function), handle_.plan->is_versioned(handle_.node))));
+        handle_.plan,
+        handle_.plan->add_table_group(
+            handle_.node, std::make_shared<Factory>(std::move(function),
+                                                    handle_.plan->is_versioned(handle_.node))));
   }
 
   // Delays changes according to a rule.
@@ -160,7 +169,8 @@ class Table {
             internal::declare_store<K, V>({})};
   }
   template <Kind How, class K2, class V2, class F, class R>
-  auto add_join(const Table<K2, V2>& other, F joiner, const internal::TableStore<K, R>& store) const {
+  auto add_join(const Table<K2, V2>& other, F joiner,
+                const internal::TableStore<K, R>& store) const {
     internal::require_same_join_key<K, K2>();
     return Table<K, std::optional<R>>(internal::add_table_join(
         join_input(), other.join_input(), Joiner<How, V2, F>::to_table(std::move(joiner), store)));
@@ -175,7 +185,8 @@ class Table {
   }
 
   template <bool Keep, class F>
-  Table<K, std::optional<Value>> add_filter(F function, const internal::TableStore<K, Value>& store) const {
+  Table<K, std::optional<Value>> add_filter(F function,
+                                            const internal::TableStore<K, Value>& store) const {
     using Node = internal::TableFilterNode<K, Value, F, Keep>;
     using Factory = internal::TableFunctionFactory<Node, K, Value, Value, F>;
     return Table<K, std::optional<Value>>(
@@ -184,14 +195,15 @@ class Table {
                                         std::make_shared<Factory>(std::move(function)))});
   }
   template <class F>
-  Table<K, Mapped<F>> add_map_values(F function, const internal::TableStore<K, MappedPlain<F>>& store) const {
+  Table<K, Mapped<F>> add_map_values(F function,
+                                     const internal::TableStore<K, MappedPlain<F>>& store) const {
     using Result = MappedPlain<F>;
     using Node = internal::TableMapValuesNode<K, Value, Result, F>;
     using Factory = internal::TableFunctionFactory<Node, K, Value, Result, F>;
-    return Table<K, Mapped<F>>({handle_.plan, handle_.plan->add_table_processor(
-                                                  "KTABLE-MAPVALUES-", handle_.node,
-                                                  store.declaration(),
-                                                  std::make_shared<Factory>(std::move(function)))});
+    return Table<K, Mapped<F>>(
+        {handle_.plan,
+         handle_.plan->add_table_processor("KTABLE-MAPVALUES-", handle_.node, store.declaration(),
+                                           std::make_shared<Factory>(std::move(function)))});
   }
 
   internal::Handle handle_;
@@ -250,21 +262,26 @@ class GroupedTable {
   Table<K, std::optional<std::int64_t>> count(Store store) const {
     return add<std::int64_t>(false, store, internal::TableCountPolicy());
   }
-  template <internal::VersionedStoreOf<K, V> Store, internal::Reducer<V> Adder, internal::Reducer<V> Subtractor>
+  template <internal::VersionedStoreOf<K, V> Store, internal::Reducer<V> Adder,
+            internal::Reducer<V> Subtractor>
   Table<K, std::optional<V>> reduce(Store store, Adder adder, Subtractor subtractor) const {
-    return add<V>(true, store, internal::TableReducePolicy<Adder, Subtractor>{std::move(adder), std::move(subtractor)});
+    return add<V>(
+        true, store,
+        internal::TableReducePolicy<Adder, Subtractor>{std::move(adder), std::move(subtractor)});
   }
   template <class A, internal::Initializer<A> Init, internal::Aggregator<K, V, A> Adder,
             internal::Aggregator<K, V, A> Subtractor>
   Table<K, std::optional<A>> aggregate(VersionedStore<K, A> store, Init init, Adder adder,
                                        Subtractor subtractor) const {
-    return add<A>(false, store, internal::TableAggregatePolicy<Init, Adder, Subtractor>{
+    return add<A>(false, store,
+                  internal::TableAggregatePolicy<Init, Adder, Subtractor>{
                       std::move(init), std::move(adder), std::move(subtractor)});
   }
 
  private:
   template <class A, class Policy>
-  Table<K, std::optional<A>> add(bool is_reduce, const internal::TableStore<K, A>& store, Policy policy) const {
+  Table<K, std::optional<A>> add(bool is_reduce, const internal::TableStore<K, A>& store,
+                                 Policy policy) const {
     using Node = internal::TableAggregateNode<K, V, A, Policy>;
     using Factory = internal::StoreNodeFactory<Node, K, internal::Change<V>, Policy>;
     const internal::RepartitionFactories repartition{
@@ -275,9 +292,8 @@ class GroupedTable {
         .layout = {internal::layout_of<K>(),
                    internal::compose_layout("change", {internal::layout_of<V>()})}};
     return Table<K, std::optional<A>>(
-        {plan_,
-         plan_->add_table_aggregation(group_, is_reduce, store.declaration(),
-                                      repartition, std::make_shared<Factory>(std::move(policy)))});
+        {plan_, plan_->add_table_aggregation(group_, is_reduce, store.declaration(), repartition,
+                                             std::make_shared<Factory>(std::move(policy)))});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;

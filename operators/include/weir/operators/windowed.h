@@ -43,7 +43,9 @@ struct SessionWindowed {
 template <Serdeable K>
 struct Serde<Windowed<K>> {
   static constexpr std::string_view kName = "windowed";
-  static std::string type_layout() { return internal::compose_layout(kName, {internal::layout_of<K>()}); }
+  static std::string type_layout() {
+    return internal::compose_layout(kName, {internal::layout_of<K>()});
+  }
   static void write(const Windowed<K>& value, std::string& out) {
     Serde<K>::write(value.key, out);
     Serde<Timestamp>::write(value.start, out);
@@ -62,7 +64,9 @@ struct Serde<Windowed<K>> {
 template <Serdeable K>
 struct Serde<SessionWindowed<K>> {
   static constexpr std::string_view kName = "session_windowed";
-  static std::string type_layout() { return internal::compose_layout(kName, {internal::layout_of<K>()}); }
+  static std::string type_layout() {
+    return internal::compose_layout(kName, {internal::layout_of<K>()});
+  }
   static void write(const SessionWindowed<K>& value, std::string& out) {
     Serde<K>::write(value.key, out);
     Serde<Timestamp>::write(value.end, out);
@@ -74,7 +78,9 @@ struct Serde<SessionWindowed<K>> {
     }
     const std::size_t size = bytes.size() - (2 * sizeof(Timestamp));
     WEIR_TRY_ASSIGN(K key, Serde<K>::read(bytes.substr(0, size)));
-    return SessionWindowed<K>{std::move(key), load_be<Timestamp>(bytes.data() + size + sizeof(Timestamp)), load_be<Timestamp>(bytes.data() + size)};
+    return SessionWindowed<K>{std::move(key),
+                              load_be<Timestamp>(bytes.data() + size + sizeof(Timestamp)),
+                              load_be<Timestamp>(bytes.data() + size)};
   }
 };
 

@@ -45,7 +45,8 @@ class TimeWindows {
   // [start, start + size) for every multiple of `size` since the Unix epoch.
   static TimeWindows tumbling(std::chrono::milliseconds size, Grace grace);
   // [start, start + size) for every multiple of `advance`.
-  static TimeWindows hopping(std::chrono::milliseconds size, std::chrono::milliseconds advance, Grace grace);
+  static TimeWindows hopping(std::chrono::milliseconds size, std::chrono::milliseconds advance,
+                             Grace grace);
   // [start, start + difference] wherever a record enters or leaves such a window.
   static TimeWindows sliding(std::chrono::milliseconds difference, Grace grace);
   // From local midnight to local midnight in an IANA time zone, such as "Europe/Berlin".

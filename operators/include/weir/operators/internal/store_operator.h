@@ -67,7 +67,8 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
     bool has_result = false;
     Timestamp timestamp = kNoTimestamp;  // the result's
   };
-  virtual void emit_change(ByteView key, NullableBytes value, NullableBytes old_value, Flow& flow) = 0;
+  virtual void emit_change(ByteView key, NullableBytes value, NullableBytes old_value,
+                           Flow& flow) = 0;
   // Writes the new value with put().
   virtual Applied apply(Entry* entry, NullableBytes stored, const Input& input,
                         const Flow& flow) = 0;
@@ -134,7 +135,8 @@ class TableNode : public EmittingNode<K, Change<V>>, public Core {
     this->update({.key = key_scratch_, .value = {}, .typed = typed}, flow);
   }
 
-  void emit_change(ByteView key, NullableBytes value, NullableBytes old_value, Flow& flow) override {
+  void emit_change(ByteView key, NullableBytes value, NullableBytes old_value,
+                   Flow& flow) override {
     if (!this->emitter_.empty()) {
       this->site_.guard(flow, [&] { emit_typed(key, value, old_value, flow); });
     }

@@ -70,7 +70,9 @@ class SuppressNode final : public SuppressNodeBase, public Receiver<K, Change<V>
 
   void receive(const K* key, const Change<V>& change, Flow& flow) override {
     site_.guard(flow, [&] {
-      hold({encode(*key, key_).view(), encode(change.new_value, new_value_), encode(change.old_value, old_value_)}, flow);
+      hold({encode(*key, key_).view(), encode(change.new_value, new_value_),
+            encode(change.old_value, old_value_)},
+           flow);
     });
   }
 
@@ -78,7 +80,8 @@ class SuppressNode final : public SuppressNodeBase, public Receiver<K, Change<V>
   void forward(const SuppressedChange& bytes, Flow& flow) override {
     std::optional<K> key;
     Change<V> change;
-    if (!decode(bytes.key, key) || !decode(bytes.new_value, change.new_value) || !decode(bytes.old_value, change.old_value)) {
+    if (!decode(bytes.key, key) || !decode(bytes.new_value, change.new_value) ||
+        !decode(bytes.old_value, change.old_value)) {
       return;
     }
     if constexpr (kIsWindowed<K>) {
@@ -106,7 +109,8 @@ class SuppressNode final : public SuppressNodeBase, public Receiver<K, Change<V>
   std::string old_value_;
 };
 
-using MakeSuppressNode = std::unique_ptr<Node> (*)(const NodeSlot&, Wiring&, const SuppressOptions&);
+using MakeSuppressNode = std::unique_ptr<Node> (*)(const NodeSlot&, Wiring&,
+                                                   const SuppressOptions&);
 
 struct SuppressTypes {
   StoreDeclaration store;
@@ -117,9 +121,11 @@ struct SuppressTypes {
 template <class K, class V>
 SuppressTypes suppress_types() {
   static_assert(kRequireSerdes<K, V>);
-  return {declare_store<K, V>({}), kIsWindowed<K>, [](const NodeSlot& slot, Wiring& wiring, const SuppressOptions& options) {
-    return wire<K, Change<V>>(slot, wiring, std::make_unique<SuppressNode<K, V>>(slot, wiring, options));
-  }};
+  return {declare_store<K, V>({}), kIsWindowed<K>,
+          [](const NodeSlot& slot, Wiring& wiring, const SuppressOptions& options) {
+            return wire<K, Change<V>>(slot, wiring,
+                                      std::make_unique<SuppressNode<K, V>>(slot, wiring, options));
+          }};
 }
 
 Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes types);

@@ -20,19 +20,23 @@ concept HasOneSignature = std::is_pointer_v<F> || requires { &F::operator(); };
 template <class F, class Key, class V, class A>
 concept AggregatesNulls = kIsOptional<V> && HasOneSignature<F> && Aggregator<F, Key, V, A>;
 template <class F, class V>
-concept ReducesNulls = kIsOptional<V> && HasOneSignature<F> && std::invocable<F&, const PlainOf<V>&, const V&>;
+concept ReducesNulls =
+    kIsOptional<V> && HasOneSignature<F> && std::invocable<F&, const PlainOf<V>&, const V&>;
 
 // Combines the aggregates of two sessions: (earlier, later) or (key, earlier, later).
 template <class F, class Key, class A>
-concept SessionMerger = std::copy_constructible<F> && (std::invocable<F&, A&&, A&&> || std::invocable<F&, const Key&, A&&, A&&>);
+concept SessionMerger = std::copy_constructible<F> &&
+                        (std::invocable<F&, A&&, A&&> || std::invocable<F&, const Key&, A&&, A&&>);
 
 template <class Key, class V, class A, class F>
 Adder<Key, V, A> aggregating_adder(F function) {
-  return {[call = std::move(function)](const Key& key, const V& value, std::optional<A>&& aggregate) mutable {
+  return {[call = std::move(function)](const Key& key, const V& value,
+                                       std::optional<A>&& aggregate) mutable {
             if constexpr (AggregatesNulls<F, Key, V, A>) {
               return std::optional<A>(call_aggregator(call, &key, value, std::move(*aggregate)));
             } else {
-              return std::optional<A>(call_aggregator(call, &key, plain_of(value), std::move(*aggregate)));
+              return std::optional<A>(
+                  call_aggregator(call, &key, plain_of(value), std::move(*aggregate)));
             }
           },
           AggregatesNulls<F, Key, V, A>};
@@ -41,17 +45,18 @@ Adder<Key, V, A> aggregating_adder(F function) {
 template <class Key, class V, class F>
 Adder<Key, V, PlainOf<V>> reducing_adder(F function) {
   using Reduced = std::optional<PlainOf<V>>;
-  return {[call = std::move(function)](const Key& /*key*/, const V& value, Reduced&& reduced) mutable {
-            if (!reduced.has_value()) {
-              return Reduced(value);
-            }
-            if constexpr (ReducesNulls<F, V>) {
-              return Reduced(invoke_users(call, std::as_const(*reduced), value));
-            } else {
-              return Reduced(invoke_users(call, std::as_const(*reduced), plain_of(value)));
-            }
-          },
-          ReducesNulls<F, V>};
+  return {
+      [call = std::move(function)](const Key& /*key*/, const V& value, Reduced&& reduced) mutable {
+        if (!reduced.has_value()) {
+          return Reduced(value);
+        }
+        if constexpr (ReducesNulls<F, V>) {
+          return Reduced(invoke_users(call, std::as_const(*reduced), value));
+        } else {
+          return Reduced(invoke_users(call, std::as_const(*reduced), plain_of(value)));
+        }
+      },
+      ReducesNulls<F, V>};
 }
 
 template <class A, class Init>
@@ -61,7 +66,8 @@ std::function<A()> initializer_of(Init init) {
 
 template <class Key, class A, class F>
 auto merger_of(F function) {
-  return [call = std::move(function)]([[maybe_unused]] const Key& key, A&& earlier, A&& later) mutable {
+  return [call = std::move(function)]([[maybe_unused]] const Key& key, A&& earlier,
+                                      A&& later) mutable {
     if constexpr (std::invocable<F&, A&&, A&&>) {
       return std::optional<A>(invoke_users(call, std::move(earlier), std::move(later)));
     } else {
