@@ -174,6 +174,15 @@ Status TaskInputs::poll(Duration timeout) {
   return {};
 }
 
+bool TaskInputs::is_at_end() const {
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (!inputs_[i].gone && !source_->at_end(i)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 void TaskInputs::update_lagging() {
   for (const Input& input : inputs_) {
     input.task->set_lagging(false);
@@ -223,6 +232,9 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     WEIR_TRY_ASSIGN(
         const Offset start,
         start_of(input.partition, CommittedOffset{input.position(), kNoLeaderEpoch, {}}, log));
+    if (start <= input.position()) {
+      input.task->fifos().reset(input.fifo);  // the buffered records are fetched again
+    }
     input.task->fifos().set_position(input.fifo, start, kNoLeaderEpoch);
     return source_->seek(block.assignment, start);
   }

@@ -96,7 +96,7 @@ void Worker::step(Duration timeout) {
     if (Status committed = commit_last(); !committed.ok()) {
       handle(std::move(committed).error());
     }
-    close_tasks();
+    close_tasks(true);  // the rebalance checkpoints the stores, whose changelogs may be gone
     membership_.leave();
     if (!directive.assignment.has_value()) {
       core_.released(index_, directive.generation);
@@ -249,11 +249,14 @@ Status Worker::process(Duration timeout) {
   }
   WEIR_TRY(tasks_.process(pacer_));
   const MonotonicTime now = core_.now();
-  if (tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted())) {
+  const bool commits =
+      tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
+  if (commits) {
     WEIR_TRY(commit());
   }
-  // A store that is still loading may fail again at the same key.
-  if (failing_since_.has_value() && !has_uncommitted() && !tasks_.is_warming()) {
+  // The error may recur once the records are fetched again, or a store has loaded the same key.
+  if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
+      !tasks_.is_warming()) {
     failing_since_.reset();
   }
   // After a restart, loading the stores gets as much time as processing.
@@ -343,7 +346,7 @@ void Worker::handle(Error error) {
     core_.request_rebalance();
   }
   // Any other error may come from the stores themselves, so they are reopened.
-  close_tasks(is_retriable(error.code()));
+  close_tasks(is_retriable(error.code()) || error.code() == Errc::kUnknownTopic);
 }
 
 void Worker::close_tasks(bool keep_stores) {

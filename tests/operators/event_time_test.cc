@@ -63,11 +63,11 @@ struct TimeWorld : ModelWorld {
     }
     produce(topic, 0, records);
   }
-  Status run(const Topology& topology, bool crashes = false) {
+  Status run(const Topology& topology, bool ends_in_crash = false) {
     const auto app = make_app(topology, settings);
     WEIR_TRY(app->start());
     WEIR_TRY(drain(*this, *app));
-    return crashes ? Status() : app->stop(Ms(60'000));
+    return ends_in_crash ? Status() : app->stop(Ms(60'000));
   }
   AppOptions settings = options("m");
 };
@@ -155,6 +155,26 @@ TEST(EventTime, IdleTimeExpiresRows) {
   EXPECT_EQ(driver.get(kLatest, "k"), "v");
   ASSERT_TRUE(driver.advance_wall_clock(Ms(10)).ok());
   EXPECT_EQ(lines_of(driver.read_all(kResults)), (Lines{"k=v@20", "k=-@120"}));
+}
+
+TEST(EventTime, RowsOfACogroupExpire) {
+  constexpr Topic<Text, Text> kOther{"other"};
+  const auto append = [](const Text& value, const Text& all) { return all + value; };
+  StreamBuilder builder;
+  builder.from(kEvents)
+      .group_by_key()
+      .cogroup(append)
+      .cogroup(builder.from(kOther).group_by_key(), append)
+      .aggregate(kLatest, [] { return Text(); })
+      .expire_after(Ms(100))
+      .to_stream()
+      .to(kResults);
+  Driver driver(std::move(builder).build());
+  ASSERT_TRUE(driver.pipe(kEvents, "k", "a", 10).ok());
+  ASSERT_TRUE(driver.pipe(kOther, "k", "b", 20).ok());
+  ASSERT_TRUE(driver.pipe(kEvents, "k", "c", 120).ok());
+  EXPECT_EQ(lines_of(driver.read_all(kResults)),
+            (Lines{"k=a@10", "k=ab@20", "k=-@120", "k=c@120"}));
 }
 
 Topology changes_only() {
@@ -279,6 +299,29 @@ TEST(EventTime, ExpiryQueueHandlesMoreKeysThanItHolds) {
     }
     ASSERT_TRUE(std::ranges::all_of(model, [&](const auto& row) { return row.second > now; }));
   }
+}
+
+TEST(EventTime, ExpiryQueueSkipsMoreUpdatedRowsThanFitInMemory) {
+  const testing::ManualClock clock;
+  const auto database = state::make_memory_checkpoints();
+  const auto checkpoints = database->open_store("s-0").value();
+  const auto store = state::KeyValueStore::open({.name = "s", .hot_bytes_max = 100'000},
+                                                checkpoints.get(), nullptr, clock)
+                         .value();
+  internal::ExpiryQueue queue(*store);
+  ASSERT_EQ(queue.pop(0).value(), nullptr);
+  const Text value(20'000, 'v');
+  for (std::int64_t i = 0; i < 200; ++i) {
+    const Text key = std::to_string(i % 100);
+    const Timestamp time = i < 100 ? 1 : 50;
+    ASSERT_TRUE(store->put(key, ByteView(value), time).ok());
+    queue.written(key, time);
+    ASSERT_TRUE(store->promote({.changelog_topic_id = {}, .next_offset = Offset(i + 1)}).ok());
+  }
+  const auto expired = queue.pop(49);
+  ASSERT_TRUE(expired.ok()) << expired.error().message();
+  EXPECT_EQ(*expired, nullptr);
+  EXPECT_EQ(queue.oldest(), 50);
 }
 
 void expect_by_last_digit(const ModelWorld& world) {

@@ -185,6 +185,43 @@ TEST_P(SessionState, SurvivesTheReplacementOfAFencedProducer) {
   EXPECT_EQ(count_of("a"), 3);
 }
 
+TEST_P(SessionState, CommitsAnOldAndAnAddedPartitionTogether) {
+  world.options.accepted_changes = "keep:chat";
+  start();
+  process({"a"});
+  ASSERT_TRUE(world.log->admin().grow_topic("chat", 3).ok());
+  for (int round = 0; round < 100 && world.processor->positions().size() < 3; ++round) {
+    world.clock.advance(seconds(1));
+    run(1);
+  }
+  world.send("a");
+  testing::send_to(*world.log, {"chat", PartitionId(2)}, "z", "1");
+  run();
+  EXPECT_EQ(count_of("a"), 2);
+  EXPECT_EQ(world.committed(2), 1);
+}
+
+TEST_P(SessionState, KeepsItsLaneMapWhenTheCommitMetadataIsRejected) {
+  world.options.transaction = SessionTransaction::kBulk;
+  world.options.lanes.retry.backoff_base = seconds(30);
+  start();
+  world.send("a", "s");
+  world.send("c");
+  run();
+  ASSERT_EQ(count_of("c"), 1);
+  world.stepped->on_step = [is_first = true](Step step) mutable {
+    return step == Step::kOffsets && std::exchange(is_first, false)
+               ? Status(Error(Errc::kInvalidArgument, "OFFSET_METADATA_TOO_LARGE"))
+               : Status();
+  };
+  world.send("e");
+  // Under exactly-once the metadata has no lane map that could be moved to the topic.
+  EXPECT_EQ(world.run(20).ok(), GetParam() == ProcessingGuarantee::kAtLeastOnce);
+  restart_after(Crash::kKill);
+  EXPECT_EQ(count_of("c"), 1);
+  EXPECT_EQ(count_of("e"), 1);
+}
+
 // Three processors share two partitions and one state directory.
 TEST_P(SessionState, MovesBetweenProcessorsWithDefaultSettings) {
   std::vector<std::unique_ptr<SessionProcessor>> running;

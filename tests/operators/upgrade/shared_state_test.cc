@@ -7,6 +7,9 @@
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/testing/manual_executor.h>
 
+#include <latch>
+#include <thread>
+
 namespace weir::test::shared_state_test {
 namespace {
 
@@ -73,6 +76,34 @@ TEST(SharedState, IsNotMigratedWhileAnotherInstanceRuns) {
   EXPECT_FALSE(log.admin().describe_topic("wc-counts-changelog").ok());
 }
 
+// The open transaction hides the committed record after it.
+TEST(SharedState, IsNotMigratedBehindAnOpenTransaction) {
+  World world;
+  SharedLog log(world);
+  world.backend = &log;
+  ASSERT_TRUE(log.admin().create_topic({"lines", 1, {}}).ok());
+  ASSERT_TRUE(log.admin().create_topic({"word-counts", 1, {}}).ok());
+  ASSERT_TRUE(succeeds(world.make_app(word_count(), world.options())->start()));
+  const auto write = [](RecordSink& sink) {
+    const RecordRef record{.key = ByteView("a"), .value = ByteView("a"), .headers = {}};
+    const SinkTopic topic = sink.open_topic("wc-counts-repartition").value().handle;
+    return sink.send(topic, PartitionId(0), {&record, 1}).ok() && sink.flush().ok();
+  };
+  const auto killed = log.make_sink({.client_id = {}, .transactional_id = "unlisted"}).value();
+  ASSERT_TRUE(killed->begin().ok() && write(*killed) && write(*log.make_sink({}).value()));
+  StreamBuilder builder;
+  builder.from(kLines).to(Topic<std::string, std::string>{"word-counts"});
+  const Topology without_store = std::move(builder).build();
+  const auto refusal = [&] {
+    const Status started = world.make_app(without_store, world.options())->start();
+    return started.ok() ? "started" : started.error().to_string();
+  };
+
+  EXPECT_THAT(refusal(), HasSubstr("transaction open in wc-counts-repartition-0"));
+  ASSERT_TRUE(killed->end(false).ok());
+  EXPECT_THAT(refusal(), HasSubstr("has unread records"));
+}
+
 TEST(SharedState, ARecreatedChangelogIsDetectedWithoutTopicIds) {
   for (const std::string stored : {"b", "from the deleted topic"}) {
     UpgradeWorld world;
@@ -88,6 +119,26 @@ TEST(SharedState, ARecreatedChangelogIsDetectedWithoutTopicIds) {
     EXPECT_EQ(lifecycle->prepare_restore(world.memory).value().start.next_offset,
               Offset(stored == "b" ? 2 : 0));
   }
+}
+
+TEST(SharedState, AnInterruptedRewriteOfAChangelogIsRepeatedWithoutTopicIds) {
+  World world;
+  world.make_topic("changelog", 1);
+  const auto lifecycle =
+      internal::StoreLifecycle::open({.store = {.name = "s", .mode = state::StoreMode::kMemory},
+                                      .changelog = {"changelog", PartitionId(0)}},
+                                     world.clock)
+          .value();
+  ASSERT_TRUE(succeeds(lifecycle->store().put("a", ByteView("1"), 1000)));
+  ASSERT_TRUE(succeeds(lifecycle->store().put("b", ByteView("2"), 1000)));
+  ASSERT_TRUE(
+      succeeds(lifecycle->store().promote({Uuid(), Offset(9), kNoLeaderEpoch, world.clock.now()})));
+  world.memory.fail_next(testing::MemoryBackend::FaultPoint::kSend, Error(Errc::kIo, "outage"));
+  ASSERT_FALSE(lifecycle->prepare_restore(world.memory).ok());
+  world.produce("changelog", 0, {{ByteView("a"), ByteView("1"), 1000, {}}});  // what got through
+
+  ASSERT_TRUE(lifecycle->prepare_restore(world.memory).ok());
+  EXPECT_EQ(world.memory.records({"changelog", PartitionId(0)}).back().key, "b");
 }
 
 TEST(SharedState, WindowsMoveToThePartitionOfTheirRecordKey) {
@@ -112,6 +163,36 @@ TEST(SharedState, AQueryForARemoteKeyNamesItsOwner) {
   EXPECT_THAT(rows.get("key").error().to_string(), HasSubstr("other:80"));
   EXPECT_TRUE(succeeds(rows.scan({}, [](const ReadOnlyByteStore::Row&) { return true; })));
   EXPECT_EQ(registry->describe().at(0).remote_partitions, std::vector{0});
+}
+
+TEST(SharedState, AKeyThatArrivesDuringAQueryIsNotReportedAbsent) {
+  World world;
+  const auto open = [&] {
+    const state::StoreOptions options{.name = "s", .mode = state::StoreMode::kMemory};
+    return state::KeyValueStore::open(options, nullptr, nullptr, world.clock).value();
+  };
+  const auto arriving = open();
+  const auto empty = open();
+  ASSERT_TRUE(succeeds(arriving->put("key", ByteView("v"), 1000)));
+  ASSERT_TRUE(succeeds(arriving->promote({})));
+  const PartitionId home = partition_for_key("key", 2);
+  for (int round = 0; round < 200; ++round) {
+    const auto registry =
+        std::make_shared<internal::StoreRegistry>("app", std::vector<internal::PlanStore>());
+    registry->declare("s", {});
+    registry->open();
+    registry->set_remote("s", 2, {{home.value(), "other:80"}});
+    // The query skips the remote partition and waits for the other one.
+    std::latch started(1);
+    const std::jthread query([&] {
+      started.count_down();
+      const auto row = ReadOnlyByteStore(registry, "s", std::chrono::minutes(1)).get("key");
+      EXPECT_TRUE(!row.ok() || row->has_value());
+    });
+    started.wait();
+    registry->publish(*arriving, home, 2);
+    registry->publish(*empty, PartitionId(1 - home.value()), 2);
+  }
 }
 
 }  // namespace
