@@ -34,6 +34,16 @@ Status MetadataImage::take(const ProducerIdsMetadataRecord& block) {
   return {};
 }
 
+Status MetadataImage::take(const AccessControlEntryMetadataRecord& entry) {
+  acls_.add(entry);
+  return {};
+}
+
+Status MetadataImage::take(const RemoveAccessControlEntryMetadataRecord& removed) {
+  acls_.remove(removed.id);
+  return {};
+}
+
 Status MetadataImage::take(const TopicMetadataRecord& topic) {
   TopicImage image;
   image.name = topic.name;
@@ -183,6 +193,9 @@ std::vector<MetadataRecord> MetadataImage::records(std::int32_t leader,
   }
   if (producer_ids_) {
     all.emplace_back(*producer_ids_);
+  }
+  for (const auto& [id, acl] : acls_.by_id()) {
+    all.emplace_back(AccessControlEntryMetadataRecord{id, acl});
   }
   return all;
 }

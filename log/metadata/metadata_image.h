@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/metadata/acl_image.h"
 #include "log/metadata/metadata_records.h"
 
 #include <weir/runtime/backend.h>
@@ -31,6 +32,7 @@ class MetadataImage {
   const TopicImage* find(const std::string& name) const;
   const TopicImage* find(const Uuid& id) const;
   const std::map<std::string, TopicImage>& topics() const { return topics_; }
+  const AclImage& acls() const { return acls_; }
   // Records that say the same to an empty image, in the order of Kafka's snapshots
   // (org.apache.kafka.image.MetadataImage.write): what a snapshot holds. Removed topics are not in
   // them. Requires: every partition is led by `leader` and has its folder in `directory`, as in a
@@ -60,6 +62,8 @@ class MetadataImage {
   Status take(const RemoveTopicMetadataRecord& removed);
   Status take(const ProducerIdsMetadataRecord& block);
   Status take(const FeatureLevelMetadataRecord& level);
+  Status take(const AccessControlEntryMetadataRecord& entry);
+  Status take(const RemoveAccessControlEntryMetadataRecord& removed);
   // What is of no concern here.
   Status take(const OtherMetadataRecord& /*other*/) { return {}; }
   Result<TopicImage*> topic_of(const Uuid& id, PartitionId partition);
@@ -75,6 +79,7 @@ class MetadataImage {
   std::map<std::tuple<std::int8_t, std::string, std::string>, std::string> other_configs_;
   std::optional<ProducerIdsMetadataRecord> producer_ids_;
   ProducerId next_producer_id_{0};
+  AclImage acls_;
 };
 
 }  // namespace weir::log

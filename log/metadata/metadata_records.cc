@@ -17,6 +17,8 @@ enum Type : std::uint32_t {
   kRemoveTopic = 9,
   kFeatureLevel = 12,
   kProducerIds = 15,
+  kAccessControlEntry = 18,
+  kRemoveAccessControlEntry = 19,
 };
 
 void write_type(WireWriter& out, std::uint32_t type, std::uint32_t version) {
@@ -114,6 +116,23 @@ struct Encoder {
     out.integer(record.next_producer_id.value());
     out.uvarint(kNoTaggedFields);
   }
+  void operator()(const AccessControlEntryMetadataRecord& record) {
+    write_type(out, kAccessControlEntry, 0);
+    out.uuid(record.id);
+    out.integer(record.acl.resource_type);
+    out.compact_string(record.acl.resource_name);
+    out.integer(record.acl.pattern_type);
+    out.compact_string(record.acl.principal);
+    out.compact_string(record.acl.host);
+    out.integer(record.acl.operation);
+    out.integer(record.acl.permission_type);
+    out.uvarint(kNoTaggedFields);
+  }
+  void operator()(const RemoveAccessControlEntryMetadataRecord& record) {
+    write_type(out, kRemoveAccessControlEntry, 0);
+    out.uuid(record.id);
+    out.uvarint(kNoTaggedFields);
+  }
   void operator()(const OtherMetadataRecord& /*record*/) { WEIR_ASSERT(false); }
 };
 
@@ -197,6 +216,20 @@ PartitionChangeMetadataRecord read_partition_change(WireReader& in) {
   return record;
 }
 
+AccessControlEntryMetadataRecord read_access_control_entry(WireReader& in) {
+  AccessControlEntryMetadataRecord record;
+  record.id = in.uuid();
+  record.acl.resource_type = in.integer<std::int8_t>();
+  record.acl.resource_name = in.compact_string();
+  record.acl.pattern_type = in.integer<std::int8_t>();
+  record.acl.principal = in.compact_string();
+  record.acl.host = in.compact_string();
+  record.acl.operation = in.integer<std::int8_t>();
+  record.acl.permission_type = in.integer<std::int8_t>();
+  in.skip_tagged_fields();
+  return record;
+}
+
 MetadataRecord read_body(WireReader& in, std::uint32_t type, std::uint32_t version) {
   switch (type) {
     case kRegisterBroker:
@@ -241,6 +274,14 @@ MetadataRecord read_body(WireReader& in, std::uint32_t type, std::uint32_t versi
       record.broker_id = in.integer<std::int32_t>();
       record.broker_epoch = in.integer<std::int64_t>();
       record.next_producer_id = ProducerId(in.integer<std::int64_t>());
+      in.skip_tagged_fields();
+      return record;
+    }
+    case kAccessControlEntry:
+      return read_access_control_entry(in);
+    case kRemoveAccessControlEntry: {
+      RemoveAccessControlEntryMetadataRecord record;
+      record.id = in.uuid();
       in.skip_tagged_fields();
       return record;
     }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/metadata/acl.h"
+
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
@@ -63,6 +65,13 @@ struct ProducerIdsMetadataRecord {  // type 15: ids below the next one were give
   std::int64_t broker_epoch = -1;
   ProducerId next_producer_id;
 };
+struct AccessControlEntryMetadataRecord {  // type 18
+  Uuid id;
+  Acl acl;
+};
+struct RemoveAccessControlEntryMetadataRecord {  // type 19
+  Uuid id;
+};
 struct OtherMetadataRecord {  // understood by nobody here, kept in the log
   std::uint32_t type = 0;
 };
@@ -70,7 +79,9 @@ struct OtherMetadataRecord {  // understood by nobody here, kept in the log
 using MetadataRecord =
     std::variant<RegisterBrokerMetadataRecord, TopicMetadataRecord, PartitionMetadataRecord,
                  ConfigMetadataRecord, PartitionChangeMetadataRecord, RemoveTopicMetadataRecord,
-                 FeatureLevelMetadataRecord, ProducerIdsMetadataRecord, OtherMetadataRecord>;
+                 FeatureLevelMetadataRecord, ProducerIdsMetadataRecord,
+                 AccessControlEntryMetadataRecord, RemoveAccessControlEntryMetadataRecord,
+                 OtherMetadataRecord>;
 
 // The value of a record in the log. Requires: not an OtherMetadataRecord.
 std::string encode_metadata_record(const MetadataRecord& record);

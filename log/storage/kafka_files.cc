@@ -47,6 +47,16 @@ Result<Uuid> parse_meta_properties(std::string_view text, const std::string& pat
   return id;
 }
 
+std::string parse_cluster_id(std::string_view text) {
+  constexpr std::string_view kKey = "cluster.id=";
+  const std::size_t at = text.find(kKey);
+  if (at == std::string_view::npos) {
+    return {};
+  }
+  text.remove_prefix(at + kKey.size());
+  return std::string(text.substr(0, text.find_first_of("\r\n")));
+}
+
 std::vector<MetadataRecord> first_metadata_records(RegisterBrokerMetadataRecord node,
                                                    Offset first) {
   constexpr std::int8_t kBrokerResource = 4;

@@ -17,6 +17,8 @@ namespace weir::log {
 
 // The directory.id of `meta.properties`, whose path is for messages. Errors: kCorrupt.
 Result<Uuid> parse_meta_properties(std::string_view text, const std::string& path);
+// Its cluster.id; empty if there is none.
+std::string parse_cluster_id(std::string_view text);
 
 // First records of a metadata log, behind its LEADER_CHANGE: levels of features and the cluster's
 // min.insync.replicas, as Kafka 4.3 writes them, and this node. `first` is the offset of the first

@@ -105,6 +105,16 @@ class LogDirectory : private OffsetsTopic, private TransactionTopics {
                      const std::vector<std::string>& remove);
   Result<std::vector<TopicSetting>> topic_settings(const std::string& name) const;
 
+  // Each call is one atomic change, durable on return. ACLs that exist (create) or do not exist
+  // (delete) are skipped. Errors: kInvalidArgument (above kAclsMax or kAclTextBytesMax), kReadOnly,
+  // kClosed, kTimedOut, kIo, kNoSpace.
+  Status create_acls(const std::vector<Acl>& acls);
+  Status delete_acls(const std::vector<Acl>& acls);
+  // A sorted, immutable snapshot; never null. The pointer is the same until the ACLs change.
+  std::shared_ptr<const std::vector<Acl>> acls() const;
+  // The cluster.id of meta.properties.
+  std::string cluster_id() const { return cluster_id_; }
+
   // Opens on demand. Errors: kUnknownTopic; what recovery said about this partition.
   Result<std::shared_ptr<Partition>> partition(const TopicPartition& name);
   // The same for a writer: after an unclean start the first call for a partition with records
@@ -291,6 +301,7 @@ class LogDirectory : private OffsetsTopic, private TransactionTopics {
   Mutex upkeep_mutex_;  // a step of the scrub, or of a compaction; before the partitions' own
   std::unique_ptr<Cleaner> cleaner_;  // null: read only
   Uuid directory_id_;
+  std::string cluster_id_;
   bool clean_ = false;
   bool first_start_ = false;
   bool written_only_by_weir_ = false;

@@ -104,6 +104,7 @@ Status LogDirectory::read_meta_properties() {
   Result<std::string> text = read_file(files_, layout_.meta_properties);
   if (text.ok()) {
     WEIR_TRY_ASSIGN(directory_id_, parse_meta_properties(*text, layout_.meta_properties));
+    cluster_id_ = parse_cluster_id(*text);
     return {};
   }
   if (text.error().code() != Errc::kNotFound || options_.read_only) {
@@ -112,7 +113,9 @@ Status LogDirectory::read_meta_properties() {
   first_start_ = !path_exists(files_, join_path(layout_.log, fmt::format("{}-0", kMetadataTopic)));
   const MutexLock lock(change_mutex_);
   directory_id_ = rng_.uuid();
-  return replace_file(files_, layout_.meta_properties, meta_properties(rng_.uuid(), directory_id_));
+  const Uuid cluster = rng_.uuid();
+  cluster_id_ = cluster.to_string();
+  return replace_file(files_, layout_.meta_properties, meta_properties(cluster, directory_id_));
 }
 
 Status LogDirectory::read_checkpoints() {
