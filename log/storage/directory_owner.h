@@ -1,6 +1,10 @@
 #pragma once
 
-#include "log/storage/log_directory.h"
+#include "log/storage/directory_layout.h"
+
+#include <weir/runtime/file_system.h>
+
+#include <string>
 
 namespace weir::log {
 

@@ -1,4 +1,4 @@
-#include "log/storage/log_directory.h"
+#include "log/storage/recovery_result.h"
 
 #include <utility>
 
@@ -21,24 +21,26 @@ PartitionRecovery recovery_of(const TopicPartition& name, const RecoveryReport& 
 
 }  // namespace
 
-RecoveryResult LogDirectory::recovery() const {
+RecoveryResult collect_recovery_result(const DirectoryContext& context, const LogManager& logs) {
   RecoveryResult result;
-  result.was_clean = clean_;
-  if (clean_ || options_.read_only) {
+  result.was_clean = context.start.clean;
+  if (context.start.clean || context.options.read_only) {
     return result;
   }
-  result.partitions.push_back(recovery_of(metadata_->options().name, metadata_->recovery()));
-  const MutexLock lock(state_mutex_);
-  for (const auto& [name, opened] : opened_) {
-    if (opened.partition) {
-      result.partitions.push_back(recovery_of(name, opened.partition->recovery()));
-    } else {
-      PartitionRecovery failed;
-      failed.name = name;
-      failed.failure = opened.failure;
-      result.partitions.push_back(std::move(failed));
+  result.partitions.push_back(
+      recovery_of(logs.metadata()->options().name, logs.metadata()->recovery()));
+  logs.inspect([&result](const MetadataImage& /*image*/, const LogManager::OpenedMap& all) {
+    for (const auto& [name, opened] : all) {
+      if (opened.partition) {
+        result.partitions.push_back(recovery_of(name, opened.partition->recovery()));
+      } else {
+        PartitionRecovery failed;
+        failed.name = name;
+        failed.failure = opened.failure;
+        result.partitions.push_back(std::move(failed));
+      }
     }
-  }
+  });
   return result;
 }
 

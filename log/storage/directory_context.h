@@ -1,0 +1,30 @@
+#pragma once
+
+#include "log/storage/directory_layout.h"
+#include "log/storage/log_directory_options.h"
+#include "log/storage/start_state.h"
+
+#include <string>
+#include <string_view>
+
+namespace weir::log {
+
+// What all parts of a LogDirectory share. Only DirectoryRecovery writes to it.
+struct DirectoryContext {
+  DirectoryContext(const std::string& path, const LogDirectoryOptions& settings)
+      : layout(path), options(settings), files(*settings.files), clock(*settings.clock) {}
+
+  // Errors: kReadOnly, "cannot <action>: ...".
+  Status check_writable(std::string_view action) const;
+  std::string partition_folder(const TopicPartition& name) const {
+    return join_path(layout.log, name.to_string());
+  }
+
+  const DirectoryLayout layout;
+  const LogDirectoryOptions options;
+  FileSystem& files;
+  const Clock& clock;
+  StartState start;
+};
+
+}  // namespace weir::log

@@ -1,0 +1,36 @@
+#pragma once
+
+#include "log/partition/checkpoint_file.h"
+#include "log/partition/producers_file.h"
+#include "log/storage/directory_layout.h"
+#include "log/storage/scrubber.h"
+
+#include <weir/runtime/rng.h>
+
+#include <set>
+#include <string>
+
+namespace weir::log {
+
+// What the previous process left in a data directory. It is constant once the directory is open.
+struct StartState {
+  Uuid directory_id;
+  std::string cluster_id;
+  bool clean = false;  // no partition needs recovery
+  bool first_start = false;
+  bool written_only_by_weir = false;
+  // The checkpoint files identify topics by name, so they apply only to `topics`, not to a topic
+  // that is created later with the same name.
+  OffsetCheckpoint recovery_points, high_watermarks, log_starts;
+  bool recovery_points_known = false;
+  std::set<Uuid> topics;  // known after the metadata log is loaded
+  ProducersOfPartitions producers;
+  ScrubMemory scrub_memory;
+};
+
+// Reads everything but `topics`. A writer creates a missing meta.properties, with ids from `ids`.
+// Errors: kCorrupt, kNotFound, kIo, kNoSpace.
+Result<StartState> read_start_state(FileSystem& files, const DirectoryLayout& layout,
+                                    bool read_only, Rng& ids);
+
+}  // namespace weir::log
