@@ -45,6 +45,7 @@ weir_library(log DEPENDS runtime
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
 weir_messages(log log/protocol/requests.schema)
+weir_messages(log log/protocol/records.schema)
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)

@@ -5,13 +5,19 @@
 
 An unindented line starts a message. Each further level of two spaces lists the fields of the line above it.
 
-    KIND NAME key=N since=V until=V [flexible=V]      KIND is request, response or record
-      FIELD TYPE [since=V] [until=V] [nullable[=V]] [tag=N] [default=VALUE]
+    KIND NAME [key=N] [since=V] [until=V] [flexible=V] [like=NAME] [label=TEXT] [codec]
+      FIELD TYPE [since=V] [until=V] [nullable[=V]] [tag=N] [default=VALUE] [like=NAME]
 
-TYPE is a primitive, the name of a new struct, or either in brackets for an array. `flexible` is the first version with
-compact lengths and tagged fields, and `nullable` the first version in which the field can be null.
+TYPE is a primitive, the name of a new struct, or either in brackets for an array. A message's versions default to 0.
+`flexible` is the first version with compact lengths and tagged fields, and `nullable` the first version in which the
+field can be null. `like` takes the fields of an earlier message or struct.
+
+KIND is request, response, or a kind of record. A record gets a struct and a codec only if it is marked `codec`. All
+records go into the dump's tables (log/dump/message_schemas.h): KIND_schemas(), or KIND_schema() for one without a key.
+`label` is the name that the dump prints; the default for OffsetCommitKey and OffsetCommitValue is OFFSET_COMMIT.
 """
 
+import re
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass, field
@@ -20,6 +26,7 @@ from pathlib import Path
 PRIMITIVES = {
     "bool": "bool",
     **{name: f"std::{name}_t" for name in ("int8", "int16", "uint16", "int32", "uint32", "int64")},
+    "float64": "double",  # in the dump's tables only
     "uuid": "Uuid",
     "string": "std::string",
     "bytes": "Bytes",
@@ -40,6 +47,10 @@ class Node:
     def element(self) -> str:
         return self.type.strip("[]")
 
+    @property
+    def is_record(self) -> bool:
+        return self.name not in ("request", "response")
+
     def cpp_type(self, scope: str = "") -> str:
         name = PRIMITIVES.get(self.element, scope + self.element)
         name = f"std::vector<{name}>" if self.type.startswith("[") else name
@@ -59,6 +70,7 @@ class Node:
 
 def parse(schema: Path) -> list[Node]:
     path = [Node("", "", {})]
+    known: dict[str, Node] = {}
     for number, line in enumerate(schema.read_text(encoding="utf-8").splitlines(), 1):
         if not (words := line.partition("#")[0].split()):
             continue
@@ -66,6 +78,13 @@ def parse(schema: Path) -> list[Node]:
         if len(words) < 2 or depth >= len(path):
             sys.exit(f"{schema}:{number}: expected a name and a type, at most one level below the previous line")
         node = Node(words[0], words[1], {key: value for key, _, value in (word.partition("=") for word in words[2:])})
+        if like := node.rules.get("like"):
+            if like not in known:
+                sys.exit(f"{schema}:{number}: {like} is not defined above this line")
+            node.fields = list(known[like].fields)
+        if depth == 0:
+            node.rules = {"since": "0", "until": "0", "flexible": "INT16_MAX", **node.rules}
+        known[node.element] = node
         path[depth].fields.append(node)
         path[depth + 1:] = [node]
     return path[0].fields
@@ -80,8 +99,8 @@ def declare_members(struct: Node) -> Iterator[str]:
 def declare(message: Node) -> Iterator[str]:
     rules = message.rules
     yield f"struct {message.type} {{"
-    yield (f'  static constexpr MessageInfo kInfo{{"{message.type}", {rules["key"]}, {rules["since"]}, '
-           f'{rules["until"]}, {rules.get("flexible", "INT16_MAX")}}};')
+    yield (f'  static constexpr MessageInfo kInfo{{"{message.type}", {rules.get("key", 0)}, {rules["since"]}, '
+           f'{rules["until"]}, {rules["flexible"]}}};')
     if message.name == "request":
         yield f"  using Response = struct {message.type.removesuffix('Request')}Response;"
     for struct in message.structs():
@@ -108,7 +127,8 @@ def define(struct: Node, message: Node) -> Iterator[str]:
     yield from (guarded(member.versions("in"), f"in.read(value.{member.name});") for member in plain)
     yield "  for (TaggedFields tags(in); tags.next();) {"
     for member in tagged:
-        conditions = [f"tags.tag() == {member.rules['tag']}", *member.versions("in")]
+        # A record's tagged fields are read in every version, as the dump does.
+        conditions = [f"tags.tag() == {member.rules['tag']}", *([] if message.is_record else member.versions("in"))]
         yield "  " + guarded(conditions, f"in.read(value.{member.name});")
     yield "  }\n}"
 
@@ -126,6 +146,43 @@ def define(struct: Node, message: Node) -> Iterator[str]:
     yield "  tags.finish();\n}\n"
 
 
+def field_table(struct: Node, tables: list[str]) -> str:
+    """Appends the table of a struct's fields to `tables`, after those that it refers to, and returns its name."""
+    rows = []
+    for member in struct.fields:
+        rules = member.rules
+        kind = member.element.title() if member.element in PRIMITIVES else "Struct"
+        name = re.sub(r"_(.)", lambda match: match[1].upper(), member.name)
+        is_array, nullable = (str(flag).lower() for flag in (member.type.startswith("["), "nullable" in rules))
+        rows.append(f'  {{"{name}", {{FieldKind::k{kind}, {is_array}, {field_table(member, tables)}}}, '
+                    f'{{{rules.get("since", 0)}, {rules.get("until", "INT16_MAX")}, {nullable}, '
+                    f'{rules.get("tag", -1)}, {rules.get("default", 0)}}}}},')
+    if not rows:
+        return "{}"
+    name = f"k{struct.element}Fields{len(tables)}"
+    tables.append("\n".join([f"static constexpr MessageField {name}[] = {{", *rows, "};"]))
+    return name
+
+
+def dump_tables(records: list[Node]) -> list[str]:
+    lines: list[str] = []
+    kinds: dict[str, list[str]] = {}
+    for record in records:
+        rules = record.rules
+        label = rules.get("label") or re.sub(r"\B([A-Z])", r"_\1", re.sub(r"(Key|Value)$", "", record.type)).upper()
+        fields = field_table(record, lines)
+        row = f'{{{rules.get("key", 0)}, "{label}", {rules["until"]}, {rules["flexible"]}, {fields}}}'
+        if "key" in rules:
+            kinds.setdefault(record.name, []).append(f"    {row},")
+        else:
+            lines += [f"const MessageSchema& {record.name}_schema() {{",
+                      f"  static constexpr MessageSchema kSchema{row};", "  return kSchema;\n}"]
+    for kind, rows in kinds.items():
+        lines += [f"std::span<const MessageSchema> {kind}_schemas() {{",
+                  "  static constexpr MessageSchema kSchemas[] = {", *rows, "  };\n  return kSchemas;\n}"]
+    return ['#include "log/dump/message_schemas.h"', "namespace weir::log {", *lines, "}  // namespace weir::log\n"]
+
+
 def main() -> None:
     schema, folder = Path(sys.argv[1]), Path(sys.argv[2])
     messages = parse(schema)
@@ -134,15 +191,20 @@ def main() -> None:
     header = [notice, "#pragma once", '#include "log/protocol/wire.h"', begin]
     source = [notice, f'#include "log/protocol/{schema.stem}.h"', begin]
     for message in messages:
+        if message.is_record and "codec" not in message.rules:
+            continue
         header += declare(message)
         for struct in (*message.structs(), message):
             source += define(struct, message)
-    for kind in dict.fromkeys(message.name for message in messages):
+    for kind in dict.fromkeys(message.name for message in messages if not message.is_record):
         names = ", ".join(message.type for message in messages if message.name == kind)
-        header.append(f"using {kind.title().replace('_', '')}s = MessageList<{names}>;")
+        header.append(f"using {kind.title()}s = MessageList<{names}>;")
+    source.append(end)
+    if records := [message for message in messages if message.is_record]:
+        source += dump_tables(records)
     folder.mkdir(parents=True, exist_ok=True)
     (folder / f"{schema.stem}.h").write_text("\n".join([*header, end]), encoding="utf-8")
-    (folder / f"{schema.stem}.cc").write_text("\n".join([*source, end]), encoding="utf-8")
+    (folder / f"{schema.stem}.cc").write_text("\n".join(source), encoding="utf-8")
 
 
 if __name__ == "__main__":

@@ -1,13 +1,13 @@
 #include "log/coordinator/offsets_codec.h"
 
-#include "log/record/wire.h"
+#include "log/protocol/record_codec.h"
 
 #include <fmt/core.h>
 
 namespace weir::log {
 namespace {
 
-constexpr std::int16_t kOffsetKeyType = 1;
+constexpr std::int16_t kLegacyOffsetKeyType = 0;
 constexpr std::int16_t kOffsetValueVersion = 4;
 
 // One UTF-16 code unit of Java's hash.
@@ -55,80 +55,42 @@ std::int32_t java_string_hash(std::string_view text) {
 }  // namespace
 
 std::string encode_offset_key(const OffsetKey& key) {
-  WireWriter out;
-  out.integer(kOffsetKeyType);
-  out.string(key.group);
-  out.string(key.partition.topic);
-  out.integer(key.partition.partition.value());
-  return out.take();
+  return protocol::encode_key(
+      protocol::OffsetCommitKey{key.group, key.partition.topic, key.partition.partition.value()});
 }
 
 std::string encode_offset_value(const OffsetValue& value) {
-  WireWriter out;
-  out.integer(kOffsetValueVersion);
-  out.integer(value.committed.offset.value());
-  out.integer(value.committed.leader_epoch.value());
-  out.compact_string(value.committed.metadata);
-  out.integer(value.commit_timestamp);
-  if (value.topic_id.is_zero()) {
-    out.uvarint(0);
-  } else {
-    out.uvarint(1);
-    out.uvarint(0);  // tag of topicId
-    out.uvarint(value.topic_id.bytes.size());
-    out.uuid(value.topic_id);
-  }
-  return out.take();
+  const protocol::OffsetCommitValue message{.offset = value.committed.offset.value(),
+                                            .leader_epoch = value.committed.leader_epoch.value(),
+                                            .metadata = value.committed.metadata,
+                                            .commit_timestamp = value.commit_timestamp,
+                                            .topic_id = value.topic_id};
+  return protocol::encode_value(message, kOffsetValueVersion);
 }
 
 Result<std::optional<OffsetKey>> decode_offset_key(ByteView key) {
-  WireReader in(key);
-  const auto type = in.integer<std::int16_t>();
-  if (!in.ok()) {
+  const std::optional<std::int16_t> type = protocol::take_prefix(key);
+  if (!type) {
     return Error(Errc::kCorrupt, "offsets record has a key of fewer than two bytes");
   }
-  if (type != 0 && type != kOffsetKeyType) {
+  if (*type != kLegacyOffsetKeyType && *type != protocol::OffsetCommitKey::kInfo.key) {
     return std::optional<OffsetKey>();
   }
-  OffsetKey result;
-  result.group = in.string();
-  result.partition.topic = in.string();
-  result.partition.partition = PartitionId(in.integer<std::int32_t>());
-  if (!in.ok()) {
-    return Error(Errc::kCorrupt, fmt::format("offsets record of type {} has a short key", type));
+  auto message = protocol::decode_record<protocol::OffsetCommitKey>(key, 0);
+  if (!message) {
+    return Error(Errc::kCorrupt, fmt::format("offsets record of type {} has a short key", *type));
   }
-  return std::optional<OffsetKey>(std::move(result));
+  return std::optional(OffsetKey{std::move(message->group),
+                                 {std::move(message->topic), PartitionId(message->partition)}});
 }
 
 Result<OffsetValue> decode_offset_value(ByteView value) {
-  WireReader in(value);
-  const auto version = in.integer<std::int16_t>();
-  if (in.ok() && (version < 0 || version > kOffsetValueVersion)) {
-    return Error(Errc::kUnsupported,
-                 fmt::format("offset commit of version {}, this program reads 0 to {}", version,
-                             kOffsetValueVersion));
-  }
-  OffsetValue result;
-  result.committed.offset = Offset(in.integer<std::int64_t>());
-  if (version >= 3) {
-    result.committed.leader_epoch = LeaderEpoch(in.integer<std::int32_t>());
-  }
-  result.committed.metadata = version >= 4 ? in.compact_string() : in.string();
-  result.commit_timestamp = in.integer<std::int64_t>();
-  if (version == 1) {
-    in.integer<std::int64_t>();  // expireTimestamp
-  }
-  if (version >= 4) {
-    in.tagged_fields([&result](std::uint32_t tag, WireReader& field) {
-      if (tag == 0) {
-        result.topic_id = field.uuid();
-      }
-    });
-  }
-  if (!in.ok()) {
-    return Error(Errc::kCorrupt, fmt::format("offset commit of version {} is too short", version));
-  }
-  return result;
+  WEIR_TRY_ASSIGN(auto message,
+                  protocol::decode_value<protocol::OffsetCommitValue>(value, "offset commit"));
+  return OffsetValue{
+      {Offset(message.offset), LeaderEpoch(message.leader_epoch), std::move(message.metadata)},
+      message.commit_timestamp,
+      message.topic_id};
 }
 
 PartitionId partition_for_group(std::string_view group_utf8, std::int32_t partitions) {

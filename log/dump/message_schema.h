@@ -10,9 +10,8 @@
 #include <span>
 #include <string_view>
 
-// Kafka's messages as tables, and one decoder for all of them. A table is what Kafka's own schema
-// files say (metadata/, group-coordinator/, transaction-coordinator/, clients/ ../common/*.json):
-// field names, types, versions. docs/formats/decoded_records.md.
+// Kafka's messages as tables, and one decoder for all of them (docs/formats/decoded_records.md).
+// The tables are generated from log/protocol/records.schema.
 
 namespace weir::log {
 
@@ -34,24 +33,10 @@ enum class FieldKind : std::uint8_t {
 };
 
 struct FieldType {
-  constexpr FieldType(FieldKind value) : kind(value) {}  // NOLINT(google-explicit-constructor)
-  constexpr FieldType(FieldKind value, bool array, std::span<const MessageField> children)
-      : kind(value), is_array(array), fields(children) {}
-
-  FieldKind kind;
+  FieldKind kind = FieldKind::kStruct;
   bool is_array = false;
   std::span<const MessageField> fields;  // of a struct
 };
-
-constexpr FieldType array_of(FieldKind kind) {
-  return {kind, true, {}};
-}
-constexpr FieldType array_of(std::span<const MessageField> fields) {
-  return {FieldKind::kStruct, true, fields};
-}
-constexpr FieldType struct_of(std::span<const MessageField> fields) {
-  return {FieldKind::kStruct, false, fields};
-}
 
 struct FieldRules {
   std::int16_t since = 0;  // versions that have the field
@@ -75,7 +60,6 @@ struct MessageSchema {
   std::int16_t flexible_since = 0;  // from here on: compact lengths and tagged fields
   std::span<const MessageField> fields;
 };
-inline constexpr std::int16_t kNeverFlexible = INT16_MAX;
 
 // The schema of record type `id`; null for an unknown one.
 const MessageSchema* find_schema(std::span<const MessageSchema> schemas, std::int64_t id);

@@ -2,6 +2,8 @@
 
 #include "log/dump/message_schema.h"
 
+// The definitions are generated from log/protocol/records.schema: one function for each kind.
+
 namespace weir::log {
 
 // __cluster_metadata, by the type in a record's frame.

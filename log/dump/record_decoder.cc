@@ -1,6 +1,7 @@
 #include "log/dump/record_decoder.h"
 
 #include "log/dump/message_schemas.h"
+#include "log/protocol/record_codec.h"
 #include "log/record/batch_json.h"
 #include "log/record/wire.h"
 
@@ -34,18 +35,9 @@ Json data_or_hex(const MessageSchema* schema, std::int64_t version, ByteView bod
   return json.ok() ? *std::move(json) : in_hex(all, json.error().message());
 }
 
-std::optional<std::int16_t> take_int16(ByteView& bytes) {
-  if (bytes.size() < sizeof(std::int16_t)) {
-    return std::nullopt;
-  }
-  const auto value = load_be<std::int16_t>(bytes.data());
-  bytes.remove_prefix(sizeof(std::int16_t));
-  return value;
-}
-
 // A field of bytes that holds a message of the consumer protocol, its version in front.
 void open_embedded(Json& field, const MessageSchema& schema, ByteView bytes) {
-  const std::optional<std::int16_t> version = take_int16(bytes);
+  const std::optional<std::int16_t> version = protocol::take_prefix(bytes);
   if (!version) {
     return;
   }
@@ -93,7 +85,7 @@ void open_members(Json& group) {
 Decoded decode_key(RecordDecoder decoder, ByteView all) {
   ByteView body = all;
   Decoded key;
-  key.type = take_int16(body);
+  key.type = protocol::take_prefix(body);
   if (!key.type) {
     key.data = in_hex(all, "no key type");
     return key;
@@ -109,19 +101,18 @@ Decoded decode_key(RecordDecoder decoder, ByteView all) {
 Decoded decode_value(RecordDecoder decoder, const Decoded& key, ByteView all) {
   ByteView body = all;
   Decoded value;
-  value.type = take_int16(body);
+  value.type = protocol::take_prefix(body);
   if (!value.type) {
     value.data = in_hex(all, "no value version");
     return value;
   }
-  constexpr std::int64_t kGroupMetadata = 2;
   const bool is_offsets = decoder == RecordDecoder::kOffsets;
   if (key.type) {
     value.schema =
         find_schema(is_offsets ? offsets_value_schemas() : transaction_value_schemas(), *key.type);
   }
   value.data = data_or_hex(value.schema, *value.type, body, all);
-  if (is_offsets && key.type == kGroupMetadata) {
+  if (is_offsets && key.type == protocol::GroupMetadataKey::kInfo.key) {
     open_members(value.data);
   }
   return value;

@@ -76,6 +76,11 @@ std::int64_t WireReader::read_length(Width width) {
   return length;
 }
 
+std::int64_t WireReader::read_size(Width width) {
+  const std::int64_t length = read_length(width);
+  return mode_ == WireMode::kRecord && length < 0 ? 0 : length;
+}
+
 bool WireReader::admit_elements(std::int64_t count) {
   if (count < 0 || std::cmp_greater(count, rest_.size())) {
     fail("an array has an invalid length");
@@ -104,6 +109,9 @@ void WireReader::read(Records& value) {
 }
 
 bool TaggedFields::next() {
+  if (after_ && in_.mode_ == WireMode::kRecord) {
+    in_.failure_ = nullptr;  // it can only come from inside the previous field
+  }
   if (in_.failure_ != nullptr) {
     return false;
   }
@@ -142,6 +150,7 @@ void WireWriter::write(const std::string& value) {
     write_varint(value.size() + 1);
     bytes_ += value;
   } else {
+    WEIR_ASSERT(mode_ == WireMode::kRequest || value.size() <= INT16_MAX);
     const std::size_t length = std::min<std::size_t>(value.size(), INT16_MAX);
     write(static_cast<std::int16_t>(length));
     bytes_.append(value, 0, length);

@@ -52,19 +52,28 @@ struct Records {
 template <class T>
 concept Integer = std::integral<T> && !std::same_as<T, bool>;
 
-// Reads one message. After the first failure every read is a no-op; check status() at the end.
-// Bounds: nothing is allocated for a length that the input cannot hold, and the arrays of a message
+// Records (records.schema) follow other rules than requests and responses:
+// - A negative length is read as null, or as empty if the field is not nullable.
+// - A tagged field that is too short for its type is read as zeros.
+// - Only the size of the input limits the number of array elements.
+// - Writing a string that is too long for its length field is a bug; it is not cut.
+enum class WireMode { kRequest, kRecord };
+
+// Reads one message. After the first failure every read gives zeros; check status() at the end.
+// Bounds: nothing is allocated for a length that the input cannot hold, and the arrays of a request
 // have at most kElementsMax elements in total.
 class WireReader {
  public:
   static constexpr std::size_t kElementsMax = 250'000;
 
   // Records that are read share `input.owner`.
-  WireReader(SharedSlice input, std::int16_t version, bool is_flexible)
+  WireReader(SharedSlice input, std::int16_t version, bool is_flexible,
+             WireMode mode = WireMode::kRequest)
       : owner_(std::move(input.owner)),
         rest_(input.bytes),
         version_(version),
-        is_flexible_(is_flexible) {}
+        is_flexible_(is_flexible),
+        mode_(mode) {}
 
   std::int16_t version() const { return version_; }
   ByteView rest() const { return rest_; }
@@ -73,24 +82,23 @@ class WireReader {
 
   template <Integer T>
   void read(T& value) {
-    if (const ByteView bytes = take(sizeof(T)); !bytes.empty()) {
-      value = load_be<T>(bytes.data());
-    }
+    const ByteView bytes = take(sizeof(T));
+    value = bytes.empty() ? T{} : load_be<T>(bytes.data());
   }
   void read(bool& value);
   void read(Uuid& value);
   void read(Records& value);
-  void read(std::string& value) { read_content(value, read_length(kShort)); }
-  void read(Bytes& value) { read_content(value, read_length(kLong)); }
+  void read(std::string& value) { read_content(value, read_size(kShort)); }
+  void read(Bytes& value) { read_content(value, read_size(kLong)); }
   template <class T>
   void read(std::vector<T>& value) {
-    read_content(value, read_length(kLong));
+    read_content(value, read_size(kLong));
   }
   template <class T>
   void read(std::optional<T>& value) {
     value.reset();
     if (const std::int64_t length = read_length(std::same_as<T, std::string> ? kShort : kLong);
-        length != -1) {
+        mode_ == WireMode::kRecord ? length >= 0 : length != -1) {
       read_content(value.emplace(), length);
     }
   }
@@ -108,6 +116,7 @@ class WireReader {
   ByteView take(std::int64_t size);
   std::uint32_t read_varint();
   std::int64_t read_length(Width width);
+  std::int64_t read_size(Width width);  // of a field that is not nullable
   bool admit_elements(std::int64_t count);
   void fail(const char* cause);
   void read_content(std::string& value, std::int64_t length) { value = take(length); }
@@ -115,7 +124,7 @@ class WireReader {
   template <class T>
   void read_content(std::vector<T>& value, std::int64_t count) {
     value.clear();
-    if (admit_elements(count)) {
+    if (mode_ == WireMode::kRecord || admit_elements(count)) {
       for (; count > 0 && failure_ == nullptr; --count) {
         read(value.emplace_back());
       }
@@ -126,6 +135,7 @@ class WireReader {
   ByteView rest_;
   std::int16_t version_;
   bool is_flexible_;
+  WireMode mode_;
   std::size_t elements_ = 0;
   const char* failure_ = nullptr;
 };
@@ -148,8 +158,8 @@ class TaggedFields {
 // Writes one message. Outside flexible versions, a string is cut at 32,767 bytes.
 class WireWriter {
  public:
-  WireWriter(std::int16_t version, bool is_flexible)
-      : version_(version), is_flexible_(is_flexible) {}
+  WireWriter(std::int16_t version, bool is_flexible, WireMode mode = WireMode::kRequest)
+      : version_(version), is_flexible_(is_flexible), mode_(mode) {}
 
   std::int16_t version() const { return version_; }
   std::size_t size_bytes() const { return bytes_.size() + records_bytes_; }
@@ -200,6 +210,7 @@ class WireWriter {
 
   std::int16_t version_;
   bool is_flexible_;
+  WireMode mode_;
   std::string bytes_;
   std::vector<std::pair<std::size_t, SharedSlice>> records_;  // by position in bytes_
   std::size_t records_bytes_ = 0;

@@ -7,7 +7,6 @@
 #include <weir/runtime/varint.h>
 
 #include <cstdint>
-#include <optional>
 #include <string>
 
 namespace weir::log {
@@ -25,23 +24,6 @@ class WireWriter {
   void uvarint(std::uint64_t value) {
     char bytes[10];
     out_.append(bytes, static_cast<std::size_t>(write_uvarint(bytes, value) - bytes));
-  }
-  // int16 length, then bytes. Requires: size <= 32,767.
-  void string(ByteView text) {
-    WEIR_ASSERT(text.size() <= INT16_MAX);
-    integer(static_cast<std::int16_t>(text.size()));
-    out_.append(text);
-  }
-  void compact_string(ByteView text) {
-    uvarint(text.size() + 1);
-    out_.append(text);
-  }
-  void compact_nullable_string(const std::optional<std::string>& text) {
-    if (text) {
-      compact_string(*text);
-    } else {
-      uvarint(0);
-    }
   }
   void uuid(const Uuid& id) {
     out_.append(reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size());
@@ -90,21 +72,6 @@ class WireReader {
     in_ += size;
     return bytes;
   }
-  ByteView string() {
-    const auto size = integer<std::int16_t>();
-    if (size < 0) {
-      return {};  // null reads as empty
-    }
-    return raw(static_cast<std::size_t>(size));
-  }
-  ByteView compact_string() { return compact_nullable_string().value_or(ByteView()); }
-  std::optional<ByteView> compact_nullable_string() {
-    const std::uint32_t size = uvarint();
-    if (size == 0) {
-      return std::nullopt;
-    }
-    return raw(size - 1);
-  }
   Uuid uuid() {
     Uuid id;
     const ByteView bytes = raw(id.bytes.size());
@@ -124,9 +91,6 @@ class WireReader {
         field(tag, bytes);
       }
     }
-  }
-  void skip_tagged_fields() {
-    tagged_fields([](std::uint32_t, WireReader&) {});
   }
   bool ok() const { return !failed_; }
   std::size_t left() const { return static_cast<std::size_t>(end_ - in_); }
