@@ -64,7 +64,11 @@ std::uint32_t WireReader::read_varint() {
 
 std::int64_t WireReader::read_length(Width width) {
   if (is_flexible_) {
-    return std::int64_t{read_varint()} - 1;
+    const std::int64_t length = std::int64_t{read_varint()} - 1;
+    if (width == kShort && length > INT16_MAX) {
+      fail("a string is longer than 32,767 bytes");  // stored records have 16-bit lengths
+    }
+    return length;
   }
   if (width == kShort) {
     std::int16_t length = 0;
