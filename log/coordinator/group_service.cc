@@ -93,7 +93,8 @@ Status GroupService::load(PartitionId index) {
     for (const GroupMemberValue& member : value.members) {
       // The process that held the directory before is gone, and with it its members; static ones
       // may come back.
-      if (member.client_host == kInProcessHost && !member.instance_id) {
+      if ((member.client_host == kInProcessHost || member.client_host == kAttachedHost) &&
+          !member.instance_id) {
         gone.push_back({member.member_id, std::nullopt});
       }
     }
@@ -190,7 +191,8 @@ void GroupService::end_commit(const std::string& group) {
 }
 
 Result<GroupService::CommitPermit> GroupService::begin_commit(const GroupIdentity& who,
-                                                              CommitKind kind) {
+                                                              CommitKind kind,
+                                                              GroupError* refusal) {
   {
     const MutexLock lock(mutex_);
     WEIR_TRY(load_for(who.group, false));
@@ -210,6 +212,9 @@ Result<GroupService::CommitPermit> GroupService::begin_commit(const GroupIdentit
     error = GroupError::kNone;
   }
   if (error != GroupError::kNone) {
+    if (refusal != nullptr) {
+      *refusal = error;
+    }
     return refused_commit(who, error);
   }
   ++commits_[who.group];

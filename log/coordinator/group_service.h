@@ -25,6 +25,8 @@ struct GroupServiceOptions {
 
 // client.host of members that live in the process which holds the directory. They are gone with it.
 inline constexpr std::string_view kInProcessHost = "/in-process";
+// client.host of members in processes that attached to the holder. They are gone with it, too.
+inline constexpr std::string_view kAttachedHost = "/attached";
 
 // The driver of GroupCoordinator: groups of one directory, kept in `__consumer_offsets` beside
 // their offsets. A partition of that topic is read when the first of its groups is asked for.
@@ -80,7 +82,9 @@ class GroupService {
   // the permit until the offsets are in the log, and call nothing else of the service meanwhile:
   // what it has to write for the group waits for the permit.
   // Errors: kFenced, kTimedOut (a rebalance is under way: poll, then again), and those of loading.
-  Result<CommitPermit> begin_commit(const GroupIdentity& who, CommitKind kind);
+  // If the coordinator refuses, `refusal` receives its exact answer unless it is null.
+  Result<CommitPermit> begin_commit(const GroupIdentity& who, CommitKind kind,
+                                    GroupError* refusal = nullptr);
   // Errors: those of begin_commit() and of GroupOffsets::commit().
   Status commit(const GroupIdentity& who, Offsets offsets, CommitKind kind = CommitKind::kPlain);
 

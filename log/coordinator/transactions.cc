@@ -312,7 +312,7 @@ void Transactions::apply_late() {
 
 // `ask_core` may be called again, with a new producer id.
 template <class AskCore>
-Result<TransactionAnswer> Transactions::ask(AskCore&& ask_core, Run& run) {
+Result<TransactionAnswer> Transactions::ask(AskCore&& ask_core, Run& run, TransactionCode* code) {
   WEIR_TRY(start());
   std::optional<ProducerId> new_id;
   do {
@@ -331,12 +331,16 @@ Result<TransactionAnswer> Transactions::ask(AskCore&& ask_core, Run& run) {
   if (!run.answer) {
     return Error(Errc::kInternal, "the transaction coordinator did not respond");
   }
+  if (code != nullptr) {
+    *code = run.answer->code;
+  }
   return *run.answer;
 }
 
 Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_id,
                                               std::int32_t timeout_ms,
-                                              std::optional<ProducerIdAndEpoch> known) {
+                                              std::optional<ProducerIdAndEpoch> known,
+                                              TransactionCode* code) {
   Status refused;
   // What was open is aborted by the first attempt; the next one gives the epoch.
   for (int attempt = 0; attempt < kInitAttempts; ++attempt) {
@@ -345,7 +349,7 @@ Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_i
                           Timestamp now, TransactionEffects& effects) {
       core.init_producer_id({0, transactional_id, timeout_ms, known, new_id}, now, effects);
     };
-    WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(init, run));
+    WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(init, run, code));
     WEIR_TRY(finish(run));
     refused = answer.status();
     if (refused.ok()) {
@@ -361,7 +365,7 @@ Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_i
 Status Transactions::add_partitions(const std::string& transactional_id,
                                     ProducerIdAndEpoch producer,
                                     std::vector<TopicPartition> partitions,
-                                    std::int16_t client_version) {
+                                    std::int16_t client_version, TransactionCode* code) {
   for (const TopicPartition& name : partitions) {
     WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, topics_.open_to_append(name));
     if (partition->settings().durability == DurabilityMode::kMemory) {
@@ -374,19 +378,20 @@ Status Transactions::add_partitions(const std::string& transactional_id,
     core.add_partitions({0, transactional_id, producer, partitions, client_version, false}, now,
                         effects);
   };
-  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(add, run));
+  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(add, run, code));
   return answer.status();  // not awaited: what is written next stands behind it
 }
 
 Status Transactions::verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                            std::vector<TopicPartition> partitions, std::int16_t client_version) {
+                            std::vector<TopicPartition> partitions, std::int16_t client_version,
+                            TransactionCode* code) {
   Run run;
   const auto verify = [&](TransactionCoordinator& core, std::optional<ProducerId> /*new_id*/,
                           Timestamp now, TransactionEffects& effects) {
     core.add_partitions({0, transactional_id, producer, partitions, client_version, true}, now,
                         effects);
   };
-  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(verify, run));
+  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(verify, run, code));
   return answer.status();
 }
 
@@ -404,14 +409,14 @@ Status Transactions::send_offsets(const std::string& transactional_id, ProducerI
 
 Result<ProducerIdAndEpoch> Transactions::end(const std::string& transactional_id,
                                              ProducerIdAndEpoch producer, bool commit,
-                                             std::int16_t client_version) {
+                                             std::int16_t client_version, TransactionCode* code) {
   Run run;
   const auto end = [&](TransactionCoordinator& core, std::optional<ProducerId> new_id,
                        Timestamp now, TransactionEffects& effects) {
     core.end_transaction({0, transactional_id, producer, commit, client_version, new_id}, now,
                          effects);
   };
-  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(end, run));
+  WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(end, run, code));
   WEIR_TRY(answer.status());
   if (run.written.empty()) {
     // It was ended by an earlier call, which may have gone before all of it was durable.

@@ -52,19 +52,25 @@ class Transactions {
   // Idempotent; whatever needs it calls it. Errors: kCorrupt, kIo.
   Status start();
 
+  // Errc merges several of the coordinator's answers. In the requests below, `code` receives the
+  // exact one if it is not null. It is left alone if the coordinator could not be asked.
+
   // Fences every other producer of the id and aborts what it left open. Durable when ok.
   // Errors: kInvalidArgument, kInvalidConfig, kConcurrentTransactions (try again), kFenced (only
   // with `known`), kNoSpace, kIo, kTimedOut.
   Result<ProducerIdAndEpoch> init(const std::string& transactional_id, std::int32_t timeout_ms,
-                                  std::optional<ProducerIdAndEpoch> known = std::nullopt);
+                                  std::optional<ProducerIdAndEpoch> known = std::nullopt,
+                                  TransactionCode* code = nullptr);
   // Before the first write to a partition in a transaction. What is written to them afterwards is
   // not durable before this is. Errors: kFenced, kConcurrentTransactions, kInvalidTxnState,
   // kInvalidArgument (too many), kNoSpace, kIo.
   Status add_partitions(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                        std::vector<TopicPartition> partitions, std::int16_t client_version = 2);
+                        std::vector<TopicPartition> partitions, std::int16_t client_version = 2,
+                        TransactionCode* code = nullptr);
   // Whether they are in the open transaction (for older clients). Errors: as above.
   Status verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                std::vector<TopicPartition> partitions, std::int16_t client_version);
+                std::vector<TopicPartition> partitions, std::int16_t client_version,
+                TransactionCode* code = nullptr);
   // Commits a group's offsets with the transaction. Errors: also those of GroupOffsets::commit().
   Status send_offsets(const std::string& transactional_id, ProducerIdAndEpoch producer,
                       const std::string& group, std::span<const PartitionOffset> offsets,
@@ -73,7 +79,8 @@ class Transactions {
   // Errors: kFenced, kConcurrentTransactions, kInvalidTxnState (it had ended otherwise), kNoSpace
   // (nothing was decided); kIo, kTimedOut: the outcome is unknown, ask again or restart.
   Result<ProducerIdAndEpoch> end(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                                 bool commit, std::int16_t client_version = 2);
+                                 bool commit, std::int16_t client_version = 2,
+                                 TransactionCode* code = nullptr);
 
   // The id does not expire as long as what is returned lives: its producer is in this process, and
   // idle at most. Shared, so that a producer may outlive the directory.
@@ -115,7 +122,7 @@ class Transactions {
   };
 
   template <class AskCore>
-  Result<TransactionAnswer> ask(AskCore&& ask_core, Run& run);
+  Result<TransactionAnswer> ask(AskCore&& ask_core, Run& run, TransactionCode* code);
   Status load() WEIR_REQUIRES(mutex_);
   void carry_out(Run& run) WEIR_EXCLUDES(mutex_);
   std::optional<Step> next_step(Run& run) WEIR_REQUIRES(mutex_);
