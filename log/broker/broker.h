@@ -22,6 +22,9 @@ struct BrokerOptions {
   bool auto_create_topics = false;           // auto.create.topics.enable
   std::int32_t default_partitions = 1;       // num.partitions
   std::size_t fetch_bytes_max = 55U << 20U;  // fetch.max.bytes
+  // Record bytes in fetch responses that the transport has not released yet. Above it, a fetch
+  // returns one batch at a time.
+  std::size_t fetch_memory_bytes = 256U << 20U;
   // Whether ACLs are enforced. If not, the ACL requests fail with SECURITY_DISABLED.
   bool authorizes = false;
   std::vector<std::string> super_users;  // super.users

@@ -18,8 +18,11 @@ inline constexpr std::int16_t kMessageTooLarge = 10;
 inline constexpr std::int16_t kOffsetMetadataTooLarge = 12;
 inline constexpr std::int16_t kCoordinatorNotAvailable = 15;
 inline constexpr std::int16_t kInvalidTopic = 17;
+inline constexpr std::int16_t kRecordListTooLarge = 18;
+inline constexpr std::int16_t kNotEnoughReplicas = 19;
 inline constexpr std::int16_t kInvalidRequiredAcks = 21;
 inline constexpr std::int16_t kInvalidGroupId = 24;
+inline constexpr std::int16_t kInvalidCommitOffsetSize = 28;
 inline constexpr std::int16_t kTopicAuthorizationFailed = 29;
 inline constexpr std::int16_t kGroupAuthorizationFailed = 30;
 inline constexpr std::int16_t kClusterAuthorizationFailed = 31;
@@ -54,5 +57,7 @@ inline constexpr std::int16_t kInvalidRecord = 87;
 inline constexpr std::int16_t kUnstableOffsetCommit = 88;
 inline constexpr std::int16_t kProducerFenced = 90;
 inline constexpr std::int16_t kUnknownTopicId = 100;
+inline constexpr std::int16_t kMismatchedEndpointType = 114;
+inline constexpr std::int16_t kUnsupportedEndpointType = 115;
 
 }  // namespace weir::log::protocol::error

@@ -1,0 +1,202 @@
+#include "log/broker/fetch_handler.h"
+
+#include <algorithm>
+#include <chrono>
+
+namespace weir::log::broker {
+namespace {
+
+using protocol::FetchRequest;
+using protocol::FetchResponse;
+
+std::size_t byte_limit(std::int32_t value) {
+  return static_cast<std::size_t>(std::max(value, 0));
+}
+
+// Batches that are adjacent in one buffer become one slice.
+void add_slice(std::vector<SharedSlice>& slices, SharedSlice next) {
+  if (!slices.empty() && slices.back().owner.data() == next.owner.data()) {
+    ByteView& last = slices.back().bytes;
+    if (last.data() + last.size() == next.bytes.data()) {
+      last = {last.data(), last.size() + next.bytes.size()};
+      return;
+    }
+  }
+  slices.push_back(std::move(next));
+}
+
+class FetchWait final : public Wait {
+ public:
+  FetchWait(const FetchRequest& request, Call& call, std::size_t bytes_max, FetchMemory& memory)
+      : responder_(std::move(call.responder)),
+        memory_(memory),
+        bytes_min_(byte_limit(request.min_bytes)),
+        bytes_max_(std::min(bytes_max, byte_limit(request.max_bytes))),
+        is_committed_(request.isolation_level == 1),
+        reads_zstd_(call.version >= 10) {
+    response_.responses.reserve(request.topics.size());
+    for (const FetchRequest::Topic& topic : request.topics) {
+      add_topic(topic, call);
+    }
+  }
+
+  std::vector<std::shared_ptr<Partition>> partitions() const {
+    std::vector<std::shared_ptr<Partition>> all;
+    all.reserve(sources_.size());
+    for (const Source& source : sources_) {
+      all.push_back(source.partition);
+    }
+    return all;
+  }
+
+  bool try_complete(bool is_expired) override {
+    bytes_ = 0;
+    granted_.reset();
+    for (const Source& source : sources_) {
+      if (const std::int16_t code = read(source); code != error::kNone) {
+        fail(*source.result, code);
+      }
+    }
+    if (!is_expired && !is_urgent_ && bytes_ < bytes_min_ && !sources_.empty()) {
+      for (const Source& source : sources_) {
+        source.result->records.slices.clear();
+      }
+      return false;
+    }
+    Reply reply = responder_.encode(response_);
+    memory_.count(reply.frame.front().owner, bytes_);
+    responder_.send(std::move(reply));
+    return true;
+  }
+
+ private:
+  struct Source {
+    std::shared_ptr<Partition> partition;
+    FetchRequest::Partition asked;
+    FetchResponse::Partition* result = nullptr;  // in `response_`
+  };
+
+  void add_topic(const FetchRequest::Topic& topic, Call& call) {
+    FetchResponse::Entry& entry = response_.responses.emplace_back();
+    entry.topic = topic.topic;
+    entry.partitions.reserve(topic.partitions.size());
+    const bool is_allowed = call.access.allows_topic(Operation::kRead, topic.topic);
+    for (const FetchRequest::Partition& asked : topic.partitions) {
+      FetchResponse::Partition& result = entry.partitions.emplace_back();
+      result.partition_index = asked.partition;
+      if (!is_allowed) {
+        fail(result, error::kTopicAuthorizationFailed);
+      } else if (auto opened = call.session.partitions.open(topic.topic, asked.partition);
+                 opened.ok()) {
+        sources_.push_back({*std::move(opened), asked, &result});
+      } else {
+        fail(result, storage_code(opened.error()));
+      }
+    }
+  }
+
+  void fail(FetchResponse::Partition& result, std::int16_t code) {
+    result = {.partition_index = result.partition_index, .error_code = code, .high_watermark = -1};
+    is_urgent_ = true;
+  }
+
+  std::int16_t read(const Source& source) {
+    const PartitionOffsets offsets = source.partition->offsets();
+    const Offset from(source.asked.fetch_offset);
+    if (const std::int16_t code =
+            check_leader_epoch(source.asked.current_leader_epoch, offsets.leader_epoch);
+        code != error::kNone) {
+      return code;
+    }
+    if (from < offsets.log_start || from > offsets.log_end) {
+      return error::kOffsetOutOfRange;
+    }
+    FetchResponse::Partition& result = *source.result;
+    result.high_watermark = offsets.high_watermark.value();
+    result.last_stable_offset = offsets.last_stable.value();
+    result.log_start_offset = offsets.log_start.value();
+    if (is_committed_) {
+      result.aborted_transactions.emplace();
+    }
+    if (from < (is_committed_ ? offsets.last_stable : offsets.high_watermark)) {
+      return read_batches(source);
+    }
+    const Status health = source.partition->health();
+    const bool is_gone = !health.ok() && health.error().code() == Errc::kClosed;
+    return is_gone ? error::kNotLeaderOrFollower : error::kNone;
+  }
+
+  std::int16_t read_batches(const Source& source) {
+    if (!granted_) {
+      granted_ = memory_.grant(bytes_max_);
+    }
+    const std::size_t limit = std::min(byte_limit(source.asked.partition_max_bytes),
+                                       *granted_ - std::min(*granted_, bytes_));
+    if (bytes_ > 0 && limit < kBatchHeaderBytes) {
+      is_urgent_ = true;
+      return error::kNone;
+    }
+    Result<FetchResult> fetched = source.partition->read(
+        Offset(source.asked.fetch_offset), limit,
+        is_committed_ ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark);
+    if (!fetched.ok()) {
+      return storage_code(fetched.error());
+    }
+    // Only the first batch of a response may exceed the limits.
+    if (bytes_ > 0 && !fetched->batches.empty() && fetched->batches[0].bytes.bytes.size() > limit) {
+      is_urgent_ = true;
+      return error::kNone;
+    }
+    return take(*fetched, *source.result);
+  }
+
+  std::int16_t take(FetchResult& fetched, FetchResponse::Partition& result) {
+    for (FetchedBatch& batch : fetched.batches) {
+      if (!reads_zstd_ && batch.header.codec_bits() == static_cast<std::uint8_t>(Codec::kZstd)) {
+        return error::kUnsupportedCompressionType;
+      }
+      bytes_ += batch.bytes.bytes.size();
+      add_slice(result.records.slices, std::move(batch.bytes));
+    }
+    result.high_watermark = fetched.high_watermark.value();
+    result.last_stable_offset = fetched.last_stable_offset.value();
+    std::ranges::sort(fetched.aborted, {}, &AbortedTransaction::first_offset);
+    for (const AbortedTransaction& aborted : fetched.aborted) {
+      result.aborted_transactions->push_back(
+          {aborted.producer_id.value(), aborted.first_offset.value()});
+    }
+    const Offset end = is_committed_ ? fetched.last_stable_offset : fetched.high_watermark;
+    is_urgent_ = is_urgent_ || (!fetched.batches.empty() && fetched.next_offset < end);
+    return error::kNone;
+  }
+
+  const Responder responder_;
+  FetchMemory& memory_;
+  const std::size_t bytes_min_;
+  const std::size_t bytes_max_;
+  const bool is_committed_;
+  const bool reads_zstd_;
+  FetchResponse response_;
+  std::vector<Source> sources_;
+  // Waiting would not help: a partition has an error, or more records than the response can take.
+  bool is_urgent_ = false;
+  // Of the current attempt.
+  std::size_t bytes_ = 0;
+  std::optional<std::size_t> granted_;
+};
+
+}  // namespace
+
+void FetchHandler::fetch(const FetchRequest& request, Call& call) const {
+  // Epochs 0 and -1 ask for a full fetch. Session ID 0 in the response declines a session.
+  if (request.session_epoch != 0 && request.session_epoch != -1) {
+    call.responder.send(FetchResponse{.error_code = error::kFetchSessionIdNotFound});
+    return;
+  }
+  auto wait = std::make_unique<FetchWait>(request, call, bytes_max_, memory_);
+  std::vector<std::shared_ptr<Partition>> partitions = wait->partitions();
+  call.session.waits.add(std::move(wait), std::move(partitions),
+                         std::chrono::milliseconds(request.max_wait_ms));
+}
+
+}  // namespace weir::log::broker

@@ -1,0 +1,164 @@
+#include "log/broker/offset_handler.h"
+
+#include "log/record/batch_decoder.h"
+
+#include <algorithm>
+
+namespace weir::log::broker {
+namespace {
+
+using protocol::ListOffsetsRequest;
+using protocol::ListOffsetsResponse;
+
+// The first leader epoch that ends after `offset`, or the current one.
+LeaderEpoch epoch_at(const Partition& partition, Offset offset, LeaderEpoch current) {
+  std::int32_t low = 0;
+  std::int32_t high = current.value();
+  while (low < high) {
+    const std::int32_t middle = low + (high - low) / 2;
+    const std::optional<Offset> end = partition.epoch_end_offset(LeaderEpoch(middle));
+    if (!end || *end > offset) {
+      high = middle;
+    } else {
+      low = middle + 1;
+    }
+  }
+  return LeaderEpoch(high);
+}
+
+// Leaves `result` alone if no record below `end` is late enough.
+Status find_by_time(Partition& partition, Timestamp time, Offset end,
+                    ListOffsetsResponse::Partition& result) {
+  WEIR_TRY_ASSIGN(const std::optional<Offset> offset, partition.offset_for_time(time));
+  if (!offset || *offset >= end) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const FetchResult fetched, partition.read(*offset, 1));
+  for (const FetchedBatch& batch : fetched.batches) {
+    RecordViews records;
+    SharedBytes decompressed;
+    WEIR_TRY(verify_batch(batch.bytes.bytes));
+    WEIR_TRY(decode_records(batch.header, batch.bytes.bytes, {}, records, decompressed));
+    const auto record = std::ranges::lower_bound(records, *offset, {}, &RecordView::offset);
+    // Compaction may have removed the record meanwhile.
+    result.timestamp = record == records.end() ? time : std::max(time, record->timestamp);
+    result.offset = offset->value();
+    result.leader_epoch = batch.header.leader_epoch.value();
+  }
+  return {};
+}
+
+std::int16_t list_offset(Partition& partition, const ListOffsetsRequest::Partition& asked,
+                         bool is_committed, ListOffsetsResponse::Partition& result) {
+  constexpr Timestamp kLatest = -1;
+  constexpr Timestamp kEarliest = -2;
+  const PartitionOffsets offsets = partition.offsets();
+  if (const std::int16_t code =
+          check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
+      code != error::kNone) {
+    return code;
+  }
+  const Offset end = is_committed ? offsets.last_stable : offsets.high_watermark;
+  if (asked.timestamp >= 0) {
+    return outcome_of(find_by_time(partition, asked.timestamp, end, result)).code;
+  }
+  if (asked.timestamp < kEarliest) {
+    return error::kUnsupportedVersion;
+  }
+  const Offset offset = asked.timestamp == kLatest ? end : offsets.log_start;
+  result.offset = offset.value();
+  result.leader_epoch = epoch_at(partition, offset, offsets.leader_epoch).value();
+  return error::kNone;
+}
+
+std::int16_t find_epoch_end(const Partition& partition,
+                            const protocol::OffsetForLeaderEpochRequest::Partition& asked,
+                            protocol::OffsetForLeaderEpochResponse::Partition& result) {
+  const PartitionOffsets offsets = partition.offsets();
+  const std::int16_t code = check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
+  const LeaderEpoch epoch(asked.leader_epoch);
+  const std::optional<Offset> end = partition.epoch_end_offset(epoch);
+  if (code == error::kNone && end) {
+    const bool is_itself = epoch == offsets.leader_epoch || *end <= offsets.log_start;
+    result.leader_epoch = (is_itself ? epoch : epoch_at(partition, end->plus(-1), epoch)).value();
+    result.end_offset = end->value();
+  }
+  return code;
+}
+
+// Stores the error of `action(partition)` in `result`, or why it could not be called.
+template <class Item, class Action>
+void with_partition(Call& call, Operation operation, const std::string& topic, std::int32_t index,
+                    Item& result, const Action& action) {
+  if (!call.access.allows_topic(operation, topic)) {
+    result.error_code = error::kTopicAuthorizationFailed;
+    return;
+  }
+  const Result<std::shared_ptr<Partition>> opened = call.session.partitions.open(topic, index);
+  result.error_code = opened.ok() ? action(**opened) : storage_code(opened.error());
+}
+
+}  // namespace
+
+ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& request,
+                                                Call& call) const {
+  ListOffsetsResponse response;
+  for (const auto& topic : request.topics) {
+    auto& entry = response.topics.emplace_back();
+    entry.name = topic.name;
+    for (const auto& asked : topic.partitions) {
+      auto& result = entry.partitions.emplace_back();
+      result.partition_index = asked.partition_index;
+      with_partition(call, Operation::kDescribe, topic.name, asked.partition_index, result,
+                     [&](Partition& partition) {
+                       return list_offset(partition, asked, request.isolation_level == 1, result);
+                     });
+    }
+  }
+  return response;
+}
+
+protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(
+    const protocol::OffsetForLeaderEpochRequest& request, Call& call) const {
+  protocol::OffsetForLeaderEpochResponse response;
+  for (const auto& topic : request.topics) {
+    auto& entry = response.topics.emplace_back();
+    entry.topic = topic.topic;
+    for (const auto& asked : topic.partitions) {
+      auto& result = entry.partitions.emplace_back();
+      result.partition = asked.partition;
+      with_partition(
+          call, Operation::kDescribe, topic.topic, asked.partition, result,
+          [&](const Partition& partition) { return find_epoch_end(partition, asked, result); });
+    }
+  }
+  return response;
+}
+
+protocol::DeleteRecordsResponse OffsetHandler::delete_records(
+    const protocol::DeleteRecordsRequest& request, Call& call) const {
+  protocol::DeleteRecordsResponse response;
+  for (const auto& topic : request.topics) {
+    auto& entry = response.topics.emplace_back();
+    entry.name = topic.name;
+    for (const auto& asked : topic.partitions) {
+      auto& result = entry.partitions.emplace_back();
+      result.partition_index = asked.partition_index;
+      result.low_watermark = -1;
+      const auto trim = [&](const Partition& partition) {
+        if (is_internal_topic(topic.name)) {
+          return error::kInvalidTopic;
+        }
+        const std::int16_t code =
+            outcome_of(directory_.delete_records(partition.options().name, Offset(asked.offset)))
+                .code;
+        result.low_watermark = code == error::kNone ? partition.offsets().log_start.value() : -1;
+        return code == error::kInvalidConfig ? error::kPolicyViolation : code;
+      };
+      with_partition(call, Operation::kDelete, topic.name, asked.partition_index, result, trim);
+    }
+  }
+  return response;
+}
+
+}  // namespace weir::log::broker

@@ -1,0 +1,59 @@
+#pragma once
+
+#include "log/broker/acl_handler.h"
+#include "log/broker/call.h"
+#include "log/broker/commit_handler.h"
+#include "log/broker/config_handler.h"
+#include "log/broker/fetch_handler.h"
+#include "log/broker/group_handler.h"
+#include "log/broker/metadata_handler.h"
+#include "log/broker/offset_handler.h"
+#include "log/broker/produce_handler.h"
+#include "log/broker/scheduler.h"
+#include "log/broker/topic_handler.h"
+#include "log/broker/transaction_handler.h"
+
+#include <array>
+#include <functional>
+
+namespace weir::log::broker {
+
+// Decodes a request and passes it to the handler of its API.
+// Threading: thread-safe.
+class Router {
+ public:
+  // Both outlive the router.
+  Router(LogDirectory& directory, const BrokerOptions& options);
+
+  Pool pool_of(const protocol::RequestFrame& request) const;
+  void handle(Session& session, const protocol::RequestFrame& request, BrokerConnection::Done done);
+  // Blocks if the session has group members.
+  void end_session(const Session& session) const { groups_.remove_members(session); }
+
+ private:
+  struct Route {
+    Pool pool = Pool::kStorage;
+    std::function<void(Call&)> serve;
+  };
+
+  template <class Handler, class Request, class Response>
+  void add(Pool pool, const Handler& handler,
+           Response (Handler::*method)(const Request&, Call&) const);
+  template <class Response>
+  void refuse_sasl();
+
+  RequestMetrics metrics_;
+  const ProduceHandler produce_;
+  const FetchHandler fetch_;
+  const OffsetHandler offsets_;
+  const MetadataHandler metadata_;
+  const GroupHandler groups_;
+  const CommitHandler commits_;
+  const TransactionHandler transactions_;
+  const TopicHandler topics_;
+  const ConfigHandler configs_;
+  const AclHandler acls_;
+  std::array<Route, kApiKeysMax> routes_;
+};
+
+}  // namespace weir::log::broker

@@ -1,0 +1,63 @@
+#pragma once
+
+#include "log/broker/broker.h"
+
+#include <weir/runtime/thread_annotations.h>
+
+#include <atomic>
+#include <memory>
+#include <utility>
+
+namespace weir::log::broker {
+
+enum class Pool { kStorage, kCoordination };
+
+// Runs the broker's tasks until stop(). Tasks and callbacks can outlive the broker in an executor
+// or a coordinator; they share this object, which turns them into no-ops.
+// Threading: thread-safe.
+class Scheduler : public std::enable_shared_from_this<Scheduler> {
+ public:
+  explicit Scheduler(Broker::Executors executors) : executors_(executors) {}
+
+  // Runs `task` on this thread unless the broker has stopped.
+  template <class Task>
+  void run(const Task& task) {
+    if ((state_.fetch_add(1) & kStopped) == 0) {
+      task();
+    }
+    if (state_.fetch_sub(1) == kStopped + 1) {
+      const MutexLock lock(mutex_);
+      idle_.notify_all();
+    }
+  }
+
+  template <class Task>
+  void post(Pool pool, Task task) {
+    Executor& executor = pool == Pool::kStorage ? executors_.storage : executors_.coordination;
+    run([&] {
+      executor.post([self = shared_from_this(), posted = std::move(task)] { self->run(posted); });
+    });
+  }
+
+  // Requires: called inside run().
+  Executor& timers() const { return executors_.storage; }
+
+  // Waits for the tasks that are running.
+  void stop() {
+    state_.fetch_or(kStopped);
+    const MutexLock lock(mutex_);
+    while (state_.load() != kStopped) {
+      idle_.wait(mutex_);
+    }
+  }
+
+ private:
+  static constexpr std::uint32_t kStopped = 1U << 31U;
+
+  const Broker::Executors executors_;
+  std::atomic<std::uint32_t> state_{0};  // kStopped plus the number of running tasks
+  Mutex mutex_;
+  CondVar idle_;
+};
+
+}  // namespace weir::log::broker

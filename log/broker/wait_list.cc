@@ -1,0 +1,60 @@
+#include "log/broker/wait_list.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log::broker {
+
+WaitList::~WaitList() {
+  for (const Entry& entry : entries_) {
+    unwatch(entry);
+  }
+}
+
+void WaitList::add(std::unique_ptr<Wait> wait, std::vector<std::shared_ptr<Partition>> partitions,
+                   Duration timeout) {
+  if (wait->try_complete(timeout <= Duration::zero())) {
+    return;
+  }
+  std::sort(partitions.begin(), partitions.end());
+  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
+  Entry entry{std::move(wait), std::move(partitions), system_clock().monotonic() + timeout};
+  for (const auto& partition : entry.partitions) {
+    partition->add_waiter(notifier_);
+  }
+  // A high watermark may have moved before the registration.
+  if (entry.wait->try_complete(false)) {
+    unwatch(entry);
+    return;
+  }
+  next_deadline_ = std::min(next_deadline_, entry.deadline);
+  entries_.push_back(std::move(entry));
+}
+
+void WaitList::add(std::unique_ptr<Wait> wait) {
+  if (!wait->try_complete(false)) {
+    entries_.emplace_back().wait = std::move(wait);
+  }
+}
+
+void WaitList::poll() {
+  const MonotonicTime now = system_clock().monotonic();
+  next_deadline_ = MonotonicTime::max();
+  for (Entry& entry : entries_) {
+    if (entry.wait->try_complete(entry.deadline <= now)) {
+      unwatch(entry);
+      entry.wait.reset();
+    } else {
+      next_deadline_ = std::min(next_deadline_, entry.deadline);
+    }
+  }
+  std::erase_if(entries_, [](const Entry& entry) { return entry.wait == nullptr; });
+}
+
+void WaitList::unwatch(const Entry& entry) {
+  for (const auto& partition : entry.partitions) {
+    partition->remove_waiter(notifier_);
+  }
+}
+
+}  // namespace weir::log::broker
