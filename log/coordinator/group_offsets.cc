@@ -250,7 +250,12 @@ Status GroupOffsets::forget(const std::string& group, std::span<const TopicParti
       if ((entries != from->groups.end() && entries->second.contains(partition)) ||
           is_pending(*from, group, partition)) {
         const std::string key = encode_offset_key(OffsetKey{group, partition});
-        WEIR_ASSERT(builder.append(RecordRef{ByteView(key), {}, clock_.now(), {}}));
+        if (!builder.append(RecordRef{ByteView(key), {}, clock_.now(), {}})) {
+          return Error(
+              Errc::kRecordTooLarge,
+              fmt::format("group {} has too many offsets for one deletion; delete them in parts",
+                          group));
+        }
       }
     }
   }
@@ -384,7 +389,8 @@ Status GroupOffsets::forget_topic_in(PartitionId index, const std::string& topic
           continue;
         }
         const std::string key = encode_offset_key(OffsetKey{group, entry->first});
-        WEIR_ASSERT(builder.append(RecordRef{ByteView(key), {}, clock_.now(), {}}));
+        // An offset whose tombstone does not fit stays in the log, under an ID that no topic has.
+        builder.append(RecordRef{ByteView(key), {}, clock_.now(), {}});
         entry = entries.erase(entry);
       }
     }
