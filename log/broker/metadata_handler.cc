@@ -1,6 +1,7 @@
 #include "log/broker/metadata_handler.h"
 
 #include "log/partition/topic_settings.h"
+#include "log/segment/segment.h"
 
 #include <set>
 
@@ -49,6 +50,32 @@ std::int32_t cluster_operations(const Authorizer& access) {
   return access.allows_cluster(Operation::kDescribe)
              ? access.allowed_operations(ResourceType::kCluster, kClusterName)
              : 0;
+}
+
+std::int64_t stored_bytes_of(const Partition& partition) {
+  std::uint64_t bytes = 0;
+  for (const std::shared_ptr<Segment>& segment : partition.segments()) {
+    bytes += segment->size_bytes();
+  }
+  return static_cast<std::int64_t>(bytes);
+}
+
+// The partitions that a DescribeLogDirs request asks for, by topic.
+std::map<std::string, std::set<std::int32_t>> log_dir_selection(
+    LogDirectory& directory, const protocol::DescribeLogDirsRequest& request) {
+  std::map<std::string, std::set<std::int32_t>> selection;
+  if (request.topics) {
+    for (const auto& topic : *request.topics) {
+      selection[topic.topic].insert(topic.partitions.begin(), topic.partitions.end());
+    }
+    return selection;
+  }
+  for (const TopicDescription& topic : directory.list_topics()) {
+    for (std::int32_t index = 0; index < topic.partitions; ++index) {
+      selection[topic.name].insert(index);
+    }
+  }
+  return selection;
 }
 
 }  // namespace
@@ -145,6 +172,27 @@ protocol::DescribeClusterResponse MetadataHandler::describe_cluster(
   response.brokers.push_back({kNodeId, client.advertised_host, client.advertised_port, {}});
   if (request.include_cluster_authorized_operations) {
     response.cluster_authorized_operations = cluster_operations(call.access);
+  }
+  return response;
+}
+
+protocol::DescribeLogDirsResponse MetadataHandler::describe_log_dirs(
+    const protocol::DescribeLogDirsRequest& request, Call& call) const {
+  if (!call.access.allows_cluster(Operation::kDescribe)) {
+    return {.error_code = error::kClusterAuthorizationFailed};
+  }
+  protocol::DescribeLogDirsResponse response;
+  auto& result = response.results.emplace_back();
+  result.log_dir = directory_.layout().log;
+  for (const auto& [topic, indexes] : log_dir_selection(directory_, request)) {
+    auto& entry = result.topics.emplace_back();
+    entry.name = topic;
+    for (const std::int32_t index : indexes) {
+      if (const auto partition = call.session.partitions.open(topic, index); partition.ok()) {
+        entry.partitions.push_back(
+            {.partition_index = index, .partition_size = stored_bytes_of(**partition)});
+      }
+    }
   }
   return response;
 }

@@ -16,6 +16,8 @@ class MetadataHandler {
       const protocol::FindCoordinatorRequest& request, Call& call) const;
   protocol::DescribeClusterResponse describe_cluster(
       const protocol::DescribeClusterRequest& request, Call& call) const;
+  protocol::DescribeLogDirsResponse describe_log_dirs(
+      const protocol::DescribeLogDirsRequest& request, Call& call) const;
   protocol::ListPartitionReassignmentsResponse list_reassignments(
       const protocol::ListPartitionReassignmentsRequest& request, Call& call) const;
 

@@ -53,6 +53,7 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options)
   add(options.auto_create_topics ? kCoordination : kStorage, metadata_, &MetadataHandler::metadata);
   add(kStorage, metadata_, &MetadataHandler::find_coordinator);
   add(kStorage, metadata_, &MetadataHandler::describe_cluster);
+  add(kStorage, metadata_, &MetadataHandler::describe_log_dirs);
   add(kStorage, metadata_, &MetadataHandler::list_reassignments);
   add(kCoordination, groups_, &GroupHandler::join);
   add(kCoordination, groups_, &GroupHandler::sync);
