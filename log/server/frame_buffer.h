@@ -1,0 +1,34 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/result.h>
+
+#include <array>
+#include <cstddef>
+#include <span>
+
+namespace weir::log {
+
+// Assembles one size-prefixed frame at a time.
+// Bounds: holds no memory between frames, and at most 64 KiB or 16 times the bytes received.
+class FrameBuffer {
+ public:
+  // Where the next bytes belong. Never empty. Requires: !is_complete().
+  std::span<char> space();
+  // `count` bytes were stored in space(). Errors: kInvalidArgument if the frame's size is not 1 to
+  // `size_max`, which is the value of `setting`.
+  Status commit(std::size_t count, std::size_t size_max, std::string_view setting);
+
+  std::size_t received_bytes() const { return prefix_bytes_ + body_.size(); }
+  bool is_complete() const { return size_ > 0 && body_.size() == size_; }
+  // The frame without its size. Requires: is_complete().
+  SharedSlice take();
+
+ private:
+  std::array<char, 4> prefix_{};
+  std::size_t prefix_bytes_ = 0;
+  std::size_t size_ = 0;  // 0 until the prefix is complete
+  SharedBytes body_;
+};
+
+}  // namespace weir::log

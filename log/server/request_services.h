@@ -1,0 +1,34 @@
+#pragma once
+
+#include "log/broker/broker.h"
+#include "log/security/sasl_session.h"
+#include "log/server/server_config.h"
+
+#include <memory>
+
+namespace weir::log {
+
+// What connections hand their requests to, with the threads that may block. The broker and its
+// threads start on first use, because most processes that hold a directory never get a client.
+// Threading: confined to the loop's thread while that runs.
+class RequestServices {
+ public:
+  // Both arguments outlive the object.
+  RequestServices(LogDirectory& directory, const ServerConfig& config);
+
+  Broker& broker();
+  // These two require a SASL listener. Sessions may be used only on the executor.
+  std::shared_ptr<SaslSession> new_sasl_session();
+  Executor& sasl_executor() { return *sasl_executor_; }
+
+ private:
+  LogDirectory& directory_;
+  const ServerConfig& config_;
+  std::unique_ptr<UserStore> users_;
+  std::unique_ptr<Executor> sasl_executor_;
+  std::unique_ptr<Executor> storage_;
+  std::unique_ptr<Executor> coordination_;
+  std::unique_ptr<Broker> broker_;
+};
+
+}  // namespace weir::log
