@@ -3,6 +3,7 @@
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
 
+#include <weir/log/server.h>
 #include <weir/log/settings.h>
 #include <weir/operators/app.h>
 #include <weir/runtime/http_settings.h>
@@ -22,7 +23,8 @@ int config_list(const CommonOptions& common, const std::string& kind) {
       {"consumer", log::consumer_settings()},
       {"app", describe_settings<AppOptions>(app_properties())},
       {"session", describe_session_options()},
-      {"http", describe_http_settings()}};
+      {"http", describe_http_settings()},
+      {"server", log::server_settings()}};
   Columns columns({"KIND", "NAME", "DEFAULT", "RANGE", "MEANING"});
   Output out;
   for (const auto& [name, settings] : all) {

@@ -1,0 +1,103 @@
+#include "apps/cli/bell.h"
+#include "apps/cli/exit_codes.h"
+#include "apps/cli/json_text.h"
+#include "apps/cli/properties_file.h"
+#include "apps/cli/stop_signal.h"
+#include "apps/weir/commands.h"
+#include "apps/weir/server_commands.h"
+
+#include <weir/log/server.h>
+#include <weir/log/settings.h>
+#include <weir/runtime/http_settings.h>
+
+#include <fmt/core.h>
+
+#include <atomic>
+#include <csignal>
+#include <sys/resource.h>
+
+namespace weir::cli {
+namespace {
+
+struct ServeSettings {
+  log::EmbeddedLogOptions log;
+  log::ServerOptions server;
+};
+
+Result<ServeSettings> read_serve_settings(const ServeOptions& options) {
+  ServeSettings settings;
+  std::map<std::string, std::string>& properties = settings.server.properties;
+  if (!options.config_file.empty()) {
+    WEIR_TRY_ASSIGN(properties, read_properties_file(options.config_file));
+  }
+  std::map<std::string, std::string> of_log;
+  for (const SettingDescription& setting : log::log_settings()) {
+    of_log.insert(properties.extract(setting.name));
+  }
+  WEIR_TRY(settings.log.set(of_log));
+  if (!options.http.empty()) {
+    properties[kHttpListen] = options.http;
+  }
+  const bool has_address = !options.listen.empty() || properties.contains("listeners");
+  settings.server.listen = has_address ? options.listen : "127.0.0.1:9092";
+  settings.server.allow_unauthenticated = options.allow_unauthenticated;
+  WEIR_TRY(settings.server.validate());
+  return settings;
+}
+
+void raise_descriptor_limit() {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) == 0) {
+    limit.rlim_cur = limit.rlim_max;
+    ::setrlimit(RLIMIT_NOFILE, &limit);
+  }
+}
+
+void announce_addresses(const CommonOptions& common, const log::Server& server) {
+  if (const std::string http = server.http_address(); !http.empty() && !common.quiet) {
+    say("{}: serving /metrics and /health on http://{}\n", kProgram, http);
+  }
+  Output out;
+  for (const std::string& address : server.addresses()) {
+    out.line(common.format == Format::kText
+                 ? fmt::format("listening on {}", address)
+                 : fmt::format(R"({{"listening":{}}})", json_string(address)));
+  }
+}
+
+Status serve_until_stopped(const CommonOptions& common, const ServeOptions& options) {
+  if (common.is_cluster()) {
+    return Error(Errc::kInvalidArgument,
+                 "serve works on a data directory; use --data instead of --bootstrap-server");
+  }
+  WEIR_TRY_ASSIGN(const ServeSettings settings, read_serve_settings(options));
+  raise_descriptor_limit();  // before the log derives its own limit from it
+  std::signal(SIGPIPE, SIG_IGN);
+  Bell bell;
+  std::atomic<bool> is_stopping{false};
+  const StopSignal stop([&] {
+    is_stopping = true;
+    bell.ring();
+  });
+
+  WEIR_TRY_ASSIGN(const auto served, log::EmbeddedLog::open(common.data, settings.log));
+  Result<std::unique_ptr<log::Server>> server = log::Server::start(*served, settings.server);
+  if (server.ok()) {
+    announce_addresses(common, **server);
+    while (!is_stopping) {
+      bell.wait(std::chrono::hours(1));
+    }
+    server->reset();
+  }
+  const Status closed = served->close();
+  return server.ok() ? closed : server.status();
+}
+
+}  // namespace
+
+int serve(const CommonOptions& common, const ServeOptions& options) {
+  const Status done = serve_until_stopped(common, options);
+  return done.ok() ? kOk : report(kProgram, done.error());
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,25 @@
+#pragma once
+
+#include "apps/cli/options.h"
+
+#include <string>
+
+namespace weir::cli {
+
+struct ServeOptions {
+  std::string listen;
+  std::string config_file;
+  std::string http;
+  bool allow_unauthenticated = false;
+};
+int serve(const CommonOptions& common, const ServeOptions& options);
+
+struct UserOptions {
+  std::string file;
+  std::string name;
+};
+int user_add(const CommonOptions& common, const UserOptions& options);
+int user_delete(const CommonOptions& common, const UserOptions& options);
+int user_list(const CommonOptions& common, const UserOptions& options);
+
+}  // namespace weir::cli
