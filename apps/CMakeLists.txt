@@ -6,7 +6,7 @@ file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
 add_library(weir_cli STATIC ${sources})
 weir_compile_fast(weir_cli)
 target_include_directories(weir_cli PUBLIC ${PROJECT_SOURCE_DIR})
-target_link_libraries(weir_cli PUBLIC weir::runtime weir::log weir::kafka weir::server weir::operators PRIVATE CLI11::CLI11 weir_warnings)
+target_link_libraries(weir_cli PUBLIC weir::runtime weir::server weir::operators PRIVATE CLI11::CLI11 weir_warnings)
 
 file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)
 foreach(main IN LISTS mains)

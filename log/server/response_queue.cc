@@ -1,6 +1,5 @@
 #include "log/server/response_queue.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace weir::log {
@@ -31,24 +30,22 @@ void ResponseQueue::complete(Ticket ticket, Reply reply) {
   slot.reply = std::move(reply);
 
   for (; !slots_.empty() && slots_.front().reply; slots_.pop_front(), ++first_) {
-    for (SharedSlice& piece : slots_.front().reply->frame) {
-      if (!piece.bytes.empty()) {
-        output_.push_back(std::move(piece));
-      }
+    const std::vector<SharedSlice>& frame = slots_.front().reply->frame;
+    if (slots_.front().bytes > 0) {
+      output_.insert(output_.end(), frame.begin(), frame.end());
+      // The broker counts a response as unsent while the buffer of its header is held.
+      output_.push_back({frame.front().owner, ByteView()});
     }
   }
 }
 
 void ResponseQueue::consume(std::size_t sent_bytes) {
   bytes_ -= sent_bytes;
-  while (sent_bytes > 0) {
-    ByteView& front = output_.front().bytes;
-    const std::size_t count = std::min(sent_bytes, front.size());
-    front.remove_prefix(count);
-    sent_bytes -= count;
-    if (front.empty()) {
-      output_.pop_front();
-    }
+  for (; !output_.empty() && output_.front().bytes.size() <= sent_bytes; output_.pop_front()) {
+    sent_bytes -= output_.front().bytes.size();
+  }
+  if (sent_bytes > 0) {
+    output_.front().bytes.remove_prefix(sent_bytes);
   }
 }
 

@@ -21,7 +21,7 @@ class ResponseQueue {
   // Nothing after a reply with a close reason is sent.
   void complete(Ticket ticket, Reply reply);
 
-  // What can be sent now. No piece is empty.
+  // What can be sent now. The first piece is not empty.
   const std::deque<SharedSlice>& output() const { return output_; }
   void consume(std::size_t sent_bytes);
 

@@ -26,7 +26,7 @@ class SocketStream {
   Result<bool> handshake();
   // Requires: `out` is not empty.
   Result<std::size_t> read(std::span<char> out);
-  // Writes a prefix of `pieces`, none of which is empty. Unwritten bytes must be passed again.
+  // Writes a prefix of `pieces`, whose first is not empty. Unwritten bytes must be passed again.
   Result<std::size_t> write(const std::deque<SharedSlice>& pieces);
   const TlsSession* tls() const { return tls_.get(); }
 

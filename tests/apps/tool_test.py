@@ -13,6 +13,7 @@ import unittest
 from support import BIN, DATA, GPL, Case, table
 
 USAGE, NOT_FOUND = 2, 3
+SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
 
 
 class Verb:
@@ -150,7 +151,7 @@ class Help(ToolCase):
             names.update((group, verb) for verb in self.subcommands(group))
             if not self.subcommands(group):
                 names.add((group,))
-        self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)})
+        self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)} | SERVER_COMMANDS)
 
     def subcommands(self, *words):
         text = self.weir(*words, "--help").decode()
@@ -656,7 +657,8 @@ class Changes(ToolCase):
 
     def test_settings_are_listed_with_default_range_and_meaning(self):
         rows = [json.loads(line) for line in self.weir("config", "list", "-o", "json").splitlines()]
-        self.assertEqual({row["kind"] for row in rows}, {"log", "topic", "producer", "consumer", "app", "session", "http"})
+        self.assertEqual({row["kind"] for row in rows},
+                         {"log", "topic", "producer", "consumer", "app", "session", "http", "server"})
         self.assertTrue(all(row["doc"] for row in rows))
         known = {(row["kind"], row["name"]): (row["default"], row["range"]) for row in rows}
         self.assertEqual(len(known), len(rows))

@@ -1,0 +1,207 @@
+#include "tests/server/net/served_log.h"
+#include "tests/support/captured_log.h"
+
+#include <gmock/gmock.h>
+
+#include <future>
+#include <poll.h>
+#include <sys/resource.h>
+
+namespace weir::log::connection_test {
+
+using net_testing::RawClient;
+using net_testing::request_bytes;
+using net_testing::size_prefix;
+using ::testing::HasSubstr;
+
+// Fetches partition t-0 from its start, and waits for an hour if it is empty.
+protocol::FetchRequest fetch_everything() {
+  protocol::FetchRequest request{.max_wait_ms = 3'600'000, .min_bytes = 1, .max_bytes = 50 << 20};
+  request.topics.push_back({.topic = "t", .partitions = {{.partition_max_bytes = 50 << 20}}});
+  return request;
+}
+
+protocol::ProduceRequest produce_request(const protocol::Records& records, std::int16_t acks) {
+  protocol::ProduceRequest request{.acks = acks, .timeout_ms = 60'000};
+  request.topic_data.push_back({.name = "t", .partition_data = {{.records = records}}});
+  return request;
+}
+
+class ServerConnection : public net_testing::ServedLog {
+ protected:
+  // Appends a batch and returns its encoding.
+  protocol::Records first_batch(const RawClient& client, const std::string& value) {
+    append(*log_, value);
+    return client.call(fetch_everything(), 4).responses.at(0).partitions.at(0).records;
+  }
+  std::string warnings() {
+    server_.reset();
+    return captured_.text();
+  }
+  void TearDown() override { server_.reset(); }
+
+  weir::testing::CapturedLog captured_;
+};
+
+TEST_F(ServerConnection, AssemblesARequestFromSingleBytes) {
+  const RawClient client(serve());
+  // ApiVersions v0 with correlation id 7 and no client id.
+  for (const char byte : std::string("\0\0\0\x0a\0\x12\0\0\0\0\0\x07\xff\xff", 14)) {
+    client.send({&byte, 1});
+  }
+  EXPECT_EQ(client.receive().value().substr(0, 6), std::string("\0\0\0\x07\0\0", 6));
+}
+
+TEST_F(ServerConnection, AnswersPipelinedRequestsInOrder) {
+  const RawClient client(serve());
+  const protocol::Records batch = first_batch(client, "x");
+  std::string requests;
+  for (int id = 1; id <= 600; ++id) {
+    requests += request_bytes(produce_request(batch, id % 3 == 0 ? 0 : -1), 3, id);
+  }
+  client.send(requests + request_bytes(protocol::MetadataRequest(), 1, 601));
+  for (int id = 1; id <= 600; ++id) {
+    if (id % 3 != 0) {
+      const auto response = client.receive<protocol::ProduceResponse>(3, id);
+      ASSERT_EQ(response.responses.at(0).partition_responses.at(0).base_offset, id);
+    }
+  }
+  EXPECT_EQ(client.receive<protocol::MetadataResponse>(1, 601).brokers.size(), 1U);
+}
+
+TEST_F(ServerConnection, ResumesAfterItsBufferLimitAndFinishesWritesOfAClosingClient) {
+  const RawClient client(serve({{"weir.connection.buffer.bytes", "1"}}));
+  const protocol::Records batch = first_batch(client, std::string(900'000, 'x'));
+  for (int i = 0; i < 3; ++i) {
+    client.send(request_bytes(produce_request(batch, -1), 3));
+  }
+  ::shutdown(client.descriptor(), SHUT_WR);
+  for (int offset = 1; offset <= 3; ++offset) {
+    const auto response = client.receive<protocol::ProduceResponse>(3);
+    EXPECT_EQ(response.responses.at(0).partition_responses.at(0).base_offset, offset);
+  }
+  EXPECT_EQ(client.receive(), std::nullopt);
+  EXPECT_EQ(warnings(), "");
+}
+
+TEST_F(ServerConnection, ABadRequestClosesOnlyItsConnection) {
+  const std::string address = serve({{"socket.request.max.bytes", "2000"}});
+  const RawClient bystander(address);
+  const std::string unknown_api("\x7f\0\0\0\0\0\0\1\xff\xff", 10);
+  const std::string empty_metadata("\0\3\0\1\0\0\0\1\xff\xff", 10);
+  for (const std::string& bytes :
+       {size_prefix(2001), size_prefix(0), size_prefix(0xffffffff), size_prefix(0x16030102),
+        size_prefix(1) + "x", size_prefix(10) + unknown_api, size_prefix(10) + empty_metadata}) {
+    const RawClient client(address);
+    client.send(bytes);
+    EXPECT_EQ(client.receive(), std::nullopt);
+    EXPECT_TRUE(bystander.is_served());
+  }
+  EXPECT_THAT(warnings(), HasSubstr("2001 is not between 1 and socket.request.max.bytes=2000"));
+  EXPECT_THAT(warnings(), HasSubstr("TLS handshake on a listener without TLS"));
+}
+
+TEST_F(ServerConnection, LimitsTheRateOfWarnings) {
+  const std::string address = serve();
+  for (int i = 0; i < 100; ++i) {
+    const RawClient client(address);
+    client.send(size_prefix(0));
+    EXPECT_EQ(client.receive(), std::nullopt);
+  }
+  const std::string text = warnings();
+  EXPECT_LT(std::ranges::count(text, '\n'), 50);
+}
+
+TEST_F(ServerConnection, ClosesAStalledRequest) {
+  const RawClient client(serve({{"weir.connection.stall.timeout.ms", "20"}}));
+  client.send(size_prefix(50 << 20) + "start");
+  EXPECT_EQ(client.receive(), std::nullopt);
+  EXPECT_THAT(warnings(), HasSubstr("request stalled"));
+}
+
+TEST_F(ServerConnection, ClosesAClientThatDoesNotRead) {
+  append(*log_, std::string(900'000, 'x'));
+  serve({{"weir.connection.stall.timeout.ms", "20"}});
+  const RawClient client(scratch_.path("data/wal/socket"));  // its buffer is smaller than TCP's
+  client.send(request_bytes(fetch_everything(), 4));
+  pollfd hangup{.fd = client.descriptor(), .events = POLLRDHUP, .revents = 0};
+  EXPECT_EQ(::poll(&hangup, 1, 60'000), 1);
+  EXPECT_THAT(warnings(), HasSubstr("response not read"));
+}
+
+TEST_F(ServerConnection, ClosesAnIdleClientButNotAnAttachedOne) {
+  const std::string address = serve({{"connections.max.idle.ms", "20"}});
+  const RawClient attached(scratch_.path("data/wal/socket"));
+  EXPECT_TRUE(attached.is_served());
+  EXPECT_EQ(RawClient(address).receive(), std::nullopt);
+  EXPECT_TRUE(attached.is_served());
+  EXPECT_EQ(warnings(), "");
+}
+
+TEST_F(ServerConnection, ClosesTheLargestHolderWhenMemoryIsExceeded) {
+  const std::string address =
+      serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
+  const std::array clients{RawClient(address), RawClient(address), RawClient(address)};
+  const std::string header("\0\x12\0\0\0\0\0\x07\xff\xff", 10);
+  const std::string request = size_prefix(10'000) + header + std::string(9'990, '\0');
+  clients[0].send(request.substr(0, 6'000));
+  clients[1].send(request.substr(0, 9'000));
+  clients[2].send(request.substr(0, 6'000));
+  EXPECT_EQ(clients[1].receive(), std::nullopt);
+  clients[0].send(request.substr(6'000));
+  EXPECT_TRUE(clients[0].receive().has_value());
+}
+
+TEST_F(ServerConnection, RefusesConnectionsAboveTheLimitButNotAttachedOnes) {
+  const std::string address = serve({{"max.connections", "1"}});
+  const RawClient first(address);
+  EXPECT_TRUE(first.is_served());
+  EXPECT_FALSE(RawClient(address).is_served());
+  EXPECT_TRUE(RawClient(scratch_.path("data/wal/socket")).is_served());
+  ::shutdown(first.descriptor(), SHUT_WR);
+  EXPECT_EQ(first.receive(), std::nullopt);
+  EXPECT_TRUE(RawClient(address).is_served());
+  EXPECT_THAT(warnings(), HasSubstr("max.connections"));
+}
+
+TEST_F(ServerConnection, AcceptsAgainAfterRunningOutOfDescriptors) {
+  const std::string address = serve();
+  const RawClient first(address);
+  ASSERT_TRUE(first.is_served());
+  std::promise<void> failed;
+  const LogSink previous = set_log_sink([&, is_first = true](LogLevel, std::string_view) mutable {
+    if (std::exchange(is_first, false)) {
+      failed.set_value();
+    }
+  });
+  const HttpEndpointOptions parts = HttpEndpointOptions::parse(address).value();
+  const SocketAddress target = SocketAddress::resolve(parts.host, parts.port).value();
+  const Descriptor waiting(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
+  rlimit original{};
+  ::getrlimit(RLIMIT_NOFILE, &original);
+  const rlimit none{.rlim_cur = 0, .rlim_max = original.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &none);
+  const int connected = ::connect(waiting.get(), target.get(), target.size);
+  const std::future_status warned = failed.get_future().wait_for(std::chrono::minutes(1));
+  ::setrlimit(RLIMIT_NOFILE, &original);
+  set_log_sink(previous);
+  EXPECT_EQ(connected, 0);
+  EXPECT_EQ(warned, std::future_status::ready);
+  EXPECT_TRUE(RawClient(address).is_served());
+}
+
+TEST_F(ServerConnection, StopsWithRequestsInFlight) {
+  const std::string address = serve();
+  std::vector<RawClient> clients;
+  for (int i = 0; i < 200; ++i) {
+    clients.emplace_back(address).send(request_bytes(fetch_everything(), 4) + size_prefix(100));
+  }
+  EXPECT_TRUE(RawClient(address).is_served());
+  EXPECT_EQ(warnings(), "");
+  for (const RawClient& client : clients) {
+    EXPECT_EQ(client.receive(), std::nullopt);
+  }
+  EXPECT_TRUE(log_->close().ok());
+}
+
+}  // namespace weir::log::connection_test
