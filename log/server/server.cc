@@ -12,8 +12,11 @@
 namespace weir::log {
 namespace {
 
-HttpAnswer log_health(const EmbeddedLog& log) {
+HttpAnswer log_health(const EmbeddedLog& log, const LogDirectory& directory) {
   std::string problems;
+  if (const Status writable = directory.write_status(); !writable.ok()) {
+    problems += fmt::format("{}\n", writable.error().message());
+  }
   for (const PartitionRecovery& partition : log.recovery().partitions) {
     if (!partition.failure.ok()) {
       problems += fmt::format("{}\n", partition.failure.error().message());
@@ -76,10 +79,10 @@ class SocketServer final : public Server {
     return {};
   }
 
-  Status open_http(const EmbeddedLog& log) {
+  Status open_http(const EmbeddedLog& log, const LogDirectory& directory) {
     if (config_.http) {
       HttpPages pages;
-      pages["/health"] = [&log](const HttpRequest&) { return log_health(log); };
+      pages["/health"] = [&](const HttpRequest&) { return log_health(log, directory); };
       pages["/metrics"] = [this](const HttpRequest&) {
         return HttpAnswer{.content_type = "text/plain; version=0.0.4; charset=utf-8",
                           .body = metrics_.prometheus_text()};
@@ -131,7 +134,7 @@ Result<std::unique_ptr<Server>> Server::start(EmbeddedLog& log, const ServerOpti
   auto server = std::make_unique<SocketServer>(directory, *log_options.clock, std::move(config),
                                                std::move(loop));
   WEIR_TRY(server->open_listeners());
-  WEIR_TRY(server->open_http(log));
+  WEIR_TRY(server->open_http(log, directory));
   if (log_options.files == &posix_file_system()) {
     if (const Status opened = server->open_attach_socket(path); !opened.ok()) {
       WEIR_WARN("other processes cannot attach to the data directory: {}",

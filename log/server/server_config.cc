@@ -222,6 +222,8 @@ Status configure_broker(const ServerSettings& settings, BrokerOptions& broker) {
   broker.default_partitions = static_cast<std::int32_t>(settings.partitions);
   broker.fetch_bytes_max =
       static_cast<std::size_t>(std::min(settings.fetch_bytes, settings.total_bytes / 2));
+  // Fetch responses shrink before they can cause a connection to be closed.
+  broker.fetch_memory_bytes = static_cast<std::size_t>(settings.total_bytes / 4);
   broker.authorizes = !settings.authorizer.empty();
   broker.allows_without_acl = settings.allows_without_acl;
   for (const std::string_view principal : list_items(settings.super_users, ';')) {

@@ -97,6 +97,8 @@ class LogDirectory {
   const DirectoryLayout& layout() const { return context_.layout; }
   // Requires: not read-only.
   WriteAheadLog::Metrics wal_metrics() const { return logs_.wal().metrics(); }
+  // Not ok while the disk is full or after it has failed. Requires: open and not read-only.
+  Status write_status() const { return logs_.wal().admit(); }
   bool read_only() const { return context_.options.read_only; }
   const Clock& clock() const { return context_.clock; }
 
