@@ -18,8 +18,7 @@ Status KafkaAdmin::change_topic(const std::string& action, TopicResults results,
   return {};
 }
 
-Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
-  WEIR_TRY(validate_topic_name(spec.name));
+Status KafkaAdmin::request_topic(const TopicSpec& spec) {
   const std::string action = "create topic " + spec.name;
   const std::int32_t replicas =
       spec.replication_factor == -1 ? client_.config().replication_factor : spec.replication_factor;
@@ -30,15 +29,26 @@ Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
     return Error(Errc::kInvalidArgument, fmt::format("cannot {}: {}", action, reason));
   }
   for (const auto& [key, value] : spec.config) {
-    if (key != "weir.durability" && key != "weir.ordered") {  // Kafka rejects these
-      rd_kafka_NewTopic_set_config(topic.get(), key.c_str(), value.c_str());
-    }
+    rd_kafka_NewTopic_set_config(topic.get(), key.c_str(), value.c_str());
   }
-  const Status created =
-      change_topic(action, rd_kafka_CreateTopics_result_topics, [&](auto* options, auto* queue) {
-        auto* one = topic.get();
-        rd_kafka_CreateTopics(client_.get(), &one, 1, options, queue);
-      });
+  return change_topic(action, rd_kafka_CreateTopics_result_topics, [&](auto* options, auto* queue) {
+    auto* one = topic.get();
+    rd_kafka_CreateTopics(client_.get(), &one, 1, options, queue);
+  });
+}
+
+// A Weir server accepts Weir's own settings, and Kafka rejects them.
+Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
+  WEIR_TRY(validate_topic_name(spec.name));
+  TopicSpec portable = spec;
+  TopicConfig own;
+  own.insert(portable.config.extract("weir.durability"));
+  own.insert(portable.config.extract("weir.ordered"));
+  WEIR_TRY(parse_topic_settings(spec.name, own).status());
+  Status created = request_topic(spec);
+  if (!created.ok() && created.error().code() == Errc::kInvalidConfig && !own.empty()) {
+    created = request_topic(portable);
+  }
   if (created.ok() || created.error().code() == Errc::kTopicExists) {
     WEIR_TRY(
         topics_.await_change(spec.name, [](const TopicInfo* info) { return info != nullptr; }));
@@ -80,11 +90,19 @@ Status KafkaAdmin::delete_topic(const std::string& name) {
 }
 
 Status KafkaAdmin::grow_topic(const std::string& name, std::int32_t partitions,
-                              OrderedGrowth /*ordered*/) {
+                              OrderedGrowth ordered) {
   WEIR_TRY_ASSIGN(const TopicDescription description, describe_topic(name));
   if (description.internal) {
     return Error(Errc::kInvalidTopic,
                  fmt::format("topic {} is internal to Kafka and cannot grow", name));
+  }
+  // The protocol cannot force it, so the setting is lifted for the request.
+  if (const auto setting = description.config.find("weir.ordered");
+      ordered == OrderedGrowth::kForce && setting != description.config.end()) {
+    WEIR_TRY(alter_topic(name, {}, {setting->first}));
+    Status grown = grow_topic(name, partitions, OrderedGrowth::kRefuse);
+    WEIR_TRY(alter_topic(name, {*setting}, {}));
+    return grown;
   }
   const std::string action = "add partitions to topic " + name;
   char reason[256] = {};
@@ -110,12 +128,15 @@ Status KafkaAdmin::alter_topic(const std::string& name, const TopicConfig& set,
   WEIR_TRY_ASSIGN(const TopicInfo before, topics_.refresh(name));
   WEIR_TRY(before.settings.status());
   TopicConfig config = set;
-  config.erase("weir.durability");
+  const auto has_setting = [&](const std::string& key) {
+    return std::ranges::binary_search(*before.settings, key, {}, &TopicSetting::name);
+  };
+  if (!has_setting("weir.durability")) {
+    config.erase("weir.durability");
+  }
   config.insert(before.description.config.begin(), before.description.config.end());
   for (const std::string& key : remove) {
-    const bool is_known =
-        key.starts_with("weir.") ||
-        std::ranges::binary_search(*before.settings, key, {}, &TopicSetting::name);
+    const bool is_known = key.starts_with("weir.") || has_setting(key);
     if (!is_known || set.contains(key)) {
       return Error(Errc::kInvalidConfig,
                    fmt::format("cannot remove {} from topic {}: {}", key, name,

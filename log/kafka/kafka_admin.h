@@ -52,6 +52,7 @@ class KafkaAdmin final : public Admin {
 
   Duration api_timeout() const { return client_.config().api_timeout; }
   Status change_topic(const std::string& action, TopicResults results, const Client::Request& send);
+  Status request_topic(const TopicSpec& spec);
   Status replace_config(const std::string& name, const TopicConfig& config);
   // Retries a request to partition leaders, with fresh metadata after each failure.
   Status ask_leaders(Client& client, std::span<const TopicPartition> partitions,
