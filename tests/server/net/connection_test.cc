@@ -1,5 +1,6 @@
 #include "tests/server/net/served_log.h"
 #include "tests/support/captured_log.h"
+#include "tests/support/sanitizer.h"
 
 #include <gmock/gmock.h>
 
@@ -27,6 +28,7 @@ protocol::ProduceRequest produce_request(const protocol::Records& records, std::
   return request;
 }
 
+// Raw sockets against a Server on an EmbeddedLog.
 class ServerConnection : public net_testing::ServedLog {
  protected:
   // Appends a batch and returns its encoding.
@@ -165,6 +167,9 @@ TEST_F(ServerConnection, RefusesConnectionsAboveTheLimitButNotAttachedOnes) {
 }
 
 TEST_F(ServerConnection, AcceptsAgainAfterRunningOutOfDescriptors) {
+#if defined(WEIR_TEST_ASAN)
+  GTEST_SKIP() << "UBSan opens a pipe to check a virtual call";
+#endif
   const std::string address = serve();
   const RawClient first(address);
   ASSERT_TRUE(first.is_served());

@@ -8,7 +8,7 @@
 #include <csignal>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
-#include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 namespace weir::log::secure_listener_test {
 
@@ -31,6 +31,11 @@ void write_identity(const std::string& path, const char* common_name, std::strin
   X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -3600);
   X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 3600);
   X509_set_pubkey(certificate.get(), key.get());
+  X509_set_version(certificate.get(), X509_VERSION_3);
+  X509_EXTENSION* const host =
+      X509V3_EXT_conf_nid(nullptr, nullptr, NID_subject_alt_name, "IP:127.0.0.1");
+  X509_add_ext(certificate.get(), host, -1);
+  X509_EXTENSION_free(host);
   X509_sign(certificate.get(), key.get(), EVP_sha256());
   const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(path.c_str(), "w"), BIO_free);
   PEM_write_bio_X509(file.get(), certificate.get());
