@@ -147,7 +147,7 @@ std::optional<std::string> from_base64(std::string_view text) {
   std::string bytes(text.size(), '\0');
   const int size =
       EVP_DecodeBlock(writable_octets(bytes), octets(text), static_cast<int>(text.size()));
-  const int padding = (text.ends_with("=") ? 1 : 0) + (text.ends_with("==") ? 1 : 0);
+  const int padding = (text.ends_with('=') ? 1 : 0) + (text.ends_with("==") ? 1 : 0);
   if (size < padding) {
     return std::nullopt;
   }

@@ -9,8 +9,10 @@
 #include <span>
 #include <string>
 
+// NOLINTBEGIN(readability-identifier-naming): the names are OpenSSL's
 struct ssl_st;
 struct ssl_ctx_st;
+// NOLINTEND(readability-identifier-naming)
 
 namespace weir::log {
 

@@ -86,7 +86,7 @@ class AsioLoop final : public EventLoop {
 
  private:
   void run() {
-    sigset_t blocked;
+    sigset_t blocked{};
     sigemptyset(&blocked);
     sigaddset(&blocked, SIGPIPE);
     pthread_sigmask(SIG_BLOCK, &blocked, nullptr);

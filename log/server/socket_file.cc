@@ -75,7 +75,7 @@ Result<Descriptor> SocketFile::listen(const std::string& directory) {
       !grant_to_writers(directory, temporary) || ::listen(socket.get(), SOMAXCONN) != 0 ||
       ::lstat(temporary.c_str(), &info) != 0 ||
       std::rename(temporary.c_str(), short_path("").c_str()) != 0) {
-    const Error failure = system_call_error("create", path);
+    Error failure = system_call_error("create", path);
     ::unlink(temporary.c_str());
     return failure;
   }
