@@ -20,7 +20,7 @@
 #include <vector>
 
 // durable: records of 1 KiB, each appended by itself and acknowledged when it is on disk. Beside
-// it: partitions whose files are synced one by one, and one fdatasync per append. restart: 1,000
+// it: one fdatasync per append. restart: 1,000
 // partitions after a kill. partitions: 10,000 of them in one process.
 
 namespace weir::bench {
@@ -48,15 +48,8 @@ SharedBytes batch_of(std::size_t value_bytes) {
   return builder.seal();
 }
 
-// Partitions of one topic, with or without a directory around them.
-class Partitions {
- public:
-  virtual ~Partitions() = default;
-  virtual Result<std::shared_ptr<Partition>> at(std::int32_t index) = 0;
-  virtual std::uint64_t durable_writes() const { return 0; }
-};
-
-class InDirectory final : public Partitions {
+// The partitions of one topic in a data directory.
+class InDirectory {
  public:
   static Result<std::unique_ptr<InDirectory>> open(const std::string& folder,
                                                    std::int32_t partitions,
@@ -80,11 +73,11 @@ class InDirectory final : public Partitions {
     }
     return result;
   }
-  ~InDirectory() override { executor_.reset(); }
-  Result<std::shared_ptr<Partition>> at(std::int32_t index) override {
+  ~InDirectory() { executor_.reset(); }
+  Result<std::shared_ptr<Partition>> at(std::int32_t index) {
     return directory_->partition_for_append({"t", PartitionId(index)});
   }
-  std::uint64_t durable_writes() const override { return directory_->wal_metrics().writes; }
+  std::uint64_t durable_writes() const { return directory_->wal_metrics().writes; }
   LogDirectory& directory() { return *directory_; }
   // As a kill: nothing is closed.
   void abandon() {
@@ -97,29 +90,10 @@ class InDirectory final : public Partitions {
   std::unique_ptr<Executor> executor_;
 };
 
-// Each partition's files are synced by themselves.
-class ByFlusher final : public Partitions {
- public:
-  explicit ByFlusher(std::string folder)
-      : folder_(std::move(folder)), flusher_(log::make_flusher(posix_file_system())) {}
-  ~ByFlusher() override { flusher_->drain(); }
-  Result<std::shared_ptr<Partition>> at(std::int32_t index) override {
-    Partition::OpenOptions options;
-    options.name = {"t", PartitionId(index)};
-    options.path = join_path(folder_, fmt::format("t-{}", index));
-    return Partition::open({posix_file_system(), system_clock(), flusher_.get()},
-                           std::move(options));
-  }
-
- private:
-  const std::string folder_;
-  std::unique_ptr<log::Durability> flusher_;
-};
-
 // Keeps `in_flight` appends open over all partitions and notes when each is acknowledged.
 class Appender {
  public:
-  Appender(Partitions& partitions, const Load& load) : load_(load), partitions_(partitions) {}
+  Appender(InDirectory& partitions, const Load& load) : load_(load), partitions_(partitions) {}
   ~Appender() {
     for (const auto& lane : lanes_) {
       lane.partition->remove_waiter(waiter_);
@@ -219,14 +193,14 @@ class Appender {
   }
 
   const Load load_;
-  Partitions& partitions_;
+  InDirectory& partitions_;
   const std::shared_ptr<Notifier> waiter_ = std::make_shared<Notifier>();
   std::vector<Lane> lanes_;
   std::size_t open_ = 0;
   std::vector<double> latencies_;
 };
 
-Status append_durably(Run& run, Partitions& partitions, const Load& load) {
+Status append_durably(Run& run, InDirectory& partitions, const Load& load) {
   Appender appender(partitions, load);
   WEIR_TRY(appender.open());
   const std::uint64_t before = partitions.durable_writes();
@@ -246,11 +220,6 @@ Status with_write_ahead_log(Run& run, const Load& load) {
   WEIR_TRY_ASSIGN(const auto partitions, InDirectory::open(run.folder(), load.partitions, "fsync"));
   WEIR_TRY(append_durably(run, *partitions, load));
   return partitions->directory().close();
-}
-
-Status with_flusher(Run& run, const Load& load) {
-  ByFlusher partitions(run.folder());
-  return append_durably(run, partitions, load);
 }
 
 // What a program does that syncs what it wrote, record by record.
@@ -283,7 +252,7 @@ Status with_fdatasync(Run& run, const Load& load) {
 
 constexpr std::int32_t kRestartPartitions = 1000;
 
-Status fill(Partitions& partitions, std::int32_t count, std::uint64_t bytes) {
+Status fill(InDirectory& partitions, std::int32_t count, std::uint64_t bytes) {
   Load load;
   load.partitions = count;
   load.in_flight = 512;
@@ -373,7 +342,6 @@ std::vector<Case> durable_cases() {
     one.rounds = 2;
     const Load load = shape.load;
     one.contenders = {{"weir", [load](Run& run) { return with_write_ahead_log(run, load); }, 1},
-                      {"flusher", [load](Run& run) { return with_flusher(run, load); }, 0.1},
                       {"fdatasync", [load](Run& run) { return with_fdatasync(run, load); }, 0.02}};
   }
   return cases;

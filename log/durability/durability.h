@@ -52,8 +52,7 @@ class DurableLog {
   virtual void on_durability_lost(const Error& error) = 0;
 };
 
-// Port: add -> durable end offset. The write-ahead log of a data directory; or a
-// flusher that syncs the files of each log, for a log without a directory.
+// Makes appended batches durable without a sync of their segments. Implemented by WriteAheadLog.
 //
 // Threading: thread-safe. Calls DurableLog from the file system's completion thread or from the
 //            thread that calls start() or drain().
@@ -61,9 +60,6 @@ class Durability {
  public:
   virtual ~Durability() = default;
 
-  // Whether the bytes are kept apart from their files: then no file and no name has to be synced
-  // before its log is told that bytes are durable.
-  virtual bool writes_ahead() const = 0;
   // Not ok while nothing can be added: kNoSpace (retriable), kIo once bytes were lost.
   virtual Status admit() const = 0;
   // `batch`, which ends at `end`, stands in `log`'s file now. In the order of the log's appends.
@@ -74,8 +70,7 @@ class Durability {
     SharedBytes batch;
     Offset end;
   };
-  // The same for several: where bytes are kept apart from their files, all of them survive a crash
-  // or none. Requires: not empty.
+  // Adds several batches atomically: all or none survive a crash. Requires: not empty.
   virtual void add_group(std::vector<Entry> group) = 0;
   // Starts what was added; what is added while work is under way is served together by the next
   // round. At the bound of waiting bytes it returns when there is room again. Hold no lock.
@@ -85,9 +80,5 @@ class Durability {
   // Waits until everything added so far is durable or lost.
   virtual void drain() = 0;
 };
-
-// Syncs the files of each log that was added, a round of syncs a log. note_unflushed() does
-// nothing.
-std::unique_ptr<Durability> make_flusher(FileSystem& files);
 
 }  // namespace weir::log

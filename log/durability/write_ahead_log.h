@@ -62,7 +62,6 @@ class WriteAheadLog final : public Durability {
   // Before the first add().
   void attach(WalHost host);
 
-  bool writes_ahead() const override { return true; }
   Status admit() const override;
   void add(std::shared_ptr<DurableLog> log, SharedBytes batch, Offset end) override;
   void add_group(std::vector<Entry> group) override;

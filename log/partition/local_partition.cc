@@ -354,18 +354,16 @@ void LocalPartition::publish(SharedBytes batch, const BatchHeader& header,
   }
 }
 
-// The folder and all that must be durable before the first batch in it.
+// Creates the folder and its side files. The next flush makes them durable.
 Status LocalPartition::prepare_folder() {
   if (!folder_exists_) {
-    WEIR_TRY(make_folder());
+    WEIR_TRY(environment_.files.create_directories(options_.path));
+    note_side_change();
     folder_exists_ = true;
   }
-  WEIR_TRY(write_metadata(!writes_ahead()));
+  WEIR_TRY(write_metadata(false));
   if (!epochs_dirty_) {
     return Status();
-  }
-  if (!writes_ahead()) {
-    return write_epochs(true);
   }
   note_side_change();  // every flush of side files writes it
   epochs_dirty_ = false;
@@ -387,34 +385,8 @@ Status LocalPartition::write_metadata(bool durable) {
 }
 
 void LocalPartition::note_side_change() {
-  if (writes_ahead()) {
-    const MutexLock lock(mutex_);
-    ++side_changes_;
-  }
-}
-
-Status LocalPartition::make_folder() {
-  // The folders that are made now: the name of each is durable when its parent is synced.
-  std::vector<std::string> parents;
-  std::string folder = options_.path;
-  while (!path_exists(environment_.files, folder)) {
-    const std::string parent = parent_path(folder);
-    parents.push_back(parent);
-    if (parent.empty() || parent == folder) {
-      break;
-    }
-    folder = parent;
-  }
-  WEIR_TRY(environment_.files.create_directories(options_.path));
-  if (writes_ahead()) {
-    note_side_change();
-    return Status();
-  }
-  while (!parents.empty()) {
-    WEIR_TRY(environment_.files.sync_directory(parents.back()));
-    parents.pop_back();
-  }
-  return Status();
+  const MutexLock lock(mutex_);
+  ++side_changes_;
 }
 
 Status LocalPartition::write_epochs(bool durable) {
@@ -432,20 +404,12 @@ Status LocalPartition::write_epochs(bool durable) {
 }
 
 // The active segment takes no more batches: the next one begins at `base`.
-Status LocalPartition::end_active(const PartitionSettings& settings, Offset base) {
+Status LocalPartition::end_active(Offset base) {
   if (Status trimmed = active_->trim(); !trimmed.ok()) {
     return is_shortage(trimmed.error().code()) ? std::move(trimmed)
                                                : Status(poison(trimmed.error()));
   }
-  // Before the next segment exists, so that a hole between two segments of an fsync log is never
-  // the work of a power cut. A write-ahead log fills such a hole.
-  if (settings.durability == DurabilityMode::kFsync && !writes_ahead()) {
-    if (Status synced = active_->sync(); !synced.ok()) {
-      on_durability_lost(synced.error());
-      return health();
-    }
-  }
-  write_snapshot(base, !writes_ahead());
+  write_snapshot(base, false);
   capture_producers(base);
   return Status();
 }
@@ -457,15 +421,12 @@ Status LocalPartition::roll(const PartitionSettings& settings) {
     base = log_end_;
   }
   if (active_ != nullptr) {
-    WEIR_TRY(end_active(settings, base));
+    WEIR_TRY(end_active(base));
   }
   auto next = std::make_shared<Segment>(environment_.files, options_.path, base, true,
                                         environment_.resources);
   next->keep_checksums(options_.checksum_folder);
   Status made = next->create(segment_settings(settings), environment_.clock.now());
-  if (made.ok() && !writes_ahead()) {
-    made = environment_.files.sync_directory(options_.path);
-  }
   if (!made.ok()) {
     return is_shortage(made.error().code()) ? std::move(made) : Status(poison(made.error()));
   }
@@ -553,15 +514,11 @@ Status LocalPartition::set_leader_epoch(LeaderEpoch epoch) {
   if (!epochs_dirty_ || !folder_exists_) {
     return Status();
   }
-  if (writes_ahead()) {  // with the next flush; until then the metadata log and the batches have it
-    unclean_ = true;
-    note_side_change();
-    environment_.durability->note_unflushed(shared_from_this());
-    return Status();
-  }
-  Status written = write_epochs(!writes_ahead());
-  return written.ok() || written.error().code() == Errc::kNoSpace ? std::move(written)
-                                                                  : Status(poison(written.error()));
+  // The next flush writes the file. Until then the metadata log and the batches hold the epoch.
+  unclean_ = true;
+  note_side_change();
+  environment_.durability->note_unflushed(shared_from_this());
+  return Status();
 }
 
 PartitionSettings LocalPartition::settings() const {

@@ -18,7 +18,7 @@ namespace weir::log {
 //
 // Locks: names_mutex_ serialises what removes or renames files of sealed segments; append_mutex_
 //        appends, rolls, epochs and close; both are held while they write. mutex_ guards what
-//        readers and the flusher see and is never held during I/O. Order: names_mutex_,
+//        readers and checkpoints see and is never held during I/O. Order: names_mutex_,
 //        append_mutex_, checksum_mutex_, mutex_, then a Segment's own. Callbacks (Durability,
 //        waiters) run outside both.
 class LocalPartition final : public Partition {
@@ -93,13 +93,11 @@ class LocalPartition final : public Partition {
   Result<BatchHeader> check_header(const SharedBytes& batch, AppendOrigin origin) const;
   AppendRules append_rules(AppendOrigin origin, const PartitionSettings& settings) const;
   Status prepare_folder() WEIR_REQUIRES(append_mutex_);
-  Status make_folder() WEIR_REQUIRES(append_mutex_);
   Status write_metadata(bool durable) WEIR_REQUIRES(append_mutex_);
   Status write_epochs(bool durable) WEIR_REQUIRES(append_mutex_);
   // A file's name or a side file changed without a sync: the next flush has it to do.
   void note_side_change() WEIR_EXCLUDES(mutex_);
-  bool writes_ahead() const { return environment_.durability->writes_ahead(); }
-  Status end_active(const PartitionSettings& settings, Offset base) WEIR_REQUIRES(append_mutex_);
+  Status end_active(Offset base) WEIR_REQUIRES(append_mutex_);
   Status roll(const PartitionSettings& settings) WEIR_REQUIRES(append_mutex_);
   SegmentSettings segment_rules(const PartitionSettings& settings) const;
   void publish(SharedBytes batch, const BatchHeader& header, const PartitionSettings& settings,

@@ -71,7 +71,7 @@ Result<DurableLog::Unflushed> LocalPartition::prepare(FlushMode mode, bool with_
   for (const std::shared_ptr<Segment>& segment : segments) {
     WEIR_TRY(segment->write_aborted(false));
   }
-  if (with_active && writes_ahead()) {
+  if (with_active) {
     capture_producers(result.end);
   }
   if (mode == FlushMode::kByFile) {
@@ -118,7 +118,6 @@ Status LocalPartition::add_index_files(const Segments& segments, Unflushed& resu
 }
 
 Status LocalPartition::add_transaction_indexes(const Segments& segments, Unflushed& result) const {
-  bool any = false;
   for (const std::shared_ptr<Segment>& segment : segments) {
     if (!segment->has_aborted()) {
       continue;
@@ -127,10 +126,8 @@ Status LocalPartition::add_transaction_indexes(const Segments& segments, Unflush
         std::shared_ptr<File> file,
         environment_.files.open(segment->path(kTransactionIndexSuffix), OpenMode::kReadWrite));
     result.files.push_back(std::move(file));
-    any = true;
   }
-  // Without a write-ahead log nobody else sees to names.
-  return any && !writes_ahead() ? environment_.files.sync_directory(options_.path) : Status();
+  return Status();
 }
 
 void LocalPartition::on_flushed(Offset end) {
@@ -148,8 +145,7 @@ void LocalPartition::on_flushed(Offset end) {
 // Files alone do not make a group durable, nor what follows a record of another log: the other
 // files may not have it.
 Offset LocalPartition::flushed_end(Offset end) const {
-  return writes_ahead() && transactional_end_ > high_watermark_ ? std::min(end, high_watermark_)
-                                                                : end;
+  return transactional_end_ > high_watermark_ ? std::min(end, high_watermark_) : end;
 }
 
 void LocalPartition::mark_flushed(Offset end) {
@@ -205,7 +201,7 @@ Offset LocalPartition::recovery_point() const {
   return recovery_point_;
 }
 
-// Not by way of the flusher: a round of it may be under way and not be done.
+// Syncs the files directly, without waiting for the write-ahead log.
 Status LocalPartition::sync_all(FlushMode mode) {
   const Result<Unflushed> prepared = prepare(mode, true);
   if (!prepared.ok() && is_shortage(prepared.error().code())) {

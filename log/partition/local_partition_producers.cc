@@ -145,7 +145,7 @@ void LocalPartition::write_snapshot(Offset at, bool durable) {
 }
 
 void LocalPartition::capture_producers(Offset at) {
-  if (producers_.empty() || !writes_ahead()) {
+  if (producers_.empty()) {
     return;
   }
   ProducersAt captured{at, producers_.encode()};

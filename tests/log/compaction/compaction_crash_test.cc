@@ -49,6 +49,7 @@ class Image {
     Timestamp now = kStart;
     for (int round = 0; round < 3; ++round) {
       fill(*log.shared(), round);
+      EXPECT_TRUE(log.checkpoint().ok());
       if (round < 2) {
         const PassResult done =
             test::run_pass(disk, log.shared(), test::range_of(*log.shared(), clean_end), now);

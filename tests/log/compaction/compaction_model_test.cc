@@ -153,6 +153,7 @@ class CompactedWorld {
   }
 
   void pass() {
+    ASSERT_TRUE(log_.checkpoint().ok());
     recovery_point_ = log().recovery_point();
     const std::size_t map_bytes = rng_.chance(1, 2) ? 1U << 16U : 500 + rng_.below(500);
     const CleanableRange range = test::range_of(log(), clean_end_, last_stable());

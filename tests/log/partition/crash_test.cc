@@ -137,7 +137,12 @@ TEST_P(Crash, CutsAMemoryLogAtTheFirstBadBatchAboveTheRecoveryPoint) {
 }
 
 TEST_P(Crash, GivesTheSameAfterASecondCrashAndTakesAppends) {
-  open();
+  const Offset recovered = open().recovery_point();
+  // The first start created a write-ahead log. With one, a hole above the recorded recovery point
+  // counts as the end of the log, so a checkpoint must have recorded the new recovery point.
+  if (is_hole()) {
+    log_.options.recovery_point = recovered;
+  }
   log_.close_all();
   disk_.power_cut();
   LocalPartition& partition = log_.reopen(false);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/durability/write_ahead_log.h"
 #include "log/partition/local_partition.h"
 #include "log/record/batch_builder.h"
 #include "log/record/batch_decoder.h"
@@ -69,10 +70,10 @@ inline SharedBytes make_batch(int count, std::size_t value_bytes, Timestamp firs
   return builder.seal();
 }
 
-// Opens, closes and crashes one partition.
+// Opens, closes and crashes one partition and its write-ahead log, as a data directory does.
 class LogOnDisk {
  public:
-  explicit LogOnDisk(weir::testing::MemoryFileSystem& disk) : disk_(disk) { remake_flusher(); }
+  explicit LogOnDisk(weir::testing::MemoryFileSystem& disk) : disk_(disk) {}
   ~LogOnDisk() { close_all(); }
 
   Partition::OpenOptions options;
@@ -80,11 +81,15 @@ class LogOnDisk {
 
   Result<std::shared_ptr<LocalPartition>> try_open() {
     close_all();
-    remake_flusher();
     options.path = kFolder;
     options.name = {"t", PartitionId(0)};
-    const Partition::Environment environment{disk_, clock, flusher_.get(), tail_cache_bytes};
-    Result<std::shared_ptr<Partition>> opened = Partition::open(environment, options);
+    Partition::OpenOptions actual = options;
+    actual.recovery_point = std::max(options.recovery_point, checkpointed_);
+    if (!options.read_only) {
+      WEIR_TRY(open_wal(actual));
+    }
+    const Partition::Environment environment{disk_, clock, wal_.get(), tail_cache_bytes};
+    Result<std::shared_ptr<Partition>> opened = Partition::open(environment, std::move(actual));
     if (!opened.ok()) {
       return std::move(opened).error();
     }
@@ -105,25 +110,45 @@ class LogOnDisk {
   }
   // Lets the partition go as a dying process does.
   void close_all() {
-    partition_.reset();
-    if (flusher_) {
-      // A sync that ends may start the next one, which is held again.
-      while (disk_.run_submitted() > 0) {
-      }
-      flusher_->drain();
+    // A write that completes may start the next one, which is held again.
+    while (wal_ && disk_.run_submitted() > 0) {
     }
-    flusher_.reset();
+    wal_.reset();
+    partition_.reset();
   }
-  Durability& flusher() { return *flusher_; }
+  // Flushes the segments and advances the recovery point.
+  Status checkpoint() { return wal_->checkpoint(); }
   std::shared_ptr<LocalPartition> shared() { return partition_; }
 
   std::size_t tail_cache_bytes = 4U << 20U;
 
  private:
-  void remake_flusher() { flusher_ = make_flusher(disk_); }
+  Status open_wal(Partition::OpenOptions& actual) {
+    const std::string folder = "data/wal";
+    WEIR_TRY(disk_.create_directories(folder));
+    WEIR_TRY(disk_.create_directories("data/log"));
+    WEIR_TRY(disk_.sync_directory("data"));
+    WEIR_TRY(disk_.sync_directory(parent_path("data")));
+    WEIR_TRY_ASSIGN(WalContents contents,
+                    options.clean ? read_wal_files(disk_, folder) : read_wal(disk_, folder));
+    const bool replays = !options.clean && !contents.files.empty();
+    const WalOptions sizes{
+        .file_bytes_min = 16U << 10U, .file_bytes_max = 256U << 10U, .total_bytes_max = 4U << 20U};
+    WEIR_TRY_ASSIGN(wal_, WriteAheadLog::open(disk_, folder, sizes, contents, !replays, 1));
+    const auto save_recovery_point = [this] {
+      checkpointed_ = partition_->recovery_point();
+      return Status();
+    };
+    wal_->attach({save_recovery_point, nullptr, nullptr, "data/log"});
+    if (replays) {
+      actual.wal_tail = contents.tail(options.topic_id, options.name.partition);
+    }
+    return {};
+  }
 
   weir::testing::MemoryFileSystem& disk_;
-  std::unique_ptr<Durability> flusher_;
+  Offset checkpointed_;  // stands in for the recovery point's checkpoint file
+  std::unique_ptr<WriteAheadLog> wal_;
   std::shared_ptr<LocalPartition> partition_;
 };
 

@@ -62,6 +62,7 @@ class Model {
     } else if (dice < 88) {
       raise_epoch();
     } else if (dice < 91) {
+      ASSERT_TRUE(log_.checkpoint().ok());
       checkpoint_ = log().recovery_point();
     } else if (dice < 94) {
       close();
@@ -225,7 +226,9 @@ class Model {
   void reopen_unclean() {
     log_.options.recovery_point = checkpoint_;
     log_.reopen(false);
-    EXPECT_EQ(log().recovery().scanned, !log().segments().empty());
+    // A power cut can remove all segments; the write-ahead log then restores them.
+    EXPECT_EQ(log().recovery().scanned || log().recovery().replayed_bytes > 0,
+              !log().segments().empty());
     EXPECT_TRUE(log().recovery().damaged.empty())
         << ::testing::PrintToString(log().recovery().damaged);
   }

@@ -51,6 +51,7 @@ class PartitionScrubTest : public ::testing::Test {
         partition_->append(make_batch(kPerBatch, static_cast<std::size_t>(10 + i % 5)));
     ASSERT_TRUE(appended.ok()) << appended.error().to_string();
     test::wait_for(*partition_, appended->next_offset);
+    ASSERT_TRUE(log_.checkpoint().ok());  // writes the checksums
   }
   void reopen(bool clean) {
     if (clean) {
@@ -361,6 +362,7 @@ TEST_F(PartitionScrubTest, ASideCarOfAnotherLogIsNoDamage) {
             ->append(make_batch(kPerBatch, static_cast<std::size_t>(10 + i % 5), test::kStart, 'x'))
             ->next_offset);
   }
+  ASSERT_TRUE(other.checkpoint().ok());
   test::write_text(disk_, path, test::file_text(other_disk, path));
 
   EXPECT_TRUE(scrub().empty());

@@ -190,7 +190,7 @@ TEST_F(PartitionSettingsTest, SyncsWhatIsThereBeforeAMemoryLogIsAnFsyncLog) {
 
   EXPECT_EQ(partition.recovery_point(), Offset(15));
   ASSERT_TRUE(partition.append(batch_of(Codec::kNone, 1)).ok());
-  EXPECT_EQ(partition.offsets().high_watermark, Offset(15));  // until the flusher did it
+  EXPECT_EQ(partition.offsets().high_watermark, Offset(15));  // until the write-ahead log has it
   disk_.power_cut();
   disk_.hold_submits(false);
   LocalPartition& again = log_.reopen(false);

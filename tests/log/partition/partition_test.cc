@@ -40,6 +40,7 @@ TEST_F(PartitionTest, MakesItsFolderAtTheFirstAppendOnly) {
   EXPECT_FALSE(path_exists(disk_, std::string(kFolder)));
 
   append(partition, 1);
+  ASSERT_TRUE(log_.checkpoint().ok());
   const auto names = disk_.list(std::string(kFolder));
   ASSERT_TRUE(names.ok());
   std::vector<std::string> found;
@@ -65,8 +66,11 @@ TEST_F(PartitionTest, ShowsAnFsyncRecordOnlyOnceItIsDurable) {
 
   disk_.run_submitted();
   EXPECT_EQ(partition.offsets().high_watermark, Offset(2));
-  EXPECT_EQ(partition.recovery_point(), Offset(2));
   EXPECT_EQ(partition.read(Offset(0), 1000)->batches.size(), 1U);
+  EXPECT_EQ(partition.recovery_point(), Offset(0));  // only the write-ahead log was synced
+
+  ASSERT_TRUE(log_.checkpoint().ok());
+  EXPECT_EQ(partition.recovery_point(), Offset(2));
 }
 
 TEST_F(PartitionTest, ShowsAMemoryRecordAtOnceButMovesTheRecoveryPointBySyncsOnly) {
@@ -253,6 +257,7 @@ TEST_F(PartitionTest, RaisesItsEpochDurably) {
   EXPECT_EQ(partition.epoch_end_offset(LeaderEpoch(1)), Offset(4));
   EXPECT_EQ(partition.epoch_end_offset(LeaderEpoch(3)), Offset(6));
   EXPECT_EQ(partition.read(Offset(4), 1)->batches[0].header.leader_epoch, LeaderEpoch(3));
+  ASSERT_TRUE(log_.checkpoint().ok());
   EXPECT_EQ(test::file_text(disk_, join_path(kFolder, "leader-epoch-checkpoint")),
             "0\n2\n1 0\n3 4\n");
 
@@ -418,14 +423,15 @@ TEST_F(PartitionTest, CutsThePartOfABatchThatADiskThatFillsUpTook) {
   EXPECT_EQ(test::read_all(partition).batches.size(), static_cast<std::size_t>(written) + 1);
 }
 
-TEST_F(PartitionTest, RefusesAllAppendsAfterAFailedSync) {
+TEST_F(PartitionTest, RefusesAllAppendsAfterTheWriteAheadLogFails) {
   LocalPartition& partition = log_.open();
   append(partition, 2);
+  ASSERT_TRUE(log_.checkpoint().ok());
   const auto waiter = std::make_shared<Notifier>();
   partition.add_waiter(waiter);
   const std::uint64_t before = waiter->generation();
-  disk_.set_fault([](Operation operation, const std::string&) {
-    return operation == Operation::kSync ? Status(Error(Errc::kIo, "EIO")) : Status();
+  disk_.set_fault([](Operation, const std::string& path) {
+    return path.starts_with("data/wal/") ? Status(Error(Errc::kIo, "EIO")) : Status();
   });
   append(partition, 1);
   EXPECT_GT(waiter->generation(), before);
