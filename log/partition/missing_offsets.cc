@@ -7,8 +7,9 @@ namespace weir::log {
 Error missing_offsets_error(const Partition::OpenOptions& partition, Offset from, Offset to) {
   return {Errc::kCorrupt,
           fmt::format("offsets {} to {} of {} are missing from {}: a segment file is lost or "
-                      "damaged; restore it from a backup and run `weir log recover`, or add "
-                      "--accept-loss to skip them permanently; reading can resume at offset {}",
+                      "damaged; restore it from a backup and run `weir log recover`, or run "
+                      "`weir log recover --accept-loss` to skip them permanently; reading can "
+                      "resume at offset {}",
                       from.value(), to.value() - 1, partition.name.to_string(), partition.path,
                       to.value())};
 }

@@ -45,7 +45,8 @@ class LostSegments(StorageCase):
             self.weir("produce", "t", "--key-separator", "=", "--null-marker", "-", stdin=record)
         self.segment(0).rename(self.backup)
         for _ in range(2):
-            self.assert_fails(6, "offsets 0 to 0", arguments=("topic", "compact", "t"))
+            self.assert_fails(6, "offsets 0 to 0", "`weir log recover --accept-loss`",
+                              arguments=("topic", "compact", "t"))
         self.backup.rename(self.segment(0))
         records = map(json.loads, self.weir("consume", "t", "-o", "json").splitlines())
         self.assertEqual({one["key"]: one["value"] for one in records}, {"a": None, "b": "2", "c": "3"})
