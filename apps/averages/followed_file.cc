@@ -33,6 +33,37 @@ std::int64_t modified_ns(const struct stat& status) {
   return status.st_mtim.tv_sec * 1'000'000'000 + status.st_mtim.tv_nsec;
 }
 
+// A regular file in the directory of the followed file.
+struct Sibling {
+  std::string path;
+  std::uint64_t inode = 0;
+  std::int64_t modified_ns = 0;
+  bool is_empty = false;
+  bool has_similar_name = false;
+
+  // Editors keep the previous version of a file that they save under such a name.
+  bool is_backup() const { return path.ends_with('~') || path.ends_with(".bak"); }
+};
+
+std::vector<Sibling> siblings_of(const std::string& name) {
+  std::vector<Sibling> siblings;
+  std::error_code error;
+  const std::filesystem::path path = std::filesystem::absolute(name, error);
+  for (std::filesystem::directory_iterator entry(path.parent_path(), error), end;
+       !error && entry != end; entry.increment(error)) {
+    struct stat status{};
+    if (::stat(entry->path().c_str(), &status) == 0 && S_ISREG(status.st_mode)) {
+      siblings.push_back({.path = entry->path().string(),
+                          .inode = status.st_ino,
+                          .modified_ns = modified_ns(status),
+                          .is_empty = status.st_size == 0,
+                          .has_similar_name = entry->path().filename().string().starts_with(
+                              path.filename().string())});
+    }
+  }
+  return siblings;
+}
+
 }  // namespace
 
 void FileMarker::add(std::string_view bytes) {
@@ -86,25 +117,23 @@ class FollowedFile::Handle {
 };
 
 FollowedFile::FollowedFile(std::string path, const FileMark& mark)
-    : path_(std::move(path)), mark_(mark), file_(find_rotated(Rotation::kRenamed)) {}
+    : path_(std::move(path)),
+      mark_(mark),
+      file_(find_rotated(Rotation::kRenamed)),
+      current_ns_(mark.modified_ns) {}
 
 FollowedFile::~FollowedFile() = default;
 
 std::unique_ptr<FollowedFile::Handle> FollowedFile::find_rotated(Rotation rotation) const {
-  std::error_code error;
-  const std::filesystem::path path = std::filesystem::absolute(path_, error);
-  for (std::filesystem::directory_iterator entry(path.parent_path(), error), end;
-       mark_.size > 0 && !error && entry != end; entry.increment(error)) {
-    struct stat status{};
-    if (::stat(entry->path().c_str(), &status) != 0 || !S_ISREG(status.st_mode)) {
-      continue;
-    }
+  if (mark_.size == 0) {
+    return nullptr;
+  }
+  for (const Sibling& sibling : siblings_of(path_)) {
     const bool is_candidate =
         rotation == Rotation::kRenamed
-            ? status.st_ino == mark_.inode
-            : entry->path().filename().string().starts_with(path.filename().string()) &&
-                  modified_ns(status) >= mark_.modified_ns;
-    if (auto file = is_candidate ? Handle::open(entry->path().c_str()) : nullptr) {
+            ? sibling.inode == mark_.inode
+            : sibling.has_similar_name && sibling.modified_ns >= mark_.modified_ns;
+    if (auto file = is_candidate ? Handle::open(sibling.path.c_str()) : nullptr) {
       if (const Result<bool> matches = file->matches(mark_); matches.ok() && *matches) {
         return file;
       }
@@ -156,6 +185,37 @@ Result<bool> FollowedFile::should_wait_for(const Handle& replacement) {
   return waits_++ < kReplacementWaitsMax;
 }
 
+// Whether the file that was read lives on under another name, other than as an editor's backup.
+Result<bool> FollowedFile::was_renamed(std::uint64_t named_inode) const {
+  if (!file_ || mark_.size == 0 || named_inode == mark_.inode) {
+    return false;
+  }
+  WEIR_TRY_ASSIGN(const struct stat status, file_->status());
+  return status.st_ino == mark_.inode && status.st_nlink > 0 &&
+         std::ranges::none_of(siblings_of(path_), [this](const Sibling& sibling) {
+           return sibling.inode == mark_.inode && sibling.is_backup();
+         });
+}
+
+Status FollowedFile::find_skipped(std::uint64_t named_inode) {
+  skipped_.clear();
+  std::uint64_t old_inode = named_inode;
+  if (file_) {
+    WEIR_TRY_ASSIGN(const struct stat status, file_->status());
+    old_inode = status.st_ino;
+  }
+  const std::int64_t since_ns = current_ns_ != 0 ? current_ns_ : mark_.modified_ns;
+  for (const Sibling& sibling : siblings_of(path_)) {
+    if (sibling.has_similar_name && !sibling.is_backup() && !sibling.is_empty && since_ns != 0 &&
+        sibling.modified_ns > since_ns && sibling.inode != old_inode &&
+        sibling.inode != named_inode) {
+      skipped_.push_back(sibling.path);
+    }
+  }
+  std::ranges::sort(skipped_);
+  return {};
+}
+
 // The open file has nothing new. Decides what the file that now has the name means.
 Result<FollowedFile::Event> FollowedFile::check_path() {
   std::unique_ptr<Handle> named = Handle::open(path_.c_str());
@@ -163,8 +223,12 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
     return errno == ENOENT ? Result<Event>(Event::kIdle) : Result<Event>(read_error());
   }
   WEIR_TRY_ASSIGN(const bool matches, named->matches(mark_));
-  if (matches) {
+  WEIR_TRY_ASSIGN(const struct stat status, named->status());
+  WEIR_TRY_ASSIGN(const bool is_renamed, was_renamed(status.st_ino));
+  if (matches && !is_renamed) {
     file_ = std::move(named);
+    mark_.inode = status.st_ino;
+    current_ns_ = modified_ns(status);
     waits_ = 0;
     stalled_waits_ = 0;
     return Event::kIdle;
@@ -179,6 +243,8 @@ Result<FollowedFile::Event> FollowedFile::check_path() {
   if (should_wait) {
     return Event::kIdle;
   }
+  WEIR_TRY(find_skipped(status.st_ino));
+  current_ns_ = modified_ns(status);
   file_ = std::move(named);
   mark_ = {};
   read_ = {};

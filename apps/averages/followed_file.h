@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::averages {
 
@@ -33,7 +34,8 @@ class FileMarker {
 };
 
 // Reads a growing file by name, across rotation, truncation and rewriting. A file is the same file
-// as long as it starts with what was read, whatever its inode. Threading: confined to its owner.
+// as long as it starts with what was read, whatever its inode, unless the file that was read still
+// exists under another name. Threading: confined to its owner.
 class FollowedFile {
  public:
   enum class Event {
@@ -51,12 +53,16 @@ class FollowedFile {
   Result<Event> poll();
   std::string_view bytes() const { return chunk_; }
   const FileMark& mark() const { return mark_; }
+  // After kReplaced: files that seem to have been written between the old file and the new one.
+  const std::vector<std::string>& skipped() const { return skipped_; }
 
  private:
   class Handle;
   enum class Rotation { kRenamed, kCopied };
   std::unique_ptr<Handle> find_rotated(Rotation rotation) const;
   Result<Event> check_path();
+  Result<bool> was_renamed(std::uint64_t named_inode) const;
+  Status find_skipped(std::uint64_t named_inode);
   Result<bool> should_wait_for(const Handle& replacement);
 
   const std::string path_;
@@ -64,8 +70,10 @@ class FollowedFile {
   FileMarker read_;
   std::unique_ptr<Handle> file_;  // null: no open file matches the mark
   std::string chunk_;
-  int waits_ = 0;          // for the writer of a replacement
-  int stalled_waits_ = 0;  // since a partial copy of the old content last changed
+  std::vector<std::string> skipped_;
+  std::int64_t current_ns_;  // the file's modification time when it last had the name, or 0
+  int waits_ = 0;            // for the writer of a replacement
+  int stalled_waits_ = 0;    // since a partial copy of the old content last changed
   std::uint64_t replacement_size_ = 0;
 };
 

@@ -127,7 +127,13 @@ Status QuoteFeeder::follow(log::Producer& producer) {
     if (!is_replaced) {
       return {};
     }
-    notice("the file was rotated, truncated or rewritten; reading the new file from its start");
+    for (const std::string& skipped : file.skipped()) {
+      warn(fmt::format(
+          "{} was not read; if it is a rotated file, send it in a run without --follow", skipped));
+    }
+    notice(
+        "the file was rotated, truncated or rewritten; reading the new file from its start, so any "
+        "old rows that it repeats are counted again");
     position_->reset();
   }
 }
@@ -241,7 +247,13 @@ Status QuoteFeeder::refuse(const Quote& quote, const std::string& why) {
 }
 
 void QuoteFeeder::notice(const std::string& text) const {
-  if (producer_ != nullptr && !options_.quiet) {
+  if (!options_.quiet) {
+    warn(text);
+  }
+}
+
+void QuoteFeeder::warn(const std::string& text) const {
+  if (producer_ != nullptr) {
     cli::say("averages: {}: {}\n", file_->name(), cli::escaped(text));
   }
 }

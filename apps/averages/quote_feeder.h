@@ -60,6 +60,7 @@ class QuoteFeeder : public cli::Feeder {
   Status send(const Quote& quote);
   Status refuse(const Quote& quote, const std::string& why);
   void notice(const std::string& text) const;
+  void warn(const std::string& text) const;
 
   Backend& log_;
   const Options options_;

@@ -1,9 +1,11 @@
 """averages --follow sends every row exactly once, across restarts, kills and rotation."""
+import os
 import pathlib
 import random
 import shutil
 import subprocess
 import time
+from collections import Counter
 
 from support import FULL, TIMEOUT, Case, log_bytes, wait_until
 
@@ -36,7 +38,7 @@ class Follow(Case):
         return sorted(map(int, done.stdout.split()))
 
     def expect(self, *prices):
-        wait_until(lambda: self.process.poll() is not None or set(self.sent()) >= set(prices))
+        wait_until(lambda: self.process.poll() is not None or not Counter(prices) - Counter(self.sent()))
         self.assertEqual(self.sent(), list(prices))
 
     def stop(self):
@@ -130,6 +132,46 @@ class Follow(Case):
         self.assert_fails(2, "--date-format", program="averages", arguments=(self.path, "--follow"))
         self.start("--date-format", "dmy")
         self.expect(1, 2)
+
+    def test_a_file_that_starts_like_the_renamed_one_is_new(self):
+        self.start()
+        self.expect(1)
+        self.path.rename(self.rotated)
+        self.path.write_text(HEADER + rows(1, 2))
+        self.expect(1, 1, 2)
+        self.stop()
+        self.path.rename(self.rotated)
+        self.path.write_text(HEADER + rows(1, 2, 3))
+        self.follow(1, 1, 1, 2, 2, 3)
+
+    def test_an_editors_backup_is_not_a_rotation(self):
+        self.start()
+        self.expect(1)
+        self.path.rename(f"{self.path}~")
+        self.path.write_text(HEADER + rows(1, 2))
+        self.expect(1, 2)
+
+    def test_a_file_between_two_rotations_is_named(self):
+        older = pathlib.Path(f"{self.path}.3")
+        older.write_text(HEADER + rows(9))
+        os.utime(older, (1, 1))
+        self.follow(1)
+        self.append(rows(2))
+        self.path.rename(f"{self.path}.2")
+        self.rotated.write_text(HEADER + rows(3))
+        self.path.write_text(HEADER + rows(4))
+        self.start("--quiet")
+        self.expect(1, 2, 4)
+        errors = self.stop()
+        self.assertIn(b"q.csv.1 was not read", errors)
+        self.assertEqual(errors.count(b"was not read"), 1)
+
+    def test_a_new_top_row_is_announced_as_counting_rows_again(self):
+        self.start()
+        self.expect(1)
+        self.path.write_text(HEADER + rows(2, 1))
+        self.expect(1, 1, 2)
+        self.assertIn(b"counted again", self.stop())
 
     def test_kills_while_it_sends(self):
         generator = random.Random(1)
