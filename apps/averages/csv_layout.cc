@@ -249,4 +249,53 @@ Result<std::optional<CsvLayout>> detect_layout(std::string_view head, TextEnd en
   return std::optional(CsvLayout{});
 }
 
+std::string header_line(const CsvLayout& layout) {
+  if (layout.header.empty()) {
+    return {};
+  }
+  Row names = layout.header;
+  names.resize(layout.field_count);
+  std::string line;
+  for (const std::string& name : names) {
+    line += '"';
+    for (const char byte : name) {
+      line.append(byte == '"' ? 2U : 1U, byte);
+    }
+    line += '"';
+    line += layout.separator;
+  }
+  line.back() = '\n';
+  return line;
+}
+
+std::optional<CsvLayout> inherit_layout(const std::string& header, std::string_view head,
+                                        TextEnd end, const CsvOptions& options, Timestamp now) {
+  if (header.empty()) {
+    return std::nullopt;
+  }
+  const auto detected = detect_layout(header + std::string(head), end, options, now);
+  std::optional<CsvLayout> layout = detected.ok() ? *detected : std::nullopt;
+  if (!layout || header_line(*layout) != header) {
+    return std::nullopt;
+  }
+  layout->header_end = 0;
+  const auto is_date = [&](const std::string& field) {
+    return read_date(field, options.date_format, now).is_valid();
+  };
+  CsvReader reader(layout->separator);
+  reader.append(head, end);
+  while (const std::optional<CsvRecord> record = reader.next()) {
+    const Row& row = record->fields;
+    if (row.size() >= std::max(layout->header.size(), layout->date + 1) &&
+        without_empty_tail(row).size() <= layout->field_count && is_date(row[layout->date])) {
+      return layout;
+    }
+    if (row.size() > 1 && std::ranges::none_of(row, is_number) &&
+        std::ranges::none_of(row, is_date)) {
+      break;  // a header, even if its names are unknown
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace weir::averages

@@ -38,4 +38,12 @@ struct CsvLayout {
 Result<std::optional<CsvLayout>> detect_layout(std::string_view head, TextEnd end,
                                                const CsvOptions& options, Timestamp now);
 
+// The header as a line of CSV text; empty if the layout has none.
+std::string header_line(const CsvLayout& layout);
+
+// Returns the layout that `header`, the header_line() of an earlier file, gives to a text, if that
+// text has no header of its own and its rows have the same shape.
+std::optional<CsvLayout> inherit_layout(const std::string& header, std::string_view head,
+                                        TextEnd end, const CsvOptions& options, Timestamp now);
+
 }  // namespace weir::averages

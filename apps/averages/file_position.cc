@@ -61,7 +61,9 @@ Status FilePosition::restore() {
   if (saved_.empty()) {
     return {};
   }
-  std::istringstream in(saved_);
+  const std::size_t line_end = saved_.find('\n');
+  columns_ = line_end == std::string::npos ? "" : saved_.substr(line_end + 1);
+  std::istringstream in(saved_.substr(0, line_end));
   int version = 0;
   in >> version >> mark_.size >> mark_.checksum >> mark_.inode >> mark_.modified_ns >> line_;
   for (std::int64_t offset = 0; in >> offset;) {
@@ -135,8 +137,8 @@ Status FilePosition::save(const FileMark& mark) {
     }
   }
   const std::string value =
-      fmt::format("{} {} {} {} {} {} {}", kPositionVersion, mark.size, mark.checksum, mark.inode,
-                  mark.modified_ns, line_, fmt::join(offsets_, " "));
+      fmt::format("{} {} {} {} {} {} {}\n{}", kPositionVersion, mark.size, mark.checksum,
+                  mark.inode, mark.modified_ns, line_, fmt::join(offsets_, " "), columns_);
   if (value == saved_) {
     return {};
   }

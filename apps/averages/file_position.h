@@ -37,6 +37,9 @@ class FilePosition {
   void reset();
 
   const FileMark& mark() const { return mark_; }
+  // The CSV header line that save() keeps for a later file without one. It survives reset().
+  const std::string& columns() const { return columns_; }
+  void set_columns(const std::string& columns) { columns_ = columns; }
   bool is_handled(std::uint64_t line) const { return line <= line_ || ahead_.contains(line); }
   void advance(std::uint64_t line);
   // The value of kHeader for the record of a line.
@@ -52,6 +55,7 @@ class FilePosition {
   std::string key_;
   std::string tag_;
   FileMark mark_;
+  std::string columns_;
   std::uint64_t line_ = 0;
   std::set<std::uint64_t> ahead_;  // lines after line_ that are in the topic
   std::vector<std::int64_t> offsets_;

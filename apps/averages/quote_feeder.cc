@@ -91,6 +91,7 @@ Status QuoteFeeder::send_once(log::Producer& producer) {
   // A later run with --follow resumes here.
   WEIR_TRY_ASSIGN(FilePosition position, FilePosition::open(log_, producer, topic_, options_.path));
   position.advance(line_);
+  position.set_columns(columns_);
   return position.save(mark);
 }
 
@@ -113,6 +114,7 @@ Result<FileMark> QuoteFeeder::read_all() {
   if (file_->at_end()) {
     WEIR_TRY(reader.read({}, TextEnd::kComplete));
   }
+  columns_ = reader.header();
   return marker.mark();
 }
 
@@ -141,6 +143,7 @@ Status QuoteFeeder::follow(log::Producer& producer) {
 // Returns false after stop().
 Result<bool> QuoteFeeder::follow_until_replaced(FollowedFile& file) {
   QuoteReader reader = create_reader();
+  reader.inherit(position_->columns());
   for (int idle_ms = 0; !file_->wait_for_stop(idle_ms > 0 ? kPollIntervalMs : 0);) {
     WEIR_TRY_ASSIGN(const FollowedFile::Event event, file.poll());
     if (event == FollowedFile::Event::kReplaced) {
@@ -151,6 +154,7 @@ Result<bool> QuoteFeeder::follow_until_replaced(FollowedFile& file) {
       idle_ms = 0;
       WEIR_TRY(position_->save(file.mark()));
       WEIR_TRY(reader.read(file.bytes(), TextEnd::kOpen));
+      position_->set_columns(reader.header());
       WEIR_TRY(position_->save(file.mark()));
     } else if (idle_ms < kStalledMs) {
       idle_ms += kPollIntervalMs;

@@ -68,6 +68,7 @@ class QuoteFeeder : public cli::Feeder {
   log::Producer* producer_ = nullptr;     // null: the quotes are only checked
   std::optional<FilePosition> position_;  // while a file is followed
   std::string topic_;
+  std::string columns_;  // the header line that read_all() found
   // The topic's message.timestamp.{before,after}.max.ms, checked here to name the line.
   std::int64_t before_max_ms_ = INT64_MAX;
   std::int64_t after_max_ms_ = INT64_MAX;

@@ -16,6 +16,13 @@ QuoteReader::QuoteReader(CsvOptions options, std::string file_symbol, Timestamp 
       listener_(std::move(listener)),
       decoder_(options_.encoding) {}
 
+Result<std::optional<CsvLayout>> QuoteReader::find_layout(TextEnd end) const {
+  if (std::optional<CsvLayout> layout = inherit_layout(header_, head_, end, options_, now_)) {
+    return layout;
+  }
+  return detect_layout(head_, end, options_, now_);
+}
+
 Status QuoteReader::start(const CsvLayout& layout) {
   if (layout.symbol && !layout.header.empty() && !options_.symbol.empty()) {
     return Error(Errc::kInvalidArgument,
@@ -37,6 +44,10 @@ Status QuoteReader::start(const CsvLayout& layout) {
     listener_.notice(fmt::format("using column '{}' as the price (see --price-column)",
                                  layout.header[layout.price]));
   }
+  // An empty file says nothing about the columns of the next.
+  if (!head_.empty()) {
+    header_ = header_line(layout);
+  }
   csv_ = CsvReader(layout.separator);
   parser_.emplace(layout, options_, now_);
   return {};
@@ -44,7 +55,7 @@ Status QuoteReader::start(const CsvLayout& layout) {
 
 Status QuoteReader::check_decided() const {
   if (!parser_) {
-    return detect_layout(head_, TextEnd::kCut, options_, now_).status();
+    return find_layout(TextEnd::kCut).status();
   }
   for (const ParsedRow& row : held_) {
     WEIR_TRY(parser_->check_unambiguous(row));
@@ -56,8 +67,7 @@ Status QuoteReader::read(std::string_view bytes, TextEnd end) {
   WEIR_TRY_ASSIGN(std::string_view text, decoder_.decode(bytes));
   if (!parser_) {
     head_ += text;
-    WEIR_TRY_ASSIGN(const std::optional<CsvLayout> layout,
-                    detect_layout(head_, end, options_, now_));
+    WEIR_TRY_ASSIGN(const std::optional<CsvLayout> layout, find_layout(end));
     if (!layout) {
       return {};
     }

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::averages {
@@ -26,6 +27,11 @@ class QuoteReader {
   // `file_symbol` applies if neither the file nor the options have a symbol; it may be empty.
   QuoteReader(CsvOptions options, std::string file_symbol, Timestamp now, Listener listener);
 
+  // Offers the header() of the previous file, in case this one has none. Call it before read().
+  void inherit(std::string header) { header_ = std::move(header); }
+  // The header line that applies to the rows; empty if there is none.
+  const std::string& header() const { return header_; }
+
   // Requires: `bytes` is empty exactly if the text has ended.
   // Errors: kInvalidArgument (the format is unknown or ambiguous), the listener's.
   Status read(std::string_view bytes, TextEnd end);
@@ -34,6 +40,7 @@ class QuoteReader {
   std::optional<std::uint64_t> blocked_line() const { return csv_.blocked_line(); }
 
  private:
+  Result<std::optional<CsvLayout>> find_layout(TextEnd end) const;
   Status start(const CsvLayout& layout);
 
   CsvOptions options_;
@@ -42,6 +49,7 @@ class QuoteReader {
   const Listener listener_;
   cli::TextDecoder decoder_;
   std::string head_;  // the text so far, until the layout is known
+  std::string header_;
   CsvReader csv_{','};
   std::optional<RowParser> parser_;
   std::vector<ParsedRow> held_;

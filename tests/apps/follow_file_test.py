@@ -173,6 +173,31 @@ class Follow(Case):
         self.expect(1, 1, 2)
         self.assertIn(b"counted again", self.stop())
 
+    def test_a_new_file_without_a_header_keeps_the_columns(self):
+        for header, row, options in (("Date,Symbol,Price", "2026-01-15,A,{}\n", ()),
+                                     ("Symbol,Date,Open,Close", "A,2026-01-15,99,{}\n", ()),
+                                     ("Symbol,Date,Close", "A,2026-01-15,{}\n", ("--price-column", "Close"))):
+            with self.subTest(header):
+                self.setUp()
+                self.path.write_text(f"{header}\n{row.format(1)}")
+                self.start(*options)
+                self.expect(1)
+                self.path.rename(self.rotated)
+                self.path.write_text(row.format(2))
+                self.expect(1, 2)
+                self.stop()
+                self.append(row.format(3))
+                self.path.rename(self.rotated)
+                self.path.write_text(row.format(4))
+                self.start(*options)
+                self.expect(1, 2, 3, 4)
+                self.stop()
+
+    def test_a_new_header_replaces_the_columns(self):
+        self.follow(1)
+        self.path.write_text("Open;Close;Date\n99;2;2024-01-02\n")
+        self.follow(1, 2)
+
     def test_kills_while_it_sends(self):
         generator = random.Random(1)
         end = 2
