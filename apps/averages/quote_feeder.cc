@@ -113,6 +113,8 @@ Result<FileMark> QuoteFeeder::read_all() {
   // A line that stop() cut off could end in a price without its last digits.
   if (file_->at_end()) {
     WEIR_TRY(reader.read({}, TextEnd::kComplete));
+  } else if (options_.follow) {
+    WEIR_TRY(report_unsent(reader));
   }
   columns_ = reader.header();
   return marker.mark();
@@ -137,6 +139,8 @@ Status QuoteFeeder::follow(log::Producer& producer) {
         "the file was rotated, truncated or rewritten; reading the new file from its start, so any "
         "old rows that it repeats are counted again");
     position_->reset();
+    refused_early_.clear();
+    unrecognized_line_ = 0;
   }
 }
 
@@ -162,6 +166,7 @@ Result<bool> QuoteFeeder::follow_until_replaced(FollowedFile& file) {
       WEIR_TRY(check_stalled(reader));
     }
   }
+  WEIR_TRY(report_unsent(reader));
   return false;
 }
 
@@ -171,13 +176,48 @@ Status QuoteFeeder::check_stalled(const QuoteReader& reader) {
     notice(
         fmt::format("later rows are waiting for the quotation mark in line {} to be closed", line));
   }
-  return reader.check_decided();
+  WEIR_TRY(reader.check_decided());
+  return report_unrecognized(reader);
+}
+
+// A row without a date or a price may still turn out to be a title, so it is not counted yet.
+Status QuoteFeeder::report_unrecognized(const QuoteReader& reader) {
+  for (const ParsedRow& row : reader.unrecognized_rows()) {
+    const Quote& quote = row.quote;
+    if (quote.line <= unrecognized_line_ || (position_ && position_->is_handled(quote.line))) {
+      continue;
+    }
+    unrecognized_line_ = quote.line;
+    if (row.date.is_valid() || row.price.is_valid()) {
+      WEIR_TRY(refuse(quote, quote.error));
+      refused_early_.insert(quote.line);
+    } else if (options_.bad_lines != BadLines::kSkip) {
+      warn(
+          fmt::format("line {} is not a known header or a valid row ({}); waiting for a row that "
+                      "shows the format",
+                      quote.line, quote.error));
+    }
+  }
+  return {};
+}
+
+// After stop(): reports the rows that are still held back.
+Status QuoteFeeder::report_unsent(const QuoteReader& reader) {
+  if (const Status decided = reader.check_decided(); !decided.ok()) {
+    warn(fmt::format("stopped with rows that were not sent: {}", decided.error().message()));
+    return {};
+  }
+  return report_unrecognized(reader);
 }
 
 Status QuoteFeeder::take(const Quote& quote) {
   if (!position_ || !position_->is_handled(quote.line)) {
     const std::string problem = quote.error.empty() ? check_time(quote) : quote.error;
-    WEIR_TRY(problem.empty() ? send(quote) : refuse(quote, problem));
+    if (problem.empty()) {
+      WEIR_TRY(send(quote));
+    } else if (!refused_early_.contains(quote.line)) {
+      WEIR_TRY(refuse(quote, problem));
+    }
   }
   line_ = quote.last_line;
   if (position_) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace weir::averages {
@@ -55,6 +56,8 @@ class QuoteFeeder : public cli::Feeder {
   Status follow(log::Producer& producer);
   Result<bool> follow_until_replaced(FollowedFile& file);
   Status check_stalled(const QuoteReader& reader);
+  Status report_unrecognized(const QuoteReader& reader);
+  Status report_unsent(const QuoteReader& reader);
   Status take(const Quote& quote);
   std::string check_time(const Quote& quote) const;
   Status send(const Quote& quote);
@@ -76,6 +79,9 @@ class QuoteFeeder : public cli::Feeder {
   std::uint64_t line_ = 0;  // of the last row that was handled
   bool reported_date_format_ = false;
   std::uint64_t bad_ = 0;
+  // Lines that were reported before the layout was known: as invalid, and the last of any kind.
+  std::set<std::uint64_t> refused_early_;
+  std::uint64_t unrecognized_line_ = 0;
   std::uint64_t blocked_line_ = 0;  // the last one reported
 };
 

@@ -63,6 +63,23 @@ Status QuoteReader::check_decided() const {
   return {};
 }
 
+std::vector<ParsedRow> QuoteReader::unrecognized_rows() const {
+  std::vector<ParsedRow> rows;
+  if (parser_) {
+    return rows;
+  }
+  const CsvLayout layout;
+  RowParser parser(layout, options_, now_);
+  CsvReader csv(layout.separator);
+  csv.append(head_, TextEnd::kOpen);
+  while (const std::optional<CsvRecord> record = csv.next()) {
+    if (std::optional<ParsedRow> row = parser.parse(*record); row && !row->quote.error.empty()) {
+      rows.push_back(std::move(*row));
+    }
+  }
+  return rows;
+}
+
 Status QuoteReader::read(std::string_view bytes, TextEnd end) {
   WEIR_TRY_ASSIGN(std::string_view text, decoder_.decode(bytes));
   if (!parser_) {

@@ -37,6 +37,8 @@ class QuoteReader {
   Status read(std::string_view bytes, TextEnd end);
   // The error that the rows which are held back would cause if the text ended here.
   Status check_decided() const;
+  // While the layout is unknown: the complete rows that are invalid as "symbol,date,price".
+  std::vector<ParsedRow> unrecognized_rows() const;
   std::optional<std::uint64_t> blocked_line() const { return csv_.blocked_line(); }
 
  private:

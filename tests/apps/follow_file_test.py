@@ -2,6 +2,7 @@
 import os
 import pathlib
 import random
+import select
 import shutil
 import subprocess
 import time
@@ -197,6 +198,27 @@ class Follow(Case):
         self.follow(1)
         self.path.write_text("Open;Close;Date\n99;2;2024-01-02\n")
         self.follow(1, 2)
+
+    def test_an_invalid_first_row_is_reported_once(self):
+        self.path.write_text("A,2026-01-15,abc\n")
+        self.start()
+        self.assertTrue(select.select([self.process.stderr], [], [], TIMEOUT)[0])
+        self.append("A,2026-01-15,1\n")
+        self.expect(1)
+        self.process.terminate()
+        errors = self.process.communicate(timeout=TIMEOUT)[1]
+        self.assertEqual(self.process.returncode, 1)
+        self.assertEqual(errors.count(b"line 1 is invalid: the price 'abc'"), 1)
+        self.assertIn(b"1 bad line", errors)
+
+    def test_rows_that_wait_for_the_format_are_reported_when_it_stops(self):
+        self.path.write_text("2026-01-16,A,30\n")
+        self.start()
+        wait_until(lambda: log_bytes(self.data, "averages-file-positions") > 0)
+        self.process.terminate()
+        self.assertIn(b"cannot tell which column is the price", self.process.communicate(timeout=TIMEOUT)[1])
+        self.start("--price-column", "3")
+        self.expect(30)
 
     def test_kills_while_it_sends(self):
         generator = random.Random(1)
