@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace weir::averages {
@@ -55,11 +56,14 @@ class QuoteFeeder : public cli::Feeder {
   Status follow(log::Producer& producer);
   Result<bool> follow_until_replaced(FollowedFile& file);
   Status check_stalled(const QuoteReader& reader);
+  Status report_unrecognized(const QuoteReader& reader);
+  Status report_unsent(const QuoteReader& reader);
   Status take(const Quote& quote);
   std::string check_time(const Quote& quote) const;
   Status send(const Quote& quote);
   Status refuse(const Quote& quote, const std::string& why);
   void notice(const std::string& text) const;
+  void warn(const std::string& text) const;
 
   Backend& log_;
   const Options options_;
@@ -67,6 +71,7 @@ class QuoteFeeder : public cli::Feeder {
   log::Producer* producer_ = nullptr;     // null: the quotes are only checked
   std::optional<FilePosition> position_;  // while a file is followed
   std::string topic_;
+  std::string columns_;  // the header line that read_all() found
   // The topic's message.timestamp.{before,after}.max.ms, checked here to name the line.
   std::int64_t before_max_ms_ = INT64_MAX;
   std::int64_t after_max_ms_ = INT64_MAX;
@@ -74,6 +79,9 @@ class QuoteFeeder : public cli::Feeder {
   std::uint64_t line_ = 0;  // of the last row that was handled
   bool reported_date_format_ = false;
   std::uint64_t bad_ = 0;
+  // Lines that were reported before the layout was known: as invalid, and the last of any kind.
+  std::set<std::uint64_t> refused_early_;
+  std::uint64_t unrecognized_line_ = 0;
   std::uint64_t blocked_line_ = 0;  // the last one reported
 };
 

@@ -1,9 +1,12 @@
 """averages --follow sends every row exactly once, across restarts, kills and rotation."""
+import os
 import pathlib
 import random
+import select
 import shutil
 import subprocess
 import time
+from collections import Counter
 
 from support import FULL, TIMEOUT, Case, log_bytes, wait_until
 
@@ -36,7 +39,7 @@ class Follow(Case):
         return sorted(map(int, done.stdout.split()))
 
     def expect(self, *prices):
-        wait_until(lambda: self.process.poll() is not None or set(self.sent()) >= set(prices))
+        wait_until(lambda: self.process.poll() is not None or not Counter(prices) - Counter(self.sent()))
         self.assertEqual(self.sent(), list(prices))
 
     def stop(self):
@@ -130,6 +133,92 @@ class Follow(Case):
         self.assert_fails(2, "--date-format", program="averages", arguments=(self.path, "--follow"))
         self.start("--date-format", "dmy")
         self.expect(1, 2)
+
+    def test_a_file_that_starts_like_the_renamed_one_is_new(self):
+        self.start()
+        self.expect(1)
+        self.path.rename(self.rotated)
+        self.path.write_text(HEADER + rows(1, 2))
+        self.expect(1, 1, 2)
+        self.stop()
+        self.path.rename(self.rotated)
+        self.path.write_text(HEADER + rows(1, 2, 3))
+        self.follow(1, 1, 1, 2, 2, 3)
+
+    def test_an_editors_backup_is_not_a_rotation(self):
+        self.start()
+        self.expect(1)
+        self.path.rename(f"{self.path}~")
+        self.path.write_text(HEADER + rows(1, 2))
+        self.expect(1, 2)
+
+    def test_a_file_between_two_rotations_is_named(self):
+        older = pathlib.Path(f"{self.path}.3")
+        older.write_text(HEADER + rows(9))
+        os.utime(older, (1, 1))
+        self.follow(1)
+        self.append(rows(2))
+        self.path.rename(f"{self.path}.2")
+        self.rotated.write_text(HEADER + rows(3))
+        self.path.write_text(HEADER + rows(4))
+        self.start("--quiet")
+        self.expect(1, 2, 4)
+        errors = self.stop()
+        self.assertIn(b"q.csv.1 was not read", errors)
+        self.assertEqual(errors.count(b"was not read"), 1)
+
+    def test_a_new_top_row_is_announced_as_counting_rows_again(self):
+        self.start()
+        self.expect(1)
+        self.path.write_text(HEADER + rows(2, 1))
+        self.expect(1, 1, 2)
+        self.assertIn(b"counted again", self.stop())
+
+    def test_a_new_file_without_a_header_keeps_the_columns(self):
+        for header, row, options in (("Date,Symbol,Price", "2026-01-15,A,{}\n", ()),
+                                     ("Symbol,Date,Open,Close", "A,2026-01-15,99,{}\n", ()),
+                                     ("Symbol,Date,Close", "A,2026-01-15,{}\n", ("--price-column", "Close"))):
+            with self.subTest(header):
+                self.setUp()
+                self.path.write_text(f"{header}\n{row.format(1)}")
+                self.start(*options)
+                self.expect(1)
+                self.path.rename(self.rotated)
+                self.path.write_text(row.format(2))
+                self.expect(1, 2)
+                self.stop()
+                self.append(row.format(3))
+                self.path.rename(self.rotated)
+                self.path.write_text(row.format(4))
+                self.start(*options)
+                self.expect(1, 2, 3, 4)
+                self.stop()
+
+    def test_a_new_header_replaces_the_columns(self):
+        self.follow(1)
+        self.path.write_text("Open;Close;Date\n99;2;2024-01-02\n")
+        self.follow(1, 2)
+
+    def test_an_invalid_first_row_is_reported_once(self):
+        self.path.write_text("A,2026-01-15,abc\n")
+        self.start()
+        self.assertTrue(select.select([self.process.stderr], [], [], TIMEOUT)[0])
+        self.append("A,2026-01-15,1\n")
+        self.expect(1)
+        self.process.terminate()
+        errors = self.process.communicate(timeout=TIMEOUT)[1]
+        self.assertEqual(self.process.returncode, 1)
+        self.assertEqual(errors.count(b"line 1 is invalid: the price 'abc'"), 1)
+        self.assertIn(b"1 bad line", errors)
+
+    def test_rows_that_wait_for_the_format_are_reported_when_it_stops(self):
+        self.path.write_text("2026-01-16,A,30\n")
+        self.start()
+        wait_until(lambda: log_bytes(self.data, "averages-file-positions") > 0)
+        self.process.terminate()
+        self.assertIn(b"cannot tell which column is the price", self.process.communicate(timeout=TIMEOUT)[1])
+        self.start("--price-column", "3")
+        self.expect(30)
 
     def test_kills_while_it_sends(self):
         generator = random.Random(1)
