@@ -1,5 +1,6 @@
 """Which files and lines scripts/lint.py reports on. Paths are relative to the repository, the current directory."""
 
+import functools
 import re
 import subprocess
 import sys
@@ -9,7 +10,7 @@ from pathlib import Path
 LANDED = Path(".ci/landed")
 EXCLUDED = ("tests/data/", "tests/released/")
 HUNK = re.compile(r"^@@ -\S+ \+(\d+)(?:,(\d+))? @@", re.MULTILINE)
-LITERAL_OR_COMMENT = re.compile(r'("(?:\\.|[^"\\\n])*")|//(?!.*NOLINT).*')
+LITERAL_OR_COMMENT = re.compile(r'("(?:\\.|[^"\\\n])*")|//(?!.*NOLINT).*|#include.*')
 
 
 @dataclass(frozen=True)
@@ -63,19 +64,32 @@ def code_of(text: str) -> list[str]:
     return LITERAL_OR_COMMENT.sub(r"\1", text).split()
 
 
+@functools.cache
+def renames(base: str) -> dict[str, str]:
+    """The former path of each file that was moved."""
+    fields = git("diff", "--find-renames", "--diff-filter=R", "--name-status", "-z", base).split("\0")
+    return dict(zip(fields[2::3], fields[1::3], strict=True))
+
+
+def original(path: str, base: str) -> str | None:
+    """The file as of `base`, in git's notation; None if it is new."""
+    revision = f"{base}:{renames(base).get(path, path)}"
+    return revision if exists(revision) else None
+
+
 def changed_files(base: str) -> list[str]:
-    """Committed or not, except C++ files in which only comments changed."""
+    """Committed or not, except C++ files that were only moved or in which only comments and includes changed."""
     names = git("diff", "--name-only", "-z", base) + git("ls-files", "--others", "--exclude-standard", "-z")
     return [
         path for path in filter(is_lintable, sorted(names.split("\0")))
-        if path.endswith(".py") or not exists(f"{base}:{path}")
-        or code_of(git("show", f"{base}:{path}")) != code_of(Path(path).read_text(encoding="utf-8"))
+        if path.endswith(".py") or (before := original(path, base)) is None
+        or code_of(git("show", before)) != code_of(Path(path).read_text(encoding="utf-8"))
     ]
 
 
 def scope_of(path: str, base: str) -> Scope:
     """All of a new file and of production C++; otherwise the changed lines."""
-    if not (is_test_code(path) or path.endswith(".py")) or not exists(f"{base}:{path}"):
+    if not (is_test_code(path) or path.endswith(".py")) or (before := original(path, base)) is None:
         return Scope(path)
-    hunks = HUNK.findall(git("diff", "--no-ext-diff", "--no-color", "-U0", base, "--", path))
+    hunks = HUNK.findall(git("diff", "--no-ext-diff", "--no-color", "-U0", before, "--", path))
     return Scope(path, tuple(range(int(first), int(first) + int(count or 1)) for first, count in hunks))
