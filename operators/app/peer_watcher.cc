@@ -163,7 +163,7 @@ Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView k
                  fmt::format("application {} has not been started or has no partitioned store {}",
                              core.options().application_id, store));
   }
-  const Error unassigned(
+  Error unassigned(
       Errc::kTimedOut,
       fmt::format("the key has no owner in store {}: the group is rebalancing or an input topic "
                   "does not exist; retry",

@@ -257,21 +257,27 @@ Status SessionTransactions::write(std::vector<Part>& parts) {
   }
   const GroupMetadata member = group_->metadata();
   // The log does not fence offsets that come without a member id and a generation.
-  Status sent = member.member_id.empty() || member.generation < 0
-                    ? Error(Errc::kFenced, "no member of group " + options_.group + " any more")
-                    : send_offsets(parts, member);
+  const Status sent =
+      member.member_id.empty() || member.generation < 0
+          ? Error(Errc::kFenced, "no member of group " + options_.group + " any more")
+          : send_offsets(parts, member);
   if (!sent.ok()) {
     WEIR_TRY(abort());
-    const Errc code = sent.error().code();
-    if (code == Errc::kInvalidArgument) {
-      return handle_invalid_offsets(parts, sent.error());
-    }
-    const bool is_retried =
-        code == Errc::kInvalidTxnState || (code == Errc::kFenced && may_be_rebalancing());
-    return is_retried ? Error(Errc::kTimedOut, sent.error().to_string()) : sent;
+    return handle_refused_offsets(parts, sent.error());
   }
   refused_since_.reset();
   return end(parts);
+}
+
+Status SessionTransactions::handle_refused_offsets(const std::vector<Part>& parts,
+                                                   const Error& error) {
+  const Errc code = error.code();
+  if (code == Errc::kInvalidArgument) {
+    return handle_invalid_offsets(parts, error);
+  }
+  const bool is_retried =
+      code == Errc::kInvalidTxnState || (code == Errc::kFenced && may_be_rebalancing());
+  return is_retried ? Error(Errc::kTimedOut, error.to_string()) : error;
 }
 
 // The broker's offset.metadata.max.bytes may be lower than the default. The engine would retry

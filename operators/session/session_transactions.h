@@ -89,6 +89,7 @@ class SessionTransactions final : public Group {
   Status write(std::vector<Part>& parts);
   Status end(std::vector<Part>& parts);
   bool may_be_rebalancing();
+  Status handle_refused_offsets(const std::vector<Part>& parts, const Error& error);
   Status handle_invalid_offsets(const std::vector<Part>& parts, const Error& error);
   Status abort_after(const Error& error);
   Status mark_committed(std::vector<Part>& parts);

@@ -27,7 +27,7 @@ class IdleTimer {
 
  private:
   std::int64_t interval_ms_;
-  MonotonicTime since_;
+  MonotonicTime since_{};
 };
 
 }  // namespace weir::internal

@@ -8,6 +8,22 @@
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// The first record, and those after it that precede the next record of another partition.
+std::size_t run_length(std::span<const RecordView> records, Timestamp other, bool other_wins_ties) {
+  std::size_t count = 0;
+  for (; count < records.size(); ++count) {
+    const Timestamp time = records[count].timestamp;
+    const bool comes_first = time < other || (time == other && !other_wins_ties);
+    if (time < 0 || (!comes_first && count != 0)) {
+      break;
+    }
+  }
+  return count;
+}
+
+}  // namespace
 
 std::size_t PartitionGroup::add_partition(Timestamp partition_time, InvalidTimestamp policy) {
   Fifo fifo;
@@ -108,16 +124,8 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   }
   const std::span<const RecordView> rest =
       std::span(chosen->blocks.front().records).subspan(chosen->head);
-  const std::size_t limit = std::min(rest.size(), records_max);
-  std::size_t count = 0;
-  while (count < limit) {
-    const Timestamp time = rest[count].timestamp;
-    const bool comes_first = time < before || (time == before && !before_wins_ties);
-    if (time < 0 || (!comes_first && count != 0)) {
-      break;
-    }
-    ++count;
-  }
+  const std::size_t count =
+      run_length(rest.first(std::min(rest.size(), records_max)), before, before_wins_ties);
   if (count == 0) {
     return Error(Errc::kInvalidTimestamp,
                  fmt::format("record at offset {} has timestamp {}: negative timestamps have no "

@@ -265,18 +265,20 @@ Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& stat
   const std::vector<std::string> inputs = direct_inputs(after_, state.after);
   for (const std::string& name : inputs) {
     WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(parts_.log.admin(), name));
-    if (topic) {
-      if (Result<std::string> found = find_misplaced_key(parts_.log, unread(*topic, state.after));
-          !found.ok() || !found->empty()) {
-        return found;
-      }
+    if (!topic) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(std::string found, find_misplaced_key(parts_.log, unread(*topic, state.after)));
+    if (!found.empty()) {
+      return found;
     }
   }
   if (parts_.registry.is_moving(state.before.changelog)) {
     return std::string();  // checked before the move began
   }
   if (!inputs.empty() && direct_inputs(before_, state.before).empty() && state.partitions > 1) {
-    if (Result<std::string> found = foreign_partitioner(inputs); !found.ok() || !found->empty()) {
+    WEIR_TRY_ASSIGN(std::string found, foreign_partitioner(inputs));
+    if (!found.empty()) {
       return found;
     }
   }

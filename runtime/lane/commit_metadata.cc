@@ -189,10 +189,9 @@ bool read_sections(std::string_view bytes, CommitMetadata& metadata) {
     bytes.remove_prefix(static_cast<std::size_t>(in - bytes.data()) + section.size());
     if (id == kLaneMapSection) {
       metadata.lane_map = section;
-    } else if (id == kTimesSection && (section.empty() || !is_times_version(section.front()) ||
-                                       !read_times(section, metadata))) {
-      return false;
-    } else if (id == kCrashesSection && !read_crashes(section, metadata)) {
+    } else if ((id == kTimesSection && (section.empty() || !is_times_version(section.front()) ||
+                                        !read_times(section, metadata))) ||
+               (id == kCrashesSection && !read_crashes(section, metadata))) {
       return false;
     }
   }

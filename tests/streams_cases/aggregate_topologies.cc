@@ -114,9 +114,10 @@ using Combine = std::function<std::optional<V>(const V& aggregate, const std::op
 
 template <class V>
 Result<Topology> build_reduce(const Description& description, const Combine<V>& combine) {
-  return aggregation<V, V>(description, [&](const auto& input, auto store, auto... /*merge*/) {
-    return input.reduce(store, combine);
-  });
+  return aggregation<V, V>(description,
+                           [&](const auto& input, auto store, const auto&... /*merge*/) {
+                             return input.reduce(store, combine);
+                           });
 }
 
 template <class V>
@@ -128,7 +129,7 @@ Result<Topology> build_aggregate(const Description& description, const V& initia
   };
   return aggregation<V, V>(
       description,
-      [&](const auto& input, auto store, auto... merger) {
+      [&](const auto& input, auto store, const auto&... merger) {
         return input.aggregate(store, init, add, merger...);
       },
       merge);
@@ -143,7 +144,7 @@ Result<Topology> build_agg(const Description& description) {
   if (f == "count") {
     return aggregation<Text, Long>(
         description,
-        [](const auto& input, auto store, auto... /*merge*/) { return input.count(store); });
+        [](const auto& input, auto store, const auto&... /*merge*/) { return input.count(store); });
   }
   if (f == "reduce-concat") {
     return build_reduce<Text>(description, append);
@@ -180,7 +181,7 @@ Result<Topology> build_cogroup(const Description& description) {
     };
   };
   const auto init = [] { return Text("0"); };
-  const auto aggregate = [&](const auto& streams, auto store, auto... merge) {
+  const auto aggregate = [&](const auto& streams, auto store, const auto&... merge) {
     return streams.aggregate(store, init, merge...);
   };
   const auto one = input("a").cogroup(append("a"));
