@@ -14,5 +14,6 @@
 #include <weir/operators/read_only_timed_store.h>
 #include <weir/operators/session.h>
 #include <weir/operators/stream_builder.h>
+#include <weir/runtime/session_settings.h>
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/field_codec.h>
