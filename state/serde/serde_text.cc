@@ -92,6 +92,21 @@ Decoded encode_hex(std::string_view text) {
   return text.empty() ? Decoded(bytes) : std::nullopt;
 }
 
+// Hex takes precedence if it has the type's full width, as in version 0.1.
+template <class T>
+Decoded encode_float(std::string_view text) {
+  Decoded hex = encode_hex(text);
+  T value{};
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
+  if ((hex && hex->size() == sizeof(T)) || error != std::errc() ||
+      end != text.data() + text.size()) {
+    return hex;
+  }
+  std::string bytes;
+  weir::internal::write_member(value, bytes);
+  return bytes;
+}
+
 struct NumberType {
   std::string_view name;
   std::size_t size;
@@ -104,11 +119,17 @@ constexpr NumberType number_type(Decoded (*encode)(std::string_view) = encode_in
   return {weir::internal::number_name<T>(), sizeof(T), format_number<T>, encode};
 }
 
-constexpr NumberType kNumberTypes[] = {
-    number_type<std::int8_t>(),     number_type<std::int16_t>(),    number_type<std::int32_t>(),
-    number_type<std::int64_t>(),    number_type<std::uint8_t>(),    number_type<std::uint16_t>(),
-    number_type<std::uint32_t>(),   number_type<std::uint64_t>(),   number_type<bool>(encode_bool),
-    number_type<float>(encode_hex), number_type<double>(encode_hex)};
+constexpr NumberType kNumberTypes[] = {number_type<std::int8_t>(),
+                                       number_type<std::int16_t>(),
+                                       number_type<std::int32_t>(),
+                                       number_type<std::int64_t>(),
+                                       number_type<std::uint8_t>(),
+                                       number_type<std::uint16_t>(),
+                                       number_type<std::uint32_t>(),
+                                       number_type<std::uint64_t>(),
+                                       number_type<bool>(encode_bool),
+                                       number_type<float>(encode_float<float>),
+                                       number_type<double>(encode_float<double>)};
 
 const NumberType* find_number_type(std::string_view name) {
   const auto* found = std::ranges::find(kNumberTypes, name, &NumberType::name);

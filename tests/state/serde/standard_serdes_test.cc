@@ -108,6 +108,17 @@ TEST(SerdeText, DecodesByLayoutAndFallsBackToHex) {
   EXPECT_FALSE(state::value_bytes("uint8", "256").ok());
 }
 
+TEST(SerdeText, ParsesFloatingPointKeysInDecimalOrFullWidthHex) {
+  const std::string one("\x3f\xf0\0\0\0\0\0\0", 8);
+  for (const char* text : {"1", "1.0", "1e0", "3ff0000000000000"}) {
+    EXPECT_EQ(state::value_bytes("double", text).value(), one) << text;
+  }
+  EXPECT_EQ(state::value_bytes("double", "10").value(), std::string("\x40\x24\0\0\0\0\0\0", 8));
+  EXPECT_EQ(state::value_bytes("float", "-0.5").value(), std::string("\xbf\0\0\0", 4));
+  EXPECT_FALSE(state::value_bytes("double", "0.5x").ok());
+  EXPECT_FALSE(state::value_bytes("float", "1e+99").ok());
+}
+
 TEST(JsonSerde, ReadsAndWritesStructsAndDocuments) {
   EXPECT_EQ(written(Sale{"tea", 2.5}), R"({"item":"tea","price":2.5})");
   EXPECT_EQ(Serde<Sale>::read(R"({"price": 3, "extra": 1, "item": "x"})").value(), (Sale{"x", 3}));
