@@ -168,6 +168,7 @@ struct StateOptions {
   std::optional<std::string> to;
   std::optional<std::string> from_time;
   std::optional<std::string> to_time;
+  std::string value_format;  // empty: the store's recorded type
 };
 int state_get(const CommonOptions& common, const StateOptions& options);
 int state_scan(const CommonOptions& common, const StateOptions& options);

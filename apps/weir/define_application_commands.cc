@@ -1,4 +1,5 @@
 #include "apps/weir/command_line.h"
+#include "apps/weir/record_text.h"
 
 namespace weir::cli {
 namespace {
@@ -171,6 +172,9 @@ void add_store_name(CLI::App& command, StateOptions& options) {
                              "Earliest window start, session end or version"));
   as_time(command.add_option("--to-time", options.to_time,
                              "Latest window start, session end or version"));
+  one_of(command.add_option("--value-format", options.value_format,
+                            "How to decode values (default: by the store's type, or else hex)"),
+         field_formats());
 }
 
 void define_state(CommandLine& line) {

@@ -19,17 +19,6 @@ constexpr NumberFormat kNumberFormats[] = {
     {"short", 2}, {"integer", 4}, {"long", 8},   {"float", 4},  {"double", 8}, {"int8", 1},
     {"bool", 1},  {"uint8", 1},   {"uint16", 2}, {"uint32", 4}, {"uint64", 8}};
 
-std::string field_text(const NullableBytes& bytes, const std::string& format) {
-  if (bytes.is_null()) {
-    return "null";
-  }
-  const bool wrong_size = std::ranges::any_of(kNumberFormats, [&](const NumberFormat& known) {
-    return known.name == format && known.size != bytes.size();
-  });
-  return wrong_size ? fmt::format("<invalid {}: 0x{}>", format, hex_text(bytes.view()))
-                    : value_text(format, bytes.view());
-}
-
 // "key" and "value" always hold the stored bytes, so a decoded field gets its own name.
 void add_decoded_field(std::string& object, std::string_view name, const NullableBytes& bytes,
                        const std::string& format) {
@@ -60,6 +49,17 @@ std::string headers_text(const HeadersView& headers) {
 }
 
 }  // namespace
+
+std::string field_text(const NullableBytes& bytes, const std::string& format) {
+  if (bytes.is_null()) {
+    return "null";
+  }
+  const bool wrong_size = std::ranges::any_of(kNumberFormats, [&](const NumberFormat& known) {
+    return known.name == format && known.size != bytes.size();
+  });
+  return wrong_size ? fmt::format("<invalid {}: 0x{}>", format, hex_text(bytes.view()))
+                    : value_text(format, bytes.view());
+}
 
 std::vector<std::string> field_formats() {
   std::vector<std::string> names = {"string", "hex"};

@@ -23,6 +23,8 @@ struct RecordFormat {
 
 // The values of --key-format and --value-format.
 std::vector<std::string> field_formats();
+// Decodes by a format or a type layout. A number of the wrong size is marked as invalid.
+std::string field_text(const NullableBytes& bytes, const std::string& format);
 
 // If the record would be printed as binary data, suggests a format on stderr and returns true.
 bool hint_if_binary(const RecordFormat& text, const RecordView& record);

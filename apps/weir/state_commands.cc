@@ -2,6 +2,7 @@
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/record_text.h"
 #include "apps/weir/serde_text.h"
 
 #include <weir/operators/store_reader.h>
@@ -16,7 +17,13 @@ struct TypedStore {
   std::unique_ptr<StoreReader> reader;
   std::string key_layout;
   std::string value_layout;
+  bool has_value_format = false;  // value_layout is from --value-format
 };
+
+std::string shown_value(const TypedStore& store, ByteView bytes) {
+  return escaped(store.has_value_format ? field_text(bytes, store.value_layout)
+                                        : value_text(store.value_layout, bytes));
+}
 
 // Structs and custom serdes keep the "hex" key that version 0.1 printed for them.
 std::string field_json(std::string_view layout, ByteView bytes) {
@@ -35,8 +42,7 @@ void print_row(Output& out, const CommonOptions& common, const TypedStore& store
                          field_json(store.key_layout, row.key),
                          field_json(store.value_layout, row.value), row.timestamp));
   } else {
-    out.line(escaped(value_text(store.key_layout, row.key)) + "\t" +
-             escaped(value_text(store.value_layout, row.value)));
+    out.line(escaped(value_text(store.key_layout, row.key)) + "\t" + shown_value(store, row.value));
   }
 }
 
@@ -46,7 +52,9 @@ Result<TypedStore> open_store(LogHandle& log, const StateOptions& options) {
                   StoreReader::open(log.backend(), posix_file_system(),
                                     {log.state_directory(), options.application, options.store}));
   store.key_layout = store.reader->key_layout();
-  store.value_layout = store.reader->value_layout();
+  store.has_value_format = !options.value_format.empty();
+  store.value_layout =
+      store.has_value_format ? options.value_format : std::string(store.reader->value_layout());
   const state::StoreSchema& schema = store.reader->schema();
   if (schema.is_timed() ? options.from || options.to : options.from_time || options.to_time) {
     return Error(Errc::kInvalidArgument,
@@ -73,7 +81,7 @@ std::string timed_line(const CommonOptions& common, const TypedStore& store,
   }
   return fmt::format("{}\t{}\t{}\t{}", escaped(value_text(store.key_layout, row.key)),
                      row_time_text(row.start), row.end ? row_time_text(*row.end) : "-",
-                     escaped(value_text(store.value_layout, row.value)));
+                     shown_value(store, row.value));
 }
 
 // Prints the windows, sessions or versions of one key or of all keys.
@@ -147,7 +155,7 @@ Status get(LogHandle& log, const CommonOptions& common, const StateOptions& opti
   if (common.format == Format::kJson) {
     print_row(out, common, store, *row);
   } else {
-    out.line(escaped(value_text(store.value_layout, row->value)));
+    out.line(shown_value(store, row->value));
   }
   return {};
 }

@@ -79,3 +79,11 @@ class Webhooks(Case):
             self.assertEqual(self.receipts(63)[62:], ["c7 #4 return"])
         rows = self.weir("state", "scan", "webhooks", "events/delivered").decode().splitlines()
         self.assertEqual([row.split("\t")[0] for row in rows], sorted([*customers, "slow"]))
+        store = ("webhooks", "events/delivered")
+        self.assertEqual(self.weir("state", "get", *store, "c7"), b"0000000000000004\n")
+        self.assertEqual(self.weir("state", "get", *store, "c7", "--value-format", "long"), b"4\n")
+        self.assertIn(b"c7\t4\n", self.weir("state", "scan", *store, "--value-format", "long"))
+        self.assertEqual(
+            self.weir("state", "get", *store, "c7", "--value-format", "integer"),
+            b"<invalid integer: 0x0000000000000004>\n",
+        )
