@@ -1,10 +1,12 @@
 #include <weir/operators/app.h>
 #include <weir/operators/session.h>
+#include <weir/runtime/logger.h>
 
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
 #include <semaphore>
+#include <thread>
 #include <utility>
 
 namespace weir {
@@ -25,6 +27,26 @@ std::unique_ptr<SignalWatch> release_at_signal(std::binary_semaphore& stopping) 
       });
 }
 
+// A running handler cannot be abandoned, because returning would destroy what it has captured.
+void log_overdue_stop() {
+  WEIR_ERROR(
+      "still stopping after {} seconds: waiting for a handler or a write to return (blocked "
+      "sessions are logged above); a second signal exits at once, and no record is lost",
+      kStopDeadline.count());
+}
+
+Status close_or_log(SessionProcessor& processor) {
+  std::binary_semaphore closed(0);
+  const std::jthread watchdog([&closed] {
+    if (!closed.try_acquire_for(kStopDeadline)) {
+      log_overdue_stop();
+    }
+  });
+  Status status = processor.close(SessionEngine::Close::kDrainRunning, kStopDeadline);
+  closed.release();
+  return status;
+}
+
 }  // namespace
 
 Status run_until_signal(SessionProcessor& processor) {
@@ -34,7 +56,7 @@ Status run_until_signal(SessionProcessor& processor) {
   while (ran.ok() && !stopping.try_acquire()) {
     ran = processor.run_once(kLookInterval);
   }
-  Status closed = processor.close(SessionEngine::Close::kDrainRunning, kStopDeadline);
+  Status closed = close_or_log(processor);
   return ran.ok() ? std::move(closed) : std::move(ran);
 }
 
@@ -48,7 +70,11 @@ Status run_until_signal(Topology topology, AppOptions options, Backend& backend)
   while (!stopping.try_acquire_for(kLookInterval) && app.state() != AppState::kError) {
   }
   Status failed = app.error();
+  const MonotonicTime deadline = system_clock().monotonic() + kStopDeadline;
   Status stopped = app.stop(kStopDeadline);
+  if (!stopped.ok() && system_clock().monotonic() >= deadline) {
+    log_overdue_stop();  // the destructor waits
+  }
   return failed.ok() ? std::move(stopped) : std::move(failed);
 }
 

@@ -1,6 +1,9 @@
 #include "runtime/lane/session_engine_impl.h"
 
+#include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
 
 #include <algorithm>
 #include <utility>
@@ -37,6 +40,40 @@ class CallbackScope {
   bool& is_inside_;
   bool before_;
 };
+
+// Bounds of the message about handlers that outlast a drain.
+constexpr std::size_t kBlockedSearchedMax = 100'000;
+constexpr std::size_t kBlockedNamedMax = 10;
+constexpr std::size_t kBlockedNameBytesMax = 100;
+
+void log_blocked_sessions(std::span<const StuckRecord> unfinished, std::size_t partitions,
+                          bool is_closing) {
+  std::string names;
+  std::size_t count = 0;
+  for (const StuckRecord& record : unfinished) {
+    if (record.state == RecordState::kRunning && ++count <= kBlockedNamedMax) {
+      const std::string session = record.session.value_or("").substr(0, kBlockedNameBytesMax);
+      names += fmt::format("{}{} ({} offset {})", count == 1 ? "" : ", ",
+                           record.session.has_value() ? json_bytes(ByteView(session)) : "null",
+                           record.partition.to_string(), record.offset.value());
+    }
+  }
+  if (count > kBlockedNamedMax) {
+    names += fmt::format(" and {} more", count - kBlockedNamedMax);
+  }
+  if (is_closing && count > 0) {
+    WEIR_ERROR(
+        "handlers are still running at the deadline, in sessions {}: their records will be handled "
+        "again, and closing waits for those that block a thread; make them return when "
+        "is_stop_requested() is true",
+        names);
+  } else {
+    WEIR_WARN(
+        "{} partitions are revoked while handlers are still running: their effects may be "
+        "repeated{}{}",
+        partitions, count > 0 ? "; sessions: " : "", names);
+  }
+}
 
 }  // namespace
 
@@ -292,9 +329,11 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     return needs_commit && !(callback_error_.ok() && flush_failure_.ok());
   });
   if (!have_drained()) {
-    WEIR_WARN(
-        "{} partitions are revoked while handlers are still running: their effects may be repeated",
-        numbers.size());
+    std::vector<StuckRecord> unfinished = stuck(kBlockedSearchedMax);
+    std::erase_if(unfinished, [&](const StuckRecord& record) {
+      return std::ranges::find(numbers, number_of(record.partition)) == numbers.end();
+    });
+    log_blocked_sessions(unfinished, numbers.size(), is_closed_);
   }
   // The commit that was in flight: one at a time.
   Status status;
