@@ -1,6 +1,7 @@
 #include "operators/app/lanes_runner.h"
 
 #include "operators/app/lanes_setup.h"
+#include "operators/app/state_directory.h"
 #include "operators/query/store_registry.h"
 
 #include <weir/operators/session_status.h>
@@ -17,6 +18,12 @@ namespace {
 constexpr Duration kRetryInterval = std::chrono::milliseconds(100);
 // After this time, unassigned partitions are assumed to belong to other instances.
 constexpr Duration kAssignmentWait = std::chrono::seconds(30);
+
+// Lanes count crashes only on request, because kills from outside count too and can dead-letter a
+// healthy record.
+bool has_own_crash_limit(const SessionOptions& options) {
+  return options.crashes_max != 0 && options.crashes_max != SessionOptions().crashes_max;
+}
 
 }  // namespace
 
@@ -66,7 +73,8 @@ void LanesRunner::step(Duration timeout) {
   }
 }
 
-// What was handled is committed before the topics may change.
+// What was handled is committed before the topics may change. A blocked handler is waited for: it
+// still reads the store that may be moved, and a new processor would run its session concurrently.
 void LanesRunner::follow(const AppCore::Directive& directive) {
   if (Status closed = close(MonotonicTime::max()); !closed.ok()) {
     WEIR_WARN(
@@ -92,6 +100,11 @@ Status LanesRunner::open() {
   const PlanNode& lanes = core_.plan().nodes[*sub_topology_.lanes];
   SessionProcessorOptions options = lanes_options(core_.plan(), sub_topology_, core_.options());
   options.member = core_.member_options("lanes");
+  if (options.state_dir.empty() && has_own_crash_limit(options.lanes)) {
+    options.state_dir =
+        StateDirectory::path_of(core_.options().state_dir, core_.options().application_id);
+    options.files = &core_.environment().files;
+  }
   const SessionHost host{.application_id = core_.options().application_id,
                          .process_id = core_.process_id(),
                          .database = core_.directory().database(),

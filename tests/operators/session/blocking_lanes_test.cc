@@ -2,13 +2,16 @@
 #include "tests/operators/session/exactly_once_fixture.h"
 #include "tests/runtime/lane/handler_gate.h"
 
-#include <weir/operators/app.h>
 #include <weir/operators/store_reader.h>
-#include <weir/operators/stream_builder.h>
+#include <weir/weir.h>
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
+#include <csignal>
+#include <filesystem>
+#include <unistd.h>
 
 namespace weir::blocking_lanes_test {
 namespace {
@@ -113,6 +116,31 @@ class BlockingLanes : public ::testing::TestWithParam<const char*> {
     release();
     EXPECT_TRUE(commits_sessions(static_cast<std::size_t>(handlers)));
   }
+  // Leaves the list of running records as if the process had died in the handler.
+  void crash_in_handler(const Text& path) {
+    Text running;
+    start([&](const Message&, Lane&) {
+      running = read_file(world_.files, path).value();
+      return Outcome::stop({Errc::kInternal, "crash"});
+    });
+    EXPECT_TRUE(eventually([&] { return app_->state() == AppState::kError; }));
+    app_.reset();
+    ASSERT_TRUE(replace_file(world_.files, path, running).ok());
+  }
+  void expect_dead_letter_after_crashes(int crashes, const Text& path) {
+    create(1);
+    send("poison", 1);
+    for (int i = 0; i < crashes; ++i) {
+      crash_in_handler(path);
+    }
+    send("ok", 1);
+    start();
+    ASSERT_TRUE(eventually([&] { return !world_.read("requests.dlq").empty(); }));
+    ASSERT_TRUE(commits_sessions(1));
+    stop();
+    EXPECT_EQ(calls_, 1);
+    EXPECT_EQ(world_.read("requests.dlq")["poison0"], Values{"poison"});
+  }
 
   testing::ExactlyOnceWorld world_;
   std::unique_ptr<Executor> executor_ = make_asio_executor(1);
@@ -195,6 +223,72 @@ TEST_P(BlockingLanes, CoroutinesShareOneWorkerAndTheirStateIsReadable) {
   const auto reader =
       StoreReader::open(*world_.log, world_.files, {"/state", "app", "bot"}).value();
   EXPECT_EQ(reader->get("ok7").value().value().value, Text("\0\0\0\0\0\0\0\1", 8));
+}
+
+TEST_P(BlockingLanes, ACrashLimitEndsACrashLoop) {
+  lanes_.lanes = parse_session_options({{"session.crashes.max", "2"}}).value();
+  expect_dead_letter_after_crashes(2, "/state/app/app-bot/running");
+}
+
+TEST_P(BlockingLanes, TheirOwnStateDirectoryEndsACrashLoop) {
+  lanes_.state_dir = "/lanes";
+  lanes_.files = &world_.files;
+  expect_dead_letter_after_crashes(3, "/lanes/app-bot/running");
+}
+
+TEST_P(BlockingLanes, CrashesAreNotCountedByDefault) {
+  create(1);
+  send("ok", 1);
+  start();
+  ASSERT_TRUE(commits_sessions(1));
+  EXPECT_FALSE(path_exists(world_.files, "/state/app/app-bot/running"));
+}
+
+class BlockedAtSignal : public ::testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_TRUE(world_.start());
+    ASSERT_TRUE(world_.log->admin().create_topic({"requests", 1, {}}).ok());
+    testing::send_to(*world_.log, {"requests", PartitionId(0)}, "ann", "block");
+  }
+  bool has_error(std::string_view text) {
+    return std::ranges::any_of(log_.lines(), [&](const testing::LogCapture::Line& line) {
+      return line.first == LogLevel::kError && line.second.find(text) != Text::npos;
+    });
+  }
+  Outcome signal_and_block() {
+    EXPECT_EQ(std::raise(SIGTERM), 0);
+    EXPECT_TRUE(eventually([&] { return has_error("a second signal exits at once"); }));
+    EXPECT_TRUE(has_error("in sessions \"ann\" (requests-0 offset 0)"));
+    return Outcome::ok();
+  }
+
+  testing::LogCapture log_;
+  testing::ExactlyOnceWorld world_;
+};
+
+TEST_F(BlockedAtSignal, AProcessorNamesTheSessionAndTheWayOut) {
+  SessionProcessorOptions options;
+  options.group = "bots";
+  options.topics = {"requests"};
+  const auto handler = [this](const SessionRecord&, SessionContext&) { return signal_and_block(); };
+  const auto processor =
+      SessionProcessor::open(*world_.log, system_clock(), options, handler).value();
+  EXPECT_TRUE(run_until_signal(*processor).ok());
+}
+
+TEST_F(BlockedAtSignal, AnApplicationNamesTheSessionAndTheWayOut) {
+  StreamBuilder builder;
+  builder.from(kRequests)
+      .in_lanes(kBot, [this](const Message&, Lane&) { return signal_and_block(); })
+      .to(kAnswers);
+  AppOptions options;
+  options.application_id = "app";
+  options.state_dir = ::testing::TempDir() + "weir-blocked-" + std::to_string(getpid());
+  const Status ran = run_until_signal(std::move(builder).build(), options, *world_.log);
+  std::filesystem::remove_all(options.state_dir);
+  ASSERT_FALSE(ran.ok());
+  EXPECT_EQ(ran.error().code(), Errc::kTimedOut) << ran.error().to_string();
 }
 
 }  // namespace
