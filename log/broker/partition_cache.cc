@@ -1,5 +1,7 @@
 #include "log/broker/partition_cache.h"
 
+#include "log/partition/topic_settings.h"
+
 namespace weir::log::broker {
 
 Result<std::shared_ptr<Partition>> PartitionCache::open(const std::string& topic,
@@ -7,6 +9,7 @@ Result<std::shared_ptr<Partition>> PartitionCache::open(const std::string& topic
   if (const std::uint64_t generation = directory_.topic_generation(); generation != generation_) {
     generation_ = generation;
     topics_.clear();
+    missing_topic_.clear();
   }
   if (const auto slots = topics_.find(topic); slots != topics_.end()) {
     const auto slot = slots->second.find(index);
@@ -16,14 +19,18 @@ Result<std::shared_ptr<Partition>> PartitionCache::open(const std::string& topic
       }
     }
   }
-  if (topic == kMetadataTopic || index < 0) {
+  if (topic == missing_topic_ || topic == kMetadataTopic || index < 0 ||
+      !validate_topic_name(topic).ok()) {
     return Error(Errc::kUnknownTopic, "the partition does not exist");
   }
   const TopicPartition name{topic, PartitionId(index)};
-  WEIR_TRY_ASSIGN(std::shared_ptr<Partition> opened, use == Use::kAppend
-                                                         ? directory_.partition_for_append(name)
-                                                         : directory_.partition(name));
-  topics_[topic][index] = {opened, use};
+  Result<std::shared_ptr<Partition>> opened =
+      use == Use::kAppend ? directory_.partition_for_append(name) : directory_.partition(name);
+  if (opened.ok()) {
+    topics_[topic][index] = {*opened, use};
+  } else if (!directory_.describe_topic(topic).ok()) {
+    missing_topic_ = topic;
+  }
   return opened;
 }
 

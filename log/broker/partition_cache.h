@@ -32,6 +32,9 @@ class PartitionCache {
   LogDirectory& directory_;
   std::uint64_t generation_ = 0;
   std::map<std::string, std::map<std::int32_t, Slot>> topics_;
+  // The last topic that did not exist. The directory's error for one is expensive, because it
+  // suggests a similar name, and a request can ask for thousands of its partitions.
+  std::string missing_topic_;
 };
 
 }  // namespace weir::log::broker

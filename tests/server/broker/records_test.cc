@@ -111,6 +111,8 @@ TEST_F(BrokerRecords, ALongPollEndsWithEnoughBytesItsTimeoutOrTheTopic) {
   ASSERT_TRUE(directory->delete_topic("lines").ok());
   EXPECT_EQ(waiting.get().responses.at(0).partitions.at(0).error_code, 6);
   EXPECT_EQ(client.fetch(request).error_code, 3);
+  create_topic("lines");
+  EXPECT_EQ(client.produce("lines", batch_of({"c"})).base_offset, 0);
 }
 
 TEST_F(BrokerRecords, ClosingDropsWaitingFetchesButNotWrites) {
