@@ -77,7 +77,7 @@ Logger& logger() {
 // of waiting for its own lock.
 thread_local bool t_in_sink = false;
 
-// A line stays one line, whatever was formatted into it.
+// A message stays one line and cannot control a terminal, whatever was formatted into it.
 std::string one_line(std::string_view text) {
   std::string line;
   line.reserve(text.size());
@@ -86,6 +86,9 @@ std::string one_line(std::string_view text) {
       line += "\\n";
     } else if (c == '\r') {
       line += "\\r";
+    } else if (const auto byte = static_cast<unsigned char>(c);
+               (byte < ' ' && c != '\t') || byte == 0x7f) {
+      line += fmt::format("\\x{:02x}", byte);
     } else {
       line += c;
     }

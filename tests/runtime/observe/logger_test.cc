@@ -70,6 +70,14 @@ TEST(Logger, KeepsOneLineOneLine) {
   EXPECT_EQ(capture.lines().at(0).second, "peer said text=\"a\\nERROR forged\\r\"");
 }
 
+TEST(Logger, EscapesTerminalControls) {
+  LogCapture capture;
+
+  WEIR_INFO("group={}", "\x1b[2J\a");
+
+  EXPECT_EQ(capture.lines().at(0).second, "group=\\x1b[2J\\x07");
+}
+
 TEST(Logger, CutsLinesWithoutEnd) {
   LogCapture capture;
 
