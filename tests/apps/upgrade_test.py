@@ -79,6 +79,24 @@ class SerdeCompilation(support.Case):
         for name in types:
             self.assertIn(name, messages)
 
+    def test_each_join_of_different_key_types_is_one_short_error(self):
+        messages = self.compile("""
+            #include <weir/operators/stream_builder.h>
+            int add(const int& a, const int& b) { return a + b; }
+            void f(weir::Stream<int, int> left, weir::Table<int, int> rows, weir::JoinWindows windows,
+                   weir::Stream<short, int> stream, weir::Table<long, int> table,
+                   weir::Table<std::string, int> other) {
+              left.join(stream, windows, add);
+              left.join(table, add);
+              rows.join(other, add);
+            }
+        """)
+        errors = [line for line in messages.splitlines() if "error:" in line]
+        self.assertEqual(len(errors), 3, messages)
+        for line in errors:
+            self.assertIn("both sides of a join need the same key type", line)
+        self.assertLess(len(messages.splitlines()), 15 * len(errors), messages)
+
     def test_own_serdes_for_standard_types_take_precedence(self):
         self.assertEqual(self.compile("""
             #include <weir/operators/stream_builder.h>

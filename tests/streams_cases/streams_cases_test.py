@@ -335,5 +335,67 @@ class Bytes(Base):
         self.assertEqual(lines[-1], "0 passed, 2 failed, 0 skipped")
 
 
+def suppressed(inputs, limit):
+    """Per input, the latest (key, value, timestamp) of the keys that have waited for `limit`."""
+    waiting, now = {}, 0
+    for _, key, value, timestamp in inputs:
+        now = max(now, timestamp)
+        since = waiting[key][0] if key in waiting else timestamp
+        waiting[key] = (since, key, value, timestamp)
+        due = sorted(row for row in waiting.values() if row[0] + limit <= now)
+        yield [waiting.pop(row[1])[1:] for row in due]
+
+
+def left_joined(inputs, grace):
+    """Per input, the results of a left join of stream l with the versions of table r."""
+    versions, waiting, now = {}, [], 0
+    for topic, key, value, timestamp, *_ in inputs:
+        due = []
+        if topic == "r":
+            versions.setdefault(key, {})[timestamp] = value
+        elif value is not None and key is None:
+            due = [(timestamp, key, value)]  # it can have no partner, so it need not wait
+        elif value is not None:
+            now = max(now, timestamp)
+            waiting.append((timestamp, key, value))
+            due = sorted(row for row in waiting if row[0] + grace <= now)
+            waiting = [row for row in waiting if row not in due]
+        results = []
+        for time, left_key, left in due:
+            history = versions.get(left_key, {})
+            right = history.get(max((since for since in history if since <= time), default=None))
+            results.append(["out", left_key, f"{left}-{'null' if right is None else right}", time])
+        yield results
+
+
+class DeliberateDifferences(unittest.TestCase):
+    """Kafka has no values for these cases, so models derive them from the inputs."""
+
+    def events(self, name):
+        rows = map(json.loads, (RECORDED / "differences.jsonl").read_text(encoding="utf-8").splitlines())
+        row = next(row for row in rows if row["case"] == name)
+        return [event["i"] for event in row["events"]], [event["o"] for event in row["events"]], row["end"]
+
+    def test_the_sum_after_suppress_is_that_of_the_released_rows(self):
+        inputs, outputs, end = self.events("suppress-table")
+        table, latest, expected, sums = {}, 0, [], []
+        for released in suppressed(inputs, limit=5):
+            sums = []
+            for key, value, timestamp in released:
+                if value is not None or table.get(key) is not None:
+                    table[key], latest = value, max(latest, timestamp)
+                    sums.append(["sum", "all", sum(filter(None, table.values())), latest])
+            expected.append([["out", *row] for row in released] + sums)
+        self.assertEqual(outputs, expected)
+        self.assertEqual(end["stores"]["sum"]["rows"], [sums[-1][1:]])
+        rows = {key: [key, value, timestamp] for _, key, value, timestamp in inputs}
+        self.assertCountEqual(end["stores"]["tab"]["rows"], [row for row in rows.values() if row[1] is not None])
+
+    def test_a_null_key_passes_the_grace_buffer_of_a_left_join(self):
+        inputs, outputs, end = self.events("st-left-nulls-grace")
+        self.assertEqual(outputs, list(left_joined(inputs, grace=5)))
+        self.assertEqual(end["dropped"], 0)
+
+
 if __name__ == "__main__":
     unittest.main()
