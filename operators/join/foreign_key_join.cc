@@ -75,7 +75,10 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
         foreign_key_(spec.right.key()),
         foreign_value_(spec.right.value()),
         results_(spec.output, slot, wiring),
-        result_store_(slot.stores.empty() ? nullptr : &wiring.store(slot.stores.front()).store()) {}
+        has_timed_results_(!slot.stores.empty() &&
+                           slot.plan->store(slot.stores.front()).schema.is_timed()) {}
+
+  void on_commit() override { is_repairing_ = false; }
 
  private:
   using ForeignKey = std::optional<std::string>;
@@ -106,25 +109,33 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     JoinKey key{.bytes = message.key.view_or_empty()};
     WEIR_TRY_ASSIGN(key.object, key_->read(key.bytes));
     Flow flow = result_flow(cause, key, message.timestamp);
+    const bool is_empty = response.foreign_value.is_null() &&
+                          message.headers.last(kEmptyForeignValueHeader).has_value();
+    const bool is_repair = message.headers.last(kRepairHeader).has_value();
     Headers headers;
-    if (response.foreign_value.is_null() &&
-        message.headers.last(kEmptyForeignValueHeader).has_value()) {
-      response.foreign_value = ByteView("");
+    if (is_empty || is_repair) {
       headers = Headers(message.headers);
       headers.remove(kEmptyForeignValueHeader);
+      headers.remove(kRepairHeader);
       flow.record.headers = headers.view();
     }
-    return resolve(key, response, flow);
+    if (is_empty) {
+      response.foreign_value = ByteView("");
+    }
+    if (is_repair && !site_.task.is_catching_up()) {
+      is_repairing_ = true;
+      site_.task.set_catching_up(true);  // until the next commit, which flushes the record caches
+    }
+    return resolve(key, response, is_repair, flow);
   }
 
-  Status resolve(const JoinKey& key, const ForeignKeyResponse& response, Flow& flow) {
+  Status resolve(const JoinKey& key, const ForeignKeyResponse& response, bool is_repair,
+                 Flow& flow) {
     WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, state::kLatestTime, flow));
     const bool deletes = is_inner_ && response.foreign_value.is_null();
     if (response.hash != hash_of(row.value)) {
-      if (deletes) {
-        confirm_deletion(key, row, flow);
-      } else {
-        WEIR_TRY(retract_aborted_result(key, flow));
+      if (const bool repairs = is_repair || may_have_exposed_results(); repairs || deletes) {
+        refresh(key, row, repairs, flow);
       }
     } else if (deletes || row.value == nullptr) {
       results_.emit_tombstone(key.object, flow);
@@ -137,29 +148,29 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
     return {};
   }
 
-  // The row changed while a deletion of its result was in flight. That change gets no response if
-  // the row has no partner, so ignoring the outdated deletion could leave the result forever.
-  void confirm_deletion(const JoinKey& key, const TableRow& row, Flow& flow) {
-    flow.record.timestamp = std::max(flow.record.timestamp, row.timestamp);
-    if (const ForeignKey foreign = foreign_key_of(key, row.value, flow); foreign.has_value()) {
-      send(foreign, {kRespond, hash_of(row.value), key.bytes, partition_}, flow);
-    } else {
+  // Requests the result of the current row again. An outdated deletion needs this: the change of
+  // the row gets no response if it has no partner, so the result could remain forever.
+  void refresh(const JoinKey& key, const TableRow& row, bool is_repair, const Flow& cause) {
+    Flow flow = result_flow(cause, key, std::max(cause.record.timestamp, row.timestamp));
+    const ForeignKey foreign = foreign_key_of(key, row.value, flow);
+    if (row.value == nullptr || (is_inner_ && !foreign.has_value())) {
       results_.emit_tombstone(key.object, flow);
+      return;
     }
+    Headers headers(flow.record.headers);
+    if (is_repair) {
+      headers.add(kRepairHeader, {});
+    }
+    flow.record.headers = headers.view();
+    send(foreign, {kRespond, hash_of(row.value), key.bytes, partition_}, flow);
   }
 
-  // Before a crash, this response may have been current and its result may have reached consumers.
-  // The store does not have that result, so it would omit the tombstone of a later response.
-  Status retract_aborted_result(const JoinKey& key, Flow& flow) {
-    if (result_store_ == nullptr || result_store_->options().schema.is_timed() ||
-        !site_.task.exposes_aborted_output() || !site_.task.is_catching_up()) {
-      return {};
-    }
-    WEIR_TRY_ASSIGN(const state::NullableValue result, result_store_->peek(key.bytes));
-    if (!result.has_value()) {
-      results_.emit_tombstone(key.object, flow);
-    }
-    return {};
+  // Before a crash, an outdated response may have been current and its result may have reached
+  // consumers. No store has that result, so stores and filters would omit a tombstone that arrives
+  // after the task has caught up. They omit none in a commit that has the response to a repair.
+  bool may_have_exposed_results() const {
+    return site_.task.exposes_aborted_output() && site_.task.is_catching_up() && !is_repairing_ &&
+           !has_timed_results_;
   }
 
   // If the error policy skips an exception, the row has no foreign key. Skipping the whole change
@@ -192,7 +203,8 @@ class ForeignKeySubscriber final : public ForeignKeyEnd {
   std::unique_ptr<ErasedSerde> foreign_key_;
   std::unique_ptr<ErasedSerde> foreign_value_;
   JoinResults results_;
-  state::KeyValueStore* result_store_;  // null if the result is not stored
+  bool has_timed_results_;
+  bool is_repairing_ = false;  // the task is catching up only because of a repair
 };
 
 class ForeignKeyResponder final : public ForeignKeyEnd {

@@ -41,6 +41,9 @@ void append_response(const ForeignKeyResponse& response, std::string& out);
 Result<ForeignKeyResponse> parse_response(ByteView bytes);
 // Marks a response whose foreign value is present but empty.
 inline constexpr ByteView kEmptyForeignValueHeader = "__weir.join.empty";
+// Marks a repeated subscription, and its response, whose result must reach consumers even if it
+// seems to change nothing.
+inline constexpr ByteView kRepairHeader = "__weir.join.repair";
 
 // With an empty `primary_key`, the prefix of all subscriptions to `foreign_key`.
 std::string subscription_store_key(ByteView foreign_key, ByteView primary_key);

@@ -172,9 +172,10 @@ TEST_F(Joins, DeletesAForeignKeyResultThatChangesWhileItsPartnerIsDeleted) {
   EXPECT_THAT(results(), ElementsAre("a=deleted"));
 }
 
-// Kills the application `calls` calls after it has responded to the subscription of a row, deletes
-// that row, and returns the last result after a restart.
-std::optional<Text> last_result_after_crash(std::uint64_t calls) {
+// Kills the application `calls` calls after it has responded to the subscription of a row, sets
+// that row to `next`, and returns the last result after a restart.
+template <class Join>
+std::optional<Text> last_result_after_crash(std::uint64_t calls, NullableBytes next, Join join) {
   World world;
   for (const char* topic : {"left", "right", "out"}) {
     world.make_topic(topic, 1);
@@ -182,7 +183,7 @@ std::optional<Text> last_result_after_crash(std::uint64_t calls) {
   StreamBuilder builder;
   const auto left = builder.table_from(kLeft, TextStore{"left"});
   const auto right = builder.table_from(kRight, TextStore{"right"});
-  left.join_on(right, initial, both, "j", TextStore{"result"}).to_stream().to(kOut);
+  join(left, right).to_stream().to(kOut);
   const Topology topology = std::move(builder).build();
   AppOptions options = world.options("app");
   options.store_mode = "memory";
@@ -203,20 +204,46 @@ std::optional<Text> last_result_after_crash(std::uint64_t calls) {
   step_until(world, *app, [&] { return dying.is_dead(); }).ignore("it is killed anyway");
   app.reset();
 
-  // The deletion is older than the response, so it is processed first.
-  world.produce("left", 0, {{ByteView("a"), NullableBytes(), 2, {}}});
+  // The change is older than the response, so it is processed first.
+  world.produce("left", 0, {{ByteView("a"), next, 2, {}}});
   world.backend = &world.memory;
   app = world.make_app(topology, options);
   EXPECT_TRUE(succeeds(app->start()));
   EXPECT_TRUE(succeeds(drain(world, *app)));
   const auto results = world.memory.records({"out", PartitionId(0)});
+  for (const auto& result : results) {
+    EXPECT_TRUE(result.headers.view().empty());
+  }
   return results.empty() ? std::nullopt : results.back().value;
 }
 
-TEST_F(Joins, DeletesAForeignKeyResultThatAnAbortedCommitHasExposed) {
+template <class Join>
+void expect_after_each_crash(NullableBytes next, const std::optional<Text>& expected, Join join) {
   for (std::uint64_t calls = 0; calls < 30; ++calls) {
-    EXPECT_EQ(last_result_after_crash(calls), std::nullopt) << "killed at call " << calls;
+    EXPECT_EQ(last_result_after_crash(calls, next, join), expected) << "killed at call " << calls;
   }
+}
+
+TEST_F(Joins, DeletesAForeignKeyResultThatAnAbortedCommitHasExposed) {
+  expect_after_each_crash({}, std::nullopt, [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j", TextStore{"result"});
+  });
+}
+
+TEST_F(Joins, DeletesAnExposedForeignKeyResultFromALaterTable) {
+  const auto join = [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j").to_stream().to_table(TextStore{"copy"});
+  };
+  expect_after_each_crash({}, std::nullopt, join);
+  expect_after_each_crash(ByteView("g1"), std::nullopt, join);
+  expect_after_each_crash(ByteView("f2"), "f2+F", join);
+}
+
+TEST_F(Joins, DeletesAnExposedForeignKeyResultThatAFilterNowRejects) {
+  expect_after_each_crash(ByteView("f2"), std::nullopt, [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j", TextStore{"result"})
+        .filter([](const Text& value) { return value == "f1+F"; });
+  });
 }
 
 TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
