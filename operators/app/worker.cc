@@ -1,6 +1,7 @@
 #include "operators/app/worker.h"
 
 #include "operators/app/guarantee.h"
+#include "operators/task/refused_timestamp.h"
 
 #include <weir/runtime/logger.h>
 
@@ -274,7 +275,7 @@ Status Worker::commit() {
       });
   if (Status done = committer_->commit(tasks_.stores(), inputs_.uncommitted(writes)); !done.ok()) {
     commit_failures_.add(1);
-    return done;
+    return explain_refused_timestamp(std::move(done).error());
   }
   std::ranges::for_each(tasks_.tasks(), &Task::committed);
   commits_.add(1);

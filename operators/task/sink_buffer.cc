@@ -1,3 +1,5 @@
+#include "operators/task/refused_timestamp.h"
+
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/murmur2.h>
@@ -124,10 +126,12 @@ void SinkBuffer::send(std::uint32_t partition, std::span<const RecordRef> record
   const bool is_record = code == Errc::kRecordTooLarge || code == Errc::kInvalidTimestamp ||
                          code == Errc::kInvalidRecord;
   const bool is_dead_letter = task_.writes_dead_letters_to(*this);
-  Error error = std::move(sent).error().with_context(fmt::format(
-      "{} topic '{}'",
-      is_record && is_dead_letter ? "dead-letter record, which would be lost, to" : "output",
-      topic_));
+  Error error = explain_refused_timestamp(std::move(sent).error())
+                    .with_context(fmt::format("{} topic '{}'",
+                                              is_record && is_dead_letter
+                                                  ? "dead-letter record, which would be lost, to"
+                                                  : "output",
+                                              topic_));
   if (is_record && flow != nullptr && !is_dead_letter) {
     task_.reject(ErrorStage::kProduction, std::move(error), *flow);
   } else {

@@ -246,6 +246,21 @@ TEST_F(Joins, DeletesAnExposedForeignKeyResultThatAFilterNowRejects) {
   });
 }
 
+TEST_F(Joins, NamesTheSettingsWhenATopicRefusesATimestamp) {
+  using Point = testing::MemoryBackend::FaultPoint;
+  create_topics();
+  table(kLeft).to_stream().to(kOut);
+  options_.statestore_cache_max_bytes = 0;
+  for (const Point point : {Point::kSend, Point::kFlush}) {
+    ASSERT_TRUE(succeeds(start()));
+    send("left", "a", "1");
+    world_.memory.fail_next(point, Error(Errc::kInvalidTimestamp, "too far ahead"));
+    EXPECT_THAT(step_until(world_, *app_, [] { return false; }).error().message(),
+                AllOf(HasSubstr("too far ahead"), HasSubstr("weir.timestamp.after.max.ms"),
+                      HasSubstr("message.timestamp.after.max.ms")));
+  }
+}
+
 TEST_F(Joins, JoinsWindowedTablesByKeyAndWindow) {
   create_topics();
   const auto windowed = [&](Topic<Text, Text> topic) {
