@@ -242,6 +242,13 @@ Duration Worker::poll_timeout(Duration timeout) const {
 }
 
 Status Worker::process(Duration timeout) {
+  if (std::ranges::any_of(tasks_.tasks(), &Task::has_overgrown_store)) {
+    WEIR_INFO("reopening stores to free the memory of a large release thread={}", index_);
+    WEIR_TRY(commit_last());
+    WEIR_TRY(tasks_.checkpoint(MonotonicTime::max()));
+    close_tasks();
+    return {};
+  }
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
   const MonotonicTime began = core_.now();
   if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {

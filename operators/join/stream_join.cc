@@ -1,6 +1,7 @@
 #include "operators/join/stream_join.h"
 
 #include "operators/join/unmatched_records.h"
+#include "operators/task/store_bounds.h"
 
 #include <weir/operators/internal/processor_host.h>
 #include <weir/state/timed_store.h>
@@ -102,7 +103,9 @@ class WindowedJoin : public JoinOperator {
 class TwoStreamJoin final : public WindowedJoin {
  public:
   TwoStreamJoin(const StreamJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
-      : WindowedJoin(spec, slot, wiring), host_(wiring.processor_host()) {
+      : WindowedJoin(spec, slot, wiring),
+        host_(wiring.processor_host()),
+        bounds_(store_bounds_of(wiring)) {
     if (!spec.unmatched_store.empty()) {
       unmatched_.emplace(
           wiring.store(spec.unmatched_store).store(),
@@ -135,6 +138,7 @@ class TwoStreamJoin final : public WindowedJoin {
     const bool is_outer =
         kind == JoinKind::kOuter || (kind == JoinKind::kLeft && record.side == kLeftSide);
     time_ = std::max(time_, timestamp);
+    bounds_.make_room();
     if (record.value == nullptr) {
       return drop(DropReason::kNullValue, flow);
     }
@@ -181,6 +185,7 @@ class TwoStreamJoin final : public WindowedJoin {
   Status release_unmatched(std::optional<Timestamp> deleted_at, const Flow& cause) {
     return unmatched_->release(
         time_, deleted_at, [&](const UnmatchedKey& row, ByteView bytes) -> Status {
+          bounds_.make_room();
           WEIR_TRY_ASSIGN(const void* key, key_->read(row.key));
           WEIR_TRY_ASSIGN(const void* value, values_[row.side]->read(bytes));
           // If the joiner fails, this is the dead-letter record, not the one that advanced the time.
@@ -193,6 +198,7 @@ class TwoStreamJoin final : public WindowedJoin {
   }
 
   ProcessorHost& host_;
+  StoreBounds& bounds_;
   std::optional<UnmatchedRecords> unmatched_;
   Timestamp next_release_ = 0;  // wall-clock time
 };

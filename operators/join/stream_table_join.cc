@@ -1,6 +1,7 @@
 #include "operators/join/grace_buffer.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/table_reader.h"
+#include "operators/task/store_bounds.h"
 #include "operators/task/time_plan.h"
 
 #include <fmt/core.h>
@@ -124,6 +125,7 @@ class GraceJoin final : public StreamTableJoin {
   GraceJoin(const StreamTableSpec& spec, const NodeSlot& slot, Wiring& wiring)
       : StreamTableJoin(spec, slot, wiring),
         grace_ms_(spec.grace_ms),
+        bounds_(store_bounds_of(wiring)),
         time_(wiring.operator_time(slot.stores.front())),
         buffer_(wiring.store(slot.stores.front()).store(),
                 wiring.operator_time(slot.stores.front() + "#")),
@@ -147,6 +149,7 @@ class GraceJoin final : public StreamTableJoin {
     if (flow.record.timestamp < time_ - grace_ms_) {
       return join(key, value, flow);
     }
+    bounds_.make_room();
     WEIR_TRY(buffer_.add(key.bytes, buffered_value_->write(value), flow.record));
     return release(flow);
   }
@@ -154,6 +157,7 @@ class GraceJoin final : public StreamTableJoin {
   Status release(const Flow& cause) {
     return buffer_.release(
         time_ - grace_ms_, [&](ByteView key, ByteView value, const RecordContext& context) {
+          bounds_.make_room();
           const RecordView source{key, value, context.offset, context.timestamp, context.headers};
           Flow flow;
           flow.record = context;
@@ -173,6 +177,7 @@ class GraceJoin final : public StreamTableJoin {
   }
 
   std::int64_t grace_ms_;
+  StoreBounds& bounds_;
   Timestamp& time_;
   GraceBuffer buffer_;
   std::unique_ptr<ErasedSerde> buffered_key_;

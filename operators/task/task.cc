@@ -12,7 +12,7 @@
 namespace weir::internal {
 
 // Makes the nodes of one sub-topology, parents first.
-class Task::Builder final : public Wiring {
+class Task::Builder final : public Wiring, public StoreBoundsProvider {
  public:
   explicit Builder(Task& task) : task_(task), emitters_(task.parts_.plan->nodes.size()) {}
 
@@ -25,6 +25,7 @@ class Task::Builder final : public Wiring {
   SinkBuffer& sink(std::string_view topic) override { return *task_.sinks_.find(topic)->second; }
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
+  StoreBounds& store_bounds() override { return task_.store_bounds_; }
   Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
   void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
   Node* node(NodeId id) override {
@@ -483,6 +484,7 @@ void Task::flush_caches(bool early) {
 
 Status Task::flush_results() {
   run_users_code([&] { flush_caches(false); });
+  store_bounds_.restore();
   WEIR_TRY(status_in("results left its stores"));
   return flush_sinks();
 }

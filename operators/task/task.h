@@ -5,6 +5,7 @@
 #include "operators/task/operator_times.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
+#include "operators/task/store_bounds.h"
 #include "operators/task/task_id.h"
 #include "operators/task/time_plan.h"
 #include "operators/task/timestamp_assigner.h"
@@ -89,6 +90,8 @@ class Task final : private ProcessorHost {
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
   // A processor or a full store needs a commit.
   bool wants_commit() const;
+  // See StoreBounds.
+  bool has_overgrown_store() const { return store_bounds_.has_overgrown(); }
   // Empties the record caches, upstream stores first, and hands all output to the sink.
   Status flush_results();
 
@@ -170,6 +173,7 @@ class Task final : private ProcessorHost {
   Counter enforced_;
   TaskContext context_;
   TaskParts parts_;
+  StoreBounds store_bounds_{parts_.stores, context_};
   PartitionGroup fifos_;
   std::vector<TopicPartition> inputs_;
   std::deque<Reader> readers_;  // by input

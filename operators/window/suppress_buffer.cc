@@ -4,8 +4,8 @@ namespace weir::internal {
 
 using state::KeyValueStore;
 
-SuppressBuffer::SuppressBuffer(KeyValueStore& store, std::size_t initial_bytes)
-    : store_(store), initial_bytes_(initial_bytes) {
+SuppressBuffer::SuppressBuffer(KeyValueStore& store, StoreBounds& bounds, std::size_t initial_bytes)
+    : store_(store), bounds_(bounds), initial_bytes_(initial_bytes) {
   changelog_headers_.add("v", ByteView("\3"));  // the version of the layout
 }
 
@@ -60,6 +60,7 @@ Status SuppressBuffer::read_row(ByteView key) {
 }
 
 Result<SuppressBuffer::Taken> SuppressBuffer::take_first(Timestamp released_through) {
+  bounds_.make_room();
   std::string key = std::move(order_.extract(order_.begin()).value().second);
   WEIR_TRY(read_row(key));
   WEIR_TRY_ASSIGN(const BufferedUpdate update, BufferedUpdate::decode(row_, headers_));

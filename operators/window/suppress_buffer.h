@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/task/store_bounds.h"
 #include "operators/window/buffered_update.h"
 
 #include <weir/state/key_value_store.h>
@@ -21,7 +22,7 @@ namespace weir::internal {
 class SuppressBuffer {
  public:
   // `initial_bytes` are counted for an update that has no forwarded value.
-  SuppressBuffer(state::KeyValueStore& store, std::size_t initial_bytes);
+  SuppressBuffer(state::KeyValueStore& store, StoreBounds& bounds, std::size_t initial_bytes);
 
   // Rows with a buffer time up to `released_through` have been taken already.
   Status load(Timestamp released_through);
@@ -50,6 +51,7 @@ class SuppressBuffer {
   }
 
   state::KeyValueStore& store_;
+  StoreBounds& bounds_;
   std::size_t initial_bytes_;
   std::set<std::pair<Timestamp, std::string>> order_;
   std::set<std::string, std::less<>> taken_;  // keys whose rows are still in the store

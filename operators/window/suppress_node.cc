@@ -26,6 +26,7 @@ SuppressNodeBase::SuppressNodeBase(const NodeSlot& slot, Wiring& wiring,
       sends_old_values_(slot.sends_old_values),
       released_through_(wiring.operator_time(slot.stores.front())),
       buffer_(std::make_unique<SuppressBuffer>(wiring.store(slot.stores.front()).store(),
+                                               store_bounds_of(wiring),
                                                initial_aggregate_bytes(options))) {}
 
 SuppressNodeBase::~SuppressNodeBase() = default;

@@ -10,6 +10,7 @@ namespace weir::internal {
 WindowAggregator::WindowAggregator(const WindowParts& parts)
     : site_(parts.site),
       cache_(parts.cache),
+      bounds_(parts.bounds),
       options_(parts.options),
       shape_(*parts.options.shape),
       input_(parts.input),
@@ -188,6 +189,7 @@ void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
       pending_from_ = row.time;
       return false;
     }
+    bounds_.make_room();
     forward(row, {.key = row.key, .value = row.value}, closing);
     return !site_.task.failed();
   }));

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/task/store_bounds.h"
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/window_node.h>
@@ -15,6 +16,7 @@ namespace weir::internal {
 struct WindowParts {
   NodeSite site;
   StoreCache& cache;
+  StoreBounds& bounds;
   const WindowOptions& options;  // owned by the plan
   WindowInput input;
   // Windows at lower positions are closed and, with Emit::kOnClose, emitted. It is committed in
@@ -105,6 +107,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   NodeSite site_;
   StoreCache& cache_;
+  StoreBounds& bounds_;
   const WindowOptions& options_;
   const WindowShape& shape_;
   WindowInput input_;

@@ -36,6 +36,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   logic_ = make_window_logic(
       {.site = site_,
        .cache = wiring.store(store),
+       .bounds = store_bounds_of(wiring),
        .options = options,
        .input = input,
        .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),

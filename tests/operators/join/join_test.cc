@@ -246,6 +246,88 @@ TEST_F(Joins, DeletesAnExposedForeignKeyResultThatAFilterNowRejects) {
   });
 }
 
+// The keys are twenty times the bound of a store, and twice the size at which it refuses more.
+class LargeRelease : public Joins {
+ protected:
+  static constexpr int kKeys = 600;
+
+  LargeRelease() {
+    create_topics();
+    options_.store_hot_max_bytes = 120'000;
+    options_.task_timeout_ms = 0;
+    for (int i = 0; i < kKeys; ++i) {
+      send("left", key(i), "v");
+    }
+  }
+  static Text key(int i) { return std::to_string(1000 + i) + Text(4000, '.'); }
+
+  // Runs until all keys wait, calls `release`, and expects each result once and in order.
+  template <class Release>
+  void expect_results(const Text& value, Release release) {
+    ASSERT_TRUE(succeeds(start()));
+    ASSERT_EQ(results().size(), 0U);
+    release();
+    const std::vector<Text> released = results();
+    ASSERT_EQ(released.size(), std::size_t{kKeys});
+    for (int i = 0; i < kKeys; ++i) {
+      ASSERT_TRUE(released[static_cast<std::size_t>(i)] == key(i) + "=" + value) << i;
+    }
+    send("left", "z", "v", 100);
+    EXPECT_EQ(results().size(), 0U);
+    ASSERT_TRUE(succeeds(start()));
+    send("left", "z", "v", 100);
+    EXPECT_EQ(results().size(), 0U);
+  }
+  void expect_results_after_a_jump(const Text& value) {
+    expect_results(value, [&] { send("left", "z", "v", 100); });
+  }
+  template <class Windows>
+  void expect_results_in_another_store(const Windows& closed) {
+    closed.to_stream()
+        .to_table(KvStore<Windowed<Text>, Text>{"copy"})
+        .to_stream()
+        .select_key([](const Windowed<Text>& window, const auto& /*value*/) { return window.key; })
+        .to(kOut);
+    expect_results_after_a_jump("v");
+  }
+  auto windows() {
+    return builder_.from(kLeft).group_by_key().windowed_by(
+        TimeWindows::tumbling(milliseconds(10), kNoGrace));
+  }
+};
+
+TEST_F(LargeRelease, OfUnmatchedRecords) {
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  expect_results_after_a_jump("v+none");
+}
+
+TEST_F(LargeRelease, OfAGraceBuffer) {
+  const auto versions =
+      builder_.table_from(kRight, VersionedStore<Text, Text>{"t", milliseconds(9)});
+  builder_.from(kLeft).left_join(versions, maybe_both, {"g", milliseconds(5)}).to(kOut);
+  expect_results_after_a_jump("v+none");
+}
+
+TEST_F(LargeRelease, AtTheEndOfInput) {
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  expect_results("v+none", [&] {
+    const auto watch = app_->finish_input();
+    ASSERT_TRUE(succeeds(watch.status()));
+    ASSERT_TRUE(succeeds(step_until(world_, *app_, [&] { return (*watch)->done().value(); })));
+  });
+}
+
+TEST_F(LargeRelease, OfClosedWindows) {
+  expect_results_in_another_store(
+      windows().emit(Emit::kOnClose).reduce(WindowStore<Text, Text>{"w"}, both));
+}
+
+TEST_F(LargeRelease, OfSuppressedWindows) {
+  expect_results_in_another_store(windows()
+                                      .reduce(WindowStore<Text, Text>{"w"}, both)
+                                      .suppress(Suppressed::until_window_closes().named("held")));
+}
+
 TEST_F(Joins, NamesTheSettingsWhenATopicRefusesATimestamp) {
   using Point = testing::MemoryBackend::FaultPoint;
   create_topics();
