@@ -1,6 +1,7 @@
 #include "operators/app/worker.h"
 
 #include "operators/app/guarantee.h"
+#include "operators/task/refused_timestamp.h"
 
 #include <weir/runtime/logger.h>
 
@@ -241,6 +242,13 @@ Duration Worker::poll_timeout(Duration timeout) const {
 }
 
 Status Worker::process(Duration timeout) {
+  if (std::ranges::any_of(tasks_.tasks(), &Task::has_overgrown_store)) {
+    WEIR_INFO("reopening stores to free the memory of a large release thread={}", index_);
+    WEIR_TRY(commit_last());
+    WEIR_TRY(tasks_.checkpoint(MonotonicTime::max()));
+    close_tasks();
+    return {};
+  }
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
   const MonotonicTime began = core_.now();
   if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {
@@ -274,7 +282,7 @@ Status Worker::commit() {
       });
   if (Status done = committer_->commit(tasks_.stores(), inputs_.uncommitted(writes)); !done.ok()) {
     commit_failures_.add(1);
-    return done;
+    return explain_refused_timestamp(std::move(done).error());
   }
   std::ranges::for_each(tasks_.tasks(), &Task::committed);
   commits_.add(1);

@@ -172,9 +172,10 @@ TEST_F(Joins, DeletesAForeignKeyResultThatChangesWhileItsPartnerIsDeleted) {
   EXPECT_THAT(results(), ElementsAre("a=deleted"));
 }
 
-// Kills the application `calls` calls after it has responded to the subscription of a row, deletes
-// that row, and returns the last result after a restart.
-std::optional<Text> last_result_after_crash(std::uint64_t calls) {
+// Kills the application `calls` calls after it has responded to the subscription of a row, sets
+// that row to `next`, and returns the last result after a restart.
+template <class Join>
+std::optional<Text> last_result_after_crash(std::uint64_t calls, NullableBytes next, Join join) {
   World world;
   for (const char* topic : {"left", "right", "out"}) {
     world.make_topic(topic, 1);
@@ -182,7 +183,7 @@ std::optional<Text> last_result_after_crash(std::uint64_t calls) {
   StreamBuilder builder;
   const auto left = builder.table_from(kLeft, TextStore{"left"});
   const auto right = builder.table_from(kRight, TextStore{"right"});
-  left.join_on(right, initial, both, "j", TextStore{"result"}).to_stream().to(kOut);
+  join(left, right).to_stream().to(kOut);
   const Topology topology = std::move(builder).build();
   AppOptions options = world.options("app");
   options.store_mode = "memory";
@@ -203,19 +204,142 @@ std::optional<Text> last_result_after_crash(std::uint64_t calls) {
   step_until(world, *app, [&] { return dying.is_dead(); }).ignore("it is killed anyway");
   app.reset();
 
-  // The deletion is older than the response, so it is processed first.
-  world.produce("left", 0, {{ByteView("a"), NullableBytes(), 2, {}}});
+  // The change is older than the response, so it is processed first.
+  world.produce("left", 0, {{ByteView("a"), next, 2, {}}});
   world.backend = &world.memory;
   app = world.make_app(topology, options);
   EXPECT_TRUE(succeeds(app->start()));
   EXPECT_TRUE(succeeds(drain(world, *app)));
   const auto results = world.memory.records({"out", PartitionId(0)});
+  for (const auto& result : results) {
+    EXPECT_TRUE(result.headers.view().empty());
+  }
   return results.empty() ? std::nullopt : results.back().value;
 }
 
-TEST_F(Joins, DeletesAForeignKeyResultThatAnAbortedCommitHasExposed) {
+template <class Join>
+void expect_after_each_crash(NullableBytes next, const std::optional<Text>& expected, Join join) {
   for (std::uint64_t calls = 0; calls < 30; ++calls) {
-    EXPECT_EQ(last_result_after_crash(calls), std::nullopt) << "killed at call " << calls;
+    EXPECT_EQ(last_result_after_crash(calls, next, join), expected) << "killed at call " << calls;
+  }
+}
+
+TEST_F(Joins, DeletesAForeignKeyResultThatAnAbortedCommitHasExposed) {
+  expect_after_each_crash({}, std::nullopt, [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j", TextStore{"result"});
+  });
+}
+
+TEST_F(Joins, DeletesAnExposedForeignKeyResultFromALaterTable) {
+  const auto join = [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j").to_stream().to_table(TextStore{"copy"});
+  };
+  expect_after_each_crash({}, std::nullopt, join);
+  expect_after_each_crash(ByteView("g1"), std::nullopt, join);
+  expect_after_each_crash(ByteView("f2"), "f2+F", join);
+}
+
+TEST_F(Joins, DeletesAnExposedForeignKeyResultThatAFilterNowRejects) {
+  expect_after_each_crash(ByteView("f2"), std::nullopt, [](const auto& left, const auto& right) {
+    return left.join_on(right, initial, both, "j", TextStore{"result"})
+        .filter([](const Text& value) { return value == "f1+F"; });
+  });
+}
+
+// The keys are twenty times the bound of a store, and twice the size at which it refuses more.
+class LargeRelease : public Joins {
+ protected:
+  static constexpr int kKeys = 600;
+
+  LargeRelease() {
+    create_topics();
+    options_.store_hot_max_bytes = 120'000;
+    options_.task_timeout_ms = 0;
+    for (int i = 0; i < kKeys; ++i) {
+      send("left", key(i), "v");
+    }
+  }
+  static Text key(int i) { return std::to_string(1000 + i) + Text(4000, '.'); }
+
+  // Runs until all keys wait, calls `release`, and expects each result once and in order.
+  template <class Release>
+  void expect_results(const Text& value, Release release) {
+    ASSERT_TRUE(succeeds(start()));
+    ASSERT_EQ(results().size(), 0U);
+    release();
+    const std::vector<Text> released = results();
+    ASSERT_EQ(released.size(), std::size_t{kKeys});
+    for (int i = 0; i < kKeys; ++i) {
+      ASSERT_TRUE(released[static_cast<std::size_t>(i)] == key(i) + "=" + value) << i;
+    }
+    send("left", "z", "v", 100);
+    EXPECT_EQ(results().size(), 0U);
+    ASSERT_TRUE(succeeds(start()));
+    send("left", "z", "v", 100);
+    EXPECT_EQ(results().size(), 0U);
+  }
+  void expect_results_after_a_jump(const Text& value) {
+    expect_results(value, [&] { send("left", "z", "v", 100); });
+  }
+  template <class Windows>
+  void expect_results_in_another_store(const Windows& closed) {
+    closed.to_stream()
+        .to_table(KvStore<Windowed<Text>, Text>{"copy"})
+        .to_stream()
+        .select_key([](const Windowed<Text>& window, const auto& /*value*/) { return window.key; })
+        .to(kOut);
+    expect_results_after_a_jump("v");
+  }
+  auto windows() {
+    return builder_.from(kLeft).group_by_key().windowed_by(
+        TimeWindows::tumbling(milliseconds(10), kNoGrace));
+  }
+};
+
+TEST_F(LargeRelease, OfUnmatchedRecords) {
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  expect_results_after_a_jump("v+none");
+}
+
+TEST_F(LargeRelease, OfAGraceBuffer) {
+  const auto versions =
+      builder_.table_from(kRight, VersionedStore<Text, Text>{"t", milliseconds(9)});
+  builder_.from(kLeft).left_join(versions, maybe_both, {"g", milliseconds(5)}).to(kOut);
+  expect_results_after_a_jump("v+none");
+}
+
+TEST_F(LargeRelease, AtTheEndOfInput) {
+  builder_.from(kLeft).left_join(builder_.from(kRight), kWindows, maybe_both, {"j"}).to(kOut);
+  expect_results("v+none", [&] {
+    const auto watch = app_->finish_input();
+    ASSERT_TRUE(succeeds(watch.status()));
+    ASSERT_TRUE(succeeds(step_until(world_, *app_, [&] { return (*watch)->done().value(); })));
+  });
+}
+
+TEST_F(LargeRelease, OfClosedWindows) {
+  expect_results_in_another_store(
+      windows().emit(Emit::kOnClose).reduce(WindowStore<Text, Text>{"w"}, both));
+}
+
+TEST_F(LargeRelease, OfSuppressedWindows) {
+  expect_results_in_another_store(windows()
+                                      .reduce(WindowStore<Text, Text>{"w"}, both)
+                                      .suppress(Suppressed::until_window_closes().named("held")));
+}
+
+TEST_F(Joins, NamesTheSettingsWhenATopicRefusesATimestamp) {
+  using Point = testing::MemoryBackend::FaultPoint;
+  create_topics();
+  table(kLeft).to_stream().to(kOut);
+  options_.statestore_cache_max_bytes = 0;
+  for (const Point point : {Point::kSend, Point::kFlush}) {
+    ASSERT_TRUE(succeeds(start()));
+    send("left", "a", "1");
+    world_.memory.fail_next(point, Error(Errc::kInvalidTimestamp, "too far ahead"));
+    EXPECT_THAT(step_until(world_, *app_, [] { return false; }).error().message(),
+                AllOf(HasSubstr("too far ahead"), HasSubstr("weir.timestamp.after.max.ms"),
+                      HasSubstr("message.timestamp.after.max.ms")));
   }
 }
 
