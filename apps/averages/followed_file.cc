@@ -41,8 +41,13 @@ struct Sibling {
   bool is_empty = false;
   bool has_similar_name = false;
 
-  // Editors keep the previous version of a file that they save under such a name.
-  bool is_backup() const { return path.ends_with('~') || path.ends_with(".bak"); }
+  // Editors keep the previous version of a file that they save under such a name, and NFS and FUSE
+  // rename a deleted file that is still open.
+  bool is_backup() const {
+    const std::string name = std::filesystem::path(path).filename().string();
+    return name.ends_with('~') || name.ends_with(".bak") || name.starts_with(".nfs") ||
+           name.starts_with(".fuse_hidden");
+  }
 };
 
 std::vector<Sibling> siblings_of(const std::string& name) {
