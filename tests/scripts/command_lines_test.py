@@ -71,11 +71,11 @@ class Setup(unittest.TestCase):
             self.assertIn(package, packages)
         self.assertNotIn("libboost-dev", packages)
 
-    def test_newer_distributions_get_their_default_boost_and_jre(self):
+    def test_newer_distributions_get_their_default_boost_and_jdk(self):
         for codename in ["trixie", "noble"]:
             self.os_release.write_text(f"VERSION_CODENAME={codename}\n", encoding="utf-8")
-            chosen = [name for name in self.all_packages() if "boost" in name or "jre" in name]
-            self.assertEqual(chosen, ["libboost-dev", "default-jre-headless"])
+            chosen = [name for name in self.all_packages() if "boost" in name or "jdk" in name]
+            self.assertEqual(chosen, ["libboost-dev", "default-jdk-headless"])
 
     def test_installs_only_what_is_missing_in_one_line(self):
         packages = self.all_packages()
