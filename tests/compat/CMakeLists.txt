@@ -12,9 +12,14 @@ foreach(test Files Broker Settings Transactions)
   weir_compat_test(${test} compat_test.${test})
 endforeach()
 
+# `weir serve` under each client library; skipped where scripts/compat_clients has not installed it.
+foreach(client ConfluentKafka KafkaPython DebianKafkaPython KafkaJs FranzGo)
+  weir_compat_test(${client} clients_test.${client})
+endforeach()
+
 # Every other NAME_test.py is the test compat.NAME.
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *_test.py)
-list(REMOVE_ITEM modules compat_test.py)
+list(REMOVE_ITEM modules compat_test.py clients_test.py)
 list(TRANSFORM modules REPLACE "_test\\.py$" "")
 foreach(name IN LISTS modules)
   weir_compat_test(${name} ${name}_test)
