@@ -185,7 +185,7 @@ public class Driver {
     try (var input = new FileInputStream(stdin); var output = new PrintStream(stdout)) {
       System.setIn(input);
       System.setOut(output);
-      scala.Console.setOutDirect(output);
+      scala.Console$.MODULE$.setOutDirect(output);
       Class.forName(main).getMethod("main", String[].class).invoke(null, (Object) arguments.toArray(String[]::new));
     } catch (java.lang.reflect.InvocationTargetException error) {
       if (code.get() == null) {

@@ -56,7 +56,8 @@ class Common(Driver):
         consumer = new_consumer(group, **self.consumer_settings)
         consumer.subscribe([topic], listener=Listener(member))
         while not stop.is_set():
-            for records in consumer.poll(200).values():
+            # Version 3 can drop the result of a join that finishes between two polls.
+            for records in consumer.poll(300 if consumer.assignment() else 10_000).values():
                 for record in records:
                     emit("record", member, record.value.decode())
         consumer.close()
