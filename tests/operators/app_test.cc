@@ -1,4 +1,5 @@
 #include "tests/operators/support/app_world.h"
+#include "tests/support/forwarding_source.h"
 
 #include <weir/runtime/executor.h>
 #include <weir/runtime/logger.h>
@@ -421,6 +422,34 @@ TEST(App, SurvivesThatItsChangelogIsDeletedWhileItRuns) {
   }
 }
 
+// Only one of two threads notices the deletion, or it comes while the tasks are rolled back.
+TEST(App, KeepsEveryStoreWhenItsChangelogIsDeleted) {
+  for (const bool is_rolled_back : {false, true}) {
+    World world;
+    world.make_topic("lines", 2);
+    world.make_topic("word-counts", 1);
+    world.produce_lines(kText);
+    AppOptions options = world.options();
+    options.num_stream_threads = is_rolled_back ? 1 : 2;
+    const std::unique_ptr<App> app = world.make_app(word_count(), options);
+    ASSERT_TRUE(app->start().ok());
+    ASSERT_TRUE(drain(world, *app).ok());
+    if (is_rolled_back) {
+      world.memory.fail_next(testing::MemoryBackend::FaultPoint::kPoll,
+                             Error(Errc::kUnavailable, "outage"));
+      ASSERT_TRUE(app->run_once(Duration(0)).ok());
+    }
+
+    ASSERT_TRUE(world.memory.admin().delete_topic("wc-counts-changelog").ok());
+    world.produce_lines({"a"});
+    ASSERT_TRUE(drain(world, *app).ok());
+
+    Counts expected = count_words(kText);
+    ++expected["a"];
+    EXPECT_EQ(world.last_counts("wc-counts-changelog"), expected) << is_rolled_back;
+  }
+}
+
 TEST(App, EmptiesRepartitionTopicsUpToTheCommit) {
   World world;
   world.make_topic("lines", 1);
@@ -547,6 +576,84 @@ TEST(App, EndsWithTheLogsErrorWhenItLastsLongerThanTaskTimeout) {
   EXPECT_EQ(stepped.error().code(), Errc::kIo);
   EXPECT_EQ(app->state(), AppState::kError);
   EXPECT_THAT(app->error().error().message(), HasSubstr("task.timeout.ms=2000"));
+}
+
+// As on a remote log, the first poll of a source returns nothing.
+class SlowToConnect final : public Backend {
+ public:
+  explicit SlowToConnect(Backend& inner) : inner_(inner) {}
+  Admin& admin() override { return inner_.admin(); }
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    WEIR_TRY_ASSIGN(auto source, inner_.make_source(options));
+    return std::unique_ptr<RecordSource>(std::make_unique<Source>(std::move(source)));
+  }
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
+    return inner_.make_sink(options);
+  }
+  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
+    return inner_.make_group(id);
+  }
+
+ private:
+  class Source final : public ForwardingSource {
+   public:
+    using ForwardingSource::ForwardingSource;
+    Result<std::vector<RecordBlock>> poll(Duration timeout) override {
+      if (++polls_ == 1) {
+        return std::vector<RecordBlock>();
+      }
+      return ForwardingSource::poll(timeout);
+    }
+    bool at_end(std::uint32_t index) const override {
+      return polls_ > 1 && ForwardingSource::at_end(index);
+    }
+
+   private:
+    int polls_ = 0;
+  };
+  Backend& inner_;
+};
+
+TEST(App, AnEmptyPollDoesNotRestartTheTaskTimeout) {
+  World world;
+  world.make_topic("lines", 1);
+  world.make_topic("word-counts", 1);
+  world.produce_lines({"a"});
+  SlowToConnect slow(world.memory);
+  world.backend = &slow;
+  StreamBuilder builder;
+  builder.from(kLines)
+      .peek([&](const std::string&) {
+        world.memory.fail_next(testing::MemoryBackend::FaultPoint::kSend,
+                               Error(Errc::kNoSpace, "the output is full"));
+      })
+      .to(Topic<std::string, std::string>{"word-counts"});
+  AppOptions options = world.options();
+  options.task_timeout_ms = 2000;
+  const std::unique_ptr<App> app = world.make_app(std::move(builder).build(), options);
+  ASSERT_TRUE(app->start().ok());
+
+  const Status stepped = step_until(world, *app, [] { return false; }, 500);
+
+  EXPECT_THAT(stepped.error().message(), HasSubstr("task.timeout.ms=2000"));
+}
+
+TEST(App, TreatsTheLargestTimeoutsAsUnlimited) {
+  World world;
+  world.make_topic("lines", 1);
+  world.make_topic("word-counts", 1);
+  world.produce_lines(kText);
+  const LogLines lines;
+  AppOptions options = world.options();
+  options.task_timeout_ms = options.checkpoint_interval_ms = INT64_MAX;
+  const std::unique_ptr<App> app = world.make_app(word_count(), options);
+  ASSERT_TRUE(app->start().ok());
+  world.memory.fail_next(testing::MemoryBackend::FaultPoint::kPoll, Error(Errc::kIo, "once"));
+
+  EXPECT_TRUE(drain(world, *app).ok());
+  EXPECT_TRUE(app->stop(Duration::max()).ok());
+
+  EXPECT_THAT(lines.text(), ::testing::Not(HasSubstr("deadline passed")));
 }
 
 TEST(App, ReportsUnknownSettingsAndBadValuesTogether) {
