@@ -32,8 +32,7 @@ class FetchWait final : public Wait {
         memory_(memory),
         bytes_min_(byte_limit(request.min_bytes)),
         bytes_max_(std::min(bytes_max, byte_limit(request.max_bytes))),
-        is_committed_(request.isolation_level == 1),
-        reads_zstd_(call.version >= 10) {
+        is_committed_(request.isolation_level == 1) {
     response_.responses.reserve(request.topics.size());
     for (const FetchRequest::Topic& topic : request.topics) {
       add_topic(topic, call);
@@ -147,14 +146,12 @@ class FetchWait final : public Wait {
       is_urgent_ = true;
       return error::kNone;
     }
-    return take(*fetched, *source.result);
+    take(*fetched, *source.result);
+    return error::kNone;
   }
 
-  std::int16_t take(FetchResult& fetched, FetchResponse::Partition& result) {
+  void take(FetchResult& fetched, FetchResponse::Partition& result) {
     for (FetchedBatch& batch : fetched.batches) {
-      if (!reads_zstd_ && batch.header.codec_bits() == static_cast<std::uint8_t>(Codec::kZstd)) {
-        return error::kUnsupportedCompressionType;
-      }
       bytes_ += batch.bytes.bytes.size();
       add_slice(result.records.slices, std::move(batch.bytes));
     }
@@ -167,7 +164,6 @@ class FetchWait final : public Wait {
     }
     const Offset end = is_committed_ ? fetched.last_stable_offset : fetched.high_watermark;
     is_urgent_ = is_urgent_ || (!fetched.batches.empty() && fetched.next_offset < end);
-    return error::kNone;
   }
 
   const Responder responder_;
@@ -175,7 +171,6 @@ class FetchWait final : public Wait {
   const std::size_t bytes_min_;
   const std::size_t bytes_max_;
   const bool is_committed_;
-  const bool reads_zstd_;
   FetchResponse response_;
   std::vector<Source> sources_;
   // Waiting would not help: a partition has an error, or more records than the response can take.
