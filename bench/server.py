@@ -62,7 +62,7 @@ def responds(port: int) -> bool:
 class Broker:
     def __init__(self, pid: int, port: int) -> None:
         self.pid = pid
-        self.settings = {"bootstrap.servers": f"127.0.0.1:{port}", "socket.nagle.disable": True}
+        self.settings = {"bootstrap.servers": f"127.0.0.1:{port}", "socket.nagle.disable": True, "log_level": 3}
 
     def cpu_nanoseconds(self) -> int:
         return time.clock_gettime_ns(~self.pid << 3 | 2)  # clock_getcpuclockid(3), which Python lacks

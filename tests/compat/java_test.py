@@ -34,7 +34,7 @@ class Java(cases.Basics, cases.Transactions, cases.ClientCase):
     def test_topic_and_config_tools(self):
         topic = ("--topic", "orders")
         self.tool(TOPICS, "--create", *topic, "--partitions", 2, "--config", "retention.ms=3600000")
-        self.assertIn("already exists", self.tool(TOPICS, "--create", *topic, code=1))
+        self.assertIn("exists", self.tool(TOPICS, "--create", *topic, code=1))
         self.tool(TOPICS, "--alter", *topic, "--partitions", 3)
         self.assertRegex(self.tool(TOPICS, "--describe", *topic),
                          r"PartitionCount: 3\tReplicationFactor: 1\tConfigs: .*retention\.ms=3600000")

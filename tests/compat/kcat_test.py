@@ -80,7 +80,7 @@ class Kcat(unittest.TestCase):
         # -E: kcat would exit when it has no connection.
         producer = self.enterContext(served.Process(
             "kcat", "-b", self.server.address, "-P", "-t", "t", "-E", "-X", "enable.idempotence=true",
-            "-X", "batch.num.messages=10", "-X", "reconnect.backoff.max.ms=100", stderr=subprocess.DEVNULL))
+            "-X", "batch.num.messages=10", "-X", "reconnect.backoff.max.ms=100"))
         expected = []
         for _ in range(30 if served.FULL else 3):
             first = len(expected)
@@ -118,8 +118,9 @@ class Security(unittest.TestCase):
                 metadata = json.loads(self.as_alice("-L", "-J", mechanism=mechanism).stdout)
                 self.assertEqual([broker["name"] for broker in metadata["brokers"]], [self.server.secure_address])
                 self.assertEqual(metadata["topics"], [])
-                refused = self.as_alice("-C", "-t", "secret", "-m", "1", mechanism=mechanism, password="x", check=False)
+                refused = self.as_alice("-L", "-m", "1", mechanism=mechanism, password="wrong", check=False)
                 self.assertNotEqual(refused.returncode, 0)
+                self.assertIn("SASL authentication error", refused.stderr)
 
     def test_a_user_without_acls_cannot_write_or_read(self):
         for mode in ("-P", "-C"):
