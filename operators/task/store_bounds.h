@@ -33,7 +33,8 @@ class StoreBounds {
     }
     for (state::KeyValueStore* store : stores_) {
       if (store->options().mode != state::StoreMode::kMemory) {  // a commit would free nothing
-        suspended_.emplace_back(store, std::exchange(bound_of(*store), kUnbounded));
+        suspended_.emplace_back(store, store->options().hot_bytes_max);
+        store->set_hot_bytes_max(kUnbounded);
         task_.set_awaits_commit(true);
         task_.interrupt();
       }
@@ -43,7 +44,7 @@ class StoreBounds {
   // Call after the last write of a commit and before promote(), which evicts the excess.
   void restore() {
     for (const auto& [store, bound] : suspended_) {
-      bound_of(*store) = bound;
+      store->set_hot_bytes_max(bound);
       has_overgrown_ = has_overgrown_ || store->bytes_used() > 2 * bound + kSlackBytes;
     }
     suspended_.clear();
@@ -56,12 +57,6 @@ class StoreBounds {
  private:
   static constexpr std::size_t kUnbounded = SIZE_MAX / 4;
   static constexpr std::size_t kSlackBytes = 1U << 20U;
-
-  // A store reads its bound on each use, and only on the task's thread.
-  static std::size_t& bound_of(state::KeyValueStore& store) {
-    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast): a mutable member of `store`
-    return const_cast<state::StoreOptions&>(store.options()).hot_bytes_max;
-  }
 
   const std::vector<state::KeyValueStore*>& stores_;
   TaskContext& task_;

@@ -16,7 +16,8 @@ class BrokerContract : public BackendFixture {
     return options;
   }
 };
-INSTANTIATE_TEST_SUITE_P(, BrokerContract, ::testing::ValuesIn(available({"embedded", "server", "kafka"})),
+INSTANTIATE_TEST_SUITE_P(, BrokerContract,
+                         ::testing::ValuesIn(available({"embedded", "server", "kafka"})),
                          parameter_name);
 
 TEST_P(BrokerContract, RejectsOnlyTheBadRecord) {

@@ -121,6 +121,8 @@ class KeyValueStore {
   KeyValueStore& operator=(const KeyValueStore&) = delete;
 
   const StoreOptions& options() const { return options_; }
+  // Applies to the next write; the next promote() evicts any excess.
+  void set_hot_bytes_max(std::size_t bytes) { options_.hot_bytes_max = bytes; }
 
   // --- reading and writing through the commit scope -------------------------------------------
 
