@@ -270,7 +270,7 @@ class Live(AveragesCase):
         while time.monotonic() < deadline:
             done = subprocess.run(self.command("weir", "group", "describe", "averages", "-o", "json"),
                                   capture_output=True, check=False)
-            if done.returncode == 0 and json.loads(done.stdout)["currentOffset"] == offset:
+            if done.returncode == 0 and done.stdout and json.loads(done.stdout)["currentOffset"] == offset:
                 return
         self.fail(f"offset {offset} was not committed: {done.stderr.decode()}")
 
