@@ -14,6 +14,23 @@ constexpr std::size_t kPipelinedRequestsMax = 256;
 // After this many reads or writes, the other connections get a turn.
 constexpr int kTransfersPerTurn = 64;
 
+// Counts a request in `total` until it is answered or dropped.
+class RequestCharge {
+ public:
+  RequestCharge(std::atomic<std::size_t>& total, std::size_t bytes) : total_(total), bytes_(bytes) {
+    total_ += bytes_;
+  }
+  RequestCharge(const RequestCharge&) = delete;
+  RequestCharge& operator=(const RequestCharge&) = delete;
+  ~RequestCharge() { release(); }
+
+  void release() { total_ -= std::exchange(bytes_, 0); }
+
+ private:
+  std::atomic<std::size_t>& total_;
+  std::size_t bytes_;
+};
+
 }  // namespace
 
 void Connection::start(AcceptedClient client) {
@@ -52,13 +69,15 @@ void Connection::close(std::string_view reason) {
 void Connection::close_if_expired(MonotonicTime now) {
   const ConnectionLimits& limits = context_.limits;
   const bool is_receiving = request_.received_bytes() > 0 && !request_.is_complete();
+  // A paused connection is not read, so the end of its input would go unnoticed.
+  const bool may_expire = responses_.is_empty() || request_.is_complete();
   if (broker_ == nullptr && now - started_ > limits.authentication_timeout) {
     close("not authenticated within weir.authentication.timeout.ms");
   } else if (is_receiving && now - last_received_ > limits.stall_timeout) {
     close("request stalled for weir.connection.stall.timeout.ms");
   } else if (!responses_.output().empty() && now - last_sent_ > limits.stall_timeout) {
     close("response not read for weir.connection.stall.timeout.ms");
-  } else if (!is_attached() && responses_.is_empty() &&
+  } else if (!is_attached() && may_expire &&
              now - std::max(last_received_, last_sent_) > limits.idle_timeout) {
     close("");
   }
@@ -175,12 +194,21 @@ Status Connection::dispatch(const SharedSlice& frame) {
   if (!request.ok()) {
     return std::move(request).error().with_context("malformed request header");
   }
+  // Closing a connection does not free the requests that the broker still has to run.
+  std::atomic<std::size_t>& submitted = context_.services.submitted_bytes();
+  if (submitted + frame.bytes.size() > context_.limits.total_bytes_max) {
+    return Error(
+        Errc::kExhausted,
+        "unfinished requests exceed weir.server.buffer.bytes; check the speed of the disk");
+  }
+  const auto charge = std::make_shared<RequestCharge>(submitted, frame.bytes.size());
   const ResponseQueue::Ticket ticket = responses_.reserve(frame.bytes.size());
   if (request->api_key != kProduceApiKey) {
     barrier_ = ticket;
   }
   broker_->submit(std::move(*request),
-                  [loop = &context_.loop, weak = weak_from_this(), ticket](Reply reply) {
+                  [loop = &context_.loop, weak = weak_from_this(), ticket, charge](Reply reply) {
+                    charge->release();
                     loop->post([weak, ticket, arrived = std::move(reply)]() mutable {
                       if (const std::shared_ptr<Connection> self = weak.lock()) {
                         self->on_reply(ticket, std::move(arrived));

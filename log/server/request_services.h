@@ -4,6 +4,7 @@
 #include "log/security/sasl_session.h"
 #include "log/server/server_config.h"
 
+#include <atomic>
 #include <memory>
 
 namespace weir::log {
@@ -17,6 +18,8 @@ class RequestServices {
   RequestServices(LogDirectory& directory, const ServerConfig& config);
 
   Broker& broker();
+  // Bytes of the requests that the broker has neither answered nor dropped. Thread-safe.
+  std::atomic<std::size_t>& submitted_bytes() { return submitted_bytes_; }
   // These two require a SASL listener. Sessions may be used only on the executor.
   std::shared_ptr<SaslSession> new_sasl_session();
   Executor& sasl_executor() { return *sasl_executor_; }
@@ -24,6 +27,7 @@ class RequestServices {
  private:
   LogDirectory& directory_;
   const ServerConfig& config_;
+  std::atomic<std::size_t> submitted_bytes_{0};  // outlives the broker and its threads
   std::unique_ptr<UserStore> users_;
   std::unique_ptr<Executor> sasl_executor_;
   std::unique_ptr<Executor> storage_;

@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
 #include <future>
 #include <poll.h>
 #include <sys/resource.h>
@@ -27,6 +28,23 @@ protocol::ProduceRequest produce_request(const protocol::Records& records, std::
   request.topic_data.push_back({.name = "t", .partition_data = {{.records = records}}});
   return request;
 }
+
+// Stands in for a stalled disk: while it is stopped, whoever asks for the time of day waits.
+class StoppableClock final : public Clock {
+ public:
+  Timestamp now() const override {
+    is_stopped_.wait(true);
+    return system_clock().now();
+  }
+  MonotonicTime monotonic() const override { return system_clock().monotonic(); }
+  void set_stopped(bool is_stopped) {
+    is_stopped_ = is_stopped;
+    is_stopped_.notify_all();
+  }
+
+ private:
+  std::atomic<bool> is_stopped_{false};
+};
 
 // Raw sockets against a Server on an EmbeddedLog.
 class ServerConnection : public net_testing::ServedLog {
@@ -152,6 +170,32 @@ TEST_F(ServerConnection, ClosesTheLargestHolderWhenMemoryIsExceeded) {
   EXPECT_EQ(clients[1].receive(), std::nullopt);
   clients[0].send(request.substr(6'000));
   EXPECT_TRUE(clients[0].receive().has_value());
+}
+
+TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
+  static StoppableClock stoppable;  // outlives the log
+  log_ = EmbeddedLog::open(
+             scratch_.path("stalled"),
+             {.clock = &stoppable, .wal_file_bytes_min = 1U << 16U, .disk_reserve_bytes = 0})
+             .value();
+  const std::string address =
+      serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
+  stoppable.set_stopped(true);
+  for (int i = 0; i < 3; ++i) {
+    const RawClient client(address);
+    client.send(request_bytes(protocol::HeartbeatRequest{std::string(9'000, 'g')}, 0));
+    ::shutdown(client.descriptor(), SHUT_WR);
+    EXPECT_EQ(client.receive(), std::nullopt);
+  }
+  stoppable.set_stopped(false);
+  EXPECT_THAT(warnings(), HasSubstr("unfinished requests exceed weir.server.buffer.bytes"));
+}
+
+TEST_F(ServerConnection, ClosesAConnectionThatStaysPausedBehindAFetch) {
+  const RawClient client(serve({{"connections.max.idle.ms", "200"}}));
+  const std::string fetch = request_bytes(fetch_everything(), 4);
+  client.send(fetch + fetch);
+  EXPECT_EQ(client.receive(), std::nullopt);
 }
 
 TEST_F(ServerConnection, RefusesConnectionsAboveTheLimitButNotAttachedOnes) {
