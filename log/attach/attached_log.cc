@@ -3,6 +3,8 @@
 #include "log/server/attach_socket.h"
 #include "log/storage/log_directory.h"
 
+#include <fmt/format.h>
+
 #include <filesystem>
 
 namespace weir::log {
@@ -11,7 +13,7 @@ Result<std::unique_ptr<AttachedLog>> AttachedLog::attach(const std::string& path
                                                          const SharedLogOptions& options) {
   // Reconnections and the takeover must not depend on the working directory at that time.
   std::error_code failure;
-  const std::string root = std::filesystem::absolute(path, failure).lexically_normal();
+  const std::string root = std::filesystem::absolute(path, failure);
   if (failure) {
     return Error(Errc::kNotFound, fmt::format("cannot resolve {}: {}", path, failure.message()));
   }

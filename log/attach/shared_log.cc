@@ -6,6 +6,8 @@
 
 #include <weir/log/shared_log.h>
 
+#include <fmt/format.h>
+
 namespace weir::log {
 namespace {
 
