@@ -25,6 +25,16 @@ Result<Topics> committed_partitions(GroupOffsets& offsets, const std::string& gr
   return topics;
 }
 
+// Each repetition of a partition would add its metadata to the response.
+template <class Topics>
+std::map<std::string, std::set<std::int32_t>> distinct_partitions(const Topics& topics) {
+  std::map<std::string, std::set<std::int32_t>> distinct;
+  for (const auto& topic : topics) {
+    distinct[topic.name].insert(topic.partition_indexes.begin(), topic.partition_indexes.end());
+  }
+  return distinct;
+}
+
 // An open transaction is an error of the partition. Other failures concern the whole group.
 template <class Item>
 Status fetch_committed(GroupOffsets& offsets, const std::string& group,
@@ -100,12 +110,11 @@ void CommitHandler::fetch_group(const std::string& group, const std::optional<To
     return;
   }
   result.error_code = is_allowed ? error::kNone : error::kGroupAuthorizationFailed;
-  for (const auto& topic : *asked) {
+  for (const auto& [topic, indexes] : distinct_partitions(*asked)) {
     auto& entry = result.topics.emplace_back();
-    entry.name = topic.name;
-    const bool sees_topic = call.access.allows_topic(Operation::kDescribe, topic.name);
-    for (const std::int32_t index :
-         std::set(topic.partition_indexes.begin(), topic.partition_indexes.end())) {
+    entry.name = topic;
+    const bool sees_topic = call.access.allows_topic(Operation::kDescribe, topic);
+    for (const std::int32_t index : indexes) {
       entry.partitions.push_back(
           {.partition_index = index, .committed_offset = -1, .metadata = ""});
       auto& item = entry.partitions.back();
@@ -114,8 +123,7 @@ void CommitHandler::fetch_group(const std::string& group, const std::optional<To
       }
       if (!sees_topic) {
         item.error_code = error::kTopicAuthorizationFailed;
-      } else if (!fetch_committed(offsets, group, {topic.name, PartitionId(index)}, require_stable,
-                                  item)
+      } else if (!fetch_committed(offsets, group, {topic, PartitionId(index)}, require_stable, item)
                       .ok()) {
         result.error_code = error::kCoordinatorNotAvailable;
       }

@@ -35,8 +35,9 @@ class FetchWait final : public Wait {
         is_committed_(request.isolation_level == 1),
         reads_zstd_(call.version >= 10) {
     response_.responses.reserve(request.topics.size());
+    std::set<const Partition*> seen;
     for (const FetchRequest::Topic& topic : request.topics) {
-      add_topic(topic, call);
+      add_topic(topic, call, seen);
     }
   }
 
@@ -76,7 +77,7 @@ class FetchWait final : public Wait {
     FetchResponse::Partition* result = nullptr;  // in `response_`
   };
 
-  void add_topic(const FetchRequest::Topic& topic, Call& call) {
+  void add_topic(const FetchRequest::Topic& topic, Call& call, std::set<const Partition*>& seen) {
     FetchResponse::Entry& entry = response_.responses.emplace_back();
     entry.topic = topic.topic;
     entry.partitions.reserve(topic.partitions.size());
@@ -87,10 +88,12 @@ class FetchWait final : public Wait {
       if (!is_allowed) {
         fail(result, error::kTopicAuthorizationFailed);
       } else if (auto opened = call.session.partitions.open(topic.topic, asked.partition);
-                 opened.ok()) {
+                 !opened.ok()) {
+        fail(result, storage_code(opened.error()));
+      } else if (seen.insert(opened->get()).second) {
         sources_.push_back({*std::move(opened), asked, &result});
       } else {
-        fail(result, storage_code(opened.error()));
+        fail(result, error::kInvalidRequest);  // each repetition would read a batch
       }
     }
   }

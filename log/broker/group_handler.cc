@@ -76,6 +76,17 @@ JoinGroupRequest join_request(const protocol::JoinGroupRequest& request, const C
   return result;
 }
 
+// The coordinator keeps a member's protocols, and compares them pairwise under its lock.
+bool has_too_many_protocols(const protocol::JoinGroupRequest& request) {
+  constexpr std::size_t kProtocolsMax = 32;
+  constexpr std::size_t kProtocolBytesMax = 4U << 20U;
+  std::size_t bytes = 0;
+  for (const auto& offered : request.protocols) {
+    bytes += offered.name.size() + offered.metadata.data.size();
+  }
+  return request.protocols.size() > kProtocolsMax || bytes > kProtocolBytesMax;
+}
+
 bool state_is_listed(const std::vector<std::string>& filter, std::string_view state) {
   const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
   return filter.empty() || std::ranges::any_of(filter, [&](const std::string& wanted) {
@@ -108,6 +119,10 @@ void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) c
   };
   if (!call.access.allows_group(Operation::kRead, request.group_id)) {
     refuse(error::kGroupAuthorizationFailed);
+    return;
+  }
+  if (has_too_many_protocols(request)) {
+    refuse(error::kInvalidRequest);
     return;
   }
   // A static member stays: its successor takes its place without a rebalance.

@@ -103,12 +103,17 @@ void with_partition(Call& call, Operation operation, const std::string& topic, s
 ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& request,
                                                 Call& call) const {
   ListOffsetsResponse response;
+  std::set<std::pair<std::string_view, std::int32_t>> seen;
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.name = topic.name;
     for (const auto& asked : topic.partitions) {
       auto& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition_index;
+      if (!seen.emplace(topic.name, asked.partition_index).second) {
+        result.error_code = error::kInvalidRequest;  // each repetition could decode a batch
+        continue;
+      }
       with_partition(call, Operation::kDescribe, topic.name, asked.partition_index, result,
                      [&](Partition& partition) {
                        return list_offset(partition, asked, request.isolation_level == 1, result);

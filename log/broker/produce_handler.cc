@@ -164,6 +164,9 @@ class BatchAppender {
   }
 
  private:
+  // Per request. They take far more memory than the compressed records that cause them.
+  static constexpr std::size_t kRecordErrorsMax = 10'000;
+
   // KIP-890: the first batch of a transaction is accepted only if the coordinator knows the
   // partition. Otherwise no marker would ever end it.
   Outcome verify(Partition& partition, const BatchHeader& header, AppendOptions& options) const {
@@ -189,16 +192,18 @@ class BatchAppender {
     return outcome;
   }
 
-  static Outcome explain(const Error& failure, const PartitionSettings& settings,
-                         const BatchHeader& header, ByteView batch,
-                         ProduceResponse::PartitionResponse& result) {
+  Outcome explain(const Error& failure, const PartitionSettings& settings,
+                  const BatchHeader& header, ByteView batch,
+                  ProduceResponse::PartitionResponse& result) {
     Outcome outcome = outcome_of(failure);
     const auto size = static_cast<std::int64_t>(batch.size());
     if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
         size <= settings.max_message_bytes) {
       outcome.code = error::kRecordListTooLarge;
-    } else if (failure.code() == Errc::kInvalidRecord && settings.cleanup.compacts) {
+    } else if (failure.code() == Errc::kInvalidRecord && settings.cleanup.compacts &&
+               record_errors_ < kRecordErrorsMax) {
       result.record_errors = records_without_key(header, batch);
+      record_errors_ += result.record_errors.size();
     }
     return outcome;
   }
@@ -207,6 +212,7 @@ class BatchAppender {
   const ProduceRequest& request_;
   Call& call_;
   ProduceWait& wait_;
+  std::size_t record_errors_ = 0;
 };
 
 }  // namespace

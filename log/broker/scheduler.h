@@ -22,13 +22,15 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   // Runs `task` on this thread unless the broker has stopped.
   template <class Task>
   void run(const Task& task) {
-    if ((state_.fetch_add(1) & kStopped) == 0) {
-      task();
+    try {
+      if ((state_.fetch_add(1) & kStopped) == 0) {
+        task();
+      }
+    } catch (...) {
+      leave();
+      throw;
     }
-    if (state_.fetch_sub(1) == kStopped + 1) {
-      const MutexLock lock(mutex_);
-      idle_.notify_all();
-    }
+    leave();
   }
 
   template <class Task>
@@ -53,6 +55,13 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
 
  private:
   static constexpr std::uint32_t kStopped = 1U << 31U;
+
+  void leave() {
+    if (state_.fetch_sub(1) == kStopped + 1) {
+      const MutexLock lock(mutex_);
+      idle_.notify_all();
+    }
+  }
 
   const Broker::Executors executors_;
   std::atomic<std::uint32_t> state_{0};  // kStopped plus the number of running tasks

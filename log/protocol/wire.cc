@@ -150,15 +150,15 @@ void WireWriter::write(const Uuid& value) {
 }
 
 void WireWriter::write(const std::string& value) {
+  const std::size_t length =
+      mode_ == WireMode::kRequest ? std::min<std::size_t>(value.size(), INT16_MAX) : value.size();
   if (is_flexible_) {
-    write_varint(value.size() + 1);
-    bytes_ += value;
+    write_varint(length + 1);
   } else {
-    WEIR_ASSERT(mode_ == WireMode::kRequest || value.size() <= INT16_MAX);
-    const std::size_t length = std::min<std::size_t>(value.size(), INT16_MAX);
+    WEIR_ASSERT(length <= INT16_MAX);
     write(static_cast<std::int16_t>(length));
-    bytes_.append(value, 0, length);
   }
+  bytes_.append(value, 0, length);
 }
 
 void WireWriter::write(const Bytes& value) {

@@ -155,7 +155,7 @@ class TaggedFields {
   std::optional<ByteView> after_;  // the input after the current field
 };
 
-// Writes one message. Outside flexible versions, a string is cut at 32,767 bytes.
+// Writes one message. A string is cut at 32,767 bytes, the most that clients read.
 class WireWriter {
  public:
   WireWriter(std::int16_t version, bool is_flexible, WireMode mode = WireMode::kRequest)
