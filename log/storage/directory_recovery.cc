@@ -199,6 +199,7 @@ Status DirectoryRecovery::recover_all() {
   std::uint64_t cut = 0;
   std::uint64_t replayed = 0;
   std::size_t failed = 0;
+  bool has_damage = false;
   const std::size_t count = recovered.size();
   for (RecoveredPartition& one : recovered) {
     if (one.partition.ok()) {
@@ -206,10 +207,16 @@ Status DirectoryRecovery::recover_all() {
       scanned += report.scanned_bytes;
       cut += report.truncated_bytes;
       replayed += report.replayed_bytes;
+      has_damage = has_damage || !report.damaged.empty();
     } else {
       ++failed;
     }
     logs_.add_recovered(std::move(one));
+  }
+  // From now on there is a write-ahead log, and with one, damage above the recorded recovery point
+  // counts as the end of a partition.
+  if (has_damage && !has_wal_contents_) {
+    WEIR_TRY(checkpointer_.write_recovery_points());
   }
   const auto took =
       std::chrono::duration_cast<std::chrono::milliseconds>(context_.clock.monotonic() - began);

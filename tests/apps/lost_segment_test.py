@@ -2,9 +2,10 @@
 
 import json
 import shutil
+import subprocess
 from pathlib import Path
 
-from storage_test import StorageCase
+from storage_test import StorageCase, add, lines
 from support import DATA
 
 # The committed and non-transactional offsets of each segment, from Kafka's txn-segments-0.dump.txt.
@@ -38,6 +39,18 @@ class LostSegments(StorageCase):
                 self.segment(lost[0], "txnindex").unlink()
                 self.weir("log", "recover")
                 self.assert_committed(left)
+
+    def test_records_after_damage_survive_a_second_crash_without_a_write_ahead_log(self):
+        self.fill()
+        shutil.rmtree(Path(self.data, "wal"))
+        for name in (".kafka_cleanshutdown", "recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
+            (self.log / name).unlink()
+        add(0, 68, "B", 1)(self.segment(10))
+        with subprocess.Popen(self.command("weir", "serve", "--listen", "0"), stdout=subprocess.PIPE) as server:
+            self.assertIn(b"listening", server.stdout.readline())
+            server.kill()
+        self.produce([30])
+        self.assertEqual(self.weir("consume", "t", "--partition", "0", "--offset", "20"), lines(range(20, 31)))
 
     def test_tombstones_are_kept_while_the_first_segment_is_lost(self):
         self.create("t", "cleanup.policy=compact", "delete.retention.ms=0", "segment.bytes=100")
