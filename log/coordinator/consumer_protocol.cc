@@ -29,10 +29,17 @@ void add_by_topic(const std::vector<TopicPartition>& partitions, std::vector<Ent
   }
 }
 
+// The name is copied for each partition, so its length must be bounded.
 template <class Entry>
-std::vector<TopicPartition> flatten_topics(const std::vector<Entry>& entries) {
+Result<std::vector<TopicPartition>> flatten_topics(const std::vector<Entry>& entries) {
+  constexpr std::size_t kTopicNameMax = 249;
   std::vector<TopicPartition> partitions;
   for (const Entry& entry : entries) {
+    if (entry.topic.size() > kTopicNameMax) {
+      return Error(Errc::kCorrupt,
+                   fmt::format("a consumer names a topic of {} bytes; the limit is {}",
+                               entry.topic.size(), kTopicNameMax));
+    }
     for (const std::int32_t partition : entry.partitions) {
       partitions.push_back({entry.topic, PartitionId(partition)});
     }
@@ -74,9 +81,9 @@ std::string encode_assignment(const ConsumerAssignment& assignment, std::int16_t
 Result<ConsumerSubscription> decode_subscription(ByteView bytes) {
   WEIR_TRY_ASSIGN(auto message, decode_any_version<protocol::ConsumerProtocolSubscription>(
                                     bytes, "subscription"));
+  WEIR_TRY_ASSIGN(auto owned, flatten_topics(message.owned_partitions));
   return ConsumerSubscription{std::move(message.topics), from_user_data(message.user_data),
-                              flatten_topics(message.owned_partitions), message.generation_id,
-                              std::move(message.rack_id)};
+                              std::move(owned), message.generation_id, std::move(message.rack_id)};
 }
 
 Result<ConsumerAssignment> decode_assignment(ByteView bytes) {
@@ -85,8 +92,8 @@ Result<ConsumerAssignment> decode_assignment(ByteView bytes) {
   }
   WEIR_TRY_ASSIGN(const auto message,
                   decode_any_version<protocol::ConsumerProtocolAssignment>(bytes, "assignment"));
-  return ConsumerAssignment{flatten_topics(message.assigned_partitions),
-                            from_user_data(message.user_data)};
+  WEIR_TRY_ASSIGN(auto assigned, flatten_topics(message.assigned_partitions));
+  return ConsumerAssignment{std::move(assigned), from_user_data(message.user_data)};
 }
 
 }  // namespace weir::log

@@ -375,7 +375,15 @@ Status GroupService::write_record(const AppendGroup& append) {
   }
   const std::string key = encode_group_key(append.group);
   const std::string value = append.value ? encode_group_value(*append.value) : std::string();
-  BatchBuilder builder(64U << 20U);
+  constexpr std::size_t kRecordBytesMax = 64U << 20U;
+  if (value.size() > kRecordBytesMax) {
+    return Error(
+        Errc::kRecordTooLarge,
+        fmt::format(
+            "the members of group {} have {} bytes of metadata and assignments; the limit is {}",
+            append.group, value.size(), kRecordBytesMax));
+  }
+  BatchBuilder builder(kRecordBytesMax);
   RecordRef record{ByteView(key), {}, clock_.now(), {}};
   if (append.value) {
     record.value = ByteView(value);

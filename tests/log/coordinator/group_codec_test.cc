@@ -252,6 +252,14 @@ TEST(ConsumerProtocol, PassesOverWhatALaterVersionAdds) {
             (ConsumerAssignment{{{"t", PartitionId(1)}}, "u"}));
 }
 
+TEST(ConsumerProtocol, RefusesATopicNameThatIsTooLong) {
+  const auto decoded = [](std::size_t length) {
+    return decode_assignment(encode_assignment({{{std::string(length, 't'), PartitionId(1)}}, ""}));
+  };
+  EXPECT_TRUE(decoded(249).ok());
+  EXPECT_FALSE(decoded(250).ok());
+}
+
 TEST(ConsumerProtocol, NoBytesAreNoPartitionsAndTornOnesAreRefused) {
   EXPECT_EQ(decode_assignment("").value(), ConsumerAssignment());
   const std::string whole = encode_assignment({{{"t", PartitionId(1)}}, "u"});
