@@ -26,7 +26,7 @@ weir::Outcome deliver(const std::string& server, const weir::SessionRecord& even
   return weir::to_outcome(session.emit_as(0, customer, response.body));
 }
 
-weir::Status deliver_events(weir::log::EmbeddedLog& log, const std::string& server) {
+weir::Status deliver_events(weir::log::SharedLog& log, const std::string& server) {
   weir::SessionProcessorOptions options;
   options.group = "webhooks";
   options.topics = {"events"};
