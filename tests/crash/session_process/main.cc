@@ -122,8 +122,10 @@ class Talker {
       options.state_dir = log_->state_directory();
       options.state_bytes_max = 32U << 10U;
       options.checkpoint_interval = std::chrono::milliseconds(50);
-      options.lanes.crashes_max = 0;  // the kills are not the fault of the running records
     }
+    // The kills are not the fault of the running records. Their counts are committed, so they also
+    // reach the runs without a state directory.
+    options.lanes.crashes_max = 0;
     options.lanes.retry.attempts_max = 0;
     options.lanes.commit_interval = std::chrono::milliseconds(20);
     options.lanes.retry.backoff_base = std::chrono::milliseconds(1);

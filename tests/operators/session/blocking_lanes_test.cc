@@ -182,15 +182,19 @@ TEST_P(BlockingLanes, ThePoolGrowsBeyondThePartitions) {
 TEST_P(BlockingLanes, OnlyExactlyOnceOutputsWaitForTheCommit) {
   create(1);
   options_.commit_interval_ms = 30'000;
-  send("ok", 1);
+  // Only the first commit is due immediately, and it has begun when the handler is released.
+  send("block", 1);
   start();
+  ASSERT_TRUE(eventually([&] { return calls_ == 1; }));
+  release();
+  send("ok", 1);
   if (options_.processing_guarantee == "at_least_once") {
-    ASSERT_TRUE(eventually([&] { return !world_.read("answers").empty(); }));
+    ASSERT_TRUE(eventually([&] { return world_.read("answers").contains("ok0"); }));
   } else {
-    ASSERT_TRUE(eventually([&] { return calls_ == 1; }));
-    EXPECT_TRUE(world_.read("answers").empty());
+    ASSERT_TRUE(eventually([&] { return calls_ == 2; }));
+    EXPECT_FALSE(world_.read("answers").contains("ok0"));
   }
-  EXPECT_TRUE(commits_sessions(0));
+  EXPECT_FALSE(app_->store(kBot.store<Text>()).get("ok0").value().has_value());
   stop();
   EXPECT_EQ(world_.read("answers")["ok0"], Values{"1"});
 }
