@@ -18,7 +18,7 @@ class WindowState(Case):
         self.assertEqual(self.windows("scan", *STORE), rows)
         self.assertEqual(self.windows("scan", *STORE, "--to-time", "2026-03-01"), rows[:2])
         self.assertEqual(self.windows("get", *STORE, "A", "--from-time", "2026-03-02"), rows[2:])
-        row = json.loads(self.weir("state", "get", *STORE, "B", "--format", "json"))
+        row = json.loads(self.weir("state", "get", *STORE, "B", "-o", "json"))
         self.assertEqual((row["key"], row["start"], row["end"]), ("B", 1772323200000, 1772409600000))
         self.assert_fails(3, "has no key 'C'", arguments=("state", "get", *STORE, "C"))
         self.assert_fails(2, "--from-time", arguments=("state", "scan", *STORE, "--from", "A"))

@@ -131,7 +131,7 @@ class Restarts(Case):
                 return
         self.fail(f"{key} was not counted: {done.stderr.decode()}")
 
-    def test_a_second_writer_is_refused_and_told_who_holds_the_directory(self):
+    def test_a_second_run_is_refused_and_told_who_runs_the_application(self):
         process = subprocess.Popen(self.command("word_count", "--text", "-", "--quiet"), stdin=subprocess.PIPE,
                                    stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         self.addCleanup(process.wait)
@@ -140,7 +140,7 @@ class Restarts(Case):
         process.stdin.write(b"word\n")
         process.stdin.flush()
         self.wait_for_state(b"1\n", "word")
-        self.assert_fails(1, "data", f"pid {process.pid} (word_count)", arguments=("topic", "create", "x"))
+        self.assert_fails(1, "data", f"pid {process.pid}", program="word_count", arguments=("--until-end",))
         self.assertEqual(self.weir("consume", "lines"), b"word\n")
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
 PREFIX = Path(os.environ["WEIR_PREFIX"])
-COMPONENTS = ["runtime", "log", "state", "operators", "testing"]
+COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
 README_PROGRAM = "add_executable(count_words count_words.cc)\ntarget_link_libraries(count_words PRIVATE weir::weir)"
 
 

@@ -19,9 +19,9 @@ TEST_F(BrokerRecords, UnusableRequestsCloseTheConnection) {
   EXPECT_THAT(client.send_frame(0, 2, "").get().close_reason, HasSubstr("key 0 version 2"));
   EXPECT_THAT(client.send_frame(-5, 0, "").get().close_reason, HasSubstr("not supported"));
   EXPECT_THAT(client.send_frame(1, 4, "x").get().close_reason, HasSubstr("malformed Fetch"));
-  EXPECT_THAT(
-      client.send(wire::HeartbeatRequest{std::string(32'768, 'g')}).reply.get().close_reason,
-      HasSubstr("longer than 32,767"));
+  const std::string long_group = weir::testing::from_hex("00 818002") + std::string(32'768, 'g');
+  EXPECT_THAT(client.send_frame(12, 4, long_group).get().close_reason,
+              HasSubstr("longer than 32,767"));
   EXPECT_EQ(client.call(wire::SaslHandshakeRequest{"PLAIN"}).error_code, 34);
 }
 
