@@ -7,9 +7,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 
 // The join of a stream with a table, with or without a grace period.
+
+#include <weir/operators/internal/row_prefetcher.h>
 
 namespace weir::internal {
 namespace {
@@ -17,26 +18,6 @@ namespace {
 struct StreamTableSpec : JoinSpec {
   std::int64_t grace_ms = 0;
 };
-
-constexpr std::size_t kLookupBatch = 32;
-
-// A lookup in a large table misses the CPU cache up to three times: slot, entry and value. Each
-// pass overlaps one of these misses for a whole batch.
-void prefetch_rows(state::KeyValueStore& store, std::span<const RecordView> batch) {
-  std::array<std::uint64_t, kLookupBatch> hashes{};
-  for (std::size_t i = 0; i < batch.size(); ++i) {
-    hashes[i] = state::KeyValueStore::hash(batch[i].key.view_or_empty());
-    store.prefetch(hashes[i]);
-  }
-  for (std::size_t i = 0; i < batch.size(); ++i) {
-    store.prefetch_entry(hashes[i]);
-  }
-  for (std::size_t i = 0; i < batch.size(); ++i) {
-    if (const auto* entry = store.find(batch[i].key.view_or_empty(), hashes[i])) {
-      __builtin_prefetch(state::KeyValueStore::value(*entry).view_or_empty().data());
-    }
-  }
-}
 
 class StreamTableJoin : public JoinOperator, private RawReceiver {
  public:
@@ -88,11 +69,9 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
   void receive_run(std::span<const RecordView> records, Flow& flow,
                    std::size_t& progress) override {
     flow.has_key_bytes = true;
+    RowPrefetcher rows(hashed_store_, records, RowPrefetcher::kWithValues);
     for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
-      if (progress % kLookupBatch == 0) {
-        prefetch_rows(*hashed_store_,
-                      records.subspan(progress, std::min(kLookupBatch, records.size() - progress)));
-      }
+      rows.advance();
       const RecordView& bytes = records[progress];
       begin_record(bytes, flow);
       flow.key_bytes = bytes.key;

@@ -71,7 +71,8 @@ class PreAggregatedStream {
         .input_layout = internal::layout_of<V>(),
         .make_combiner =
             [&](std::string topic) { return std::make_shared<Combiner>(std::move(topic), fold); },
-        .source = std::make_shared<internal::PartialSourceFactory<Key, Value, A, Fold>>(fold),
+        .source = std::make_shared<internal::PartialSourceFactory<Key, Value, A, Fold>>(
+            std::string(store.name), fold),
         .merger = std::make_shared<Merger>(std::move(merge))};
     return Table<Key, A>({plan_, internal::plan_pre_aggregation(*plan_, group_, parts)});
   }

@@ -2,7 +2,9 @@
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
+#include <weir/operators/internal/row_prefetcher.h>
 #include <weir/operators/internal/sink_buffer.h>
+#include <weir/operators/internal/store_cache.h>
 
 #include <cstdint>
 #include <functional>
@@ -151,11 +153,14 @@ class CombinerFactory final : public NodeFactory {
 template <class K, class V, class A, class Fold>
 class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
  public:
-  PartialSourceNode(const NodeSite& site, Fold fold) : site_(site), fold_(std::move(fold)) {}
+  PartialSourceNode(const NodeSite& site, state::KeyValueStore* store, Fold fold)
+      : site_(site), store_(store), fold_(std::move(fold)) {}
 
   void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
     flow.has_key_bytes = true;
+    RowPrefetcher rows(store_, records, RowPrefetcher::kEntriesOnly);
     for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+      rows.advance();
       consume_one(records[progress], flow);
     }
   }
@@ -182,6 +187,7 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
   }
 
   NodeSite site_;
+  state::KeyValueStore* store_;  // of the aggregation that follows; null if it has no name
   Fold fold_;
   std::optional<K> key_;
   std::optional<A> partial_;
@@ -190,16 +196,19 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
 template <class K, class V, class A, class Fold>
 class PartialSourceFactory final : public NodeFactory {
  public:
-  explicit PartialSourceFactory(Fold fold) : fold_(std::move(fold)) {}
+  PartialSourceFactory(std::string store, Fold fold)
+      : store_(std::move(store)), fold_(std::move(fold)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = std::make_unique<PartialSourceNode<K, V, A, Fold>>(
-        NodeSite{wiring.task(), slot.name}, fold_);
+        NodeSite{wiring.task(), slot.name},
+        store_.empty() ? nullptr : &wiring.store(store_).store(), fold_);
     wiring.set_emitter(slot.id, node->emitter());
     wiring.set_source(slot.id, *node);
     return node;
   }
 
  private:
+  std::string store_;
   Fold fold_;
 };
 
