@@ -101,6 +101,9 @@ Status DatabaseOwner::reopen() {
 Status DatabaseOwner::find_lost() {
   for (auto& [store, written] : written_) {
     if (!written.position.has_value()) {
+      if (core_->family(store) == nullptr) {
+        ++written.epoch;  // the database was removed, or clearing the store failed halfway
+      }
       continue;
     }
     WEIR_TRY_ASSIGN(const std::optional<StorePosition> found, read_position(*core_, store));

@@ -114,6 +114,18 @@ TEST(RocksDbCheckpoints, TakesTheNextIngestAfterTheDiskWasFull) {
   EXPECT_EQ(scan->key(), "a");
 }
 
+TEST(RocksDbCheckpoints, TellsAStoreThatItsDatabaseWasRemoved) {
+  MemoryFileSystem files;
+  const auto owner = open(files);
+  auto store = owner->open_store("counts-0").value();
+  ASSERT_TRUE(remove_tree(files, "state").ok());
+
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    EXPECT_FALSE(ingest_one(*store, "a", "1", position_at(1)).ok());
+  }
+  EXPECT_FALSE(store->get("a").ok());
+}
+
 TEST(RocksDbCheckpoints, TellsADirectStoreThatItsUnflushedCommitsAreLost) {
   MemoryFileSystem files;
   const auto owner = open(files);
