@@ -36,6 +36,9 @@ void RepartitionPurger::purge() {
     } else {
       WEIR_WARN("cannot purge repartition topic partition={} error=\"{}\"", partition.to_string(),
                 purged.error().to_string());
+      if (is_retriable(purged.error().code())) {
+        return;  // during an outage, each further partition would take a whole timeout
+      }
     }
   }
 }
