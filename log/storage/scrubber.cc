@@ -214,11 +214,7 @@ void Scrubber::count(const PartitionScrub::Progress& progress) {
 void Scrubber::remember() {
   const std::string text = encode_scrub_memory({pass_began_, cursor_, host_.damage()});
   remembered_ = clock_.now();
-  Status written = files_.create_directories(parent_path(memory_path_));
-  if (written.ok()) {
-    written = replace_file(files_, memory_path_, text);
-  }
-  if (!written.ok()) {
+  if (const Status written = replace_file(files_, memory_path_, text); !written.ok()) {
     WEIR_WARN("scrub checkpoint not written file={} error=\"{}\"", memory_path_,
               written.error().message());
   }
