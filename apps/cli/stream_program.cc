@@ -153,6 +153,11 @@ class Run {
     if (!program_.open_feeder && options_.until_end) {
       WEIR_TRY(admin.describe_topic(input).status());
     }
+    // Other processes feed a program that has no file to read.
+    if (!program_.open_feeder && stored_ == nullptr && !options_.common.is_cluster() &&
+        !admin.describe_topic(input).ok()) {
+      WEIR_TRY(make_topic(input, history_config()));
+    }
     if (!known.empty() && !options_.common.quiet) {
       say("{}: application {} previously read {}, and records from {} are added to those results; "
           "for separate results, choose another --application-id and --output\n",

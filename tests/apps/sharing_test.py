@@ -89,6 +89,11 @@ class Applications(SharingCase):
 
 
 class Producers(SharingCase):
+    def test_a_program_in_a_new_directory_can_be_fed_at_once(self):
+        program = self.count("first")
+        self.weir("produce", "lines", stdin=b"hello\n")
+        self.await_counts("first", b"hello\n", program)
+
     def test_an_attached_producer_takes_over_without_loss_or_duplicates(self):
         self.data = os.path.join(self.folder, "a path that is too long for a socket address " * 3)
         self.weir("topic", "create", "numbers")
