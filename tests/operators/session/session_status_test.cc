@@ -175,8 +175,8 @@ TEST(SessionStatus, AProgramThatHasJustBegunIsNotSilent) {
 }
 
 TEST(SessionStatus, AFileHasItBehindACommit) {
-  SessionWorld world;
   testing::MemoryFileSystem files;
+  SessionWorld world;
   world.options.state_dir = "/state";
   world.options.files = &files;
   world.open([](const SessionRecord& record, SessionContext&) {
@@ -200,8 +200,8 @@ TEST(SessionStatus, AFileHasItBehindACommit) {
 TEST(SessionStatus, TheFileIsOfItsOwnCommitAndNamesWhatIsStuck) {
   for (const bool is_scraped : {false, true}) {
     SCOPED_TRACE(is_scraped);
-    SessionWorld world;
     testing::MemoryFileSystem files;
+    SessionWorld world;
     world.options.state_dir = "/state";
     world.options.files = &files;
     world.open([](const SessionRecord& record, SessionContext&) {

@@ -88,12 +88,13 @@ TEST(AsioExecutor, RunsTimersByDueTime) {
   std::promise<void> done;
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
 
+  executor->post_after(std::chrono::hours(1), [&] { order.push_back(3); });
+  executor->post_after(milliseconds(-5), [&] { order.push_back(0); });
+  executor->post_after(milliseconds(1), [&] { order.push_back(1); });
   executor->post_after(milliseconds(40), [&] {
     order.push_back(2);
     done.set_value();
   });
-  executor->post_after(milliseconds(1), [&] { order.push_back(1); });
-  executor->post_after(milliseconds(-5), [&] { order.push_back(0); });
 
   done.get_future().wait();
   EXPECT_THAT(order, ::testing::ElementsAre(0, 1, 2));
