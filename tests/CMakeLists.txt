@@ -11,9 +11,12 @@ file(RELATIVE_PATH bin_dir ${PROJECT_SOURCE_DIR} ${CMAKE_RUNTIME_OUTPUT_DIRECTOR
 target_compile_definitions(weir_test_options INTERFACE WEIR_TEST_DATA="tests/data" WEIR_BIN_DIR="${bin_dir}")
 
 # main() and GoogleTest's precompiled headers, shared by every test program.
-add_library(weir_test_main STATIC support/test_main.cc)
+add_library(weir_test_main STATIC support/test_main.cc support/c11_threads.cc)
 set_source_files_properties(support/test_main.cc PROPERTIES
   COMPILE_DEFINITIONS WEIR_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+if(CMAKE_CXX_FLAGS MATCHES "-fsanitize=thread")
+  target_link_options(weir_test_main INTERFACE LINKER:--undefined=thrd_create)
+endif()
 target_link_libraries(weir_test_main PRIVATE weir_warnings weir_test_options)
 target_precompile_headers(weir_test_main PRIVATE
   <cmake/precompiled.h> <gtest/gtest.h> <gmock/gmock.h> <nlohmann/json.hpp>)
