@@ -37,6 +37,10 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   table.cache_index_and_filter_blocks = true;
   table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+  // The filter or index of a large file does not fit into a cache shard, and would be read whole
+  // for every lookup.
+  table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  table.partition_filters = true;
   table.whole_key_filtering = true;
   table.format_version = 5;
 
