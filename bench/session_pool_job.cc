@@ -60,7 +60,8 @@ class ProcessorRig {
     options.outputs = {"replies"};
     options.has_state = shape_.has_state;
     options.state_dir = log_->state_directory();
-    options.state_bytes_max = 32U << 20U;
+    options.state_bytes_max = 64U << 20U;
+    options.lanes.lanes_max = 100'000;
     options.processing_guarantee = shape_.guarantee;
     options.lanes.workers = shape_.workers;
     options.lanes.workers_max = shape_.workers_max;
