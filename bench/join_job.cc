@@ -2,6 +2,7 @@
 
 #include "bench/log_fixture.h"
 
+#include <weir/operators/app.h>
 #include <weir/operators/stream_builder.h>
 #include <weir/runtime/rng.h>
 

@@ -100,7 +100,7 @@ class MirrorRun {
         done = mirror_error(topic, closed.error());
       }
     }
-    WEIR_TRY(done);
+    WEIR_TRY(std::move(done));
     print_totals();
     const auto is_complete = [](const auto& entry) { return entry.second.is_complete; };
     if (!context_.options.follow && !std::ranges::all_of(copies_, is_complete)) {
@@ -193,11 +193,11 @@ class MirrorRun {
       WEIR_TRY(copy.mirror->refresh());
     }
     const std::uint64_t before = copy.records;
-    const Status stepped = step(topic, copy, Duration::zero());
+    Status stepped = step(topic, copy, Duration::zero());
     if (!stepped.ok() && was_aborted_by_outage(stepped.error(), system_clock().monotonic() - now)) {
       return Error(Errc::kTimedOut, stepped.error().message());
     }
-    WEIR_TRY(stepped);
+    WEIR_TRY(std::move(stepped));
     if (copy.is_complete || copy.records > before) {
       copy.failing_since.reset();
     }

@@ -53,7 +53,7 @@ Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
     }
   }
   WEIR_TRY(deliver(take));
-  WEIR_TRY(failure);
+  WEIR_TRY(std::move(failure));
   const MonotonicTime now = system_clock().monotonic();
   if (!blocks.empty() || is_caught_up()) {
     last_arrival_ = now;

@@ -204,8 +204,7 @@ Status SinkProducer::run_callbacks(const WriteRound& round) const {
                             size_of(entry.record.key),
                             size_of(entry.record.value)};
     try {
-      entry.done(entry.outcome->ok() ? Result<RecordMetadata>(std::move(metadata))
-                                     : entry.outcome->error());
+      entry.done(entry.outcome->ok() ? Result<RecordMetadata>(metadata) : entry.outcome->error());
     } catch (const std::exception& thrown) {
       WEIR_ERROR("a producer's callback threw topic={} error=\"{}\"", *entry.route.topic,
                  thrown.what());

@@ -180,6 +180,15 @@ bool Sticky::shorten(std::size_t from) {
   std::vector<bool> seen(members_.size(), false);
   std::deque<std::size_t> queue{from};
   seen[from] = true;
+  const auto offer = [&](std::size_t owner, std::size_t partition) {
+    for (const std::size_t to : readers_[partition]) {
+      if (!seen[to]) {
+        seen[to] = true;
+        back[to] = {owner, partition};
+        queue.push_back(to);
+      }
+    }
+  };
   while (!queue.empty()) {
     const std::size_t at = queue.front();
     queue.pop_front();
@@ -192,15 +201,8 @@ bool Sticky::shorten(std::size_t from) {
     // What nobody owned before goes first.
     for (const bool kept : {false, true}) {
       for (const std::size_t p : members_[at].has) {
-        if (members_[at].kept.contains(p) != kept) {
-          continue;
-        }
-        for (const std::size_t to : readers_[p]) {
-          if (!seen[to]) {
-            seen[to] = true;
-            back[to] = {at, p};
-            queue.push_back(to);
-          }
+        if (members_[at].kept.contains(p) == kept) {
+          offer(at, p);
         }
       }
     }

@@ -144,9 +144,9 @@ class GroupService {
   GroupTime now() const { return {clock_.monotonic(), clock_.now()}; }
   Status load_for(const std::string& group, bool create) WEIR_REQUIRES(mutex_);
   Status load(PartitionId index) WEIR_REQUIRES(mutex_);
-  void advance(GroupTime now) WEIR_REQUIRES(mutex_);
+  void advance(GroupTime at) WEIR_REQUIRES(mutex_);
   void keep_alive(GroupTime now) WEIR_REQUIRES(mutex_);
-  MonotonicTime next_due(GroupTime now) WEIR_REQUIRES(mutex_);
+  MonotonicTime next_due(GroupTime at) WEIR_REQUIRES(mutex_);
   void collect(Outbox& outbox) WEIR_REQUIRES(mutex_);
   // Carries effects out until there are none. One thread at a time writes records.
   void pump() WEIR_EXCLUDES(mutex_);

@@ -56,7 +56,7 @@ Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
     // "Create if missing" must work without the Create permission when the topic exists.
     return Error(Errc::kTopicExists, fmt::format("topic {} already exists", spec.name));
   }
-  WEIR_TRY(created);
+  WEIR_TRY(std::move(created));
   // An idempotent producer whose first batch arrives before the leader is ready has to retry it.
   offsets({spec.name, PartitionId(spec.partitions - 1)}).status().ignore("the topic was created");
   return describe_topic(spec.name);

@@ -8,6 +8,12 @@
 namespace weir::log {
 
 struct KafkaBackend::State {
+  State(std::shared_ptr<kafka::ClientContext> shared, std::unique_ptr<kafka::Client> uncommitted,
+        std::unique_ptr<kafka::Client> committed)
+      : context(std::move(shared)),
+        client(std::move(uncommitted)),
+        stable_client(std::move(committed)) {}
+
   std::shared_ptr<kafka::ClientContext> context;
   std::unique_ptr<kafka::Client> client;
   std::unique_ptr<kafka::Client> stable_client;
@@ -28,7 +34,7 @@ Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& boot
   WEIR_TRY_ASSIGN(auto client, create_client("read_uncommitted"));
   WEIR_TRY(client->connect(timeout));
   WEIR_TRY_ASSIGN(auto stable_client, create_client("read_committed"));
-  std::unique_ptr<State> state(new State{context, std::move(client), std::move(stable_client)});
+  auto state = std::make_unique<State>(context, std::move(client), std::move(stable_client));
   char* id = rd_kafka_clusterid(state->client->get(), kafka::to_ms(timeout));
   state->cluster_id = kafka::text_of(id);
   rd_kafka_mem_free(state->client->get(), id);

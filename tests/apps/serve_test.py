@@ -34,7 +34,8 @@ class ServeCase(Case):
 
 class Serve(ServeCase):
     def test_serves_until_a_signal_and_closes_cleanly(self):
-        address = self.serve("--listen", "0", "--http", "0", "--config", self.file("server", log_cleaner_enable="false"))
+        config = self.file("server", log_cleaner_enable="false")
+        address = self.serve("--listen", "0", "--http", "0", "--config", config)
         health = self.server.stderr.readline().split()[-1] + "/health"
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(health, timeout=TIMEOUT) as answer:
             self.assertEqual(answer.read(), b"ok\n")

@@ -39,6 +39,7 @@ std::size_t weir::fuzz::allocation_max(std::size_t input) {
   return small_allocation_max(input);
 }
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer requires this name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const weir::SharedSlice input = slice_of({reinterpret_cast<const char*>(data), size});
   if (const auto frame = protocol::parse_request(input); frame.ok() && frame->api != nullptr) {

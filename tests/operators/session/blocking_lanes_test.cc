@@ -62,7 +62,7 @@ class BlockingLanes : public ::testing::TestWithParam<const char*> {
     ASSERT_TRUE(world_.log->admin().create_topic({"requests", partitions, {}}).ok());
   }
   // One record for each of the sessions "<value>0", "<value>1" and so on.
-  void send(const Text& value, int sessions) {
+  void send(const Text& value, int sessions) const {
     for (int i = 0; i < sessions; ++i) {
       testing::send_to(*world_.log, {"requests", PartitionId(i % partitions_)},
                        value + std::to_string(i), value);

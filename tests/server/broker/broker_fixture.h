@@ -113,8 +113,7 @@ struct Client {
   }
 };
 
-class BrokerFixture : public ::testing::Test {
- protected:
+struct BrokerFixture : ::testing::Test {
   BrokerFixture() {
     LogDirectoryOptions options;
     options.files = &disk;

@@ -4,8 +4,7 @@
 namespace weir::log::broker_test {
 namespace {
 
-class BrokerCoordination : public BrokerFixture {
- protected:
+struct BrokerCoordination : BrokerFixture {
   static wire::JoinGroupRequest join_request(const std::string& member_id) {
     return {"g",
             45'000,
