@@ -98,7 +98,8 @@ class FetchContent(Project):
         # A snapshot of the working tree, so that uncommitted changes are tested too.
         git = ["git", "--git-dir", self.folder / "weir.git", "--work-tree", ROOT]
         self.call("git", "init", "--bare", "--initial-branch=main", "weir.git")
-        self.call(*git, "add", "CMakeLists.txt", "LICENSE", "cmake", "scripts", "apps", *COMPONENTS[:4])
+        self.call(*git, "add", "CMakeLists.txt", "LICENSE", "cmake", "scripts", "apps",
+                  "runtime", "log", "state", "operators")
         self.call(*git, "-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "--no-gpg-sign", "-mx")
         self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "include(FetchContent)",
                                 f"FetchContent_Declare(weir GIT_REPOSITORY file://{self.folder}/weir.git GIT_TAG main)",
