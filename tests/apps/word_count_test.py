@@ -140,7 +140,7 @@ class Restarts(Case):
         process.stdin.write(b"word\n")
         process.stdin.flush()
         self.wait_for_state(b"1\n", "word")
-        self.assert_fails(1, "data", f"pid {process.pid}", program="word_count", arguments=("--until-end",))
+        self.assert_fails(1, "data", str(process.pid), program="word_count", arguments=("--until-end",))
         self.assertEqual(self.weir("consume", "lines"), b"word\n")
 
 
