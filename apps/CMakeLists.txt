@@ -28,8 +28,12 @@ if(NOT CMAKE_CROSSCOMPILING)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/weir.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions RENAME _weir)
 endif()
 
-# The programs of the manual, one per file.
-file(GLOB examples CONFIGURE_DEPENDS examples/*.cc)
+# The programs of the manual, one per file. In another project, their names could clash with its own targets.
+if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
+  file(GLOB examples CONFIGURE_DEPENDS examples/*.cc)
+else()
+  set(examples "")
+endif()
 foreach(source IN LISTS examples)
   cmake_path(GET source STEM example)
   add_executable(${example} ${source})
