@@ -70,14 +70,22 @@ Result<std::optional<std::string>> find_holder(LogHandle& log, const Application
   return remote_instances(log, plan);
 }
 
+// An embedded log's plan file comes first, so that damage to it is reported. A starting application
+// records its plan in the log before it writes that file.
+Result<ApplicationPlan> listed_plan(LogHandle& log, const ApplicationFolder& folder) {
+  if (log.embedded() != nullptr) {
+    Result<ApplicationPlan> plan = read_application_plan(posix_file_system(), folder);
+    if (plan.ok() || plan.error().code() != Errc::kNotFound) {
+      return plan;
+    }
+  }
+  return read_application_plan(log.backend(), posix_file_system(), folder);
+}
+
 // One row of `app list`; a plan that cannot be read is a row too.
 Status list_one(LogHandle& log, const CommonOptions& common, const std::string& id,
                 Columns& columns, Output& out) {
-  const ApplicationFolder folder{log.state_directory(), id};
-  const Result<ApplicationPlan> plan =
-      path_exists(posix_file_system(), join_path(folder.state_dir, id)) && log.embedded() != nullptr
-          ? read_application_plan(posix_file_system(), folder)
-          : read_application_plan(log.backend(), posix_file_system(), folder);
+  const Result<ApplicationPlan> plan = listed_plan(log, {log.state_directory(), id});
   if (!plan.ok()) {
     if (common.format == Format::kJson) {
       out.line(fmt::format(R"({{"application":{},"error":{}}})", json_string(id),

@@ -29,6 +29,8 @@ class SharingCase(Case):
         return process
 
     def is_running(self, application):
+        if not os.path.exists(os.path.join(self.data, "state", application)):
+            return False
         return any(row["application"] == application and row.get("running")
                    for row in map(json.loads, self.weir("app", "list", "-o", "json").splitlines()))
 
