@@ -31,8 +31,8 @@ SEES_INTERNALS = ("bench", "tests")
 
 # Parts of log/, lowest first: each may include itself and what stands before it.
 LOG_ORDER = ["record", "protocol", "segment", "durability", "partition", "compaction", "dump", "verify", "metadata",
-             "coordinator", "storage", "client", "embedded", "stored", "kafka", "broker", "security", "server",
-             "attach"]
+             "coordinator", "storage", "client", "embedded", "stored", "kafka", "net", "raft", "controller", "replica",
+             "shard", "cluster", "broker", "security", "server", "admin", "attach"]
 
 # first part of a third-party path -> (name, the library folders that may include it);
 # apps, bench and tests may include all of them.

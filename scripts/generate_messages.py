@@ -12,9 +12,10 @@ TYPE is a primitive, the name of a new struct, or either in brackets for an arra
 `flexible` is the first version with compact lengths and tagged fields, and `nullable` the first version in which the
 field can be null. `like` takes the fields of an earlier message or struct.
 
-KIND is request, response, or a kind of record. A record gets a struct and a codec only if it is marked `codec`. All
-records go into the dump's tables (log/dump/message_schemas.h): KIND_schemas(), or KIND_schema() for one without a key.
-`label` is the name that the dump prints; the default for OffsetCommitKey and OffsetCommitValue is OFFSET_COMMIT.
+KIND is request, response, message (between nodes), or a kind of record. A record gets a struct and a codec only if it
+is marked `codec`. All records go into the dump's tables (log/dump/message_schemas.h): KIND_schemas(), or
+KIND_schema() for one without a key. `label` is the name that the dump prints; the default for OffsetCommitKey and
+OffsetCommitValue is OFFSET_COMMIT.
 """
 
 import re
@@ -49,7 +50,7 @@ class Node:
 
     @property
     def is_record(self) -> bool:
-        return self.name not in ("request", "response")
+        return self.name not in ("request", "response", "message")
 
     def cpp_type(self, scope: str = "") -> str:
         name = PRIMITIVES.get(self.element, scope + self.element)
@@ -196,7 +197,7 @@ def main() -> None:
         header += declare(message)
         for struct in (*message.structs(), message):
             source += define(struct, message)
-    for kind in dict.fromkeys(message.name for message in messages if not message.is_record):
+    for kind in dict.fromkeys(message.name for message in messages if message.name in ("request", "response")):
         names = ", ".join(message.type for message in messages if message.name == kind)
         header.append(f"using {kind.title()}s = MessageList<{names}>;")
     source.append(end)

@@ -16,6 +16,7 @@
 
 namespace weir::log {
 
+class ClusterNode;
 class LogDirectory;
 
 struct BrokerOptions {
@@ -32,6 +33,7 @@ struct BrokerOptions {
   // What DescribeConfigs shows for the broker in addition to its own settings. No secrets.
   std::map<std::string, std::string> described_settings;
   MetricsRegistry* metrics = nullptr;  // optional; outlives the broker
+  ClusterNode* cluster = nullptr;      // set if the directory is a node; outlives the broker
 };
 
 // The outcome of a request.

@@ -14,6 +14,8 @@ struct ClientInfo {
   std::int32_t advertised_port = 0;
   // A process that attached through the data directory. It is not subject to ACLs.
   bool is_attached = false;
+  // In a cluster, the client is given each node's listener of this name, or else its first one.
+  std::string listener = {};
 };
 
 }  // namespace weir::log

@@ -8,6 +8,7 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <tuple>
 #include <unordered_map>
@@ -15,11 +16,13 @@
 
 namespace weir::log {
 
+using BrokerImage = RegisterBrokerMetadataRecord;
+
 struct TopicImage {
   std::string name;
   Uuid id;
   TopicConfig config;
-  std::vector<LeaderEpoch> leader_epochs;  // one a partition, in order
+  std::int32_t partitions = 0;
 };
 
 // What the metadata log says so far. Pure: records in, state out.
@@ -32,12 +35,18 @@ class MetadataImage {
   const TopicImage* find(const std::string& name) const;
   const TopicImage* find(const Uuid& id) const;
   const std::map<std::string, TopicImage>& topics() const { return topics_; }
+  // By index. Empty if the topic does not exist.
+  std::span<const PartitionImage> partitions(const Uuid& topic_id) const;
+  // Null if it does not exist.
+  const PartitionImage* partition(const TopicPartition& name) const;
+  const std::map<NodeId, BrokerImage>& brokers() const { return brokers_; }
+  const BrokerImage* broker(NodeId id) const;
   const AclImage& acls() const { return acls_; }
-  // Records that say the same to an empty image, in the order of Kafka's snapshots
-  // (org.apache.kafka.image.MetadataImage.write): what a snapshot holds. Removed topics are not in
-  // them. Requires: every partition is led by `leader` and has its folder in `directory`, as in a
-  // log that this node wrote; its partition epoch is then its leader epoch.
-  std::vector<MetadataRecord> records(std::int32_t leader, const Uuid& directory) const;
+  // Whether the records that begin every metadata log are still to come.
+  bool is_empty() const { return feature_levels_.empty(); }
+  // The content of a snapshot: records that rebuild this image, in the order of Kafka's snapshots
+  // (org.apache.kafka.image.MetadataImage.write). Removed topics are not in them.
+  std::vector<MetadataRecord> records() const;
 
   // Of its last registration; -1 when there is none.
   std::int64_t broker_epoch(std::int32_t broker) const;
@@ -73,7 +82,7 @@ class MetadataImage {
   std::map<std::string, TopicConfig> early_configs_;  // settings that came before their topic
   std::set<Uuid> removed_;
   std::map<std::string, Uuid> removed_names_;
-  std::map<std::int32_t, RegisterBrokerMetadataRecord> brokers_;
+  std::map<NodeId, BrokerImage> brokers_;
   std::map<std::string, std::int16_t> feature_levels_;
   // Of brokers and the cluster, by type, resource and name.
   std::map<std::tuple<std::int8_t, std::string, std::string>, std::string> other_configs_;

@@ -1,6 +1,8 @@
 #pragma once
 
 #include "log/metadata/acl.h"
+#include "log/metadata/endpoint.h"
+#include "log/metadata/partition_image.h"
 
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
@@ -19,27 +21,40 @@ namespace weir::log {
 // (docs/formats/metadata_log.md). Field names are Kafka's
 // (metadata/src/main/resources/common/metadata/*.json).
 
-// Type 0, written as version 4 without end points and features: nobody reaches this node over a
-// network. A broker that starts on a copy of the directory registers itself anew; by the epoch here
-// and in `.kafka_cleanshutdown` the controller knows that the last owner lost nothing.
+// Type 0, written as version 4 without features. A node outside a cluster has no endpoints. A Kafka
+// broker that starts on a copy of its directory compares `broker_epoch` with the one in
+// `.kafka_cleanshutdown` to learn that nothing was lost.
 struct RegisterBrokerMetadataRecord {
-  std::int32_t broker_id = 0;
+  NodeId broker_id = 0;
   Uuid incarnation_id;
   std::int64_t broker_epoch = -1;
   bool fenced = true;
   Uuid directory;  // the first of logDirs; zeros when there is none
+  bool in_controlled_shutdown = false;
+  std::vector<Endpoint> endpoints = {};  // the client listeners, then kNodeListenerName
+  std::string rack = {};                 // empty: none
+
+  // Whether it may lead a partition or join an ISR.
+  bool is_active() const { return !fenced && !in_controlled_shutdown; }
+};
+struct UnregisterBrokerMetadataRecord {  // type 1
+  NodeId broker_id = 0;
+  std::int64_t broker_epoch = -1;
+};
+struct BrokerChangeMetadataRecord {  // type 17
+  NodeId broker_id = 0;
+  std::int64_t broker_epoch = -1;
+  std::optional<bool> fenced = {};
+  bool begins_controlled_shutdown = false;
 };
 struct TopicMetadataRecord {  // type 2
   std::string name;
   Uuid topic_id;
 };
-struct PartitionMetadataRecord {  // type 3, written as version 1
+struct PartitionMetadataRecord {  // type 3, written as version 1, or 2 if it has an ELR
   PartitionId partition_id;
   Uuid topic_id;
-  std::int32_t leader = 0;
-  LeaderEpoch leader_epoch;
-  std::int32_t partition_epoch = 0;
-  Uuid directory;  // of the one replica
+  PartitionImage state;
 };
 struct ConfigMetadataRecord {  // type 4
   static constexpr std::int8_t kTopicResource = 2;
@@ -48,10 +63,19 @@ struct ConfigMetadataRecord {  // type 4
   std::string name;
   std::optional<std::string> value;  // nullopt deletes
 };
-struct PartitionChangeMetadataRecord {  // type 5: a new reign of the leader raises its epoch by one
+// Type 5. It raises the partition epoch, and the leader epoch if `leader` is set, even to the same
+// node. nullopt means unchanged.
+struct PartitionChangeMetadataRecord {
   PartitionId partition_id;
   Uuid topic_id;
-  std::optional<std::int32_t> leader;
+  std::optional<NodeId> leader;
+  std::optional<NodeIds> isr = {};
+  std::optional<NodeIds> replicas = {};
+  std::optional<std::vector<Uuid>> directories = {};  // set together with `replicas`
+  std::optional<NodeIds> adding = {};
+  std::optional<NodeIds> removing = {};
+  std::optional<NodeIds> elr = {};
+  std::optional<NodeIds> last_known_elr = {};
 };
 struct RemoveTopicMetadataRecord {  // type 9
   Uuid topic_id;
@@ -81,7 +105,7 @@ using MetadataRecord =
                  ConfigMetadataRecord, PartitionChangeMetadataRecord, RemoveTopicMetadataRecord,
                  FeatureLevelMetadataRecord, ProducerIdsMetadataRecord,
                  AccessControlEntryMetadataRecord, RemoveAccessControlEntryMetadataRecord,
-                 OtherMetadataRecord>;
+                 UnregisterBrokerMetadataRecord, BrokerChangeMetadataRecord, OtherMetadataRecord>;
 
 // The value of a record in the log. Requires: not an OtherMetadataRecord.
 std::string encode_metadata_record(const MetadataRecord& record);

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/runtime/types.h>
+
 #include <cstdint>
 
 namespace weir::log {
@@ -16,6 +18,10 @@ struct AppendOptions {
   std::uint64_t verification = 0;
   // Of the transaction that a marker ends. From 2 on the marker has a later epoch than its records.
   std::int16_t transaction_version = 0;
+  // In a replicated log, the append fails with kClosed unless this node leads in this epoch.
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  // False for acks=0 and acks=1, which a leader accepts with fewer than min.insync.replicas.
+  bool requires_min_isr = true;
 
   AppendOptions() = default;
   AppendOptions(AppendOrigin who) : origin(who) {}  // NOLINT(google-explicit-constructor)

@@ -159,6 +159,10 @@ class Partition : public DurableLog, public std::enable_shared_from_this<Partiti
     bool contiguous_segments = false;
     // Rebuilds the transaction indexes from the batches and removes damaged producer snapshots.
     bool rebuild_producer_files = false;
+    // The log is one replica in a cluster (see ReplicaLog). It opens as a follower, and
+    // `leader_epoch` is ignored.
+    bool replicated = false;
+    Offset high_watermark = Offset(0);  // of a replicated log, as last checkpointed
   };
 
   // Opens or makes the log. An unclean start scans from the recovery point, cuts the tail behind
@@ -209,6 +213,9 @@ class Partition : public DurableLog, public std::enable_shared_from_this<Partiti
   virtual Result<std::optional<Offset>> offset_for_time(Timestamp time) = 0;
   virtual std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const = 0;
   virtual PartitionOffsets offsets() const = 0;
+  // The end of what this copy can acknowledge: what is on disk, or the log end of a `memory` topic.
+  // Unless the log is replicated, this is the high watermark.
+  virtual Offset durable_end() const = 0;
 
   // Called by waiters: notified whenever the high watermark moves, and the last stable offset with
   // it, or the partition fails or closes.

@@ -11,6 +11,8 @@
 #include "log/storage/internal_topics.h"
 #include "log/storage/log_manager.h"
 #include "log/storage/metadata_cache.h"
+#include "log/storage/metadata_store.h"
+#include "log/storage/replica_store.h"
 #include "log/storage/scrub_service.h"
 #include "log/storage/topic_folders.h"
 
@@ -86,6 +88,15 @@ class LogDirectory {
   // metadata log in blocks of 1,000. Errors: kReadOnly; when a block is needed, also kClosed, kIo,
   // kNoSpace and kTimedOut.
   Result<ProducerId> next_producer_id() { return controller_.next_producer_id(); }
+
+  const MetadataCache& metadata() const { return cache_; }
+  const LogDirectoryOptions& options() const { return context_.options; }
+  NodeId node_id() const;
+  Uuid directory_id() const { return context_.start.directory_id; }
+  // These two require LogDirectoryOptions::membership. In a cluster, only the quorum changes
+  // metadata and only replicas write, so the corresponding methods of this class fail.
+  MetadataStore& metadata_store();
+  ReplicaStore& replica_store();
 
   // What recovery found at startup.
   RecoveryResult recovery() const;

@@ -3,6 +3,7 @@
 #include "log/coordinator/group_service.h"
 #include "log/coordinator/transactions.h"
 #include "log/durability/write_ahead_log.h"
+#include "log/metadata/partition_image.h"
 #include "log/partition/partition.h"
 #include "log/storage/cleaner.h"
 #include "log/storage/scrubber.h"
@@ -11,6 +12,12 @@
 #include <set>
 
 namespace weir::log {
+
+// Makes a directory one node of a cluster.
+struct Membership {
+  std::string cluster_id;
+  NodeId node_id = kNoNode;
+};
 
 struct LogDirectoryOptions {
   FileSystem* files = nullptr;
@@ -39,6 +46,7 @@ struct LogDirectoryOptions {
   std::function<void()> checkpoint_due;
   // See Partition::OpenOptions::rebuild_producer_files.
   std::set<TopicPartition> rebuild_producer_files = {};
+  std::optional<Membership> membership = {};
 };
 
 }  // namespace weir::log

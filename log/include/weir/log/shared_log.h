@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/log/cluster_options.h>
 #include <weir/log/embedded_log.h>
 #include <weir/log/server.h>
 #include <weir/runtime/backend.h>
@@ -18,6 +19,8 @@ struct SharedLogOptions {
   EmbeddedLogOptions log = {};
   // The longest wait for a holder that does not accept connections yet.
   Duration attach_timeout = std::chrono::seconds(3);
+  // Makes this process a node of a cluster. It must become the holder.
+  ClusterOptions cluster = {};
 };
 
 // A data directory that several processes use at the same time. The first one holds it and serves

@@ -1,0 +1,31 @@
+#pragma once
+
+#include "log/net/messenger.h"
+#include "log/net/node_config.h"
+#include "log/storage/log_directory.h"
+
+#include <weir/runtime/metrics.h>
+
+#include <functional>
+
+namespace weir::log {
+
+// What all parts of a cluster node share. It outlives them, and all queues are stopped before any
+// part is destroyed. Parts register their message handlers in their constructors, and begin to work
+// in start(), which runs on their queue.
+struct NodeContext {
+  const NodeConfig config;
+  LogDirectory& directory;
+  const Clock& clock;
+  Messenger& messenger;
+  const TaskQueue control;       // the quorum, the controller and the node's heartbeats
+  const TaskQueue replication;   // leaders and followers
+  const TaskQueue coordination;  // group and transaction coordinators
+  const std::uint64_t seed;      // differs at every start
+  // Stops the node because its disk failed or the cluster refuses it. Thread-safe.
+  const std::function<void(const Error&)> fail;
+
+  NodeId id() const { return messenger.self().id; }
+};
+
+}  // namespace weir::log

@@ -1,0 +1,34 @@
+#pragma once
+
+#include "log/controller/controller_client.h"
+#include "log/coordinator/transaction_messages.h"
+#include "log/replica/replica_manager.h"
+
+#include <functional>
+#include <string>
+
+namespace weir::log {
+
+// The group and transaction coordinators of a cluster node: one for each partition of
+// `__consumer_offsets` and `__transaction_state` that it leads.
+//
+// Threading: thread-safe, except as noted. No call waits for replication or for a sync.
+class Coordinators {
+ public:
+  Coordinators(NodeContext& context, ControllerClient& controller, ReplicaManager& replicas);
+  // Both run on NodeContext::coordination; apply() after the ReplicaManager has applied the delta.
+  void start();
+  void apply(const MetadataDelta& delta);
+
+  enum class Kind { kGroup, kTransaction };
+  // kNoNode while the partition has no leader. A missing internal topic is requested.
+  NodeId find(Kind kind, const std::string& key);
+
+  // Asks the transaction's coordinator whether `partitions` are in the producer's open transaction.
+  // `done` runs once, on any thread, within a few seconds, with an error code of the Kafka protocol
+  // that suits a Produce response: if the coordinator cannot tell yet, NOT_ENOUGH_REPLICAS.
+  void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
+              std::vector<TopicPartition> partitions, std::function<void(std::int16_t)> done);
+};
+
+}  // namespace weir::log

@@ -1,0 +1,48 @@
+#pragma once
+
+#include "log/partition/replica_log.h"
+#include "log/storage/cleaner_service.h"
+
+#include <memory>
+#include <vector>
+
+namespace weir::log {
+
+// The changes to a replicated log, including the metadata log, that also concern the directory's
+// checkpoint files and background work.
+//
+// Threading: thread-safe; calls for one log must not overlap. Calls block on the disk, but never
+//            wait for I/O that FileSystem::submit() has not completed.
+class ReplicaStore {
+ public:
+  ReplicaStore(const DirectoryContext& context, const MetadataCache& cache, LogManager& logs,
+               Checkpointer& checkpointer, CleanerService& cleaning, Mutex& step_mutex);
+
+  // Errors: kUnknownTopic (the image no longer has this topic id, or this node is not a replica),
+  // kClosed, or the partition's recovery error.
+  Result<std::shared_ptr<ReplicaLog>> open(const TopicPartition& name, const Uuid& topic_id);
+
+  // Removes the batches that end after `end`, and the leader epochs that start at or after it, also
+  // if `end` is not below the log end. Below the log start, this is restart_at(end). The high
+  // watermark and the durable end follow. After a crash, either the removed batches are all still
+  // there and nothing appended since is, or none of them is. Requires: not the leader.
+  // Errors: kNoSpace (try again), kClosed, kIo.
+  Status truncate_to(ReplicaLog& log, Offset end);
+  // Empties the log. Its start, end and high watermark become `start`. Otherwise as truncate_to().
+  Status restart_at(ReplicaLog& log, Offset start);
+  // Durably raises the log start offset, at most to the high watermark, and deletes old segments.
+  Status advance_log_start(ReplicaLog& log, Offset start);
+
+  struct Range {
+    Offset from;
+    Offset to;
+  };
+  // The offsets of `log` that cannot be read: damaged bytes and lost files. In ascending order.
+  std::vector<Range> damaged_ranges(const ReplicaLog& log) const;
+  // Replaces the damage in a prefix [from, to) of such a range with another replica's batches.
+  // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
+  // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
+  Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+};
+
+}  // namespace weir::log
