@@ -19,6 +19,22 @@ Status MetadataImage::take(const RegisterBrokerMetadataRecord& broker) {
   return {};
 }
 
+Status MetadataImage::take(const UnregisterBrokerMetadataRecord& broker) {
+  if (broker_epoch(broker.broker_id) == broker.broker_epoch) {
+    brokers_.erase(broker.broker_id);
+  }
+  return {};
+}
+
+Status MetadataImage::take(const BrokerChangeMetadataRecord& change) {
+  const auto found = brokers_.find(change.broker_id);
+  if (found != brokers_.end() && found->second.broker_epoch == change.broker_epoch) {
+    found->second.fenced = change.fenced.value_or(found->second.fenced);
+    found->second.in_controlled_shutdown |= change.begins_controlled_shutdown;
+  }
+  return {};
+}
+
 Status MetadataImage::take(const FeatureLevelMetadataRecord& level) {
   if (level.level > 0) {
     feature_levels_[level.name] = level.level;
@@ -52,6 +68,7 @@ Status MetadataImage::take(const TopicMetadataRecord& topic) {
     image.config = std::move(early.mapped());
   }
   names_[image.id] = image.name;
+  partitions_[image.id].clear();
   topics_[image.name] = std::move(image);
   return {};
 }
@@ -80,6 +97,7 @@ Status MetadataImage::take(const ConfigMetadataRecord& config) {
 
 Status MetadataImage::take(const RemoveTopicMetadataRecord& removed) {
   removed_.insert(removed.topic_id);
+  partitions_.erase(removed.topic_id);
   if (const auto name = names_.extract(removed.topic_id); !name.empty()) {
     topics_.erase(name.mapped());
     removed_names_[name.mapped()] = removed.topic_id;
@@ -99,33 +117,67 @@ Result<TopicImage*> MetadataImage::topic_of(const Uuid& id, PartitionId partitio
 
 Status MetadataImage::take(const PartitionMetadataRecord& partition) {
   WEIR_TRY_ASSIGN(TopicImage * topic, topic_of(partition.topic_id, partition.partition_id));
-  std::vector<LeaderEpoch>& epochs = topic->leader_epochs;
+  std::vector<PartitionImage>& all = partitions_[partition.topic_id];
   const auto slot = static_cast<std::size_t>(partition.partition_id.value());
-  if (slot > epochs.size()) {
+  if (slot > all.size()) {
     return Error(Errc::kCorrupt, fmt::format("metadata skips partitions of topic {}: {} follows {}",
-                                             topic->name, slot, epochs.size()));
+                                             topic->name, slot, all.size()));
   }
-  if (slot == epochs.size()) {
-    epochs.push_back(partition.leader_epoch);
-  } else {
-    epochs[slot] = partition.leader_epoch;
-  }
+  all.resize(std::max(all.size(), slot + 1));
+  all[slot] = partition.state;
+  all[slot].directories.resize(partition.state.replicas.size());  // version 0 has none
+  topic->partitions = static_cast<std::int32_t>(all.size());
   return {};
 }
 
 Status MetadataImage::take(const PartitionChangeMetadataRecord& change) {
-  WEIR_TRY_ASSIGN(TopicImage * topic, topic_of(change.topic_id, change.partition_id));
-  std::vector<LeaderEpoch>& epochs = topic->leader_epochs;
+  WEIR_TRY_ASSIGN(const TopicImage* topic, topic_of(change.topic_id, change.partition_id));
+  std::vector<PartitionImage>& all = partitions_[change.topic_id];
   const auto slot = static_cast<std::size_t>(change.partition_id.value());
-  if (slot >= epochs.size()) {
+  if (slot >= all.size()) {
     return Error(Errc::kCorrupt,
                  fmt::format("metadata changes partition {} of topic {}, which has {}", slot,
-                             topic->name, epochs.size()));
+                             topic->name, all.size()));
   }
+  PartitionImage& state = all[slot];
+  const auto update = [](auto& field, const auto& value) {
+    if (value) {
+      field = *value;
+    }
+  };
+  update(state.leader, change.leader);
+  update(state.isr, change.isr);
+  update(state.replicas, change.replicas);
+  update(state.directories, change.directories);
+  update(state.adding, change.adding);
+  update(state.removing, change.removing);
+  update(state.elr, change.elr);
+  update(state.last_known_elr, change.last_known_elr);
+  state.directories.resize(state.replicas.size());
   if (change.leader) {
-    epochs[slot] = epochs[slot].next();
+    state.leader_epoch = state.leader_epoch.next();
   }
+  ++state.partition_epoch;
   return {};
+}
+
+std::span<const PartitionImage> MetadataImage::partitions(const Uuid& topic_id) const {
+  const auto found = partitions_.find(topic_id);
+  return found == partitions_.end() ? std::span<const PartitionImage>() : found->second;
+}
+
+const PartitionImage* MetadataImage::partition(const TopicPartition& name) const {
+  const TopicImage* topic = find(name.topic);
+  const std::int32_t index = name.partition.value();
+  if (topic == nullptr || index < 0 || index >= topic->partitions) {
+    return nullptr;
+  }
+  return &partitions(topic->id)[static_cast<std::size_t>(index)];
+}
+
+const BrokerImage* MetadataImage::broker(NodeId id) const {
+  const auto found = brokers_.find(id);
+  return found == brokers_.end() ? nullptr : &found->second;
 }
 
 std::int64_t MetadataImage::broker_epoch(std::int32_t broker) const {
@@ -151,8 +203,7 @@ void MetadataImage::forget_removed() {
   removed_names_.clear();
 }
 
-std::vector<MetadataRecord> MetadataImage::records(std::int32_t leader,
-                                                   const Uuid& directory) const {
+std::vector<MetadataRecord> MetadataImage::records() const {
   std::vector<MetadataRecord> all;
   constexpr const char* kMetadataVersion = "metadata.version";  // what decides how to read on
   if (const auto version = feature_levels_.find(kMetadataVersion);
@@ -169,10 +220,10 @@ std::vector<MetadataRecord> MetadataImage::records(std::int32_t leader,
   }
   for (const auto& [name, topic] : topics_) {
     all.emplace_back(TopicMetadataRecord{name, topic.id});
-    for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-      const LeaderEpoch epoch = topic.leader_epochs[i];
-      all.emplace_back(PartitionMetadataRecord{PartitionId(static_cast<std::int32_t>(i)), topic.id,
-                                               leader, epoch, epoch.value(), directory});
+    PartitionId index(0);
+    for (const PartitionImage& state : partitions(topic.id)) {
+      all.emplace_back(PartitionMetadataRecord{index, topic.id, state});
+      index = index.next();
     }
   }
   for (const auto& [name, value] : other_configs_) {

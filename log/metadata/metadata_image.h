@@ -64,6 +64,8 @@ class MetadataImage {
 
  private:
   Status take(const RegisterBrokerMetadataRecord& broker);
+  Status take(const UnregisterBrokerMetadataRecord& broker);
+  Status take(const BrokerChangeMetadataRecord& change);
   Status take(const TopicMetadataRecord& topic);
   Status take(const PartitionMetadataRecord& partition);
   Status take(const ConfigMetadataRecord& config);
@@ -79,6 +81,7 @@ class MetadataImage {
 
   std::map<std::string, TopicImage> topics_;
   std::unordered_map<Uuid, std::string> names_;
+  std::unordered_map<Uuid, std::vector<PartitionImage>> partitions_;
   std::map<std::string, TopicConfig> early_configs_;  // settings that came before their topic
   std::set<Uuid> removed_;
   std::map<std::string, Uuid> removed_names_;

@@ -18,7 +18,6 @@ constexpr std::string_view kSuffix = ".checkpoint";
 constexpr std::size_t kOffsetDigits = 20;
 constexpr std::size_t kEpochDigits = 10;
 constexpr std::size_t kBatchBytes = 1U << 20U;
-constexpr std::size_t kSnapshotBytesMax = std::size_t{2} << 30U;
 
 class SnapshotWriter {
  public:
@@ -30,6 +29,12 @@ class SnapshotWriter {
     key.integer(std::int16_t{0});
     key.integer(static_cast<std::int16_t>(type));
     add(build_control_batch(key.bytes(), value, now_, {}), 1);
+  }
+
+  void voters(const VoterSet& set) {
+    SharedBytes batch = build_voters_batch(set, now_);
+    const std::int32_t count = read_batch_header(batch.view())->records_count;
+    add(std::move(batch), count);
   }
 
   void records(std::span<const MetadataRecord> records) {
@@ -66,7 +71,7 @@ class SnapshotWriter {
 };
 
 // Takes one batch; true when it is the footer.
-Result<bool> take_batch(ByteView bytes, MetadataImage& image) {
+Result<bool> take_batch(ByteView bytes, LoadedSnapshot& snapshot) {
   WEIR_TRY_ASSIGN(const BatchHeader header, verify_batch(bytes));
   RecordViews records;
   SharedBytes decompressed;
@@ -76,16 +81,30 @@ Result<bool> take_batch(ByteView bytes, MetadataImage& image) {
     if (header.is_control()) {
       const Result<ControlRecord> control = parse_control_record(record);
       is_footer |= control.ok() && control->type == ControlType::kSnapshotFooter;
+      WEIR_TRY(read_voters_record(record, snapshot.voters));
     } else if (!record.value.is_null()) {
       WEIR_TRY_ASSIGN(const MetadataRecord decoded, decode_metadata_record(record.value.view()));
-      WEIR_TRY(image.apply(decoded));
+      WEIR_TRY(snapshot.image.apply(decoded));
     }
   }
   return is_footer;
 }
 
-Result<MetadataImage> parse_snapshot(ByteView left) {
-  MetadataImage image;
+Result<LoadedSnapshot> load_snapshot_file(FileSystem& files, const std::string& path,
+                                          const SnapshotId& id) {
+  WEIR_TRY_ASSIGN(const std::string bytes, read_file(files, path, kSnapshotBytesMax));
+  Result<LoadedSnapshot> snapshot = parse_snapshot(id, bytes);
+  if (!snapshot.ok()) {
+    return std::move(snapshot).error().with_context(fmt::format("read {}", path));
+  }
+  return snapshot;
+}
+
+}  // namespace
+
+Result<LoadedSnapshot> parse_snapshot(const SnapshotId& id, ByteView bytes) {
+  LoadedSnapshot snapshot{id, {}};
+  ByteView left = bytes;
   bool is_whole = false;
   while (!left.empty()) {
     if (left.size() < kBatchHeaderBytes) {
@@ -97,16 +116,14 @@ Result<MetadataImage> parse_snapshot(ByteView left) {
       return Error(Errc::kCorrupt, fmt::format("it ends within the batch of offset {}",
                                                header.base_offset.value()));
     }
-    WEIR_TRY_ASSIGN(is_whole, take_batch(left.substr(0, header.size_bytes()), image));
+    WEIR_TRY_ASSIGN(is_whole, take_batch(left.substr(0, header.size_bytes()), snapshot));
     left.remove_prefix(header.size_bytes());
   }
   if (!is_whole) {
     return Error(Errc::kCorrupt, "it has no SNAPSHOT_FOOTER: it is truncated");
   }
-  return image;
+  return snapshot;
 }
-
-}  // namespace
 
 std::string snapshot_name(const SnapshotId& id) {
   return segment_file_name(id.end, fmt::format("-{:010d}{}", id.epoch.value(), kSuffix));
@@ -128,7 +145,7 @@ std::optional<SnapshotId> parse_snapshot_name(std::string_view name) {
 }
 
 std::string encode_snapshot(std::span<const MetadataRecord> records, Timestamp last_contained,
-                            Timestamp now) {
+                            Timestamp now, const VoterSet& voters) {
   constexpr std::uint32_t kNoTaggedFields = 0;
   SnapshotWriter writer(now);
   WireWriter header;
@@ -136,6 +153,9 @@ std::string encode_snapshot(std::span<const MetadataRecord> records, Timestamp l
   header.integer(last_contained);
   header.uvarint(kNoTaggedFields);
   writer.frame(ControlType::kSnapshotHeader, header.bytes());
+  if (!voters.empty()) {
+    writer.voters(voters);
+  }
   writer.records(records);
   WireWriter footer;
   footer.integer(std::int16_t{0});
@@ -145,12 +165,8 @@ std::string encode_snapshot(std::span<const MetadataRecord> records, Timestamp l
 }
 
 Result<MetadataImage> read_snapshot(FileSystem& files, const std::string& path) {
-  WEIR_TRY_ASSIGN(const std::string bytes, read_file(files, path, kSnapshotBytesMax));
-  Result<MetadataImage> image = parse_snapshot(bytes);
-  if (!image.ok()) {
-    return std::move(image).error().with_context(fmt::format("read {}", path));
-  }
-  return image;
+  WEIR_TRY_ASSIGN(LoadedSnapshot snapshot, load_snapshot_file(files, path, {}));
+  return std::move(snapshot.image);
 }
 
 Result<std::vector<SnapshotId>> list_snapshots(FileSystem& files, const std::string& folder) {
@@ -176,15 +192,15 @@ Result<std::optional<LoadedSnapshot>> load_newest_snapshot(FileSystem& files,
                                                            std::vector<std::string>& notes) {
   WEIR_TRY_ASSIGN(std::vector<SnapshotId> all, list_snapshots(files, folder));
   for (; !all.empty(); all.pop_back()) {
-    Result<MetadataImage> image =
-        read_snapshot(files, join_path(folder, snapshot_name(all.back())));
-    if (image.ok()) {
-      return std::optional(LoadedSnapshot{all.back(), *std::move(image)});
+    Result<LoadedSnapshot> snapshot =
+        load_snapshot_file(files, join_path(folder, snapshot_name(all.back())), all.back());
+    if (snapshot.ok()) {
+      return std::optional(*std::move(snapshot));
     }
-    if (image.error().code() == Errc::kIo) {
-      return std::move(image).error();
+    if (snapshot.error().code() == Errc::kIo) {
+      return std::move(snapshot).error();
     }
-    notes.push_back(fmt::format("snapshot not used: {}", image.error().message()));
+    notes.push_back(fmt::format("snapshot not used: {}", snapshot.error().message()));
   }
   return std::optional<LoadedSnapshot>();
 }

@@ -181,9 +181,11 @@ class FolderReader {
     for (const auto& [name, image] : image_.topics()) {
       StoredTopic topic;
       topic.id = image.id;
-      topic.partitions = static_cast<std::int32_t>(image.leader_epochs.size());
+      topic.partitions = image.partitions;
       topic.config = image.config;
-      topic.leader_epochs = image.leader_epochs;
+      for (const PartitionImage& partition : image_.partitions(image.id)) {
+        topic.leader_epochs.push_back(partition.leader_epoch);
+      }
       out_.topics.emplace(name, std::move(topic));
     }
     return Status();

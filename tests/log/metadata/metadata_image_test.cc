@@ -15,7 +15,7 @@ PartitionMetadataRecord partition(std::uint8_t topic, std::int32_t index, std::i
   PartitionMetadataRecord record;
   record.topic_id = id(topic);
   record.partition_id = PartitionId(index);
-  record.leader_epoch = LeaderEpoch(epoch);
+  record.state.leader_epoch = LeaderEpoch(epoch);
   return record;
 }
 
@@ -30,7 +30,8 @@ TEST(MetadataImage, HoldsTopicsWithSettingsAndPartitions) {
 
   ASSERT_NE(topic, nullptr);
   EXPECT_EQ(topic->config.at("segment.bytes"), "1024");
-  EXPECT_EQ(topic->leader_epochs, (std::vector<LeaderEpoch>{LeaderEpoch(0), LeaderEpoch(4)}));
+  ASSERT_EQ(topic->partitions, 2);
+  EXPECT_EQ(image.partitions(id(1))[1].leader_epoch, LeaderEpoch(4));
   EXPECT_EQ(image.find(id(1)), topic);
 }
 
@@ -42,7 +43,21 @@ TEST(MetadataImage, RaisesTheEpochWhenALeaderIsNamedAnew) {
   ASSERT_TRUE(image.apply(PartitionChangeMetadataRecord{PartitionId(0), id(1), 1}).ok());
   ASSERT_TRUE(image.apply(PartitionChangeMetadataRecord{PartitionId(0), id(1), std::nullopt}).ok());
 
-  EXPECT_EQ(image.find("orders")->leader_epochs[0], LeaderEpoch(1));
+  EXPECT_EQ(image.partitions(id(1))[0].leader_epoch, LeaderEpoch(1));
+  EXPECT_EQ(image.partitions(id(1))[0].partition_epoch, 2);
+}
+
+TEST(MetadataImage, ChangesOnlyTheRegistrationWithTheSameEpoch) {
+  MetadataImage image;
+  ASSERT_TRUE(image.apply(RegisterBrokerMetadataRecord{2, id(9), 8, true, id(7)}).ok());
+  ASSERT_TRUE(image.apply(BrokerChangeMetadataRecord{2, 7, false}).ok());
+  EXPECT_TRUE(image.broker(2)->fenced);
+  ASSERT_TRUE(image.apply(BrokerChangeMetadataRecord{2, 8, false}).ok());
+  EXPECT_TRUE(image.broker(2)->is_active());
+  ASSERT_TRUE(image.apply(BrokerChangeMetadataRecord{2, 8, std::nullopt, true}).ok());
+  EXPECT_FALSE(image.broker(2)->fenced || image.broker(2)->is_active());
+  ASSERT_TRUE(image.apply(UnregisterBrokerMetadataRecord{2, 8}).ok());
+  EXPECT_EQ(image.broker(2), nullptr);
 }
 
 TEST(MetadataImage, RemembersRemovedTopicsUnderTheirId) {

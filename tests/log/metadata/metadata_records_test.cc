@@ -127,9 +127,11 @@ TEST(MetadataRecords, ReadsPartitionsOfEveryVersion) {
     const auto record = decode_as<PartitionMetadataRecord>(example);
     EXPECT_EQ(record.partition_id.value(), example.fields["partitionId"]);
     EXPECT_EQ(record.topic_id.to_string(), example.fields["topicId"]);
-    EXPECT_EQ(record.leader, example.fields["leader"]);
-    EXPECT_EQ(record.leader_epoch.value(), example.fields["leaderEpoch"]);
-    EXPECT_EQ(record.partition_epoch, example.fields["partitionEpoch"]);
+    EXPECT_EQ(record.state.isr, example.fields["isr"].get<NodeIds>());
+    EXPECT_EQ(record.state.replicas, example.fields["replicas"].get<NodeIds>());
+    EXPECT_EQ(record.state.leader, example.fields["leader"]);
+    EXPECT_EQ(record.state.leader_epoch.value(), example.fields["leaderEpoch"]);
+    EXPECT_EQ(record.state.partition_epoch, example.fields["partitionEpoch"]);
   }
 }
 
@@ -137,10 +139,16 @@ TEST(MetadataRecords, WritesAPartitionThatItReadsBack) {
   PartitionMetadataRecord record;
   record.partition_id = PartitionId(7);
   record.topic_id = Uuid::parse("IUVDymDuRwH9dx_urQODhw").value();
-  record.leader = 1;
-  record.leader_epoch = LeaderEpoch(3);
-  record.partition_epoch = 2;
-  record.directory = Uuid::parse("hJZwPTKN2uyTMK3BWN2_OQ").value();
+  record.state = {.replicas = {1, 2, 3},
+                  .directories = std::vector(3, Uuid::parse("hJZwPTKN2uyTMK3BWN2_OQ").value()),
+                  .isr = {1},
+                  .elr = {2},
+                  .last_known_elr = {3},
+                  .adding = {3},
+                  .removing = {2},
+                  .leader = 1,
+                  .leader_epoch = LeaderEpoch(3),
+                  .partition_epoch = 2};
 
   const Result<MetadataRecord> back = decode_metadata_record(encode_metadata_record(record));
 
@@ -148,9 +156,18 @@ TEST(MetadataRecords, WritesAPartitionThatItReadsBack) {
   const auto& read = std::get<PartitionMetadataRecord>(*back);
   EXPECT_EQ(read.partition_id, record.partition_id);
   EXPECT_EQ(read.topic_id, record.topic_id);
-  EXPECT_EQ(read.leader, 1);
-  EXPECT_EQ(read.leader_epoch, record.leader_epoch);
-  EXPECT_EQ(read.directory, record.directory);
+  EXPECT_EQ(read.state, record.state);
+}
+
+TEST(MetadataRecords, ReadsAndWritesChangesOfRegistrations) {
+  for (const Example& example : examples("BrokerRegistrationChangeRecord")) {
+    const auto record = decode_as<BrokerChangeMetadataRecord>(example);
+    EXPECT_EQ(record.broker_epoch, example.fields["brokerEpoch"]);
+    EXPECT_EQ(record.fenced == true, example.fields.value("fenced", 0) == 1);
+    if (example.version == 0 && std::abs(example.fields.value("fenced", 0)) <= 1) {
+      EXPECT_EQ(to_hex(encode_metadata_record(record)), to_hex(example.framed()));
+    }
+  }
 }
 
 TEST(MetadataRecords, ReadsTheLeaderOfAPartitionChange) {

@@ -20,13 +20,22 @@ Uuid id(std::uint8_t n) {
   return uuid;
 }
 
+PartitionImage on_node_1(std::int32_t epoch) {
+  return {.replicas = {1},
+          .directories = {id(7)},
+          .isr = {1},
+          .leader = 1,
+          .leader_epoch = LeaderEpoch(epoch),
+          .partition_epoch = epoch};
+}
+
 std::vector<MetadataRecord> some_records() {
   return {FeatureLevelMetadataRecord{"metadata.version", 30},
           FeatureLevelMetadataRecord{"group.version", 1},
           RegisterBrokerMetadataRecord{1, id(9), 8, true, id(7)},
           TopicMetadataRecord{"orders", id(1)},
-          PartitionMetadataRecord{PartitionId(0), id(1), 1, LeaderEpoch(3), 3, id(7)},
-          PartitionMetadataRecord{PartitionId(1), id(1), 1, LeaderEpoch(0), 0, id(7)},
+          PartitionMetadataRecord{PartitionId(0), id(1), on_node_1(3)},
+          PartitionMetadataRecord{PartitionId(1), id(1), on_node_1(0)},
           ConfigMetadataRecord{4, "", "min.insync.replicas", "1"},
           ConfigMetadataRecord{2, "orders", "internal.segment.bytes", "2000"},
           ProducerIdsMetadataRecord{1, 8, ProducerId(3000)}};
@@ -60,24 +69,31 @@ TEST(MetadataSnapshot, GivesBackTheImageThatItWasMadeOf) {
   for (const MetadataRecord& record : some_records()) {
     ASSERT_TRUE(image.apply(record).ok());
   }
-  ASSERT_EQ(encoded(image.records(1, id(7))), encoded(some_records()));
+  ASSERT_EQ(encoded(image.records()), encoded(some_records()));
 
   ASSERT_TRUE(replace_file(files, "snapshot", encode_snapshot(some_records(), 5, 6)).ok());
   const Result<MetadataImage> read = read_snapshot(files, "snapshot");
 
   ASSERT_TRUE(read.ok()) << read.error().to_string();
-  EXPECT_EQ(encoded(read->records(1, id(7))), encoded(some_records()));
+  EXPECT_EQ(encoded(read->records()), encoded(some_records()));
   EXPECT_EQ(read->broker_epoch(1), 8);
   EXPECT_EQ(read->next_producer_id(), ProducerId(3000));
   EXPECT_EQ(read->find("orders")->config.at("segment.bytes"), "2000");
+}
+
+TEST(MetadataSnapshot, HoldsTheVoters) {
+  const VoterSet voters{{{1, id(1)}, "one", 9093}, {{2, id(2)}, "two", 9094}};
+  const auto read = parse_snapshot({}, encode_snapshot(some_records(), 5, 6, voters));
+  ASSERT_TRUE(read.ok()) << read.error().to_string();
+  EXPECT_EQ(read->voters, voters);
+  EXPECT_EQ(encoded(read->image.records()), encoded(some_records()));
 }
 
 TEST(MetadataSnapshot, HoldsMoreThanABatch) {
   MemoryFileSystem files;
   std::vector<MetadataRecord> records{TopicMetadataRecord{"wide", id(1)}};
   for (std::int32_t i = 0; i < 30'000; ++i) {
-    records.emplace_back(
-        PartitionMetadataRecord{PartitionId(i), id(1), 1, LeaderEpoch(i), i, id(7)});
+    records.emplace_back(PartitionMetadataRecord{PartitionId(i), id(1), on_node_1(i)});
   }
   const std::string bytes = encode_snapshot(records, 5, 6);
   ASSERT_GT(bytes.size(), 2U << 20U);
@@ -86,7 +102,7 @@ TEST(MetadataSnapshot, HoldsMoreThanABatch) {
   const Result<MetadataImage> read = read_snapshot(files, "snapshot");
 
   ASSERT_TRUE(read.ok()) << read.error().to_string();
-  EXPECT_EQ(encoded(read->records(1, id(7))), encoded(records));
+  EXPECT_EQ(encoded(read->records()), encoded(records));
 }
 
 TEST(MetadataSnapshot, IsRefusedWhereverItIsCut) {
@@ -143,8 +159,7 @@ TEST(MetadataSnapshot, SaysTheSameAsAnyLog) {
           break;
         case 1:
           if (exists) {
-            record = PartitionMetadataRecord{
-                PartitionId(partitions[n]++), id(n), 1, LeaderEpoch(0), 0, id(7)};
+            record = PartitionMetadataRecord{PartitionId(partitions[n]++), id(n), on_node_1(0)};
           }
           break;
         case 2:
@@ -173,17 +188,17 @@ TEST(MetadataSnapshot, SaysTheSameAsAnyLog) {
       ASSERT_TRUE(image.apply(record).ok());
     }
     MetadataImage again;
-    for (const MetadataRecord& record : image.records(1, id(7))) {
+    for (const MetadataRecord& record : image.records()) {
       ASSERT_TRUE(again.apply(record).ok());
     }
-    EXPECT_EQ(encoded(again.records(1, id(7))), encoded(image.records(1, id(7))));
+    EXPECT_EQ(encoded(again.records()), encoded(image.records()));
     EXPECT_EQ(again.topics().size(), partitions.size());
     for (const auto& [n, count] : partitions) {
       const TopicImage* topic = again.find(id(n));
       ASSERT_NE(topic, nullptr);
       EXPECT_EQ(topic->config, image.find(id(n))->config);
-      EXPECT_EQ(topic->leader_epochs, image.find(id(n))->leader_epochs);
-      EXPECT_EQ(topic->leader_epochs.size(), static_cast<std::size_t>(count));
+      EXPECT_TRUE(std::ranges::equal(again.partitions(id(n)), image.partitions(id(n))));
+      EXPECT_EQ(topic->partitions, count);
     }
     EXPECT_EQ(again.next_producer_id(), image.next_producer_id());
     EXPECT_EQ(again.broker_epoch(1), image.broker_epoch(1));
