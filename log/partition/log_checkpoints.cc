@@ -17,7 +17,10 @@ bool is_written_only_by_weir(FileSystem& files, const std::string& directory) {
   if (!properties.ok() || !properties->starts_with(kOwnPropertiesPrefix)) {
     return false;
   }
-  // Weir's metadata log stays in epoch 1, while Kafka holds an election at every start.
+  if (properties->ends_with("\nweir.cluster.role=member\n")) {
+    return true;
+  }
+  // Outside a cluster, Weir's metadata log stays in epoch 1, while Kafka holds an election at every start.
   const std::string metadata = join_path(directory, "__cluster_metadata-0");
   const Result<std::string> text =
       read_file(files, join_path(metadata, LeaderEpochCache::kFileName));

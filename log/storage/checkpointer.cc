@@ -1,5 +1,6 @@
 #include "log/storage/checkpointer.h"
 
+#include "log/partition/log_checkpoints.h"
 #include "log/storage/kafka_files.h"
 
 #include <weir/runtime/logger.h>
@@ -22,11 +23,12 @@ Status Checkpointer::checkpoint() {
 Status Checkpointer::write_offsets(const std::string& path, const OffsetCheckpoint& at_start,
                                    Offset (*select)(const Partition&)) {
   OffsetCheckpoint offsets = at_start;
+  const std::set<PartitionKey> forgotten = logs_.forgotten();
   logs_.inspect([&](const MetadataImage& image, const LogManager::OpenedMap& all) {
     std::erase_if(offsets, [&](const auto& entry) {
       const TopicImage* topic = image.find(entry.first.topic);
       return entry.first.topic != kMetadataTopic &&
-             (topic == nullptr || !context_.start.topics.contains(topic->id));
+             (topic == nullptr || !context_.start.topics.contains(topic->id) || forgotten.contains({topic->id, entry.first.partition}));
     });
     for (const auto& [name, opened] : all) {
       if (opened.partition) {
@@ -45,6 +47,7 @@ Status Checkpointer::write_if_changed(const std::string& path, OffsetCheckpoint 
   if (written != written_offsets_.end() && written->second == offsets) {
     return {};
   }
+  written_offsets_.erase(path);  // after a failure, the file may have either content
   WEIR_TRY(write_offset_checkpoint(context_.files, path, offsets));
   written_offsets_[path] = std::move(offsets);
   return {};
@@ -64,6 +67,26 @@ Status Checkpointer::write_offset_files() {
                     [](const Partition& partition) { return partition.offsets().high_watermark; }));
   WEIR_TRY(write_log_starts());
   return unserved_.forget_served();
+}
+
+Status Checkpointer::write_lowered(const Partition& partition, Offset end) {
+  const Partition::OpenOptions& log = partition.options();
+  bool has_offsets = false;
+  bool has_producers = false;
+  {
+    const MutexLock lock(mutex_);
+    const DirectoryLayout& layout = context_.layout;
+    for (const std::string* path :
+         {&layout.recovery_points, &layout.high_watermarks, &layout.log_starts}) {
+      const auto written = written_offsets_.find(*path);
+      has_offsets |= written == written_offsets_.end() ||
+                     checkpointed(written->second, log.name).value_or(end) > end;
+    }
+    has_producers =
+        !knows_producers_file_.value_or(false) || written_producers_.contains({log.topic_id, log.name.partition});
+  }
+  WEIR_TRY(has_offsets ? write_offset_files() : Status());
+  return has_producers ? write_producers() : Status();
 }
 
 Status Checkpointer::write_log_starts() {
@@ -90,6 +113,9 @@ Status Checkpointer::write_cleaner_offsets(const Cleaner& cleaner) {
 Status Checkpointer::write_producers() {
   const MutexLock writing(mutex_);
   ProducersOfPartitions all = context_.start.producers;
+  for (const PartitionKey& key : logs_.forgotten()) {
+    all.erase(key);
+  }
   std::vector<std::shared_ptr<Partition>> partitions;
   logs_.inspect([&](const MetadataImage& image, const LogManager::OpenedMap& open) {
     std::erase_if(all,
@@ -108,10 +134,12 @@ Status Checkpointer::write_producers() {
       all.erase({options.topic_id, options.name.partition});
     }
   }
-  if (all == written_producers_) {
+  if (knows_producers_file_.value_or(context_.start.producers.empty()) && all == written_producers_) {
     return {};
   }
+  knows_producers_file_ = false;
   WEIR_TRY(replace_file(context_.files, context_.layout.producers, encode_producers_file(all)));
+  knows_producers_file_ = true;
   written_producers_ = std::move(all);
   return {};
 }
@@ -119,7 +147,9 @@ Status Checkpointer::write_producers() {
 Status Checkpointer::write_shutdown_files(std::int64_t broker_epoch) {
   WEIR_TRY(write_offset_files());
   WEIR_TRY(write_producers());
+  if (!context_.is_clustered()) {
   WEIR_TRY(write_kafka_files(context_.files, context_.layout.log, kNodeId, context_.clock.now()));
+  }
   if (logs_.has_failed_partitions()) {
     return {};  // no marker: the next start must recover them
   }

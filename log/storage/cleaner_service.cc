@@ -110,8 +110,8 @@ std::vector<CleanupTarget> CleanerService::targets() const {
   cache_.read([&](const MetadataImage& image) {
     for (const auto& [name, topic] : image.topics()) {
       const CleanupSettings settings = partition_settings_of(topic).cleanup;
-      for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-        all.push_back({{name, PartitionId(static_cast<std::int32_t>(i))}, topic.id, settings});
+      for (const TopicPartition& partition : context_.hosted_partitions(image, topic)) {
+        all.push_back({partition, topic.id, settings});
       }
     }
   });

@@ -130,7 +130,7 @@ void Controller::snapshot_if_due_locked() {
 }
 
 Result<TopicDescription> Controller::create_topic(const TopicSpec& spec) {
-  WEIR_TRY(context_.check_writable(fmt::format("create topic {}", spec.name)));
+  WEIR_TRY(context_.check_standalone(fmt::format("create topic {}", spec.name)));
   WEIR_TRY(check_topic_spec(spec));
   const MutexLock change(mutex_);
   WEIR_TRY(begin_change(fmt::format("create topic {}", spec.name)));
@@ -162,7 +162,7 @@ Uuid Controller::new_topic_id() {
 }
 
 Result<Uuid> Controller::delete_topic(const std::string& name) {
-  WEIR_TRY(context_.check_writable(fmt::format("delete topic {}", name)));
+  WEIR_TRY(context_.check_standalone(fmt::format("delete topic {}", name)));
   if (is_internal_topic(name)) {
     return Error(Errc::kInvalidTopic,
                  fmt::format("topic {} is internal and cannot be deleted", name));
@@ -191,7 +191,7 @@ Result<Uuid> Controller::delete_topic(const std::string& name) {
 
 Status Controller::grow_topic(const std::string& name, std::int32_t partitions,
                               OrderedGrowth ordered) {
-  WEIR_TRY(context_.check_writable(fmt::format("grow topic {}", name)));
+  WEIR_TRY(context_.check_standalone(fmt::format("grow topic {}", name)));
   if (is_internal_topic(name)) {
     return Error(Errc::kInvalidTopic,
                  fmt::format("topic {} is internal: its partition count cannot change", name));
@@ -206,7 +206,7 @@ Status Controller::grow_topic(const std::string& name, std::int32_t partitions,
 
 Status Controller::alter_topic(const std::string& name, const TopicConfig& set,
                                const std::vector<std::string>& remove) {
-  WEIR_TRY(context_.check_writable(fmt::format("change the settings of {}", name)));
+  WEIR_TRY(context_.check_standalone(fmt::format("change the settings of {}", name)));
   const MutexLock change(mutex_);
   // No partition may open with settings that are about to change.
   const MutexLock opening(logs_.open_mutex());
@@ -248,7 +248,7 @@ Status Controller::alter_topic(const std::string& name, const TopicConfig& set,
 }
 
 Status Controller::create_acls(const std::vector<Acl>& acls) {
-  WEIR_TRY(context_.check_writable("create ACLs"));
+  WEIR_TRY(context_.check_standalone("create ACLs"));
   const MutexLock change(mutex_);
   WEIR_TRY(begin_change("create ACLs"));
   const AclImage present = cache_.read([](const MetadataImage& image) { return image.acls(); });
@@ -257,7 +257,7 @@ Status Controller::create_acls(const std::vector<Acl>& acls) {
 }
 
 Status Controller::delete_acls(const std::vector<Acl>& acls) {
-  WEIR_TRY(context_.check_writable("delete ACLs"));
+  WEIR_TRY(context_.check_standalone("delete ACLs"));
   const MutexLock change(mutex_);
   WEIR_TRY(begin_change("delete ACLs"));
   std::vector<MetadataRecord> records = cache_.read(
@@ -266,7 +266,7 @@ Status Controller::delete_acls(const std::vector<Acl>& acls) {
 }
 
 Result<std::shared_ptr<Partition>> Controller::partition_for_append(const TopicPartition& name) {
-  WEIR_TRY(context_.check_writable(fmt::format("write to {}", name.to_string())));
+  WEIR_TRY(context_.check_standalone(fmt::format("write to {}", name.to_string())));
   WEIR_TRY_ASSIGN(std::shared_ptr<Partition> result, logs_.partition(name));
   while (logs_.needs_new_epoch(name)) {
     WEIR_TRY(raise_epochs());
@@ -291,9 +291,7 @@ Status Controller::raise_epochs() {
       }
       records.emplace_back(PartitionChangeMetadataRecord{
           name.partition, opened.partition->options().topic_id, kNodeId});
-      raised.emplace_back(
-          opened.partition,
-          topic->leader_epochs[static_cast<std::size_t>(name.partition.value())].next());
+      raised.emplace_back(opened.partition, image.partition(name)->leader_epoch.next());
     }
   });
   if (records.empty()) {
@@ -312,7 +310,7 @@ Status Controller::raise_epochs() {
 
 Result<ProducerId> Controller::next_producer_id() {
   constexpr std::int64_t kBlock = 1000;
-  WEIR_TRY(context_.check_writable("allocate a producer id"));
+  WEIR_TRY(context_.check_standalone("allocate a producer id"));
   const MutexLock ids(producer_ids_mutex_);
   if (next_producer_id_ == producer_ids_end_) {
     const MutexLock change(mutex_);

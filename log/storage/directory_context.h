@@ -1,11 +1,13 @@
 #pragma once
 
+#include "log/metadata/metadata_image.h"
 #include "log/storage/directory_layout.h"
 #include "log/storage/log_directory_options.h"
 #include "log/storage/start_state.h"
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace weir::log {
 
@@ -16,6 +18,16 @@ struct DirectoryContext {
 
   // Errors: kReadOnly, "cannot <action>: ...".
   Status check_writable(std::string_view action) const;
+  // The same for what only the quorum or a replica may do in a cluster. Also: kUnsupported.
+  Status check_standalone(std::string_view action) const;
+  bool is_clustered() const {
+    return start.role != ClusterRole::kNone || (options.membership && !options.read_only);
+  }
+  bool hosts(const PartitionImage& partition) const {
+    return !is_clustered() || has_node(partition.replicas, start.node_id);
+  }
+  std::vector<TopicPartition> hosted_partitions(const MetadataImage& image,
+                                                const TopicImage& topic) const;
   std::string partition_folder(const TopicPartition& name) const {
     return join_path(layout.log, name.to_string());
   }

@@ -27,10 +27,16 @@ DirectoryLayout::DirectoryLayout(const std::string& path)
       producers(join_path(wal, "producers")),
       unserved(join_path(wal, "unserved")),
       clean_ends(join_path(log, "cleaner-offset-checkpoint")),
-      tombstone_horizons(join_path(wal, "tombstone-horizons")) {}
+      tombstone_horizons(join_path(wal, "tombstone-horizons")),
+      metadata_applied(join_path(wal, "metadata-applied")),
+      truncations(join_path(wal, "truncations")) {}
 
 std::string DirectoryLayout::checksum_folder(const Uuid& topic_id, PartitionId partition) const {
   return join_path(checksums, fmt::format("{}-{}", topic_id.to_string(), partition.value()));
+}
+
+std::string DirectoryLayout::truncation_file(const Uuid& topic_id, PartitionId partition) const {
+  return join_path(truncations, fmt::format("{}-{}", topic_id.to_string(), partition.value()));
 }
 
 bool is_internal_topic(const std::string& topic) {

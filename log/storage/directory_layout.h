@@ -16,13 +16,18 @@ struct DirectoryLayout {
   std::string lock, meta_properties, clean_shutdown, watermarks, reserve;
   std::string recovery_points, high_watermarks, log_starts;
   std::string checksums, scrub_memory, producers, unserved;
-  std::string clean_ends, tombstone_horizons;
+  std::string clean_ends, tombstone_horizons, metadata_applied, truncations;
   // The folder of a partition's checksum files.
   std::string checksum_folder(const Uuid& topic_id, PartitionId partition) const;
+  std::string truncation_file(const Uuid& topic_id, PartitionId partition) const;
 };
 
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
-inline constexpr std::int32_t kNodeId = 1;  // the only node of a data directory
+inline TopicPartition metadata_partition() {
+  return {std::string(kMetadataTopic), PartitionId(0)};
+}
+inline constexpr std::int32_t kNodeId = 1;         // of a data directory outside a cluster
+inline constexpr LeaderEpoch kStandaloneEpoch(1);  // of its metadata log
 bool is_internal_topic(const std::string& topic);
 
 }  // namespace weir::log

@@ -115,11 +115,6 @@ std::string lock_holder() {
   return fmt::format("pid {} ({})", ::getpid(), program_invocation_short_name);
 }
 
-std::string meta_properties(const Uuid& cluster, const Uuid& directory) {
-  return fmt::format("{}{}\nnode.id={}\ndirectory.id={}\n", kOwnPropertiesPrefix,
-                     cluster.to_string(), kNodeId, directory.to_string());
-}
-
 Status check_same_directory(FileSystem& files, const DirectoryLayout& layout, const Uuid& id) {
   const Result<std::string> text = read_file(files, layout.meta_properties);
   const bool is_gone = text.ok() ? text->find(id.to_string()) == std::string::npos

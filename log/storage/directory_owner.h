@@ -19,9 +19,6 @@ Status check_owner(FileSystem& files, const DirectoryLayout& layout, bool read_o
 // What a lock of this process says.
 std::string lock_holder();
 
-// What meta.properties holds.
-std::string meta_properties(const Uuid& cluster, const Uuid& directory);
-
 // For a reader that opened the directory with this id. Errors: kNotFound if it has since been
 // removed or replaced by another one.
 Status check_same_directory(FileSystem& files, const DirectoryLayout& layout, const Uuid& id);

@@ -2,6 +2,7 @@
 
 #include "log/partition/partition_folder.h"
 #include "log/storage/directory_owner.h"
+#include "log/storage/membership.h"
 #include "log/storage/recover_partitions.h"
 
 #include <weir/runtime/logger.h>
@@ -13,13 +14,6 @@
 #include <utility>
 
 namespace weir::log {
-namespace {
-
-// A topic with all its partitions is one batch (Kafka's KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
-constexpr std::int64_t kMetadataBatchMax = 8LL << 20U;
-
-}  // namespace
-
 Result<std::unique_ptr<FileLock>> claim_directory(const DirectoryContext& context) {
   const DirectoryLayout& layout = context.layout;
   WEIR_TRY(check_owner(context.files, layout, context.options.read_only));
@@ -40,7 +34,7 @@ Status DirectoryRecovery::run() {
   FileSystem& files = context_.files;
   const DirectoryLayout& layout = context_.layout;
   Rng ids(context_.options.seed);
-  WEIR_TRY_ASSIGN(context_.start, read_start_state(files, layout, context_.options.read_only, ids));
+  WEIR_TRY(read_start_state(context_, ids));
   if (context_.options.read_only) {
     WEIR_TRY(check_metadata_exists(nullptr));
     logs_.start_reader();
@@ -48,7 +42,7 @@ Status DirectoryRecovery::run() {
   }
   logs_.reserve().stands();
   // The clean-shutdown marker must remain until the old write-ahead log has been replaced.
-  WEIR_TRY(open_wal(ids.next()));
+  WEIR_TRY(open_wal(ids));
   if (path_exists(files, layout.clean_shutdown)) {
     WEIR_TRY(files.remove_file(layout.clean_shutdown));
     WEIR_TRY(files.sync_directory(layout.log));
@@ -77,7 +71,8 @@ WalOptions DirectoryRecovery::wal_options() const {
   return wal;
 }
 
-Status DirectoryRecovery::open_wal(std::uint64_t seed) {
+Status DirectoryRecovery::open_wal(Rng& ids) {
+  const std::uint64_t seed = ids.next();
   const MonotonicTime began = context_.clock.monotonic();
   WEIR_TRY_ASSIGN(WalContents contents, context_.start.clean
                                             ? read_wal_files(context_.files, context_.layout.wal)
@@ -86,6 +81,12 @@ Status DirectoryRecovery::open_wal(std::uint64_t seed) {
     WEIR_TRY(checkpointer_.load_unserved(contents));
   }
   WEIR_TRY(check_metadata_exists(&contents));
+  // A write-ahead log that is gone after a crash has lost at least as much as a damaged one.
+  const bool is_gone = !context_.start.clean && contents.files.empty() &&
+                       context_.start.metadata_applied > Offset(0);
+  if (context_.start.role != ClusterRole::kNone && (!contents.intact || is_gone)) {
+    WEIR_TRY(renew_directory_id(context_, ids));
+  }
   // A directory without a write-ahead log is recovered from its segments alone.
   has_wal_contents_ = !context_.start.clean && (!contents.files.empty() || !contents.tails.empty());
   if (has_wal_contents_) {
@@ -122,7 +123,7 @@ void DirectoryRecovery::add_wal_tail(Partition::OpenOptions& options) {
 }
 
 Status DirectoryRecovery::check_metadata_exists(const WalContents* wal) const {
-  const TopicPartition name{std::string(kMetadataTopic), PartitionId(0)};
+  const TopicPartition name = metadata_partition();
   const std::string folder = context_.partition_folder(name);
   if (context_.start.first_start || path_exists(context_.files, folder)) {
     return {};
@@ -154,11 +155,16 @@ Status DirectoryRecovery::open_metadata() {
   if (!context_.options.read_only) {
     options.watermark = logs_.watermarks().claim(topic.id, PartitionId(0));
   }
-  options.settings.max_message_bytes = kMetadataBatchMax;
+  options.settings.max_message_bytes = static_cast<std::int64_t>(kMetadataBatchBytesMax);
   add_wal_tail(options);
   WatermarkSlot* slot = options.watermark;
+  const bool is_replica = options.replicated;
+  if (is_replica) {  // it holds the votes, even before it holds a record
+    WEIR_TRY(context_.files.create_directories(options.path));
+    WEIR_TRY(context_.files.sync_directory(context_.layout.log));
+  }
   WEIR_TRY(logs_.open_metadata(std::move(options)));
-  WEIR_TRY(controller_.load());
+  WEIR_TRY(is_replica ? metadata_.store.load() : metadata_.controller.load());
   Watermarks::activate(slot);  // only now: readers must not follow a log that failed to load
   cache_.read([this](const MetadataImage& image) {
     for (const auto& [name, existing] : image.topics()) {
@@ -166,17 +172,22 @@ Status DirectoryRecovery::open_metadata() {
     }
   });
   const PartitionOffsets at = logs_.metadata()->offsets();
-  return !context_.options.read_only && at.log_end == at.log_start ? controller_.bootstrap()
-                                                                   : Status();
+  return !context_.options.read_only && !is_replica && at.log_end == at.log_start
+             ? metadata_.controller.bootstrap()
+             : Status();
 }
 
 std::vector<Partition::OpenOptions> DirectoryRecovery::partitions_to_recover() {
   std::vector<Partition::OpenOptions> all;
   const auto topics = cache_.read([](const MetadataImage& image) { return image.topics(); });
   for (const auto& [name, topic] : topics) {
-    for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-      Partition::OpenOptions options =
-          logs_.open_options({name, PartitionId(static_cast<std::int32_t>(i))}, topic);
+    const auto hosted = cache_.read(
+        [this](const MetadataImage& image, const TopicImage& one) {
+          return context_.hosted_partitions(image, one);
+        },
+        topic);
+    for (const TopicPartition& partition : hosted) {
+      Partition::OpenOptions options = logs_.open_options(partition, topic);
       add_wal_tail(options);
       const bool has_records = options.recovery_point > options.log_start ||
                                (options.wal_tail && !options.wal_tail->batches.empty());

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/storage/controller.h"
+#include "log/storage/metadata_store.h"
 
 #include <memory>
 
@@ -16,19 +17,25 @@ Result<std::unique_ptr<FileLock>> claim_directory(const DirectoryContext& contex
 // Threading: used once, before the directory is shared with other threads.
 class DirectoryRecovery {
  public:
+  // The owners of the metadata log outside and inside a cluster.
+  struct Metadata {
+    Controller& controller;
+    MetadataStore& store;
+  };
+
   DirectoryRecovery(DirectoryContext& context, const MetadataCache& cache, LogManager& logs,
-                    Checkpointer& checkpointer, TopicFolders& folders, Controller& controller)
+                    Checkpointer& checkpointer, TopicFolders& folders, Metadata metadata)
       : context_(context),
         cache_(cache),
         logs_(logs),
         checkpointer_(checkpointer),
         folders_(folders),
-        controller_(controller) {}
+        metadata_(metadata) {}
 
   Status run();
 
  private:
-  Status open_wal(std::uint64_t seed);
+  Status open_wal(Rng& ids);
   WalOptions wal_options() const;
   // Moves the partition's batches from the write-ahead log's contents into `options`.
   void add_wal_tail(Partition::OpenOptions& options);
@@ -44,7 +51,7 @@ class DirectoryRecovery {
   LogManager& logs_;
   Checkpointer& checkpointer_;
   TopicFolders& folders_;
-  Controller& controller_;
+  Metadata metadata_;
   WalContents wal_contents_;
   bool has_wal_contents_ = false;
 };

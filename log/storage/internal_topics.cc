@@ -1,5 +1,7 @@
 #include "log/storage/internal_topics.h"
 
+#include "log/storage/topic_rules.h"
+
 #include <utility>
 
 namespace weir::log {
@@ -7,22 +9,15 @@ namespace weir::log {
 std::int32_t InternalTopics::partitions_of(std::string_view name) const {
   return cache_.read([&](const MetadataImage& image) {
     const TopicImage* topic = image.find(std::string(name));
-    return topic == nullptr ? 0 : static_cast<std::int32_t>(topic->leader_epochs.size());
+    return topic == nullptr ? 0 : topic->partitions;
   });
 }
 
-Status InternalTopics::ensure_topic(std::string_view name, std::int32_t partitions,
-                                    TopicConfig config) {
+Status InternalTopics::ensure_topic(std::string_view name, std::int32_t partitions) {
   if (partitions_of(name) > 0) {
     return {};
   }
-  config.emplace("cleanup.policy", "compact");
-  config.emplace("segment.bytes", "104857600");
-  TopicSpec spec;
-  spec.name = name;
-  spec.partitions = partitions;
-  spec.config = std::move(config);
-  Result<TopicDescription> made = controller_.create_topic(spec);
+  Result<TopicDescription> made = controller_.create_topic(internal_topic_spec(name, partitions));
   if (!made.ok() && made.error().code() != Errc::kTopicExists) {
     return std::move(made).error();
   }
@@ -34,8 +29,7 @@ std::int32_t InternalTopics::partition_count() {
 }
 
 Status InternalTopics::ensure_exists() {
-  return ensure_topic(kOffsetsTopic, context_.options.offsets_partitions,
-                      {{"compression.type", "producer"}});
+  return ensure_topic(kOffsetsTopic, context_.options.offsets_partitions);
 }
 
 std::int32_t InternalTopics::state_partitions() {
@@ -43,8 +37,7 @@ std::int32_t InternalTopics::state_partitions() {
 }
 
 Status InternalTopics::ensure_state_topic() {
-  return ensure_topic(kTransactionTopic, context_.options.transaction_partitions,
-                      {{"compression.type", "uncompressed"}});
+  return ensure_topic(kTransactionTopic, context_.options.transaction_partitions);
 }
 
 Result<std::shared_ptr<Partition>> InternalTopics::open_to_append(const TopicPartition& name) {

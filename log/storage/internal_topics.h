@@ -33,7 +33,7 @@ class InternalTopics final : public OffsetsTopic, public TransactionTopics {
  private:
   // 0 if the topic does not exist.
   std::int32_t partitions_of(std::string_view name) const;
-  Status ensure_topic(std::string_view name, std::int32_t partitions, TopicConfig config);
+  Status ensure_topic(std::string_view name, std::int32_t partitions);
 
   const DirectoryContext& context_;
   const MetadataCache& cache_;

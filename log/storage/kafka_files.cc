@@ -2,6 +2,7 @@
 
 #include "log/metadata/metadata_snapshot.h"
 #include "log/partition/leader_epoch_cache.h"
+#include "log/record/text_fields.h"
 
 #include <fmt/core.h>
 
@@ -30,33 +31,6 @@ Status write_if_different(FileSystem& files, const std::string& path, ByteView t
 
 }  // namespace
 
-Result<Uuid> parse_meta_properties(std::string_view text, const std::string& path) {
-  constexpr std::string_view kKey = "directory.id=";
-  const std::size_t at = text.find(kKey);
-  if (text.find("version=1") == std::string_view::npos || at == std::string_view::npos) {
-    return Error(
-        Errc::kCorrupt,
-        fmt::format("{} has no 'version=1' or no 'directory.id'; restore it from a backup", path));
-  }
-  Result<Uuid> id = Uuid::parse(text.substr(at + kKey.size(), 22));
-  if (!id.ok()) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("{} has a damaged 'directory.id' ({}); restore it from a backup", path,
-                             id.error().message()));
-  }
-  return id;
-}
-
-std::string parse_cluster_id(std::string_view text) {
-  constexpr std::string_view kKey = "cluster.id=";
-  const std::size_t at = text.find(kKey);
-  if (at == std::string_view::npos) {
-    return {};
-  }
-  text.remove_prefix(at + kKey.size());
-  return std::string(text.substr(0, text.find_first_of("\r\n")));
-}
-
 std::vector<MetadataRecord> first_metadata_records(RegisterBrokerMetadataRecord node,
                                                    Offset first) {
   constexpr std::int8_t kBrokerResource = 4;
@@ -69,6 +43,12 @@ std::vector<MetadataRecord> first_metadata_records(RegisterBrokerMetadataRecord 
 
 std::string clean_shutdown_marker(std::int64_t broker_epoch) {
   return fmt::format(R"({{"version":0,"brokerEpoch":{}}})", broker_epoch);
+}
+
+std::int64_t parse_clean_shutdown_marker(std::string_view text) {
+  text.remove_prefix(text.rfind(':') + 1);
+  std::int64_t epoch = -1;
+  return text.ends_with('}') && parse_decimal(take_field(text, '}'), &epoch) ? epoch : -1;
 }
 
 std::string bootstrap_checkpoint(Timestamp now) {

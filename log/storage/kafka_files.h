@@ -15,11 +15,6 @@ namespace weir::log {
 // The files of a Kafka log directory that are neither partitions nor checkpoints of offsets. With
 // them `log/` of a directory that was closed is what a broker of the same node id would have left.
 
-// The directory.id of `meta.properties`, whose path is for messages. Errors: kCorrupt.
-Result<Uuid> parse_meta_properties(std::string_view text, const std::string& path);
-// Its cluster.id; empty if there is none.
-std::string parse_cluster_id(std::string_view text);
-
 // First records of a metadata log, behind its LEADER_CHANGE: levels of features and the cluster's
 // min.insync.replicas, as Kafka 4.3 writes them, and this node. `first` is the offset of the first
 // one; the node's epoch is the offset of its own, as a controller gives it.
@@ -27,6 +22,8 @@ std::vector<MetadataRecord> first_metadata_records(RegisterBrokerMetadataRecord 
 
 // `.kafka_cleanshutdown`.
 std::string clean_shutdown_marker(std::int64_t broker_epoch);
+// Its broker epoch; -1 if it has none.
+std::int64_t parse_clean_shutdown_marker(std::string_view text);
 
 // `bootstrap.checkpoint`: the levels of features of a new directory, framed as a snapshot.
 std::string bootstrap_checkpoint(Timestamp now);

@@ -2,12 +2,41 @@
 
 #include "log/partition/topic_settings.h"
 #include "log/storage/directory_recovery.h"
+#include "log/storage/membership.h"
 #include "log/storage/recovery_result.h"
 #include "log/storage/topic_rules.h"
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace weir::log {
+namespace {
+
+// A directory that was used without a cluster can become any node if it has no topics.
+Status discard_if_unused(const std::string& path, LogDirectoryOptions options) {
+  FileSystem& files = *options.files;
+  const DirectoryLayout layout(path);
+  if (!is_standalone_directory(files, layout)) {
+    return {};
+  }
+  options.membership.reset();
+  options.checkpoint_due = nullptr;
+  WEIR_TRY_ASSIGN(const std::unique_ptr<LogDirectory> directory, LogDirectory::open(path, options));
+  const auto is_internal = [](const TopicDescription& topic) {
+    return is_internal_topic(topic.name);
+  };
+  const bool is_unused = std::ranges::all_of(directory->list_topics(), is_internal);
+  WEIR_TRY(directory->close());
+  if (!is_unused) {
+    return {};
+  }
+  // One atomic step: check_owner() empties a directory without log/.
+  WEIR_TRY(files.rename(layout.log, join_path(layout.wal, "discarded")));
+  return files.sync_directory(layout.root);
+}
+
+}  // namespace
 
 LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& options)
     : context_(path, options),
@@ -17,6 +46,8 @@ LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& o
       cleaning_(context_, cache_, logs_, checkpointer_, background_step_mutex_),
       folders_(context_, cache_, logs_, cleaning_),
       controller_(context_, cache_, logs_, checkpointer_, cleaning_, folders_),
+      replica_store_(context_, cache_, logs_, checkpointer_, cleaning_, background_step_mutex_),
+      metadata_store_(context_, cache_, logs_, checkpointer_, cleaning_, replica_store_),
       internal_topics_(context_, cache_, logs_, controller_),
       offsets_(internal_topics_, context_.clock),
       transactions_(internal_topics_, offsets_, context_.clock, options.transactions),
@@ -32,6 +63,10 @@ LogDirectory::~LogDirectory() {
 Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path,
                                                          const LogDirectoryOptions& options) {
   WEIR_ASSERT(options.files != nullptr && options.clock != nullptr);
+  if (options.membership && options.membership->node_id > -1 &&
+      options.membership->node_id != kNodeId && !options.read_only) {
+    WEIR_TRY(discard_if_unused(path, options));
+  }
   std::unique_ptr<LogDirectory> directory(new LogDirectory(path, options));
   if (Status started = directory->start(); !started.ok()) {
     return std::move(started).error();
@@ -41,10 +76,15 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
 
 Status LogDirectory::start() {
   WEIR_TRY_ASSIGN(lock_, claim_directory(context_));
-  WEIR_TRY(DirectoryRecovery(context_, cache_, logs_, checkpointer_, folders_, controller_).run());
+  WEIR_TRY(DirectoryRecovery(context_, cache_, logs_, checkpointer_, folders_,
+                             {controller_, metadata_store_})
+               .run());
   if (!read_only()) {
     scrubbing_.start();
     cleaning_.start();
+    if (context_.is_clustered()) {
+      return metadata_store_.recover();
+    }
     controller_.snapshot_if_due();
   }
   return {};
@@ -121,7 +161,9 @@ Status LogDirectory::close_files() {
     return {};
   }
   const std::int64_t broker_epoch =
-      cache_.read([](const MetadataImage& image) { return image.broker_epoch(kNodeId); });
+      context_.is_clustered()
+          ? metadata_store_.broker_epoch()
+          : cache_.read([](const MetadataImage& image) { return image.broker_epoch(kNodeId); });
   WEIR_TRY(checkpointer_.write_shutdown_files(broker_epoch));
   lock_.reset();
   return {};

@@ -40,7 +40,8 @@ class LogDirectory {
   // Creates the directory if it is absent or empty, unless read-only. After an unclean shutdown it
   // recovers every partition and logs one line for each that lost data.
   // Errors: kLocked (names the holder), kInvalidArgument (another program's folder), kNotFound
-  // (read-only, and nothing is there), kCorrupt, kIo, kNoSpace.
+  // (read-only, and nothing is there), kInvalidConfig (`membership` contradicts the directory),
+  // kCorrupt, kIo, kNoSpace.
   static Result<std::unique_ptr<LogDirectory>> open(const std::string& path,
                                                     const LogDirectoryOptions& options);
   // Without a prior close(), this leaves the directory as a crash would.
@@ -91,12 +92,12 @@ class LogDirectory {
 
   const MetadataCache& metadata() const { return cache_; }
   const LogDirectoryOptions& options() const { return context_.options; }
-  NodeId node_id() const;
+  NodeId node_id() const { return context_.start.node_id; }
   Uuid directory_id() const { return context_.start.directory_id; }
   // These two require LogDirectoryOptions::membership. In a cluster, only the quorum changes
   // metadata and only replicas write, so the corresponding methods of this class fail.
-  MetadataStore& metadata_store();
-  ReplicaStore& replica_store();
+  MetadataStore& metadata_store() { return metadata_store_; }
+  ReplicaStore& replica_store() { return replica_store_; }
 
   // What recovery found at startup.
   RecoveryResult recovery() const;
@@ -166,6 +167,8 @@ class LogDirectory {
   CleanerService cleaning_;
   TopicFolders folders_;
   Controller controller_;
+  ReplicaStore replica_store_;
+  MetadataStore metadata_store_;
   InternalTopics internal_topics_;
   GroupOffsets offsets_;
   Transactions transactions_;

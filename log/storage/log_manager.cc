@@ -1,5 +1,6 @@
 #include "log/storage/log_manager.h"
 
+#include "log/partition/log_checkpoints.h"
 #include "log/segment/segment_resources.h"
 #include "log/storage/topic_rules.h"
 
@@ -61,8 +62,9 @@ LogManager::LogManager(const DirectoryContext& context, const MetadataCache& cac
                context.options.read_only ? 0 : context.options.disk_reserve_bytes) {}
 
 void LogManager::start_reader() {
-  published_ = std::make_unique<PublishedOffsets>(context_.files, context_.layout.log,
-                                                  context_.layout.watermarks);
+  published_ = std::make_unique<PublishedOffsets>(
+      context_.files, context_.layout.log, context_.layout.watermarks,
+      context_.is_clustered() ? std::optional(context_.start.metadata_applied) : std::nullopt);
 }
 
 Status LogManager::create_watermarks() {
@@ -76,21 +78,19 @@ Partition::OpenOptions LogManager::open_options(const TopicPartition& name,
   options.name = name;
   options.topic_id = topic.id;
   options.path = context_.partition_folder(name);
-  const bool is_old = topic.name == kMetadataTopic || context_.start.topics.contains(topic.id);
-  const auto value = [&name, is_old](const OffsetCheckpoint& offsets) {
-    const auto found = offsets.find(name);
-    return !is_old || found == offsets.end() ? Offset(0) : found->second;
-  };
-  options.log_start = value(context_.start.log_starts);
-  options.log_start_known = is_old && context_.start.log_starts.contains(name);
-  options.recovery_point = value(context_.start.recovery_points);
   options.recovery_point_known = context_.start.recovery_points_known;
   options.clean = context_.start.clean;
   options.read_only = context_.options.read_only;
   options.internal = is_internal_topic(name.topic);
-  const auto index = static_cast<std::size_t>(name.partition.value());
-  options.leader_epoch =
-      index < topic.leader_epochs.size() ? topic.leader_epochs[index] : LeaderEpoch(0);
+  options.leader_epoch = cache_.read([&name](const MetadataImage& image) {
+    const PartitionImage* state = image.partition(name);
+    return state != nullptr ? state->leader_epoch : kStandaloneEpoch;
+  });
+  options.replicated = context_.is_clustered() && !context_.options.read_only;
+  if (options.replicated) {
+    options.truncation_file = context_.layout.truncation_file(topic.id, name.partition);
+  }
+  add_start_state(options);
   options.settings = partition_settings_of(topic);
   options.contiguous_segments =
       context_.start.written_only_by_weir || !options.settings.cleanup.compacts;
@@ -100,15 +100,36 @@ Partition::OpenOptions LogManager::open_options(const TopicPartition& name,
   } else {
     options.checksum_folder = context_.layout.checksum_folder(topic.id, name.partition);
   }
-  if (const auto known = context_.start.producers.find({topic.id, name.partition});
-      known != context_.start.producers.end()) {
+  return options;
+}
+
+void LogManager::add_start_state(Partition::OpenOptions& options) const {
+  const StartState& start = context_.start;
+  const TopicPartition& name = options.name;
+  const PartitionKey key{options.topic_id, name.partition};
+  const bool is_metadata = name.topic == kMetadataTopic;
+  const MutexLock lock(mutex_);
+  if ((!is_metadata && !start.topics.contains(key.first)) || forgotten_.contains(key)) {
+    return;
+  }
+  options.log_start = checkpointed(start.log_starts, name).value_or(Offset(0));
+  options.log_start_known = start.log_starts.contains(name);
+  options.recovery_point = checkpointed(start.recovery_points, name).value_or(Offset(0));
+  if (const auto known = start.producers.find(key); known != start.producers.end()) {
     options.producers = known->second;
   }
-  if (const auto known = context_.start.scrub_memory.damage.find({topic.id, name.partition});
-      known != context_.start.scrub_memory.damage.end()) {
+  if (const auto known = start.scrub_memory.damage.find(key);
+      known != start.scrub_memory.damage.end()) {
     options.damage = known->second;
   }
-  return options;
+  if (options.replicated) {
+    // Outside a cluster, whatever survives a restart is committed.
+    options.high_watermark =
+        start.role == ClusterRole::kNone
+            ? kOffsetMax
+            : std::max(checkpointed(start.high_watermarks, name).value_or(Offset(0)),
+                       is_metadata ? start.metadata_applied : Offset(0));
+  }
 }
 
 Partition::Environment LogManager::environment() {
@@ -160,7 +181,14 @@ Result<std::shared_ptr<Partition>> LogManager::partition(const TopicPartition& n
   return open_partition(name);
 }
 
-Status LogManager::check_may_open(const TopicImage& topic) const {
+bool LogManager::is_hosted(const TopicPartition& name) const {
+  return cache_.read([&](const MetadataImage& image) {
+    const PartitionImage* state = image.partition(name);
+    return state != nullptr && context_.hosts(*state);
+  });
+}
+
+Status LogManager::check_may_open(const TopicImage& topic, const TopicPartition& name) const {
   if (closing_) {
     return Error(Errc::kClosed, fmt::format("cannot open a partition of {}: {} is closed",
                                             topic.name, context_.layout.root));
@@ -169,6 +197,12 @@ Status LogManager::check_may_open(const TopicImage& topic) const {
     return Error(
         Errc::kTimedOut,
         fmt::format("topic {} is being deleted, and the deletion is not durable yet", topic.name));
+  }
+  if (removing_.contains({topic.id, name.partition}) || !is_hosted(name)) {
+    return Error(Errc::kUnknownTopic,
+                 fmt::format("node {} has no replica of {}; read it from the cluster with "
+                             "--bootstrap-server",
+                             context_.start.node_id, name.to_string()));
   }
   return {};
 }
@@ -182,7 +216,7 @@ Result<std::shared_ptr<Partition>> LogManager::open_partition(const TopicPartiti
     if (const auto found = opened_.find(name); found != opened_.end() && found->second.partition) {
       return found->second.partition;
     }
-    WEIR_TRY(check_may_open(topic));
+    WEIR_TRY(check_may_open(topic, name));
   }
   Opened opened;
   Partition::OpenOptions options = open_options(name, topic);
@@ -217,7 +251,7 @@ Result<std::shared_ptr<Partition>> LogManager::open_partition(const TopicPartiti
     may_open =
         deleted
             ? Status(Error(Errc::kUnknownTopic, fmt::format("topic {} was deleted", name.topic)))
-            : check_may_open(topic);
+            : check_may_open(topic, name);
     if (may_open.ok()) {
       opened_[name] = std::move(opened);
       return partition;
@@ -245,8 +279,8 @@ std::vector<std::shared_ptr<Partition>> LogManager::opened_partitions(
     const TopicImage& topic) const {
   const MutexLock lock(mutex_);
   std::vector<std::shared_ptr<Partition>> partitions;
-  for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-    const auto found = opened_.find({topic.name, PartitionId(static_cast<std::int32_t>(i))});
+  for (std::int32_t i = 0; i < topic.partitions; ++i) {
+    const auto found = opened_.find({topic.name, PartitionId(i)});
     if (found != opened_.end() && found->second.partition) {
       partitions.push_back(found->second.partition);
     }
@@ -287,6 +321,35 @@ void LogManager::abandon(const TopicDescription& topic) {
   }
 }
 
+void LogManager::begin_removal(const TopicPartition& name, const Uuid& topic_id) {
+  const MutexLock opening(open_mutex_);
+  Opened removed;
+  {
+    const MutexLock lock(mutex_);
+    removing_.emplace(topic_id, name.partition);
+    if (context_.start.topics.contains(topic_id)) {
+      forgotten_.emplace(topic_id, name.partition);
+    }
+    if (auto opened = opened_.extract(name); !opened.empty()) {
+      removed = std::move(opened.mapped());
+    }
+  }
+  if (removed.partition) {
+    removed.partition->abandon();
+  }
+  watermarks_->release(removed.slot);
+}
+
+void LogManager::end_removals() {
+  const MutexLock lock(mutex_);
+  removing_.clear();
+}
+
+std::set<PartitionKey> LogManager::forgotten() const {
+  const MutexLock lock(mutex_);
+  return forgotten_;
+}
+
 void LogManager::set_pending_removal(const TopicDescription& topic) {
   const MutexLock lock(mutex_);
   pending_removal_ = topic;
@@ -304,7 +367,7 @@ Status LogManager::refresh(Partition& partition) {
 void LogManager::drop_deleted_partitions() {
   const MutexLock lock(mutex_);
   std::erase_if(opened_, [this](const auto& entry) {
-    return cache_.read([&entry](const MetadataImage& image) {
+    return !is_hosted(entry.first) || cache_.read([&entry](const MetadataImage& image) {
       const TopicImage* topic = image.find(entry.first.topic);
       return topic == nullptr ||
              (entry.second.partition && entry.second.partition->options().topic_id != topic->id);

@@ -6,12 +6,14 @@
 #include "log/partition/watermarks.h"
 #include "log/storage/directory_context.h"
 #include "log/storage/metadata_cache.h"
+#include "log/storage/partition_key.h"
 #include "log/storage/published_offsets.h"
 #include "log/storage/recover_partitions.h"
 
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <vector>
 
 namespace weir::log {
@@ -67,6 +69,13 @@ class LogManager {
   void set_pending_removal(const TopicDescription& topic);
   std::optional<TopicDescription> take_pending_removal();
 
+  // --- Replicas that leave a cluster node
+  // Closes the log without flushing it. It cannot be opened until end_removals().
+  void begin_removal(const TopicPartition& name, const Uuid& topic_id);
+  void end_removals();
+  // The partitions to which the StartState no longer applies, although their topics may exist.
+  std::set<PartitionKey> forgotten() const;
+
   // --- Read-only processes
   PublishedOffsets& published() { return *published_; }
   // Does nothing in a writer.
@@ -89,7 +98,10 @@ class LogManager {
 
  private:
   Result<std::shared_ptr<Partition>> open_partition(const TopicPartition& name);
-  Status check_may_open(const TopicImage& topic) const WEIR_REQUIRES(mutex_);
+  Status check_may_open(const TopicImage& topic, const TopicPartition& name) const
+      WEIR_REQUIRES(mutex_);
+  bool is_hosted(const TopicPartition& name) const;
+  void add_start_state(Partition::OpenOptions& options) const;
 
   const DirectoryContext& context_;
   const MetadataCache& cache_;
@@ -103,6 +115,8 @@ class LogManager {
   Mutex open_mutex_;     // held across the I/O of opening a partition or changing its settings
   mutable Mutex mutex_;  // never held across I/O
   OpenedMap opened_ WEIR_GUARDED_BY(mutex_);
+  std::set<PartitionKey> removing_ WEIR_GUARDED_BY(mutex_);
+  std::set<PartitionKey> forgotten_ WEIR_GUARDED_BY(mutex_);
   bool closing_ WEIR_GUARDED_BY(mutex_) = false;
   std::optional<TopicDescription> pending_removal_ WEIR_GUARDED_BY(mutex_);
 };

@@ -51,7 +51,7 @@ Result<TopicImage> MetadataCache::topic(const std::string& name) const {
 
 Result<TopicImage> MetadataCache::topic_of(const TopicPartition& name) const {
   WEIR_TRY_ASSIGN(TopicImage found, topic(name.topic));
-  const auto count = static_cast<std::int64_t>(found.leader_epochs.size());
+  const std::int32_t count = found.partitions;
   if (name.partition.value() < 0 || name.partition.value() >= count) {
     return Error(Errc::kUnknownTopic, fmt::format("topic {} has partitions 0 to {}, not {}",
                                                   name.topic, count - 1, name.partition.value()));
@@ -101,7 +101,7 @@ void MetadataCache::topics_changed() {
   std::vector<std::shared_ptr<Notifier>> waiters;
   {
     const MutexLock lock(mutex_);
-    waiters.assign(waiters_.begin(), waiters_.end());
+    waiters = waiters_;
   }
   for (const auto& waiter : waiters) {
     waiter->notify();
@@ -110,12 +110,14 @@ void MetadataCache::topics_changed() {
 
 void MetadataCache::add_waiter(std::shared_ptr<Notifier> waiter) {
   const MutexLock lock(mutex_);
-  waiters_.insert(std::move(waiter));
+  if (std::ranges::find(waiters_, waiter) == waiters_.end()) {
+    waiters_.push_back(std::move(waiter));
+  }
 }
 
 void MetadataCache::remove_waiter(const std::shared_ptr<Notifier>& waiter) {
   const MutexLock lock(mutex_);
-  waiters_.erase(waiter);
+  std::erase(waiters_, waiter);
 }
 
 }  // namespace weir::log

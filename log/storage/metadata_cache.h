@@ -7,7 +7,6 @@
 
 #include <atomic>
 #include <memory>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -45,7 +44,7 @@ class MetadataCache {
  private:
   mutable Mutex mutex_;
   MetadataImage image_ WEIR_GUARDED_BY(mutex_);
-  std::set<std::shared_ptr<Notifier>> waiters_ WEIR_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<Notifier>> waiters_ WEIR_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> generation_{1};
 };
 

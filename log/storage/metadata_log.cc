@@ -16,7 +16,21 @@
 namespace weir::log {
 namespace {
 
-constexpr LeaderEpoch kMetadataEpoch(1);
+// A Kafka broker that ran on the directory may have left other replicas, leaders and endpoints.
+void assign_to_only_node(MetadataRecord& record, const Uuid& directory) {
+  if (auto* partition = std::get_if<PartitionMetadataRecord>(&record)) {
+    const LeaderEpoch epoch = partition->state.leader_epoch;
+    partition->state = {.replicas = {kNodeId},
+                        .directories = {directory},
+                        .isr = {kNodeId},
+                        .leader = kNodeId,
+                        .leader_epoch = epoch,
+                        .partition_epoch = epoch.value()};
+  } else if (auto* broker = std::get_if<RegisterBrokerMetadataRecord>(&record)) {
+    *broker = {broker->broker_id, broker->incarnation_id, broker->broker_epoch, true,
+               broker->directory};
+  }
+}
 
 }  // namespace
 
@@ -24,7 +38,7 @@ TopicImage MetadataLog::topic() {
   TopicImage image;
   image.name = kMetadataTopic;
   image.id.bytes.back() = 1;  // org.apache.kafka.common.Uuid.METADATA_TOPIC_ID
-  image.leader_epochs = {kMetadataEpoch};
+  image.partitions = 1;
   return image;
 }
 
@@ -51,18 +65,36 @@ Status MetadataLog::load_snapshot() {
                              "restore its newest .checkpoint file from a backup",
                              folder, at.log_start.value()));
   }
-  if (end > at.log_end && !context_.options.read_only) {
+  if (end > at.log_end && !context_.options.read_only &&
+      context_.start.role == ClusterRole::kNone) {
     return Error(
         Errc::kCorrupt,
         fmt::format("{} ends at offset {}, below its snapshot {}; restore the folder from a backup",
                     folder, at.log_end.value(), snapshot_name(snapshot->id)));
   }
   if (snapshot) {
-    cache_.replace(std::move(snapshot->image));
+    adopt(*std::move(snapshot));
   }
-  next_offset_ = end;
-  tail_ = {};
   return {};
+}
+
+void MetadataLog::adopt(LoadedSnapshot snapshot) {
+  cache_.replace(std::move(snapshot.image));
+  snapshot_ = snapshot.id;
+  snapshot_voters_ = snapshot.voters;
+  voters_ = std::move(snapshot.voters);
+  next_offset_ = snapshot.id.end;
+  epoch_ = snapshot.id.epoch;
+  tail_ = {};
+}
+
+void MetadataLog::note_applied(const MetadataBatch& batch) {
+  next_offset_ = batch.header.next_offset();
+  epoch_ = batch.header.leader_epoch;
+  if (!batch.voters.empty()) {
+    voters_ = batch.voters;
+  }
+  tail_.add(batch.header.size_bytes(), batch.header.max_timestamp);
 }
 
 Status MetadataLog::replay() {
@@ -73,15 +105,21 @@ Status MetadataLog::replay() {
     return {};  // a new snapshot can be ahead of this reader's high watermark
   }
   Tail tail = tail_;
-  WEIR_TRY_ASSIGN(next_offset_,
-                  replay_records(partition(), next_offset_, [&](const RecordView& record) {
-                    if (record.value.is_null()) {
-                      return Status();
-                    }
-                    tail.add(record.value.view().size(), record.timestamp);
-                    Result<MetadataRecord> decoded = decode_metadata_record(record.value.view());
-                    return decoded.ok() ? cache_.apply({*decoded}) : decoded.status();
-                  }));
+  WEIR_TRY_ASSIGN(
+      next_offset_,
+      replay_batches(partition(), next_offset_,
+                     [&](const BatchHeader& header, const RecordView& record) {
+                       epoch_ = header.leader_epoch;
+                       if (header.is_control()) {
+                         return read_voters_record(record, voters_);
+                       }
+                       if (record.value.is_null()) {
+                         return Status();
+                       }
+                       tail.add(record.value.view().size(), record.timestamp);
+                       Result<MetadataRecord> decoded = decode_metadata_record(record.value.view());
+                       return decoded.ok() ? cache_.apply({*decoded}) : decoded.status();
+                     }));
   tail_ = tail;
   return {};
 }
@@ -150,7 +188,7 @@ Status MetadataLog::write_snapshot() {
   std::vector<MetadataRecord> records;
   bool forgets = false;
   cache_.read([&](const MetadataImage& image) {
-    records = image.records(kNodeId, context_.start.directory_id);
+    records = image.records();
     forgets = image.has_removed();
   });
   if (forgets) {
@@ -158,29 +196,37 @@ Status MetadataLog::write_snapshot() {
     WEIR_TRY(checkpointer_.write_offset_files());
     WEIR_TRY(cleaning_.write_checkpoint());
   }
-  const std::string& folder = partition().options().path;
-  const SnapshotId id{next_offset_, kMetadataEpoch};
-  WEIR_TRY(replace_file(context_.files, join_path(folder, snapshot_name(id)),
-                        encode_snapshot(records, tail_.last_timestamp, context_.clock.now())));
+  if (!context_.is_clustered()) {
+    for (MetadataRecord& record : records) {
+      assign_to_only_node(record, context_.start.directory_id);
+    }
+  }
+  const SnapshotId id{next_offset_, context_.is_clustered() ? epoch_ : kStandaloneEpoch};
+  WEIR_TRY(
+      replace_file(context_.files, snapshot_path(id),
+                   encode_snapshot(records, tail_.last_timestamp, context_.clock.now(), voters_)));
+  snapshot_ = id;
+  snapshot_voters_ = voters_;
   tail_.bytes = 0;
   if (forgets) {
     cache_.forget_removed();
   }
   WEIR_TRY(partition().roll_active());
-  return remove_old_snapshots(folder);
+  return remove_old_snapshots();
 }
 
 // Keeps the two newest snapshots and the log from the older one on, in case one of them is damaged.
-Status MetadataLog::remove_old_snapshots(const std::string& folder) {
+Status MetadataLog::remove_old_snapshots() {
   constexpr std::size_t kKept = 2;
-  WEIR_TRY_ASSIGN(const std::vector<SnapshotId> all, list_snapshots(context_.files, folder));
+  WEIR_TRY_ASSIGN(const std::vector<SnapshotId> all,
+                  list_snapshots(context_.files, partition().options().path));
   if (all.size() < kKept) {
     return {};
   }
   const std::size_t old = all.size() - kKept;
   WEIR_TRY(checkpointer_.delete_records(partition(), all[old].end));
   for (std::size_t i = 0; i < old; ++i) {
-    WEIR_TRY(context_.files.remove_file(join_path(folder, snapshot_name(all[i]))));
+    WEIR_TRY(context_.files.remove_file(snapshot_path(all[i])));
   }
   return {};
 }

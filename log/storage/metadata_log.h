@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/metadata/metadata_batch.h"
+#include "log/metadata/metadata_snapshot.h"
 #include "log/storage/checkpointer.h"
 #include "log/storage/cleaner_service.h"
 #include "log/storage/metadata_cache.h"
@@ -12,7 +14,7 @@ namespace weir::log {
 // Reads and writes `__cluster_metadata-0` and its snapshots (docs/formats/metadata_log.md), and
 // applies durable records to the MetadataCache.
 //
-// Threading: confined to the Controller, which calls it under its lock.
+// Threading: confined to its owner: the Controller, or in a cluster the MetadataStore.
 class MetadataLog {
  public:
   MetadataLog(const DirectoryContext& context, MetadataCache& cache, LogManager& logs,
@@ -32,6 +34,16 @@ class MetadataLog {
   Status replay();
   Offset next_offset() const { return next_offset_; }
 
+  // The caller has applied this batch to the cache.
+  void note_applied(const MetadataBatch& batch);
+  // Replaces the image with that of a snapshot that is on disk.
+  void adopt(LoadedSnapshot snapshot);
+  const SnapshotId& snapshot() const { return snapshot_; }
+  const VoterSet& snapshot_voters() const { return snapshot_voters_; }
+  std::string snapshot_path(const SnapshotId& id) const {
+    return join_path(partition().options().path, snapshot_name(id));
+  }
+
   // The control batch with which Kafka begins a metadata log.
   Status append_leader_change();
   // Writes one batch, waits until it is durable, and applies it. If the wait fails, the batch
@@ -44,6 +56,7 @@ class MetadataLog {
   // Logs a failure instead of returning it. Requires: no folder of a deleted topic has its original
   // name, because a snapshot does not record deleted topics.
   void snapshot_if_due();
+  Status remove_old_snapshots();
 
  private:
   struct Tail {  // the records after the newest snapshot
@@ -61,7 +74,6 @@ class MetadataLog {
 
   Partition& partition() const { return *logs_.metadata(); }
   Status write_snapshot();
-  Status remove_old_snapshots(const std::string& folder);
 
   const DirectoryContext& context_;
   MetadataCache& cache_;
@@ -69,6 +81,10 @@ class MetadataLog {
   Checkpointer& checkpointer_;
   CleanerService& cleaning_;
   Offset next_offset_;
+  LeaderEpoch epoch_;  // of the last applied record
+  VoterSet voters_;    // as of that record
+  SnapshotId snapshot_;
+  VoterSet snapshot_voters_;
   Tail tail_;
   std::optional<Pending> pending_;
 };

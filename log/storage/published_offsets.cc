@@ -1,15 +1,19 @@
 #include "log/storage/published_offsets.h"
 
+#include "log/storage/directory_layout.h"
+
 #include <algorithm>
 #include <utility>
 
 namespace weir::log {
 
 PublishedOffsets::PublishedOffsets(FileSystem& files, std::string log_folder,
-                                   std::string watermarks_path)
+                                   std::string watermarks_path,
+                                   std::optional<Offset> metadata_applied)
     : files_(files),
       log_folder_(std::move(log_folder)),
-      watermarks_path_(std::move(watermarks_path)) {
+      watermarks_path_(std::move(watermarks_path)),
+      metadata_applied_(metadata_applied) {
   follow_writer();
 }
 
@@ -61,7 +65,13 @@ Status PublishedOffsets::refresh(Partition& partition) const {
           std::max(at.log_start, checkpointed(checkpoints_.log_starts, name).value_or(Offset(0)));
       end = std::max(
           {start, checkpoints_.durable_end(name), is_exact ? at.high_watermark : at.log_end});
+      if (metadata_applied_) {
+        end = std::max(start, checkpointed(checkpoints_.high_watermarks, name).value_or(start));
+      }
     }
+  }
+  if (metadata_applied_ && name.topic == kMetadataTopic) {
+    end = std::max(end, *metadata_applied_);
   }
   return partition.refresh(start, end, last_stable);
 }

@@ -5,6 +5,7 @@
 #include "log/partition/watermarks.h"
 
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace weir::log {
@@ -15,7 +16,9 @@ namespace weir::log {
 // Threading: thread-safe; the lock is held while the checkpoint files are read.
 class PublishedOffsets {
  public:
-  PublishedOffsets(FileSystem& files, std::string log_folder, std::string watermarks_path);
+  // `metadata_applied` is set for a cluster node, whose logs may end with uncommitted records.
+  PublishedOffsets(FileSystem& files, std::string log_folder, std::string watermarks_path,
+                   std::optional<Offset> metadata_applied);
 
   // Reloads the checkpoint files if another writer has started since they were read.
   void follow_writer();
@@ -30,6 +33,7 @@ class PublishedOffsets {
   FileSystem& files_;
   const std::string log_folder_;
   const std::string watermarks_path_;
+  const std::optional<Offset> metadata_applied_;
   mutable Mutex mutex_;
   std::unique_ptr<Watermarks> watermarks_ WEIR_GUARDED_BY(mutex_);  // null until the file exists
   std::optional<std::uint64_t> generation_ WEIR_GUARDED_BY(mutex_);

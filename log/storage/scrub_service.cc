@@ -41,9 +41,8 @@ std::vector<TopicPartition> ScrubService::all_partitions() const {
   std::vector<TopicPartition> all{logs_.metadata()->options().name};
   cache_.read([&](const MetadataImage& image) {
     for (const auto& [name, topic] : image.topics()) {
-      for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-        all.push_back({name, PartitionId(static_cast<std::int32_t>(i))});
-      }
+      const std::vector<TopicPartition> hosted = context_.hosted_partitions(image, topic);
+      all.insert(all.end(), hosted.begin(), hosted.end());
     }
   });
   std::sort(all.begin(), all.end());
@@ -74,16 +73,18 @@ DamageByPartition ScrubService::damage_by_partition() const {
     }
   };
   add(logs_.metadata()->options().topic_id, PartitionId(0), logs_.metadata()->damage());
+  const std::set<PartitionKey> forgotten = logs_.forgotten();
   logs_.inspect([&](const MetadataImage& image, const LogManager::OpenedMap& partitions) {
     for (const auto& [name, topic] : image.topics()) {
-      for (std::size_t i = 0; i < topic.leader_epochs.size(); ++i) {
-        const PartitionId partition(static_cast<std::int32_t>(i));
+      for (PartitionId partition(0); partition.value() < topic.partitions;
+           partition = partition.next()) {
         const auto opened = partitions.find({name, partition});
         if (opened != partitions.end() && opened->second.partition) {
           add(topic.id, partition, opened->second.partition->damage());
         } else if (const auto known =
                        context_.start.scrub_memory.damage.find({topic.id, partition});
-                   known != context_.start.scrub_memory.damage.end()) {
+                   known != context_.start.scrub_memory.damage.end() &&
+                   !forgotten.contains(known->first)) {
           add(topic.id, partition, known->second);
         }
       }

@@ -1,7 +1,8 @@
 #include "log/storage/start_state.h"
 
-#include "log/storage/directory_owner.h"
+#include "log/partition/log_checkpoints.h"
 #include "log/storage/kafka_files.h"
+#include "log/storage/membership.h"
 
 #include <weir/runtime/logger.h>
 
@@ -11,25 +12,6 @@
 
 namespace weir::log {
 namespace {
-
-Status read_meta_properties(FileSystem& files, const DirectoryLayout& layout, bool read_only,
-                            Rng& ids, StartState& state) {
-  Result<std::string> text = read_file(files, layout.meta_properties);
-  if (text.ok()) {
-    WEIR_TRY_ASSIGN(state.directory_id, parse_meta_properties(*text, layout.meta_properties));
-    state.cluster_id = parse_cluster_id(*text);
-    return {};
-  }
-  if (text.error().code() != Errc::kNotFound || read_only) {
-    return std::move(text).error();
-  }
-  state.first_start =
-      !path_exists(files, join_path(layout.log, fmt::format("{}-0", kMetadataTopic)));
-  state.directory_id = ids.uuid();
-  const Uuid cluster = ids.uuid();
-  state.cluster_id = cluster.to_string();
-  return replace_file(files, layout.meta_properties, meta_properties(cluster, state.directory_id));
-}
 
 Status read_checkpoints(FileSystem& files, const DirectoryLayout& layout, StartState& state) {
   const std::pair<const std::string*, OffsetCheckpoint*> all[] = {
@@ -55,13 +37,22 @@ Status read_checkpoints(FileSystem& files, const DirectoryLayout& layout, StartS
 
 }  // namespace
 
-Result<StartState> read_start_state(FileSystem& files, const DirectoryLayout& layout,
-                                    bool read_only, Rng& ids) {
-  StartState state;
-  WEIR_TRY(read_meta_properties(files, layout, read_only, ids, state));
+Status read_start_state(DirectoryContext& context, Rng& ids) {
+  FileSystem& files = context.files;
+  const DirectoryLayout& layout = context.layout;
+  StartState& state = context.start;
+  WEIR_TRY(establish_identity(context, ids));
   state.written_only_by_weir = is_written_only_by_weir(files, layout.log);
   state.clean = state.first_start || path_exists(files, layout.clean_shutdown);
   WEIR_TRY(read_checkpoints(files, layout, state));
+  if (state.role != ClusterRole::kNone) {
+    WEIR_TRY_ASSIGN(const std::optional<Offset> applied, read_applied_offset(files, layout));
+    state.metadata_applied = applied.value_or(Offset(0));
+  }
+  if (state.clean && context.is_clustered()) {
+    const Result<std::string> marker = read_file(files, layout.clean_shutdown);
+    state.clean_broker_epoch = marker.ok() ? parse_clean_shutdown_marker(*marker) : -1;
+  }
   if (Result<ScrubMemory> memory = read_scrub_memory(files, layout.scrub_memory); memory.ok()) {
     state.scrub_memory = *std::move(memory);
   } else {
@@ -75,7 +66,7 @@ Result<StartState> read_start_state(FileSystem& files, const DirectoryLayout& la
     WEIR_WARN("only the last batch of each producer is known error=\"{}\"",
               known.error().message());
   }
-  return state;
+  return {};
 }
 
 }  // namespace weir::log

@@ -3,6 +3,7 @@
 #include "log/partition/checkpoint_file.h"
 #include "log/partition/producers_file.h"
 #include "log/storage/directory_layout.h"
+#include "log/storage/meta_properties.h"
 #include "log/storage/scrubber.h"
 
 #include <weir/runtime/rng.h>
@@ -16,7 +17,11 @@ namespace weir::log {
 struct StartState {
   Uuid directory_id;
   std::string cluster_id;
-  bool clean = false;  // no partition needs recovery
+  NodeId node_id = kNodeId;
+  ClusterRole role = ClusterRole::kNone;
+  Offset metadata_applied;               // of a member; see read_applied_offset()
+  std::int64_t clean_broker_epoch = -1;  // from the clean-shutdown marker
+  bool clean = false;                    // no partition needs recovery
   bool first_start = false;
   bool written_only_by_weir = false;
   // The checkpoint files identify topics by name, so they apply only to `topics`, not to a topic
@@ -28,9 +33,10 @@ struct StartState {
   ScrubMemory scrub_memory;
 };
 
-// Reads everything but `topics`. A writer creates a missing meta.properties, with ids from `ids`.
-// Errors: kCorrupt, kNotFound, kIo, kNoSpace.
-Result<StartState> read_start_state(FileSystem& files, const DirectoryLayout& layout,
-                                    bool read_only, Rng& ids);
+struct DirectoryContext;
+
+// Reads everything but `topics` into `context.start`. A writer creates a missing meta.properties,
+// with ids from `ids`. Errors: kInvalidConfig, kCorrupt, kNotFound, kIo, kNoSpace.
+Status read_start_state(DirectoryContext& context, Rng& ids);
 
 }  // namespace weir::log

@@ -107,7 +107,8 @@ Status TopicFolders::sweep() {
   if (!foreign.empty()) {
     WEIR_WARN("ignoring unknown entries of {}: {}", context_.layout.log, foreign);
   }
-  sweep_checksums();
+  sweep_by_topic_id(context_.layout.checksums);
+  sweep_by_topic_id(context_.layout.truncations);
   return {};
 }
 
@@ -160,10 +161,9 @@ bool TopicFolders::sweep_folder(const std::string& folder) {
   return true;
 }
 
-void TopicFolders::sweep_checksums() {
+void TopicFolders::sweep_by_topic_id(const std::string& folder) {
   constexpr std::size_t kIdLength = 22;
-  const Result<std::vector<DirectoryEntry>> entries =
-      context_.files.list(context_.layout.checksums);
+  const Result<std::vector<DirectoryEntry>> entries = context_.files.list(folder);
   if (!entries.ok()) {
     return;  // there are none yet
   }
@@ -173,8 +173,10 @@ void TopicFolders::sweep_checksums() {
         !id.ok() || *id == logs_.metadata()->options().topic_id ||
         cache_.read([&id](const MetadataImage& image) { return image.find(*id) != nullptr; });
     if (!is_known) {
-      remove_tree(context_.files, join_path(context_.layout.checksums, entry.name))
-          .ignore("unused checksum files are harmless");
+      const std::string path = join_path(folder, entry.name);
+      (entry.kind == FileKind::kFile ? context_.files.remove_file(path)
+                                     : remove_tree(context_.files, path))
+          .ignore("unused files are harmless");
     }
   }
 }

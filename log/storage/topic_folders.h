@@ -36,7 +36,8 @@ class TopicFolders {
  private:
   // False if the folder does not belong to this log.
   bool sweep_folder(const std::string& folder);
-  void sweep_checksums();
+  // Removes the entries of `folder` whose names begin with the id of no topic.
+  void sweep_by_topic_id(const std::string& folder);
 
   const DirectoryContext& context_;
   const MetadataCache& cache_;

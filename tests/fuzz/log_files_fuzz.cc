@@ -11,7 +11,7 @@
 #include "log/partition/watermarks.h"
 #include "log/segment/offset_index.h"
 #include "log/segment/time_index.h"
-#include "log/storage/kafka_files.h"
+#include "log/storage/meta_properties.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/runtime/assert.h>
@@ -148,10 +148,10 @@ void fuzz_offset_checkpoint(ByteView bytes) {
 }
 
 void fuzz_meta_properties(ByteView bytes) {
-  const auto id = weir::log::parse_meta_properties(bytes, "file");
-  if (id.ok()) {
-    const std::string again = "version=1\ndirectory.id=" + id->to_string() + "\n";
-    WEIR_ASSERT(weir::log::parse_meta_properties(again, "file").value() == *id);
+  using weir::log::MetaProperties;
+  const auto read = MetaProperties::parse(bytes, "file");
+  if (read.ok()) {
+    WEIR_ASSERT(MetaProperties::parse(read->encode(), "file")->directory_id == read->directory_id);
   }
 }
 

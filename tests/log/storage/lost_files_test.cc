@@ -1,4 +1,4 @@
-#include "log/storage/directory_owner.h"
+#include "log/storage/meta_properties.h"
 #include "tests/log/partition/producer_support.h"
 #include "tests/log/storage/directory_on_disk.h"
 #include "tests/support/captured_log.h"
@@ -469,7 +469,7 @@ class BegunMeanwhile : public weir::testing::MemoryFileSystem {
   Result<std::vector<DirectoryEntry>> list(const std::string& path) override {
     if (path == "data/log" && lock_ == nullptr) {
       lock_ = lock("data/log/.lock", "pid 1 (other)").value();
-      write_text(*this, "data/log/meta.properties", meta_properties(Uuid(), Uuid()));
+      write_text(*this, "data/log/meta.properties", MetaProperties{Uuid().to_string()}.encode());
     }
     return MemoryFileSystem::list(path);
   }
