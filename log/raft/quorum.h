@@ -3,11 +3,16 @@
 #include "log/metadata/metadata_delta.h"
 #include "log/net/node_context.h"
 
+#include <atomic>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
 namespace weir::log {
+
+class QuorumDisk;
+class RaftCore;
 
 struct QuorumStatus {
   struct Member {
@@ -21,6 +26,7 @@ struct QuorumStatus {
   LeaderEpoch epoch;
   Offset high_watermark;
   std::vector<Member> members;  // by id: the voters and, on the leader, the observers
+  NodeIds waiting_for = {};     // while there is no leader: the voters that do not answer
 };
 
 // Replicates `__cluster_metadata` with Raft, and applies what is committed and durable here to the
@@ -36,14 +42,17 @@ class Quorum {
   };
 
   Quorum(NodeContext& context, Listener listener);
+  ~Quorum();
+  Quorum(const Quorum&) = delete;
+  Quorum& operator=(const Quorum&) = delete;
   // Errors: kCorrupt, kIo.
   Status start();
 
-  NodeId leader() const;
-  LeaderEpoch epoch() const;
+  NodeId leader() const { return published_.leader; }
+  LeaderEpoch epoch() const { return published_.epoch; }
   // This node leads and has applied the first entry of its epoch, and thus all earlier ones. At the
   // call of on_leadership that reports it, the directory's image is that of the whole log.
-  bool is_active() const;
+  bool is_active() const { return published_.is_active; }
   Offset applied_offset() const;
   QuorumStatus status() const;
 
@@ -53,7 +62,8 @@ class Quorum {
   Offset next_offset() const;
   // Appends one atomic batch and returns its end. It is committed if applied_offset() gets there
   // while this node is still active in the same epoch.
-  // Errors: kRecordTooLarge (over 8 MiB), kUnavailable (too much is uncommitted).
+  // Errors: kRecordTooLarge (over 8 MiB), kUnavailable (too much is uncommitted, the disk is full, or
+  // a handover has begun).
   Result<Offset> propose(const std::vector<MetadataRecord>& records);
   // Starts to remove another voter; status() shows when it is gone.
   // Errors: kNotFound, kInvalidArgument (this node), kUnavailable (another change is in progress).
@@ -61,6 +71,41 @@ class Quorum {
   // Hands the leadership to the most current other voter, and does not seek it again. It may also
   // be called on a node that is not active. Returns false if no other voter can take over.
   bool retire();
+
+ private:
+  struct Leadership {
+    NodeId leader = kNoNode;
+    LeaderEpoch epoch = LeaderEpoch(0);
+    bool is_active = false;
+    friend bool operator==(const Leadership&, const Leadership&) = default;
+  };
+
+  // Gives the core the time. False if it is not running.
+  bool begin_input();
+  // Ends an input that came from a caller, who must not get callbacks.
+  void end_call();
+  void tick();
+  void schedule_step();  // thread-safe
+  // Sends, applies and reports what the last input has caused.
+  void step();
+  void send_messages();
+  void publish_leadership();
+  NodeIds silent_voters() const;
+  void report_waiting();
+  void fail(const Error& cause);
+
+  NodeContext& context_;
+  const Listener listener_;
+  MetadataStore& store_;
+  const std::unique_ptr<QuorumDisk> disk_;
+  const std::shared_ptr<Notifier> on_durable_;
+  std::unique_ptr<RaftCore> core_;  // null before start()
+  Leadership published_;
+  VoterSet addressed_;  // the transport knows their addresses
+  std::optional<Voter> addressed_hint_;
+  MonotonicTime next_wait_report_{};
+  std::atomic<bool> is_step_scheduled_ = false;
+  bool has_failed_ = false;
 };
 
 }  // namespace weir::log
