@@ -65,4 +65,20 @@ Result<GroupValue> decode_group_value(ByteView value) {
   return result;
 }
 
+Status replay_group_record(const RecordView& record, std::map<std::string, GroupValue>& groups) {
+  if (record.key.is_null()) {
+    return Error(Errc::kCorrupt, "offsets record without a key");
+  }
+  WEIR_TRY_ASSIGN(const std::optional<std::string> group, decode_group_key(record.key.view()));
+  if (!group) {
+    return {};
+  }
+  if (record.value.is_null()) {
+    groups.erase(*group);
+    return {};
+  }
+  WEIR_TRY_ASSIGN(groups[*group], decode_group_value(record.value.view()));
+  return {};
+}
+
 }  // namespace weir::log

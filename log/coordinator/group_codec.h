@@ -1,10 +1,12 @@
 #pragma once
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/record.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -48,5 +50,7 @@ std::string encode_empty_group_value(Timestamp now);
 Result<std::optional<std::string>> decode_group_key(ByteView key);
 // Versions 0 to 3. Errors: kCorrupt, kUnsupported.
 Result<GroupValue> decode_group_value(ByteView value);
+// Applies a record of `__consumer_offsets` to `groups` if it is a group's. Errors: as above.
+Status replay_group_record(const RecordView& record, std::map<std::string, GroupValue>& groups);
 
 }  // namespace weir::log

@@ -17,47 +17,11 @@ constexpr auto kCommitTimeout = std::chrono::seconds(30);
 
 }  // namespace
 
-Status GroupOffsets::replay(Shard& shard, const RecordView& record) {
-  if (record.key.is_null()) {
-    return Error(Errc::kCorrupt, "offsets record without a key");
-  }
-  WEIR_TRY_ASSIGN(const std::optional<OffsetKey> key, decode_offset_key(record.key.view()));
-  if (!key) {
-    WEIR_TRY_ASSIGN(const std::optional<std::string> group, decode_group_key(record.key.view()));
-    if (group && record.value.is_null()) {
-      shard.known_groups.erase(*group);
-    } else if (group) {
-      shard.known_groups.insert(*group);
-    }
-    return {};
-  }
-  Group& group = shard.groups[key->group];
-  shard.known_groups.insert(key->group);
-  if (record.value.is_null()) {
-    group.erase(key->partition);
-    if (group.empty()) {
-      shard.groups.erase(key->group);
-    }
-    drop_pending(shard, key->group, key->partition, record.offset);
-    return {};
-  }
-  WEIR_TRY_ASSIGN(OffsetValue value, decode_offset_value(record.value.view()));
-  Entry& entry = group[key->partition];
-  if (entry.written_at <= record.offset) {
-    entry = Entry{std::move(value), record.offset};
-  }
-  return {};
-}
-
 Status GroupOffsets::replay_to_end(Shard& shard) {
   WEIR_TRY_ASSIGN(shard.next_offset,
                   replay_batches(*shard.partition, shard.next_offset,
                                  [&shard](const BatchHeader& batch, const RecordView& record) {
-                                   return batch.is_control()
-                                              ? replay_marker(shard, batch.producer_id, record)
-                                          : batch.is_transactional()
-                                              ? replay_pending(shard, batch.producer_id, record)
-                                              : replay(shard, record);
+                                   return shard.replay(batch, record);
                                  }));
   return {};
 }
@@ -162,7 +126,7 @@ Result<std::vector<std::optional<CommittedOffset>>> GroupOffsets::committed(
   }
   if (require_stable) {
     for (const TopicPartition& partition : partitions) {
-      if (is_pending(*from, group, partition)) {
+      if (from->is_pending(group, partition)) {
         return Error(Errc::kUnstableOffset,
                      fmt::format("the offset of group {} for {} may be changed by a transaction "
                                  "that is open; try again",
@@ -248,7 +212,7 @@ Status GroupOffsets::forget(const std::string& group, std::span<const TopicParti
     const auto entries = from->groups.find(group);
     for (const TopicPartition& partition : partitions) {
       if ((entries != from->groups.end() && entries->second.contains(partition)) ||
-          is_pending(*from, group, partition)) {
+          from->is_pending(group, partition)) {
         const std::string key = encode_offset_key(OffsetKey{group, partition});
         if (!builder.append(RecordRef{ByteView(key), {}, clock_.now(), {}})) {
           return Error(
@@ -274,7 +238,7 @@ Status GroupOffsets::forget(const std::string& group, std::span<const TopicParti
     if (entry != entries.end() && entry->second.written_at < appended.base_offset) {
       entries.erase(entry);
     }
-    drop_pending(*from, group, partition, appended.base_offset);
+    from->drop_pending(group, partition, appended.base_offset);
   }
   if (entries.empty()) {
     from->groups.erase(group);
@@ -283,28 +247,9 @@ Status GroupOffsets::forget(const std::string& group, std::span<const TopicParti
 }
 
 Result<std::vector<GroupOffsets::Stored>> GroupOffsets::stored(const std::string& group) {
-  std::vector<Stored> found;
   const MutexLock lock(mutex_);
   WEIR_TRY_ASSIGN(const Shard* from, shard_of(group));
-  if (from == nullptr) {
-    return found;
-  }
-  if (const auto entries = from->groups.find(group); entries != from->groups.end()) {
-    for (const auto& [partition, entry] : entries->second) {
-      found.push_back({partition, entry.value.committed.offset, entry.value.commit_timestamp,
-                       is_pending(*from, group, partition)});
-    }
-  }
-  for (const auto& [producer, pending] : from->pending) {
-    for (const PendingOffset& one : pending.offsets) {
-      if (one.group == group &&
-          std::ranges::find(found, one.partition, &Stored::partition) == found.end()) {
-        const OffsetValue& value = one.entry.value;
-        found.push_back({one.partition, value.committed.offset, value.commit_timestamp, true});
-      }
-    }
-  }
-  return found;
+  return from == nullptr ? std::vector<Stored>() : from->stored(group);
 }
 
 Result<std::vector<std::string>> GroupOffsets::stored_groups() {

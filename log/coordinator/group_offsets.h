@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/offsets_codec.h"
+#include "log/coordinator/offset_table.h"
 #include "log/partition/partition.h"
 
 #include <weir/runtime/backend.h>
@@ -77,13 +77,7 @@ class GroupOffsets {
   // What a transaction that is open has set so far goes, too, as in Kafka. Partitions without a
   // committed offset are passed over. Errors: kNoSpace, kIo, kTimedOut.
   Status forget(const std::string& group, std::span<const TopicPartition> partitions);
-  // One offset as it is stored, whether it counts or not.
-  struct Stored {
-    TopicPartition partition;
-    Offset offset;
-    Timestamp commit_timestamp = 0;
-    bool is_pending = false;  // a transaction that is open sets it, now or for the first time
-  };
+  using Stored = OffsetTable::Stored;
   Result<std::vector<Stored>> stored(const std::string& group);
   // Groups with anything stored. Reads the whole topic.
   Result<std::vector<std::string>> stored_groups();
@@ -99,34 +93,14 @@ class GroupOffsets {
   void invalidate();
 
  private:
-  struct Entry {
-    OffsetValue value;
-    Offset written_at;  // in __consumer_offsets: the later record wins
-  };
-  using Group = std::map<TopicPartition, Entry>;
-  struct PendingOffset {
-    std::string group;
-    TopicPartition partition;
-    Entry entry;  // written_at is kOffsetMax until its append is answered
-    std::uint64_t append = 0;
-  };
-  struct Marker {
-    Offset end;
-    bool commit = false;
-    bool is_durable = false;
-  };
-  // Transactions of one producer that are not over: the next may have begun before the marker of
-  // the last is durable.
-  struct Pending {
-    std::vector<PendingOffset> offsets;
-    std::vector<Marker> markers;  // in the order of the log; an offset is of the first behind it
-  };
-  struct Shard {
+  using Entry = OffsetTable::Entry;
+  using Group = OffsetTable::Group;
+  using PendingOffset = OffsetTable::PendingOffset;
+  using Marker = OffsetTable::Marker;
+  using Pending = OffsetTable::Pending;
+  struct Shard : OffsetTable {
     std::shared_ptr<Partition> partition;
     Offset next_offset;  // replayed up to here
-    std::map<std::string, Group> groups;
-    std::map<ProducerId, Pending> pending;
-    std::set<std::string> known_groups;  // a group record exists, or is being written
   };
 
   // Reads the partition if that was not done yet. Requires: the topic exists.
@@ -148,17 +122,8 @@ class GroupOffsets {
       WEIR_EXCLUDES(mutex_);
   // Null: the topic does not exist.
   Result<Shard*> shard_of(const std::string& group) WEIR_REQUIRES(mutex_);
-  static Status replay(Shard& shard, const RecordView& record);
-  static Status replay_pending(Shard& shard, ProducerId producer, const RecordView& record);
-  static Status replay_marker(Shard& shard, ProducerId producer, const RecordView& record);
-  static void settle(Shard& shard, ProducerId producer);
   static void on_append_answered(Shard& shard, ProducerId producer, std::uint64_t append,
                                  std::optional<Offset> written_at);
-  static bool is_pending(const Shard& shard, const std::string& group,
-                         const TopicPartition& partition);
-  // What was written below `before`.
-  static void drop_pending(Shard& shard, const std::string& group, const TopicPartition& partition,
-                           Offset before);
   // Values for the records of a commit. Errors: kUnknownTopic, kInvalidArgument.
   Result<std::vector<OffsetValue>> values_of(const std::string& group,
                                              std::span<const PartitionOffset> offsets,

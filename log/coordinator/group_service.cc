@@ -1,5 +1,6 @@
 #include "log/coordinator/group_service.h"
 
+#include "log/coordinator/group_log_lines.h"
 #include "log/partition/await.h"
 #include "log/partition/replay.h"
 #include "log/record/batch_builder.h"
@@ -17,7 +18,7 @@
 namespace weir::log {
 namespace {
 
-constexpr auto kWriteTimeout = std::chrono::seconds(30);
+constexpr auto kGroupWriteTimeout = std::chrono::seconds(30);
 constexpr Duration kIdle = std::chrono::hours(1);
 
 Error refused_commit(const GroupIdentity& who, GroupError error) {
@@ -65,23 +66,9 @@ Status GroupService::load(PartitionId index) {
   }
   WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> log, topic_.open(index));
   std::map<std::string, GroupValue> values;
-  const Result<Offset> read =
-      replay_records(*log, log->offsets().log_start, [&values](const RecordView& record) -> Status {
-        if (record.key.is_null()) {
-          return Error(Errc::kCorrupt, "offsets record without a key");
-        }
-        WEIR_TRY_ASSIGN(const std::optional<std::string> group,
-                        decode_group_key(record.key.view()));
-        if (!group) {
-          return {};
-        }
-        if (record.value.is_null()) {
-          values.erase(*group);
-          return {};
-        }
-        WEIR_TRY_ASSIGN(values[*group], decode_group_value(record.value.view()));
-        return {};
-      });
+  const Result<Offset> read = replay_records(
+      *log, log->offsets().log_start,
+      [&values](const RecordView& record) { return replay_group_record(record, values); });
   if (!read.ok()) {
     return Error(read.error())
         .with_context(fmt::format("read groups from {}", log->options().name.to_string()));
@@ -312,7 +299,7 @@ void GroupService::pump() {
       collect(outbox);
     }
     for (const GroupNote& note : outbox.notes) {
-      tell(note);
+      log_group_note(note);
     }
     for (const auto& call : outbox.calls) {
       call();
@@ -394,7 +381,7 @@ Status GroupService::write_record(const AppendGroup& append) {
   if (!append.value) {
     offsets_.forget_group(append.group);
   }
-  return await_high_watermark(log, appended.next_offset, kWriteTimeout);
+  return await_high_watermark(log, appended.next_offset, kGroupWriteTimeout);
 }
 
 Status GroupService::await_append(const std::string& group, AppendId id) {
@@ -412,35 +399,6 @@ Status GroupService::last_append(const std::string& group) {
   const MutexLock lock(mutex_);
   const auto failed = failed_appends_.find(group);
   return failed == failed_appends_.end() ? Status() : Status(failed->second);
-}
-
-void GroupService::tell(const GroupNote& note) {
-  switch (note.kind) {
-    case GroupNote::Kind::kRebalance:
-      WEIR_DEBUG("group rebalances group={} generation={} members={} reason=\"{}\"", note.group,
-                 note.generation, note.members, note.detail);
-      return;
-    case GroupNote::Kind::kStable:
-      WEIR_DEBUG("group is stable group={} generation={} members={}", note.group, note.generation,
-                 note.members);
-      return;
-    case GroupNote::Kind::kEmpty:
-      WEIR_DEBUG("group is empty group={} generation={}", note.group, note.generation);
-      return;
-    case GroupNote::Kind::kMemberRemoved:
-      WEIR_LOG(note.detail == "it left" ? LogLevel::kDebug : LogLevel::kInfo,
-               "member removed group={} generation={} member={} members={} reason=\"{}\"",
-               note.group, note.generation, note.member_id, note.members, note.detail);
-      return;
-    case GroupNote::Kind::kMemberFenced:
-      WEIR_INFO("member fenced group={} generation={} member={} reason=\"{}\"", note.group,
-                note.generation, note.member_id, note.detail);
-      return;
-    case GroupNote::Kind::kNobodyRejoined:
-      WEIR_WARN("no member joined the rebalance; retrying group={} generation={}", note.group,
-                note.generation);
-      return;
-  }
 }
 
 }  // namespace weir::log

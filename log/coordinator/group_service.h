@@ -21,6 +21,7 @@ namespace weir::log {
 struct GroupServiceOptions {
   GroupConfig groups;
   std::int64_t offsets_retention_ms = 7LL * 24 * 3600 * 1000;  // offsets.retention.minutes
+  std::int64_t offsets_check_interval_ms = 600'000;  // offsets.retention.check.interval.ms
 };
 
 // client.host of members that live in the process which holds the directory. They are gone with it.
@@ -159,7 +160,6 @@ class GroupService {
   // The record is in the log, or could not be written. Records are written one by one, in order.
   Status await_append(const std::string& group, AppendId id) WEIR_EXCLUDES(mutex_);
   bool is_used(const std::string& group) const WEIR_REQUIRES(mutex_);
-  static void tell(const GroupNote& note);
 
   OffsetsTopic& topic_;
   GroupOffsets& offsets_;

@@ -1,7 +1,6 @@
+#include "log/coordinator/group_log_lines.h"
 #include "log/coordinator/group_service.h"
 #include "log/coordinator/offset_expiry.h"
-
-#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -132,13 +131,7 @@ Result<std::size_t> GroupService::expire_offsets(
       }
       WEIR_TRY(offsets_.forget(group, expired));
       deleted += expired.size();
-      WEIR_WARN(
-          "committed offsets expired and were deleted group={} state={} offsets={} left={} "
-          "first={} "
-          "retention_ms={}: a reader of this group starts where auto.offset.reset says; raise "
-          "offsets.retention.minutes to keep them longer",
-          group, group_state_name(at.state), expired.size(), stored.size() - expired.size(),
-          expired.front().to_string(), options_.offsets_retention_ms);
+      log_expired_offsets(group, at.state, expired, stored.size(), options_.offsets_retention_ms);
       if (expired.size() == stored.size() && at.state == GroupState::kEmpty) {
         const MutexLock lock(mutex_);
         core_.remove(group, effects_);  // unless somebody joined meanwhile

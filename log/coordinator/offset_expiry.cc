@@ -40,4 +40,10 @@ std::vector<TopicPartition> expired_offsets(const GroupSnapshot& group,
   return expired;
 }
 
+bool is_changelog_of(std::string_view group, std::string_view topic) {
+  constexpr std::string_view kSuffix = "-changelog";
+  return topic.size() > group.size() + 1 + kSuffix.size() && topic.starts_with(group) &&
+         topic[group.size()] == '-' && topic.ends_with(kSuffix);
+}
+
 }  // namespace weir::log

@@ -24,4 +24,8 @@ std::vector<TopicPartition> expired_offsets(const GroupSnapshot& group,
                                             Timestamp used_at, std::int64_t retention_ms,
                                             Timestamp now);
 
+// Whether the topic is named like a changelog of the application `group`. Such a group keeps its
+// offsets: without them it would count everything again, on top of its state.
+bool is_changelog_of(std::string_view group, std::string_view topic);
+
 }  // namespace weir::log

@@ -24,7 +24,7 @@ std::vector<TransactionValue::TopicPartitions> by_topic(
   return topics;
 }
 
-bool is_decided(TransactionStatus status) {
+bool is_prepared(TransactionStatus status) {
   return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
 }
 
@@ -84,7 +84,7 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
   entry.value = *std::move(value);
   entry.value.partitions.reset();
   entry.last_epoch = last_epoch;
-  if (is_decided(entry.value.status)) {
+  if (is_prepared(entry.value.status)) {
     entry.markers.left = entry.partitions;
   }
   ids_.insert_or_assign(transactional_id, std::move(entry));
@@ -94,7 +94,7 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
 void TransactionCoordinator::finish_loading(Timestamp now, TransactionEffects& effects) {
   for (auto id = ids_.begin(); id != ids_.end(); ++id) {
     Entry& entry = id->second;
-    if (is_decided(entry.value.status) && !entry.pending && entry.markers.token == 0) {
+    if (is_prepared(entry.value.status) && !entry.pending && entry.markers.token == 0) {
       send_markers(id, effects);
       if (entry.partitions.empty()) {
         complete(id, now, effects);
@@ -310,7 +310,7 @@ void TransactionCoordinator::tick(Timestamp now, TransactionEffects& effects,
       if (now - value.start > value.timeout_ms) {
         fence(id, std::nullopt, now, effects);
       }
-    } else if (is_decided(value.status)) {
+    } else if (is_prepared(value.status)) {
       if (entry.markers.left.empty()) {
         complete(id, now, effects);  // its record could not be written
       } else {

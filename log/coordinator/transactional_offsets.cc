@@ -1,6 +1,5 @@
 #include "log/coordinator/group_offsets.h"
 #include "log/record/batch_builder.h"
-#include "log/record/control_record.h"
 
 #include <algorithm>
 #include <utility>
@@ -11,7 +10,7 @@
 namespace weir::log {
 namespace {
 
-constexpr std::size_t kBatchBytesMax = 64U << 20U;
+constexpr std::size_t kPendingBatchBytesMax = 64U << 20U;
 
 }  // namespace
 
@@ -31,7 +30,7 @@ Status GroupOffsets::commit_in_transaction(const std::string& group, ProducerId 
   }
   const Timestamp now = clock_.now();
   WEIR_TRY_ASSIGN(std::vector<OffsetValue> values, values_of(group, offsets, now));
-  BatchBuilder builder(kBatchBytesMax);
+  BatchBuilder builder(kPendingBatchBytesMax);
   for (std::size_t i = 0; i < values.size(); ++i) {
     const std::string key = encode_offset_key(OffsetKey{group, offsets[i].first});
     const std::string value = encode_offset_value(values[i]);
@@ -81,7 +80,7 @@ void GroupOffsets::on_append_answered(Shard& shard, ProducerId producer, std::ui
   } else {
     std::erase_if(pending.offsets, [&](const PendingOffset& one) { return one.append == append; });
   }
-  settle(shard, producer);
+  shard.settle(producer);
 }
 
 void GroupOffsets::note_marker(PartitionId index, ProducerId producer, bool commit, Offset end) {
@@ -106,84 +105,8 @@ void GroupOffsets::on_marker_durable(PartitionId index, ProducerId producer, Off
     for (Marker& marker : found->second.markers) {
       marker.is_durable = marker.is_durable || marker.end == end;
     }
-    settle(at->second, producer);
+    at->second.settle(producer);
   }
-}
-
-// What durable markers decide is decided. Markers stay as long as an append has no answer: it may
-// be theirs.
-void GroupOffsets::settle(Shard& shard, ProducerId producer) {
-  const auto found = shard.pending.find(producer);
-  if (found == shard.pending.end()) {
-    return;
-  }
-  auto& [offsets, markers] = found->second;
-  std::vector<PendingOffset> left;
-  bool is_open = false;
-  for (PendingOffset& one : offsets) {
-    const Offset written_at = one.entry.written_at;
-    const auto marker = std::ranges::find_if(
-        markers, [&](const Marker& candidate) { return candidate.end > written_at; });
-    if (marker == markers.end() || !marker->is_durable) {
-      is_open = is_open || written_at == kOffsetMax;
-      left.push_back(std::move(one));
-    } else if (marker->commit) {
-      // What was committed outside of the transaction since stands behind it in the log and wins.
-      Entry& entry = shard.groups[one.group][one.partition];
-      if (entry.written_at <= written_at) {
-        entry = std::move(one.entry);
-      }
-    }
-  }
-  offsets = std::move(left);
-  if (offsets.empty()) {
-    shard.pending.erase(found);
-  } else if (!is_open) {
-    std::erase_if(markers, [](const Marker& marker) { return marker.is_durable; });
-  }
-}
-
-bool GroupOffsets::is_pending(const Shard& shard, const std::string& group,
-                              const TopicPartition& partition) {
-  return std::ranges::any_of(shard.pending, [&](const auto& producer) {
-    return std::ranges::any_of(producer.second.offsets, [&](const PendingOffset& one) {
-      return one.partition == partition && one.group == group;
-    });
-  });
-}
-
-void GroupOffsets::drop_pending(Shard& shard, const std::string& group,
-                                const TopicPartition& partition, Offset before) {
-  for (auto& [producer, pending] : shard.pending) {
-    std::erase_if(pending.offsets, [&](const PendingOffset& one) {
-      return one.entry.written_at < before && one.partition == partition && one.group == group;
-    });
-  }
-}
-
-Status GroupOffsets::replay_pending(Shard& shard, ProducerId producer, const RecordView& record) {
-  if (record.key.is_null()) {
-    return Error(Errc::kCorrupt, "offsets record without a key");
-  }
-  WEIR_TRY_ASSIGN(const std::optional<OffsetKey> key, decode_offset_key(record.key.view()));
-  if (!key || record.value.is_null()) {
-    return replay(shard, record);
-  }
-  WEIR_TRY_ASSIGN(OffsetValue value, decode_offset_value(record.value.view()));
-  shard.pending[producer].offsets.push_back(
-      {key->group, key->partition, Entry{std::move(value), record.offset}, 0});
-  return {};
-}
-
-Status GroupOffsets::replay_marker(Shard& shard, ProducerId producer, const RecordView& record) {
-  WEIR_TRY_ASSIGN(const ControlRecord control, parse_control_record(record));
-  if (control.type == ControlType::kCommit || control.type == ControlType::kAbort) {
-    if (const auto found = shard.pending.find(producer); found != shard.pending.end()) {
-      found->second.markers.push_back({record.offset, control.type == ControlType::kCommit, true});
-      settle(shard, producer);
-    }
-  }
-  return {};
 }
 
 }  // namespace weir::log

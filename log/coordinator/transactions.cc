@@ -34,6 +34,23 @@ bool is_marked_already(const Error& error) {
 
 }  // namespace
 
+Status replay_transaction_record(const RecordView& record, Timestamp latest_start,
+                                 TransactionCoordinator& core) {
+  if (record.key.is_null()) {
+    return Error(Errc::kCorrupt, "transaction record without a key");
+  }
+  WEIR_TRY_ASSIGN(const std::optional<std::string> id, decode_transaction_key(record.key.view()));
+  if (!id) {
+    return Status();
+  }
+  if (record.value.is_null()) {
+    return core.load(*id, std::nullopt);
+  }
+  WEIR_TRY_ASSIGN(TransactionValue value, decode_transaction_value(record.value.view()));
+  value.start = std::min(value.start, latest_start);
+  return core.load(*id, std::move(value));
+}
+
 // --- What is on its way
 
 void Transactions::Run::go_on_with(TransactionEffects more) {
@@ -105,19 +122,7 @@ Status Transactions::load() {
     WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, topics_.open_to_append(name));
     state_[PartitionId(i)] = partition;
     const auto read = [this](const RecordView& record) WEIR_NO_THREAD_SAFETY_ANALYSIS -> Status {
-      if (record.key.is_null()) {
-        return Error(Errc::kCorrupt, "transaction record without a key");
-      }
-      WEIR_TRY_ASSIGN(const std::optional<std::string> id,
-                      decode_transaction_key(record.key.view()));
-      if (!id) {
-        return Status();
-      }
-      if (record.value.is_null()) {
-        return core_.load(*id, std::nullopt);
-      }
-      WEIR_TRY_ASSIGN(TransactionValue value, decode_transaction_value(record.value.view()));
-      return core_.load(*id, std::move(value));
+      return replay_transaction_record(record, INT64_MAX, core_);
     };
     Result<Offset> end = replay_records(*partition, partition->offsets().log_start, read);
     if (!end.ok()) {

@@ -18,9 +18,14 @@
 
 namespace weir::log {
 
-// What the coordinator needs from the directory above it.
 inline constexpr std::string_view kTransactionTopic = "__transaction_state";
 
+// Loads a record of that topic into `core`. No transaction counts as begun after `latest_start`.
+// Errors: kCorrupt, kUnsupported.
+Status replay_transaction_record(const RecordView& record, Timestamp latest_start,
+                                 TransactionCoordinator& core);
+
+// What the coordinator needs from the directory above it.
 class TransactionTopics {
  public:
   virtual ~TransactionTopics() = default;

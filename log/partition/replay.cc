@@ -37,15 +37,22 @@ Result<Offset> replay_batches(
     Partition& partition, Offset from,
     const std::function<Status(const BatchHeader&, const RecordView&)>& record) {
   for (;;) {
-    WEIR_TRY_ASSIGN(const FetchResult fetched, partition.read(from, kReadBytes));
-    if (fetched.batches.empty()) {
-      return fetched.next_offset;
+    WEIR_TRY_ASSIGN(const Offset next, replay_chunk(partition, from, record));
+    if (next == from) {
+      return next;
     }
-    for (const FetchedBatch& batch : fetched.batches) {
-      WEIR_TRY(replay_batch(batch, from, record));
-    }
-    from = fetched.next_offset;
+    from = next;
   }
+}
+
+Result<Offset> replay_chunk(
+    Partition& partition, Offset from,
+    const std::function<Status(const BatchHeader&, const RecordView&)>& record) {
+  WEIR_TRY_ASSIGN(const FetchResult fetched, partition.read(from, kReadBytes));
+  for (const FetchedBatch& batch : fetched.batches) {
+    WEIR_TRY(replay_batch(batch, from, record));
+  }
+  return fetched.next_offset;
 }
 
 }  // namespace weir::log

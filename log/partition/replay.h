@@ -16,5 +16,9 @@ Result<Offset> replay_records(Partition& partition, Offset from,
 Result<Offset> replay_batches(
     Partition& partition, Offset from,
     const std::function<Status(const BatchHeader&, const RecordView&)>& record);
+// The same for about 1 MiB of batches. Returns `from` if there are none.
+Result<Offset> replay_chunk(
+    Partition& partition, Offset from,
+    const std::function<Status(const BatchHeader&, const RecordView&)>& record);
 
 }  // namespace weir::log
