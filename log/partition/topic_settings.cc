@@ -302,12 +302,22 @@ bool is_ordered_topic(const TopicConfig& config) {
   return is_enabled(config, "weir.ordered", &S::weir_ordered);
 }
 
-void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config) {
+bool allows_unclean_election(const TopicConfig& config) {
+  return is_enabled(config, "unclean.leader.election.enable", &S::unclean_leader_election_enable);
+}
+
+bool is_memory_topic(const TopicConfig& config) {
+  const auto given = config.find("weir.durability");
+  return given != config.end() && trimmed(given->second) == "memory";
+}
+
+void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config,
+                                  bool in_cluster) {
   const Result<TopicSettings> settings = parse_topic_settings(topic, config);
   if (!settings.ok()) {
     return;
   }
-  if (settings->min_insync_replicas > 1) {
+  if (!in_cluster && settings->min_insync_replicas > 1) {
     WEIR_WARN(
         "min.insync.replicas={} has no effect: writes are acknowledged with one replica topic={}",
         settings->min_insync_replicas, topic);

@@ -57,9 +57,14 @@ Result<TopicSettings> parse_topic_settings(const std::string& topic, const Topic
                                            std::vector<std::string> problems = {});
 
 // Logs a warning for each setting that promises a safety which the topic does not get.
-void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config);
+void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config,
+                                  bool in_cluster = false);
 // Whether weir.ordered is true.
 bool is_ordered_topic(const TopicConfig& config);
+// Whether unclean.leader.election.enable is true.
+bool allows_unclean_election(const TopicConfig& config);
+// Whether weir.durability is memory.
+bool is_memory_topic(const TopicConfig& config);
 
 PartitionSettings partition_settings(const TopicSettings& settings);
 // Every known setting by name with what is in force under `config`, and those of `config` that are

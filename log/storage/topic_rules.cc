@@ -1,5 +1,6 @@
 #include "log/storage/topic_rules.h"
 
+#include "log/coordinator/group_offsets.h"
 #include "log/metadata/config_records.h"
 #include "log/partition/topic_settings.h"
 #include "log/storage/directory_layout.h"
@@ -29,13 +30,28 @@ bool is_topic_property(const std::string& key) {
                      [&key](const auto& property) { return property.name == key; });
 }
 
+std::vector<PartitionImage> standalone_partitions(std::int32_t count, const Uuid& directory) {
+  const PartitionImage partition{
+      .replicas = {kNodeId}, .directories = {directory}, .isr = {kNodeId}, .leader = kNodeId};
+  return std::vector<PartitionImage>(static_cast<std::size_t>(std::max(count, 0)), partition);
+}
+
+void add_partition_records(const Uuid& topic_id, PartitionId index,
+                           const std::vector<PartitionImage>& partitions,
+                           std::vector<MetadataRecord>& records) {
+  for (const PartitionImage& partition : partitions) {
+    records.emplace_back(PartitionMetadataRecord{index, topic_id, partition});
+    index = index.next();
+  }
+}
+
 }  // namespace
 
 TopicDescription description_of(const TopicImage& topic) {
   TopicDescription description;
   description.name = topic.name;
   description.id = topic.id;
-  description.partitions = static_cast<std::int32_t>(topic.leader_epochs.size());
+  description.partitions = topic.partitions;
   description.internal = is_internal_topic(topic.name);
   description.config = topic.config;
   return description;
@@ -56,6 +72,14 @@ PartitionSettings partition_settings_of(const TopicImage& topic) {
     result.durability = DurabilityMode::kFsync;
   }
   return result;
+}
+
+TopicSpec internal_topic_spec(std::string_view name, std::int32_t partitions) {
+  return {.name = std::string(name),
+          .partitions = partitions,
+          .config = {{"cleanup.policy", "compact"},
+                     {"compression.type", name == kOffsetsTopic ? "producer" : "uncompressed"},
+                     {"segment.bytes", "104857600"}}};
 }
 
 Status check_topic_spec(const TopicSpec& spec) {
@@ -88,7 +112,7 @@ Status check_name_is_free(const MetadataImage& image, const std::string& name) {
 }
 
 Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGrowth ordered) {
-  const auto present = static_cast<std::int32_t>(topic.leader_epochs.size());
+  const std::int32_t present = topic.partitions;
   if (partitions <= present || partitions > kPartitionsMax) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has {} partitions and cannot have {}: they are only added; "
@@ -136,27 +160,31 @@ Status check_policy_deletes(const TopicImage& topic) {
 }
 
 std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
-                                             const Uuid& directory) {
+                                             const std::vector<PartitionImage>& partitions) {
   std::vector<MetadataRecord> records{TopicMetadataRecord{spec.name, id}};
   for (const auto& [key, value] : spec.config) {
     const auto settings = config_records(spec.name, {}, key, value);
     records.insert(records.end(), settings.begin(), settings.end());
   }
-  for (std::int32_t i = 0; i < spec.partitions; ++i) {
-    records.emplace_back(
-        PartitionMetadataRecord{PartitionId(i), id, kNodeId, LeaderEpoch(0), 0, directory});
-  }
+  add_partition_records(id, PartitionId(0), partitions, records);
   return records;
+}
+
+std::vector<MetadataRecord> growth_records(const TopicImage& topic,
+                                           const std::vector<PartitionImage>& added) {
+  std::vector<MetadataRecord> records;
+  add_partition_records(topic.id, PartitionId(topic.partitions), added, records);
+  return records;
+}
+
+std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
+                                             const Uuid& directory) {
+  return creation_records(spec, id, standalone_partitions(spec.partitions, directory));
 }
 
 std::vector<MetadataRecord> growth_records(const TopicImage& topic, std::int32_t partitions,
                                            const Uuid& directory) {
-  std::vector<MetadataRecord> records;
-  for (auto i = static_cast<std::int32_t>(topic.leader_epochs.size()); i < partitions; ++i) {
-    records.emplace_back(
-        PartitionMetadataRecord{PartitionId(i), topic.id, kNodeId, LeaderEpoch(0), 0, directory});
-  }
-  return records;
+  return growth_records(topic, standalone_partitions(partitions - topic.partitions, directory));
 }
 
 std::vector<MetadataRecord> config_change_records(const TopicImage& topic, const TopicConfig& set,

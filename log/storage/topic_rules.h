@@ -4,6 +4,7 @@
 #include "log/partition/partition.h"
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::log {
@@ -13,6 +14,9 @@ namespace weir::log {
 TopicDescription description_of(const TopicImage& topic);
 // Settings that this version cannot parse are logged and replaced by defaults that delete nothing.
 PartitionSettings partition_settings_of(const TopicImage& topic);
+
+// `__consumer_offsets` or `__transaction_state`, with Kafka's settings.
+TopicSpec internal_topic_spec(std::string_view name, std::int32_t partitions);
 
 // Checks the name, the partition count and the settings.
 Status check_topic_spec(const TopicSpec& spec);
@@ -27,6 +31,11 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
 Status check_policy_deletes(const TopicImage& topic);
 
 // In the order of Kafka's controller: topic, settings, partitions.
+std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
+                                             const std::vector<PartitionImage>& partitions);
+std::vector<MetadataRecord> growth_records(const TopicImage& topic,
+                                           const std::vector<PartitionImage>& added);
+// The same outside a cluster, where `directory` holds the only replica.
 std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
                                              const Uuid& directory);
 std::vector<MetadataRecord> growth_records(const TopicImage& topic, std::int32_t partitions,
