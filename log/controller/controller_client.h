@@ -1,36 +1,20 @@
 #pragma once
 
+#include "log/controller/controller_types.h"
 #include "log/metadata/acl.h"
 #include "log/net/node_context.h"
-#include "log/protocol/error_codes.h"
 #include "log/raft/quorum.h"
 
 #include <functional>
-#include <optional>
+#include <memory>
 #include <string>
 #include <vector>
 
 namespace weir::log {
 
-// An error code of the Kafka protocol, and a message that names the object, cause and next step.
-struct ControllerResult {
-  std::int16_t code = protocol::error::kNone;
-  std::string message = {};
-  bool ok() const { return code == protocol::error::kNone; }
-};
-
-// AlterPartition (KIP-497, KIP-903).
-struct IsrChange {
-  struct Member {
-    NodeId id = kNoNode;
-    std::int64_t broker_epoch = -1;  // -1: it is in the ISR and has not fetched in this epoch
-  };
-  Uuid topic_id;
-  PartitionId partition;
-  LeaderEpoch leader_epoch;
-  std::int32_t partition_epoch = 0;
-  std::vector<Member> isr;
-};
+namespace control {
+class CallQueue;
+}
 
 // Sends requests to the active controller, and repeats them until it replies or `timeout` passes.
 // Repeating is harmless. After a timeout, the code is REQUEST_TIMED_OUT and the outcome is unknown.
@@ -38,6 +22,7 @@ struct IsrChange {
 //
 // Threading: thread-safe; no call blocks. Callbacks run once, on NodeContext::control, unless the
 //            node stops first. They must not block.
+// Bounds:    kPartitionsPerCallMax, kItemsPerCallMax and kCallsPendingMax.
 class ControllerClient {
  public:
   using Done = std::function<void(ControllerResult)>;
@@ -49,6 +34,7 @@ class ControllerClient {
   };
 
   ControllerClient(NodeContext& context, Quorum& quorum);
+  ~ControllerClient();
   // On NodeContext::control, from the quorum's listener.
   void on_applied();
   void on_leadership();
@@ -69,12 +55,9 @@ class ControllerClient {
   // Creates `__consumer_offsets` or `__transaction_state` unless it exists.
   void create_internal_topic(std::string name, Options options, Done done);
 
-  struct Reassignment {
-    TopicPartition partition;
-    std::optional<NodeIds> replicas;  // nullopt cancels the reassignment in progress
-  };
+  using Reassignment = PartitionMove;
   void reassign(std::vector<Reassignment> moves, Options options, EachDone done);
-  enum class Election { kPreferred, kUnclean };
+  using Election = ElectionType;
   void elect_leaders(Election kind, std::vector<TopicPartition> partitions, Options options,
                      EachDone done);
   // Forgets a fenced node that hosts no replica, and removes it from the quorum.
@@ -90,6 +73,10 @@ class ControllerClient {
   // partition epoch was current, and neither this request nor a delayed copy of it takes effect.
   void alter_partitions(std::int64_t broker_epoch, std::vector<IsrChange> changes, Options options,
                         EachDone done);
+
+ private:
+  NodeContext& context_;
+  const std::unique_ptr<control::CallQueue> calls_;
 };
 
 }  // namespace weir::log

@@ -3,9 +3,14 @@
 #include "log/controller/controller_client.h"
 
 #include <functional>
+#include <string>
 #include <vector>
 
 namespace weir::log {
+
+namespace protocol {
+struct NodeVerdict;
+}
 
 // Registers this node with the controller, sends its heartbeats and negotiates its shutdown.
 //
@@ -19,11 +24,38 @@ class NodeLifecycle {
   void on_leadership();
 
   // The partitions that this node should not lead, because it cannot read records that followers
-  // still need. Heartbeats report them until the next call.
+  // still need. Heartbeats report them until the next call; at most 10,000 of them.
   void set_unfit(std::vector<TopicPartition> partitions);
   // Moves this node's leaderships to other nodes, including that of the quorum. `done` runs once:
   // when the other active nodes know the new leaders, or when no controller can be reached.
   void shut_down(std::function<void()> done);
+
+ private:
+  enum class Phase { kRunning, kMovingLeaders, kLeavingQuorum, kStopped };
+
+  void contact_controller();
+  void send_registration();
+  void send_heartbeat();
+  void receive(const protocol::NodeVerdict& verdict);
+  void note_duplicate(const std::string& cause);
+  void fail_as_replaced();
+  void poll_shutdown();
+  void leave_quorum();
+  void finish_if_handed_over();
+
+  NodeContext& context_;
+  Quorum& quorum_;
+  Phase phase_ = Phase::kRunning;
+  std::int64_t broker_epoch_ = -1;  // until this incarnation's registration is applied
+  std::int64_t replaced_broker_epoch_ = -1;
+  std::int64_t sequence_ = 0;
+  std::vector<TopicPartition> unfit_;
+  MonotonicTime last_progress_ = {};  // a controller has answered, or metadata was committed
+  // How long the current controller has refused this node as a duplicate, and when it last did.
+  Duration refused_for_ = {};
+  MonotonicTime last_refusal_ = {};
+  MonotonicTime phase_deadline_ = {};
+  std::vector<std::function<void()>> on_stopped_;
 };
 
 }  // namespace weir::log
