@@ -19,6 +19,7 @@ class ReplicaManager {
   // `on_unfit` is for NodeLifecycle::set_unfit(), and is called when that list changes.
   ReplicaManager(NodeContext& context, ControllerClient& controller,
                  std::function<void(std::vector<TopicPartition>)> on_unfit);
+  ~ReplicaManager();
   void start();
   void apply(const MetadataDelta& delta);
   // Ends all views. Called after the queues have stopped.
@@ -32,7 +33,12 @@ class ReplicaManager {
   // DeleteRecords on a leader; followers adopt the new start. kNoOffset: the high watermark. It
   // blocks on the disk. Errors: as view() and LogDirectory::delete_records().
   Status delete_records(const TopicPartition& name, Offset before);
+  // The values are at most a second old.
   void collect(std::vector<MetricSample>& samples) const;
+
+ private:
+  class Parts;
+  const std::unique_ptr<Parts> parts_;
 };
 
 }  // namespace weir::log

@@ -1,0 +1,235 @@
+#include "log/replica/fetcher.h"
+
+#include "log/replica/fetch_timing.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+
+Fetcher::Fetcher(NodeContext& context, ReplicaSet& replicas)
+    : context_(context), replicas_(replicas) {
+  context.messenger.on<protocol::ReplicaFetchResponse>(
+      context.replication,
+      [this](const Peer& from, const protocol::ReplicaFetchResponse& response) {
+        on_response(from, response);
+      });
+}
+
+Fetcher::Leader& Fetcher::leader_of(const Replica& replica) {
+  const NodeId node = replica.state().leader;
+  auto found = leaders_.find(node);
+  if (found == leaders_.end()) {
+    const NodeConfig& config = context_.config;
+    const FetchClient::Timing timing{.repeat = fetch_wait(config) + fetch_tick(config),
+                                     .backoff = fetch_tick(config) / 2};
+    found = leaders_
+                .emplace(node, Leader{.client = FetchClient(timing),
+                                      .broker_epoch = replicas_.peers().state(node).broker_epoch})
+                .first;
+  }
+  return found->second;
+}
+
+void Fetcher::add(Replica& replica) {
+  if (replica.state().leader != kNoNode) {
+    leader_of(replica).client.add(replica.key());
+  }
+}
+
+void Fetcher::remove(Replica& replica) {
+  if (replica.state().leader != kNoNode) {
+    leader_of(replica).client.remove(replica.key());
+  }
+  late_starts_.erase(replica.key());
+}
+
+void Fetcher::on_change(Replica& replica) {
+  FollowerState& state = *replica.follower();
+  if (!state.is_validated) {
+    return;
+  }
+  const Offset durable_end = replica.log().durable_end();
+  const bool has_synced = durable_end > state.reported_durable_end;
+  if (!has_synced && replica.log().offsets().log_start <= state.reported_log_start) {
+    return;
+  }
+  Leader& leader = leader_of(replica);
+  leader.client.mark_changed(replica.key());  // in case the acknowledgement is lost
+  if (has_synced) {
+    state.reported_durable_end = durable_end;
+    leader.unsent.partitions.push_back({replica.key().topic_id, replica.key().partition,
+                                        replica.epoch().value(), durable_end.value()});
+  }
+}
+
+void Fetcher::on_brokers() {
+  for (auto& [node, leader] : leaders_) {
+    const std::int64_t broker_epoch = replicas_.peers().state(node).broker_epoch;
+    if (std::exchange(leader.broker_epoch, broker_epoch) != broker_epoch) {
+      leader.client.restart();
+    }
+  }
+}
+
+void Fetcher::flush() {
+  for (auto& [node, leader] : leaders_) {
+    send(node, leader);
+  }
+}
+
+void Fetcher::send(NodeId node, Leader& leader) {
+  const auto locate = [this](const ReplicaKey& key) { return position_of(key); };
+  if (const protocol::ReplicaFetchRequest* const request =
+          leader.client.poll(replicas_.broker_epoch(), locate, context_.clock.monotonic())) {
+    context_.messenger.send(node, *request);
+  }
+  if (!leader.unsent.partitions.empty()) {
+    leader.unsent.broker_epoch = replicas_.broker_epoch();
+    context_.messenger.send(node, leader.unsent);
+    leader.unsent.partitions.clear();
+  }
+}
+
+FetchPosition Fetcher::position_of(const ReplicaKey& key) {
+  Replica& replica = *replicas_.find(key);
+  FollowerState& state = *replica.follower();
+  const PartitionOffsets offsets = replica.log().offsets();
+  state.reported_durable_end = replica.log().durable_end();
+  state.reported_log_start = std::max(offsets.log_start, state.leader_log_start);
+  return {.topic_id = key.topic_id,
+          .partition = key.partition,
+          .leader_epoch = replica.epoch().value(),
+          .is_validated = state.is_validated,
+          .last_epoch = EpochHistory::of(replica.log()).epoch_of_last_batch().value(),
+          .log_start = state.reported_log_start.value(),
+          .high_watermark = offsets.high_watermark.value(),
+          .durable_end = state.reported_durable_end.value(),
+          .log_end = offsets.log_end.value()};
+}
+
+void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse& response) {
+  const auto found = leaders_.find(from.id);
+  if (found == leaders_.end()) {
+    return;
+  }
+  Leader& leader = found->second;
+  const bool is_registered =
+      leader.broker_epoch >= 0 && replicas_.peers().epoch_of(from) == response.leader_broker_epoch;
+  if (!is_registered && response.error_code == protocol::error::kNone) {
+    return;
+  }
+  if (leader.client.accept(response)) {
+    for (const Data& data : response.partitions) {
+      Replica* const replica = replicas_.find(ReplicaKey::of(data));
+      // The role may have changed since the request (KAFKA-13207).
+      if (replica == nullptr || replica->follower() == nullptr ||
+          replica->state().leader != from.id || replica->epoch().value() != data.leader_epoch) {
+        continue;
+      }
+      if (const Status applied = apply(*replica, data); !applied.ok()) {
+        back_off(*replica, applied.error());
+      }
+    }
+  }
+  send(from.id, leader);
+}
+
+Status Fetcher::apply(Replica& replica, const Data& data) {
+  FollowerState& state = *replica.follower();
+  ReplicaLog& log = replica.log();
+  FetchClient& client = leader_of(replica).client;
+  if (data.fetch_offset != log.offsets().log_end.value()) {
+    client.mark_changed(replica.key());
+    return {};
+  }
+  state.leader_log_end = Offset(data.log_end);
+  // The high watermark of these two responses is not that of this log (KAFKA-14704).
+  if (data.diverging_end >= 0) {
+    state.is_validated = false;
+    client.mark_changed(replica.key());
+    return replicas_.truncate_to(
+        replica, truncation_point(EpochHistory::of(log),
+                                  {LeaderEpoch(data.diverging_epoch), Offset(data.diverging_end)}));
+  }
+  if (data.error_code == protocol::error::kOffsetOutOfRange &&
+      data.log_start >= data.fetch_offset) {
+    client.mark_changed(replica.key());
+    return replicas_.restart_at(replica, Offset(data.log_start));
+  }
+  if (data.error_code != protocol::error::kNone &&
+      data.error_code != protocol::error::kKafkaStorageError) {
+    return Error(Errc::kUnsupported, fmt::format("the leader sent error code {}", data.error_code));
+  }
+  state.is_validated = true;
+  if (data.records.size_bytes() > 0) {
+    client.mark_changed(replica.key());
+    WEIR_TRY(append(replica, data.records));
+  } else {
+    on_change(replica);  // it may have synced while it was not validated
+  }
+  log.advance_high_watermark(Offset(data.high_watermark));
+  state.leader_log_start = std::max(state.leader_log_start, Offset(data.log_start));
+  if (state.leader_log_start > log.offsets().log_start) {
+    late_starts_.insert(replica.key());
+  }
+  if (data.error_code != protocol::error::kNone) {
+    return Error(Errc::kUnavailable, "the leader cannot read its copy; see the leader's log");
+  }
+  state.is_failing = false;
+  return {};
+}
+
+Status Fetcher::append(Replica& replica, const protocol::Records& records) {
+  // An epoch in which this node led without records would hide the epochs of the new ones. It is
+  // dropped only now, so that an election costs an idle partition no I/O.
+  const EpochHistory history = EpochHistory::of(replica.log());
+  if (history.epoch_of_last_batch() != history.last_epoch) {
+    WEIR_TRY(replicas_.truncate_to(replica, history.log_end));
+  }
+  for (const SharedSlice& batches : records.slices) {
+    WEIR_TRY(replica.log().append_replicated(batches));
+    replica.follower()->bytes_in += batches.bytes.size();
+    bytes_in_ += batches.bytes.size();
+  }
+  return {};
+}
+
+void Fetcher::back_off(Replica& replica, const Error& cause) {
+  replicas_.fail_if_fatal(cause);
+  // A closed log belongs to a topic that is being deleted.
+  if (!std::exchange(replica.follower()->is_failing, true) && cause.code() != Errc::kClosed) {
+    WEIR_WARN("replication is interrupted and will be retried partition={} leader={} error=\"{}\"",
+              replica.name().to_string(), replica.state().leader, cause.message());
+  }
+  leader_of(replica).client.pause(replica.key(),
+                                  context_.clock.monotonic() + fetch_wait(context_.config));
+}
+
+void Fetcher::advance_log_starts() {
+  constexpr std::size_t kPartitionsMax = 8;
+  for (std::size_t left = std::min(kPartitionsMax, late_starts_.size()); left > 0; --left) {
+    auto next = late_starts_.upper_bound(last_advanced_);
+    next = next == late_starts_.end() ? late_starts_.begin() : next;
+    last_advanced_ = *next;
+    Replica& replica = *replicas_.find(*next);
+    const PartitionOffsets offsets = replica.log().offsets();
+    const Offset start = replica.follower()->leader_log_start;
+    if (start > offsets.high_watermark) {
+      continue;
+    }
+    const Status advanced = replicas_.with_store(
+        [&](ReplicaStore& store) { return store.advance_log_start(replica.log(), start); });
+    if (advanced.ok()) {
+      late_starts_.erase(next);
+    } else {
+      replicas_.fail_if_fatal(advanced.error());
+    }
+  }
+}
+
+}  // namespace weir::log
