@@ -286,7 +286,8 @@ struct World {
       return std::ranges::count_if(voters, holds) > std::ssize(voters) / 2;
     };
     const RaftLog& log = node.core->log();
-    EXPECT_NE(node.core->leadership(), nullptr);
+    // A leader resigns as soon as it has committed its own removal.
+    EXPECT_TRUE(node.core->leadership() != nullptr || !has_voter(log.voters(), node.key));
     EXPECT_TRUE(has_majority(log.voters()) || has_majority(log.voters_at(node.core->commit())));
   }
 
