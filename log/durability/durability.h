@@ -4,7 +4,9 @@
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/types.h>
 
+#include <cstdint>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -43,8 +45,9 @@ class DurableLog {
   // The files hold everything below `end`, durably. Moves the recovery point. Monotonic.
   virtual void on_flushed(Offset end) = 0;
 
-  // Everything below `end` survives a power cut. Moves the high watermark. Monotonic.
-  virtual void on_durable(Offset end) = 0;
+  // Everything below `end` survives a power cut. Moves the durable end, unless the log was
+  // truncated after the entry of that `generation` was added.
+  virtual void on_durable(Offset end, std::uint32_t generation) = 0;
   // Wakes who waits for that. Behind on_durable() of all logs that one write made durable, so that
   // who waits for several is woken once.
   virtual void wake_waiters() = 0;
@@ -62,14 +65,20 @@ class Durability {
 
   // Not ok while nothing can be added: kNoSpace (retriable), kIo once bytes were lost.
   virtual Status admit() const = 0;
-  // `batch`, which ends at `end`, stands in `log`'s file now. In the order of the log's appends.
-  // Calls nothing back.
-  virtual void add(std::shared_ptr<DurableLog> log, SharedBytes batch, Offset end) = 0;
+  // `batch`, which ends at `end`, is in `log`'s file.
   struct Entry {
     std::shared_ptr<DurableLog> log;
     SharedBytes batch;
     Offset end;
+    // How often a replicated log has been truncated. A later generation voids this entry.
+    std::uint32_t generation = 0;
+    ByteView part = {};  // of `batch`, if that buffer holds more than this batch
+
+    ByteView bytes() const { return part.empty() ? batch.view() : part; }
   };
+  // In the order of each log's appends. Moves from the entries, and calls nothing back.
+  virtual void add_each(std::span<Entry> entries) = 0;
+  void add(Entry entry) { add_each({&entry, 1}); }
   // Adds several batches atomically: all or none survive a crash. Requires: not empty.
   virtual void add_group(std::vector<Entry> group) = 0;
   // Starts what was added; what is added while work is under way is served together by the next

@@ -14,6 +14,7 @@ namespace weir::log {
 namespace {
 
 constexpr std::string_view kMagic = "WEIRKEPT";
+constexpr std::string_view kMagicWithGeneration = "WEIRKEP2";
 constexpr std::size_t kHeadBytes = kMagic.size() + 4;
 constexpr std::size_t kIdLength = 22;
 
@@ -35,13 +36,17 @@ Result<std::vector<WalBatch>> parse_batches(const SharedBytes& file, const std::
     return Error(Errc::kCorrupt, fmt::format("{}: {}", path, what));
   };
   ByteView rest = file.view();
-  if (!rest.starts_with(kMagic) || rest.size() < kHeadBytes) {
+  const bool has_generation = rest.starts_with(kMagicWithGeneration);
+  const std::size_t head_bytes = kHeadBytes + (has_generation ? sizeof(std::uint32_t) : 0);
+  if ((!has_generation && !rest.starts_with(kMagic)) || rest.size() < head_bytes) {
     return corrupt("is not a file of saved batches");
   }
   if (load_be<std::uint32_t>(rest.data() + kMagic.size()) != crc32c(rest.substr(kHeadBytes))) {
     return corrupt("its checksum is wrong");
   }
-  rest.remove_prefix(kHeadBytes);
+  const std::uint32_t generation =
+      has_generation ? load_be<std::uint32_t>(rest.data() + kHeadBytes) : 0;
+  rest.remove_prefix(head_bytes);
   std::vector<WalBatch> batches;
   while (!rest.empty()) {
     if (rest.size() < kBatchHeaderBytes) {
@@ -53,7 +58,7 @@ Result<std::vector<WalBatch>> parse_batches(const SharedBytes& file, const std::
     }
     const ByteView bytes = rest.substr(0, head.size_bytes());
     WEIR_TRY_ASSIGN(const BatchHeader header, verify_batch(bytes));
-    batches.push_back({{file, bytes}, header});
+    batches.push_back({{file, bytes}, header, generation});
     rest.remove_prefix(head.size_bytes());
   }
   return batches;
@@ -87,9 +92,11 @@ Status UnservedBatches::add_to(WalContents& contents) {
     kept_.insert(*name);
     // The write-ahead log's own frames of it were written later, behind these.
     if (!tail.batches.empty()) {
-      const Offset next = tail.batches.front().header.base_offset;
-      std::erase_if(*kept,
-                    [next](const WalBatch& batch) { return batch.header.base_offset >= next; });
+      const WalBatch& next = tail.batches.front();
+      std::erase_if(*kept, [&next](const WalBatch& batch) {
+        return batch.generation != next.generation ||
+               batch.header.base_offset >= next.header.base_offset;
+      });
     }
     tail.batches.insert(tail.batches.begin(), std::make_move_iterator(kept->begin()),
                         std::make_move_iterator(kept->end()));
@@ -98,8 +105,13 @@ Status UnservedBatches::add_to(WalContents& contents) {
 }
 
 Status UnservedBatches::keep(const Name& name, const std::vector<WalBatch>& batches) {
-  std::string text(kMagic);
+  const std::uint32_t generation = batches.empty() ? 0 : batches.front().generation;
+  std::string text(generation == 0 ? kMagic : kMagicWithGeneration);
   text.resize(kHeadBytes);
+  if (generation != 0) {
+    text.resize(kHeadBytes + sizeof(generation));
+    store_be(text.data() + kHeadBytes, generation);
+  }
   for (const WalBatch& batch : batches) {
     text += batch.bytes.bytes;
   }

@@ -93,7 +93,8 @@ void write_wal_entry_head(char* out, const WalEntryHead& head) {
   out[23] = 0;
   store_be(out + 24, head.body_bytes);
   store_be(out + 28, head.body_check);
-  store_be(out + 32, std::uint64_t{0});
+  store_be(out + 32, head.generation);
+  store_be(out + 36, std::uint32_t{0});
 }
 
 WalEntryHead read_wal_entry_head(ByteView bytes) {
@@ -104,6 +105,7 @@ WalEntryHead read_wal_entry_head(ByteView bytes) {
   head.flags = static_cast<std::uint8_t>(bytes[21]);
   head.body_bytes = load_be<std::uint32_t>(bytes.data() + 24);
   head.body_check = load_be<std::uint32_t>(bytes.data() + 28);
+  head.generation = load_be<std::uint32_t>(bytes.data() + 32);
   return head;
 }
 

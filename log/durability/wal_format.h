@@ -54,6 +54,8 @@ std::optional<WalFrameHeader> read_wal_frame_header(ByteView bytes,
 // In front of each entry's bytes.
 struct WalEntryHead {
   static constexpr std::uint8_t kBatch = 1;  // kind: a record batch as it stands in the segment
+  // kind: the same, and it voids the entries of the log with a lower generation
+  static constexpr std::uint8_t kBatchAfterTruncation = 2;
   // Flags.
   static constexpr std::uint8_t kGroupGoesOn = 1;   // the atomic group has more entries
   static constexpr std::uint8_t kBodyGoesOn = 2;    // the next frame starts with the rest
@@ -67,6 +69,7 @@ struct WalEntryHead {
   std::uint32_t body_bytes = 0;  // in this frame
   // Of a whole batch the CRC of its bytes that its own does not cover; of a part that of the part.
   std::uint32_t body_check = 0;
+  std::uint32_t generation = 0;  // see Durability::Entry
 
   bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };

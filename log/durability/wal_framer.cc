@@ -11,7 +11,7 @@ namespace weir::log {
 namespace {
 
 std::size_t framed_bytes(const WalQueued& queued) {
-  return kWalEntryHeadBytes + queued.entry.batch.size();
+  return kWalEntryHeadBytes + queued.entry.bytes().size();
 }
 
 // Whether it does behind `payload`; the first entry of a group takes all of it along if a frame can
@@ -42,7 +42,7 @@ void WalFramer::take(std::deque<WalQueued>& queue, std::size_t payload_wish) {
 }
 
 ByteView WalFramer::body_of(const WalQueued& queued) const {
-  return queued.entry.batch.view().substr(split_done_, payload_max_ - kWalEntryHeadBytes);
+  return queued.entry.bytes().substr(split_done_, payload_max_ - kWalEntryHeadBytes);
 }
 
 std::size_t WalFramer::frame_bytes() const {
@@ -57,13 +57,15 @@ char* WalFramer::encode_entry(const WalQueued& queued, WalFrameHeader& header, c
   WalEntryHead head;
   head.topic_id = identity.topic_id;
   head.partition = identity.partition;
+  head.generation = queued.entry.generation;
+  head.kind = head.generation == 0 ? WalEntryHead::kBatch : WalEntryHead::kBatchAfterTruncation;
   const auto set_flag = [&head](std::uint8_t flag, bool on) {
     head.flags = static_cast<std::uint8_t>(head.flags | (on ? flag : 0));
   };
   set_flag(WalEntryHead::kGroupGoesOn, queued.group_goes_on);
   set_flag(WalEntryHead::kGroupFollows, queued.group_follows);
   set_flag(WalEntryHead::kBodyPart, is_split());
-  set_flag(WalEntryHead::kBodyGoesOn, split_done_ + body.size() < queued.entry.batch.size());
+  set_flag(WalEntryHead::kBodyGoesOn, split_done_ + body.size() < queued.entry.bytes().size());
   head.body_bytes = static_cast<std::uint32_t>(body.size());
   head.body_check = wal_body_check(body, is_split());
   write_wal_entry_head(out, head);
@@ -87,7 +89,7 @@ std::uint32_t WalFramer::encode(WalFrameHeader header, char* out) const {
 std::vector<WalQueued> WalFramer::written() {
   if (is_split()) {
     split_done_ += body_of(entries_.front()).size();
-    if (split_done_ < entries_.front().entry.batch.size()) {
+    if (split_done_ < entries_.front().entry.bytes().size()) {
       return {};
     }
   }

@@ -227,7 +227,7 @@ class Reader {
   }
 
   void add_entry(const WalEntryHead& head, ByteView body) {
-    if (head.kind != WalEntryHead::kBatch) {
+    if (head.kind != WalEntryHead::kBatch && head.kind != WalEntryHead::kBatchAfterTruncation) {
       return;
     }
     SharedSlice slice{bytes_, body};
@@ -249,12 +249,17 @@ class Reader {
         return;
       }
     }
-    group_.push_back({{head.topic_id, head.partition}, {std::move(slice), *header}});
+    group_.push_back(
+        {{head.topic_id, head.partition}, {std::move(slice), *header, head.generation}});
     if (head.has(WalEntryHead::kGroupGoesOn)) {
       return;
     }
     for (Piece& piece : group_) {
-      result_.tails[piece.name].batches.push_back(std::move(piece.batch));
+      std::vector<WalBatch>& batches = result_.tails[piece.name].batches;
+      if (!batches.empty() && batches.back().generation != piece.batch.generation) {
+        batches.clear();
+      }
+      batches.push_back(std::move(piece.batch));
       ++result_.batches;
     }
     group_.clear();

@@ -17,9 +17,11 @@ namespace weir::log {
 struct WalBatch {
   SharedSlice bytes;
   BatchHeader header;
+  std::uint32_t generation = 0;  // see Durability::Entry
 };
 
-// What the write-ahead log holds of one partition, in the order of its appends.
+// What the write-ahead log holds of one partition, in the order of its appends. Only the batches of
+// the latest generation are kept.
 struct WalTail {
   std::vector<WalBatch> batches;
   // False when durable frames of the write-ahead log are damaged: batches may be missing, so that

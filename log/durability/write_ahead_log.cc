@@ -28,6 +28,17 @@ constexpr std::size_t kFrameBytes = 1U << 20U;
 constexpr std::size_t kLargeFrameBytes = 4U << 20U;
 constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
 
+// By name rather than by address, so that a seeded simulation repeats.
+std::vector<std::shared_ptr<DurableLog>> in_name_order(
+    const std::unordered_set<std::shared_ptr<DurableLog>>& logs) {
+  std::vector<std::shared_ptr<DurableLog>> sorted(logs.begin(), logs.end());
+  std::ranges::sort(sorted, {}, [](const std::shared_ptr<DurableLog>& log) {
+    const DurableLog::Identity name = log->identity();
+    return std::pair(name.topic_id, name.partition);
+  });
+  return sorted;
+}
+
 }  // namespace
 
 // One thread at a time drives the log: whoever finds it idle, then whoever completes the write.
@@ -55,7 +66,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   void attach(WalHost host) { host_ = std::move(host); }
 
   Status admit();
-  void add(std::span<Entry> group);
+  void add(std::span<Entry> entries, bool is_group);
   void start();
   void note_unflushed(std::shared_ptr<DurableLog> log) {
     const MutexLock lock(mutex_);
@@ -74,6 +85,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   struct Held {
     std::shared_ptr<DurableLog> log;
     Offset end;
+    std::uint32_t generation = 0;
   };
   enum class Step { kStarted, kIdle, kStalled, kLost };
 
@@ -151,17 +163,17 @@ Status WriteAheadLog::Core::admit() {
   return Status();
 }
 
-void WriteAheadLog::Core::add(std::span<Entry> group) {
+void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
   const MutexLock lock(mutex_);
-  for (Entry& entry : group) {
+  for (Entry& entry : entries) {
     if (failure_) {  // admitted before the failure
       unflushed_.insert(std::move(entry.log));
       continue;
     }
     ++added_;
-    waiting_bytes_ += entry.batch.size();
-    const bool goes_on = &entry != &group.back();
-    const bool follows = &entry != &group.front();
+    waiting_bytes_ += entry.bytes().size();
+    const bool goes_on = is_group && &entry != &entries.back();
+    const bool follows = is_group && &entry != &entries.front();
     queue_.push_back({std::move(entry), goes_on, follows});
   }
 }
@@ -212,7 +224,7 @@ void WriteAheadLog::Core::tell_late_losers() {
       logs.swap(unflushed_);
     }
   }
-  for (const std::shared_ptr<DurableLog>& log : logs) {
+  for (const std::shared_ptr<DurableLog>& log : in_name_order(logs)) {
     log->on_durability_lost(*failure);
   }
 }
@@ -409,8 +421,8 @@ std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whol
   std::size_t bytes = 0;
   std::vector<Held> ready;
   for (const WalQueued& queued : whole) {
-    bytes += queued.entry.batch.size();
-    held_.push_back({queued.entry.log, queued.entry.end});
+    bytes += queued.entry.bytes().size();
+    held_.push_back({queued.entry.log, queued.entry.end, queued.entry.generation});
     if (!queued.group_goes_on) {
       ready.insert(ready.end(), std::make_move_iterator(held_.begin()),
                    std::make_move_iterator(held_.end()));
@@ -422,7 +434,7 @@ std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whol
                   [](const Held& later, const Held& held) { return later.log == held.log; });
   ready.erase(ready.begin(), last.base());  // of neighbours of one log the last one
   for (const Held& held : ready) {
-    held.log->on_durable(held.end);
+    held.log->on_durable(held.end, held.generation);
   }
   for (const Held& held : ready) {
     held.log->wake_waiters();
@@ -455,10 +467,10 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
     }
     failure_ = lost;
     trouble_.store(true, std::memory_order_release);
+    logs = in_name_order(unflushed_);
     for (const WalQueued& queued : queue_) {
       logs.push_back(queued.entry.log);
     }
-    logs.insert(logs.end(), unflushed_.begin(), unflushed_.end());
     logs.insert(logs.end(), writing_.begin(), writing_.end());
     unflushed_.clear();
     queue_.clear();
@@ -525,7 +537,7 @@ Status WriteAheadLog::Core::checkpoint() {
     if (failure_) {
       return *failure_;
     }
-    logs.assign(unflushed_.begin(), unflushed_.end());
+    logs = in_name_order(unflushed_);
     // What is being written is not told durable yet, and may stay above its log's recovery point.
     unflushed_.clear();
     unflushed_.insert(writing_.begin(), writing_.end());
@@ -587,13 +599,12 @@ void WriteAheadLog::attach(WalHost host) {
 Status WriteAheadLog::admit() const {
   return core_->admit();
 }
-void WriteAheadLog::add(std::shared_ptr<DurableLog> log, SharedBytes batch, Offset end) {
-  Entry entry{std::move(log), std::move(batch), end};
-  core_->add({&entry, 1});
+void WriteAheadLog::add_each(std::span<Entry> entries) {
+  core_->add(entries, false);
 }
 void WriteAheadLog::add_group(std::vector<Entry> group) {
   WEIR_ASSERT(!group.empty());
-  core_->add(group);
+  core_->add(group, true);
 }
 void WriteAheadLog::start() {
   core_->start();

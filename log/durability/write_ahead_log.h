@@ -63,7 +63,7 @@ class WriteAheadLog final : public Durability {
   void attach(WalHost host);
 
   Status admit() const override;
-  void add(std::shared_ptr<DurableLog> log, SharedBytes batch, Offset end) override;
+  void add_each(std::span<Entry> entries) override;
   void add_group(std::vector<Entry> group) override;
   void start() override;
   void note_unflushed(std::shared_ptr<DurableLog> log) override;

@@ -74,7 +74,7 @@ class World {
   }
   void append(int number, std::int64_t base, std::size_t bytes = 100, char fill = 'v') {
     WriteAheadLog::Entry one = entry(number, base, bytes, fill);
-    wal_->add(one.log, one.batch, one.end);
+    wal_->add({one.log, one.batch, one.end});
     wal_->start();
   }
 
