@@ -38,6 +38,12 @@ Status CleanedWriter::add(const BatchHeader& header, ByteView batch) {
   return Status();
 }
 
+void CleanedWriter::add_unreadable() {
+  has_all_checksums_ = false;
+  buffer_.append(kBatchHeaderBytes, '\xff');
+  position_ += kBatchHeaderBytes;
+}
+
 Status CleanedWriter::flush() {
   if (!buffer_.empty()) {
     WEIR_TRY(log_->write_at(position_ - buffer_.size(), buffer_));

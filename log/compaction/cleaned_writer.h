@@ -32,6 +32,8 @@ class CleanedWriter {
 
   // Errors of all: kNoSpace, kIo.
   Status add(const BatchHeader& header, ByteView batch);
+  // Adds bytes that are not a batch, in place of damage that remains.
+  void add_unreadable();
   std::uint64_t size_bytes() const { return position_; }
   // Makes all durable, names too, save the side-car.
   Status finish(const AbortedTransactions& aborted);

@@ -21,7 +21,11 @@ Status PartitionLoading::load_epochs() {
     }
     WEIR_TRY(rebuild_epochs());
   }
-  if (replays()) {
+  if (options_.replicated && recovering()) {
+    // From the recovery point on, the file may describe batches that were truncated.
+    log_.epochs.truncate_from_end(recovery_point_);
+    note_walked_epochs();
+  } else if (replays()) {
     note_walked_epochs();
   }
   // The epochs of a lost segment are needed again when it is restored.
@@ -47,9 +51,11 @@ void PartitionLoading::note_walked_epochs() {
   }
 }
 
-// The field has no CRC: an epoch that the controller never gave is no epoch.
+// The field has no CRC: an epoch that the controller never gave is no epoch. A replica can
+// be ahead of its metadata.
 bool PartitionLoading::is_epoch(LeaderEpoch epoch) const {
-  return options_.leader_epoch < LeaderEpoch(0) || epoch <= options_.leader_epoch;
+  return options_.replicated || options_.leader_epoch < LeaderEpoch(0) ||
+         epoch <= options_.leader_epoch;
 }
 
 Status PartitionLoading::rebuild_epochs() {

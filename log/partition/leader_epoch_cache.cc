@@ -58,6 +58,24 @@ void LeaderEpochCache::truncate_from_start(Offset start) {
   entries_.erase(entries_.begin(), holds);
 }
 
+void LeaderEpochCache::restore(LeaderEpoch epoch, Offset start) {
+  const auto at = std::ranges::lower_bound(entries_, epoch, {}, &EpochStart::epoch);
+  if (epoch < LeaderEpoch(0) || (at != entries_.begin() && std::prev(at)->start >= start) ||
+      (at != entries_.end() && at->start <= start)) {
+    return;
+  }
+  if (at != entries_.end() && at->epoch == epoch) {
+    at->start = start;
+  } else {
+    entries_.insert(at, {epoch, start});
+  }
+}
+
+LeaderEpoch LeaderEpochCache::epoch_at(Offset offset) const {
+  const auto later = std::ranges::upper_bound(entries_, offset, {}, &EpochStart::start);
+  return later == entries_.begin() ? kNoLeaderEpoch : std::prev(later)->epoch;
+}
+
 std::optional<Offset> LeaderEpochCache::end_offset(LeaderEpoch epoch, Offset log_end) const {
   if (empty() || epoch < LeaderEpoch(0) || epoch > latest()) {
     return std::nullopt;

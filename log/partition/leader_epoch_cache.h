@@ -28,6 +28,12 @@ class LeaderEpochCache {
   // The log now starts at `start`: the epoch that holds it starts there, earlier ones are dropped.
   void truncate_from_start(Offset start);
 
+  // A repaired batch of `epoch` starts at `start`. Adds or extends its entry, unless that
+  // contradicts another entry.
+  void restore(LeaderEpoch epoch, Offset start);
+
+  // kNoLeaderEpoch before the first entry.
+  LeaderEpoch epoch_at(Offset offset) const;
   bool empty() const { return entries_.empty(); }
   LeaderEpoch latest() const { return empty() ? kNoLeaderEpoch : entries_.back().epoch; }
   const std::vector<EpochStart>& entries() const { return entries_; }

@@ -1,8 +1,8 @@
 #include "log/partition/local_partition.h"
 
 #include "log/partition/disk_reserve.h"
+#include "log/partition/follower_appender.h"
 #include "log/partition/partition_metadata.h"
-#include "log/partition/watermarks.h"
 #include "log/record/compression.h"
 #include "log/segment/segment_names.h"
 
@@ -31,10 +31,13 @@ Timestamp shifted(Timestamp now, std::int64_t delta) {
 Result<std::shared_ptr<Partition>> Partition::open(const Environment& environment,
                                                    OpenOptions options) {
   WEIR_ASSERT(options.read_only || environment.durability != nullptr);
+  options.replicated &= !options.read_only;
+  options.contiguous_segments |= options.replicated;
+  WEIR_TRY_ASSIGN(const Truncation truncation, recover_truncation(environment.files, options));
   WEIR_TRY_ASSIGN(LoadedLog log, load_partition(environment, options));
   options.wal_tail.reset();
   auto partition =
-      std::make_shared<LocalPartition>(environment, std::move(options), std::move(log));
+      std::make_shared<LocalPartition>(environment, std::move(options), std::move(log), truncation);
   if (partition->recovery_point() < partition->offsets().log_end &&
       environment.durability != nullptr) {
     environment.durability->note_unflushed(partition);
@@ -42,7 +45,8 @@ Result<std::shared_ptr<Partition>> Partition::open(const Environment& environmen
   return std::shared_ptr<Partition>(std::move(partition));
 }
 
-LocalPartition::LocalPartition(const Environment& environment, OpenOptions options, LoadedLog log)
+LocalPartition::LocalPartition(const Environment& environment, OpenOptions options, LoadedLog log,
+                               const Truncation& truncation)
     : environment_(environment),
       options_(std::move(options)),
       report_(std::move(log.report)),
@@ -53,37 +57,40 @@ LocalPartition::LocalPartition(const Environment& environment, OpenOptions optio
       epochs_dirty_(log.epochs_changed),
       unclean_(!options_.clean || log.epochs_changed || report_.truncated_bytes > 0 ||
                report_.indexes_rebuilt > 0),
-      producers_(std::move(log.producers.state)),
       has_snapshots_(log.producers.has_snapshots),
+      truncation_(truncation),
       settings_(options_.settings),
       segments_(std::move(log.segments)),
       epochs_(std::move(log.epochs)),
-      leader_epoch_(std::max(options_.leader_epoch, epochs_.latest())),
-      log_start_(log.log_start),
-      log_end_(log.log_end),
-      // What is here was synced by the recovery or by the last close; a read-only log is told.
-      high_watermark_(options_.read_only ? log.log_start : log.log_end),
-      recovery_point_(options_.read_only ? high_watermark_ : log.recovery_point),
-      told_last_stable_(high_watermark_),
+      leader_epoch_(options_.replicated ? epochs_.latest()
+                                        : std::max(options_.leader_epoch, epochs_.latest())),
+      offsets_(options_.replicated, options_.watermark),
+      recovery_point_(options_.read_only ? log.log_start : log.recovery_point),
+      generation_(truncation.generation),
       newest_abort_(log.producers.newest_abort),
       flushed_producers_(options_.producers),
       tail_(environment.tail_cache_bytes),
       // Names and side files that an earlier life made and perhaps did not flush.
-      side_changes_(options_.clean ? 0 : 1),
-      watermark_(options_.watermark) {
+      side_changes_(options_.clean ? 0 : 1) {
   // A new leader's epoch starts at the log's end, with or without data (KAFKA-7415).
   if (!options_.read_only && leader_epoch_ > epochs_.latest()) {
-    epochs_dirty_ |= epochs_.assign(leader_epoch_, log_end_);
+    epochs_dirty_ |= epochs_.assign(leader_epoch_, log.log_end);
   }
   const MutexLock lock(mutex_);
-  if (flushed_producers_ && flushed_producers_->offset > log_end_) {
+  // What is here was synced by the recovery or by the last close; a read-only log is told.
+  if (options_.read_only) {
+    offsets_.follow(log.log_start, log.log_end, log.log_start, log.log_start);
+  } else {
+    offsets_.reset(log.log_start, log.log_end,
+                   options_.replicated ? options_.high_watermark : log.log_end,
+                   unstable_transactions(log.producers));
+  }
+  producers_ = std::move(log.producers.state);
+  if (flushed_producers_ && flushed_producers_->offset > offsets_.end()) {
     flushed_producers_.reset();  // of a log that has lost what it was about
   }
   if (!producers_.empty()) {
     captured_producers_ = std::move(log.producers.at_last_segment);
-  }
-  for (const auto& [first, producer] : producers_.open_transactions()) {
-    unstable_.begin(first);
   }
   for (const std::shared_ptr<Segment>& segment : segments_) {
     if (segment != active_ &&
@@ -91,7 +98,6 @@ LocalPartition::LocalPartition(const Environment& environment, OpenOptions optio
       unsynced_indexes_.push_back(segment);
     }
   }
-  publish_watermark();
 }
 
 // --- Appending
@@ -170,8 +176,11 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
   LeaderEpoch epoch;
   {
     const MutexLock lock(mutex_);
+    if (options_.replicated) {
+      WEIR_TRY(check_leader(options.leader_epoch));
+    }
     settings = settings_;
-    base = log_end_;
+    base = offsets_.end();
     epoch = leader_epoch_;
   }
   Appended result;
@@ -183,16 +192,13 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
       return *answer;
     }
   }
-  if (Status prepared = prepare_folder(); !prepared.ok()) {
-    return is_shortage(prepared.error().code()) ? std::move(prepared).error()
-                                                : poison(prepared.error());
-  }
+  WEIR_TRY(poison_unless_shortage(prepare_folder()));
   unclean_ = true;
   stamp_offset(batch.data(), base, epoch);
   WEIR_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch.view()));
   if (active_ == nullptr ||
       active_->must_roll(header, segment_rules(settings), environment_.clock.now())) {
-    WEIR_TRY(roll(settings));
+    WEIR_TRY(roll(settings, base));
   }
   Status written = active_->append(batch.view(), header, segment_settings(settings));
   if (!written.ok()) {
@@ -206,14 +212,16 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
   if (settings.durability == DurabilityMode::kFsync) {
     pending.added = true;
     publish(batch, header, settings, pending);
-    if (pending.group != nullptr || header.is_transactional()) {
+    if (!options_.replicated && (pending.group != nullptr || header.is_transactional())) {
       const MutexLock lock(mutex_);
       transactional_end_ = header.next_offset();
     }
+    Durability::Entry entry{shared_from_this(), std::move(batch), header.next_offset(),
+                            truncation_.generation};
     if (pending.group != nullptr) {
-      pending.group->push_back({shared_from_this(), std::move(batch), header.next_offset()});
+      pending.group->push_back(std::move(entry));
     } else {
-      environment_.durability->add(shared_from_this(), std::move(batch), header.next_offset());
+      environment_.durability->add(std::move(entry));
     }
   } else {
     publish(std::move(batch), header, settings, pending);
@@ -343,13 +351,11 @@ void LocalPartition::publish(SharedBytes batch, const BatchHeader& header,
                              const PartitionSettings& settings, Pending& pending) {
   const bool memory = settings.durability == DurabilityMode::kMemory;
   const MutexLock lock(mutex_);
-  log_end_ = header.next_offset();
+  offsets_.set_end(header.next_offset());
   tail_.push(std::move(batch), header);
   count_tail();
   if (memory) {
-    high_watermark_ = log_end_;
-    unstable_.advance(high_watermark_);
-    publish_watermark();
+    offsets_.advance_durable_end(header.next_offset());
     pending.moved = true;
   }
 }
@@ -405,31 +411,21 @@ Status LocalPartition::write_epochs(bool durable) {
 
 // The active segment takes no more batches: the next one begins at `base`.
 Status LocalPartition::end_active(Offset base) {
-  if (Status trimmed = active_->trim(); !trimmed.ok()) {
-    return is_shortage(trimmed.error().code()) ? std::move(trimmed)
-                                               : Status(poison(trimmed.error()));
-  }
+  WEIR_TRY(poison_unless_shortage(active_->trim()));
   write_snapshot(base, false);
   capture_producers(base);
   return Status();
 }
 
-Status LocalPartition::roll(const PartitionSettings& settings) {
-  Offset base;
-  {
-    const MutexLock lock(mutex_);
-    base = log_end_;
-  }
+Status LocalPartition::roll(const PartitionSettings& settings, Offset base) {
   if (active_ != nullptr) {
     WEIR_TRY(end_active(base));
   }
   auto next = std::make_shared<Segment>(environment_.files, options_.path, base, true,
                                         environment_.resources);
   next->keep_checksums(options_.checksum_folder);
-  Status made = next->create(segment_settings(settings), environment_.clock.now());
-  if (!made.ok()) {
-    return is_shortage(made.error().code()) ? std::move(made) : Status(poison(made.error()));
-  }
+  WEIR_TRY(
+      poison_unless_shortage(next->create(segment_settings(settings), environment_.clock.now())));
   if (active_ != nullptr) {
     if (Status indexed = active_->write_indexes(false); !indexed.ok()) {
       WEIR_WARN("index not written file={} error=\"{}\"", active_->path(kLogSuffix),
@@ -456,10 +452,56 @@ Error LocalPartition::poison(const Error& error) {
     failure_.emplace(Errc::kIo, fmt::format("{} accepts no more appends, restart to recover: {}",
                                             options_.name.to_string(), error.message()));
     WEIR_ERROR("partition failed partition={} log_end={} high_watermark={} error=\"{}\"",
-               options_.name.to_string(), log_end_.value(), high_watermark_.value(),
+               options_.name.to_string(), offsets_.end().value(), offsets_.high_watermark().value(),
                error.message());
   }
   return *failure_;
+}
+
+Status LocalPartition::poison_unless_shortage(Status status) {
+  return status.ok() || is_shortage(status.error().code()) ? std::move(status)
+                                                           : Status(poison(status.error()));
+}
+
+// --- Replication
+
+Status LocalPartition::check_leader(LeaderEpoch epoch) const {
+  if (is_leader_ && epoch == leader_epoch_) {
+    return Status();
+  }
+  return Error(Errc::kClosed,
+               fmt::format("this node does not lead {} in epoch {}; refresh the metadata and retry",
+                           options_.name.to_string(), epoch.value()));
+}
+
+Status LocalPartition::check_follower() const {
+  if (options_.replicated && !is_leader_) {
+    return Status();
+  }
+  return Error(
+      Errc::kInvalidArgument,
+      fmt::format("this node leads {}, so it cannot truncate the log or copy batches to it",
+                  options_.name.to_string()));
+}
+
+void LocalPartition::resign() {
+  const MutexLock appending(append_mutex_);
+  const MutexLock lock(mutex_);
+  is_leader_ = false;
+}
+
+void LocalPartition::advance_high_watermark(Offset offset) {
+  {
+    const MutexLock lock(mutex_);
+    if (truncating_ || !offsets_.advance_high_watermark(offset)) {
+      return;
+    }
+  }
+  notify_waiters();
+}
+
+Status LocalPartition::append_replicated(const SharedSlice& batches) {
+  return FollowerAppender(*this).append(batches);
 }
 
 // --- Waiters
@@ -508,7 +550,8 @@ Status LocalPartition::set_leader_epoch(LeaderEpoch epoch) {
                                options_.name.to_string(), leader_epoch_.value()));
     }
     leader_epoch_ = epoch;
-    epochs_dirty_ |= epochs_.assign(epoch, log_end_);
+    is_leader_ = true;
+    epochs_dirty_ |= epochs_.assign(epoch, offsets_.end());
   }
   // A folder that does not exist yet gets the file with its first batch.
   if (!epochs_dirty_ || !folder_exists_) {
@@ -553,7 +596,7 @@ void LocalPartition::abandon() {
     closed_ = true;
     abandoned_ = true;
     durability_lost_ = true;  // a sync that is on its way proves nothing any more
-    watermark_ = nullptr;
+    offsets_.stop_publishing();
     tail_.clear();
     count_tail();
   }

@@ -1,10 +1,12 @@
 #pragma once
 
 #include "log/partition/leader_epoch_cache.h"
-#include "log/partition/partition.h"
+#include "log/partition/log_offsets.h"
 #include "log/partition/partition_loader.h"
+#include "log/partition/reader_gate.h"
+#include "log/partition/replica_log.h"
 #include "log/partition/tail_cache.h"
-#include "log/partition/unstable_transactions.h"
+#include "log/partition/truncation_file.h"
 #include "log/record/append_validation.h"
 
 #include <weir/runtime/thread_annotations.h>
@@ -18,12 +20,13 @@ namespace weir::log {
 //
 // Locks: names_mutex_ serialises what removes or renames files of sealed segments; append_mutex_
 //        appends, rolls, epochs and close; both are held while they write. mutex_ guards what
-//        readers and checkpoints see and is never held during I/O. Order: names_mutex_,
+//        readers and checkpoints see and is never held during I/O. Order: files_gate_, names_mutex_,
 //        append_mutex_, checksum_mutex_, mutex_, then a Segment's own. Callbacks (Durability,
 //        waiters) run outside both.
-class LocalPartition final : public Partition {
+class LocalPartition final : public ReplicaLog {
  public:
-  LocalPartition(const Environment& environment, OpenOptions options, LoadedLog log);
+  LocalPartition(const Environment& environment, OpenOptions options, LoadedLog log,
+                 const Truncation& truncation);
 
   Result<Appended> append(SharedBytes batch, AppendOptions options = {}) override;
   Result<std::optional<std::uint64_t>> start_verification(ProducerId id, ProducerEpoch epoch,
@@ -36,6 +39,7 @@ class LocalPartition final : public Partition {
   Result<std::optional<Offset>> offset_for_time(Timestamp time) override;
   std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const override;
   PartitionOffsets offsets() const override;
+  Offset durable_end() const override;
   void add_waiter(std::shared_ptr<Notifier> waiter) override;
   void remove_waiter(const std::shared_ptr<Notifier>& waiter) override;
   Status health() const override;
@@ -60,22 +64,33 @@ class LocalPartition final : public Partition {
   std::vector<std::shared_ptr<Segment>> segments() const override;
   void abandon() override;
 
+  void resign() override;
+  void advance_high_watermark(Offset offset) override;
+  Status append_replicated(const SharedSlice& batches) override;
+  LeaderEpoch last_epoch() const override;
+  std::optional<EpochEnd> find_epoch_end(LeaderEpoch epoch) const override;
+  LeaderEpoch epoch_at(Offset offset) const;
+  // The offsets at which reads of a replicated log have failed since the last call.
+  std::vector<Offset> take_suspects();
+
   Identity identity() const override { return {options_.topic_id, options_.name.partition}; }
   std::size_t unflushed_count() const override;
   Result<Unflushed> prepare_flush(FlushMode mode) override;
   void on_flushed(Offset end) override;
-  void on_durable(Offset end) override;
+  void on_durable(Offset end, std::uint32_t generation) override;
   void wake_waiters() override { notify_waiters(); }
   void on_durability_lost(const Error& error) override;
 
  private:
-  friend class GroupAppender;  // log/partition/append_group.h
+  friend class GroupAppender;     // log/partition/append_group.h
+  friend class FollowerAppender;  // log/partition/follower_appender.h
+  friend class LogEditor;         // log/partition/log_editor.h
   using Segments = std::vector<std::shared_ptr<Segment>>;
 
   // --- Appending; local_partition.cc. Flushing and closing; local_partition_flush.cc
   struct Pending {
     bool added = false;  // to what makes it durable
-    bool moved = false;  // the high watermark
+    bool moved = false;  // the durable end
     // Takes what would be added; null: it is added at once.
     std::vector<Durability::Entry>* group = nullptr;
   };
@@ -85,6 +100,8 @@ class LocalPartition final : public Partition {
   Result<Appended> append_locked(SharedBytes& batch, const AppendOptions& options, Pending& pending)
       WEIR_REQUIRES(append_mutex_);
   Status check_open() const WEIR_EXCLUDES(mutex_);
+  Status check_leader(LeaderEpoch epoch) const WEIR_REQUIRES(mutex_);
+  Status check_follower() const WEIR_REQUIRES(mutex_);
   // Validates `batch` and puts it into the form in which it is stored, save offset and epoch.
   // Returns the time that was stamped; kNoTimestamp with CreateTime.
   Result<Timestamp> prepare_batch(SharedBytes& batch, AppendOrigin origin,
@@ -98,12 +115,13 @@ class LocalPartition final : public Partition {
   // A file's name or a side file changed without a sync: the next flush has it to do.
   void note_side_change() WEIR_EXCLUDES(mutex_);
   Status end_active(Offset base) WEIR_REQUIRES(append_mutex_);
-  Status roll(const PartitionSettings& settings) WEIR_REQUIRES(append_mutex_);
+  Status roll(const PartitionSettings& settings, Offset base) WEIR_REQUIRES(append_mutex_);
   SegmentSettings segment_rules(const PartitionSettings& settings) const;
   void publish(SharedBytes batch, const BatchHeader& header, const PartitionSettings& settings,
                Pending& pending) WEIR_REQUIRES(append_mutex_);
   // Refuses appends from now on. Returns `error`.
   Error poison(const Error& error) WEIR_EXCLUDES(mutex_);
+  Status poison_unless_shortage(Status status) WEIR_EXCLUDES(mutex_);
   // The segments that hold unflushed bytes, and their end.
   Segments unflushed_segments(bool with_active, Offset* end) const WEIR_REQUIRES(mutex_);
   Result<Unflushed> prepare(FlushMode mode, bool with_active) WEIR_REQUIRES(append_mutex_);
@@ -115,6 +133,7 @@ class LocalPartition final : public Partition {
   // synced the disk).
   // --- Producers; local_partition_producers.cc
   static bool has_producer(const SharedBytes& batch);
+  void expire_producers(Timestamp now) WEIR_REQUIRES(append_mutex_);
   // The answer to a batch that is not to be appended; nullopt: it is.
   Result<std::optional<Appended>> check_producer(const SharedBytes& batch,
                                                  const AppendOptions& options)
@@ -124,7 +143,6 @@ class LocalPartition final : public Partition {
   void write_snapshot(Offset at, bool durable) WEIR_REQUIRES(append_mutex_);
   // For wal/producers, once everything below `at`, the log's end, is flushed.
   void capture_producers(Offset at) WEIR_REQUIRES(append_mutex_);
-  Offset last_stable() const WEIR_REQUIRES(mutex_);
   Status collect_aborted(FetchResult& result) const WEIR_EXCLUDES(mutex_);
   Status find_last_stable(Offset high_watermark, const Segments& segments, Offset* last_stable)
       WEIR_REQUIRES(append_mutex_);
@@ -135,20 +153,25 @@ class LocalPartition final : public Partition {
   // The sum of all tail caches knows of the change of this one.
   void count_tail() WEIR_REQUIRES(mutex_);
   void notify_waiters() WEIR_EXCLUDES(mutex_);
-  void publish_watermark() WEIR_REQUIRES(mutex_);
   void mark_flushed(Offset end) WEIR_REQUIRES(mutex_);
   // What may be taken for flushed: of a transaction nothing before the write-ahead log has it.
   Offset flushed_end(Offset end) const WEIR_REQUIRES(mutex_);
-  // Whether the high watermark moved.
-  bool mark_durable(Offset end) WEIR_REQUIRES(mutex_);
+  void mark_durable(Offset end) WEIR_REQUIRES(mutex_);
 
   // --- Compaction; local_partition_clean.cc
   Status check_replaceable(const Segments& old) const WEIR_REQUIRES(names_mutex_);
+  // Commits the swap of the ".cleaned" files of `base`, or drops them.
+  Status commit_cleaned(Offset base);
   void take_place(const Segments& old, const CleanedSegment& cleaned) WEIR_REQUIRES(names_mutex_);
   // Nobody is sent to these any more.
   void forget(const Segments& segments) WEIR_REQUIRES(mutex_);
 
   // --- Reading; local_partition_read.cc
+  void suspect(Offset offset) WEIR_EXCLUDES(mutex_);
+  // Keeps a LogEditor out. Does nothing unless the log is replicated.
+  ReaderGate::Reading hold_files() {
+    return ReaderGate::Reading(options_.replicated ? &files_gate_ : nullptr);
+  }
   Result<std::optional<Offset>> find_time(Timestamp time, std::uint64_t& seen);
   // After a look-up failed: whether its segments were replaced meanwhile, so that it may be tried
   // again.
@@ -176,7 +199,8 @@ class LocalPartition final : public Partition {
   const OpenOptions options_;
   const RecoveryReport report_;
 
-  Mutex checksum_mutex_;  // one writer of side-cars; behind append_mutex_, held during I/O
+  ReaderGate files_gate_;  // shared by readers, exclusive while a LogEditor changes files
+  Mutex checksum_mutex_;   // one writer of side-cars; behind append_mutex_, held during I/O
   Mutex names_mutex_;
   mutable Mutex append_mutex_;
   std::shared_ptr<Segment> active_ WEIR_GUARDED_BY(append_mutex_);
@@ -188,6 +212,7 @@ class LocalPartition final : public Partition {
   bool unclean_ WEIR_GUARDED_BY(append_mutex_);
   ProducerState producers_ WEIR_GUARDED_BY(append_mutex_);
   bool has_snapshots_ WEIR_GUARDED_BY(append_mutex_);
+  Truncation truncation_ WEIR_GUARDED_BY(append_mutex_);            // the last one
   Timestamp producers_expired_ WEIR_GUARDED_BY(append_mutex_) = 0;  // when that was looked for last
 
   mutable Mutex mutex_;
@@ -196,13 +221,14 @@ class LocalPartition final : public Partition {
   std::uint64_t segment_changes_ WEIR_GUARDED_BY(mutex_) = 0;  // removals and replacements
   LeaderEpochCache epochs_ WEIR_GUARDED_BY(mutex_);
   LeaderEpoch leader_epoch_ WEIR_GUARDED_BY(mutex_);
-  Offset log_start_ WEIR_GUARDED_BY(mutex_);
-  Offset log_end_ WEIR_GUARDED_BY(mutex_);
-  Offset high_watermark_ WEIR_GUARDED_BY(mutex_);
+  bool is_leader_ WEIR_GUARDED_BY(mutex_) = false;  // of a replicated log
+  LogOffsets offsets_ WEIR_GUARDED_BY(mutex_);
   Offset recovery_point_ WEIR_GUARDED_BY(mutex_);
-  UnstableTransactions unstable_ WEIR_GUARDED_BY(mutex_);
-  // A read-only log is told its last stable offset.
-  Offset told_last_stable_ WEIR_GUARDED_BY(mutex_);
+  std::uint32_t generation_ WEIR_GUARDED_BY(mutex_);  // of truncation_, for completions
+  bool truncating_ WEIR_GUARDED_BY(mutex_) = false;   // the recovery point must not move
+  // The end of what the running checkpoint flushes. A truncation lowers it.
+  Offset flush_limit_ WEIR_GUARDED_BY(mutex_) = kOffsetMax;
+  std::vector<Offset> suspects_ WEIR_GUARDED_BY(mutex_);
   Offset newest_abort_ WEIR_GUARDED_BY(mutex_);  // marker of the last aborted transaction
   std::optional<ProducersAt> captured_producers_ WEIR_GUARDED_BY(mutex_);
   std::optional<ProducersAt> flushed_producers_ WEIR_GUARDED_BY(mutex_);
@@ -223,7 +249,6 @@ class LocalPartition final : public Partition {
   Offset transactional_end_ WEIR_GUARDED_BY(mutex_);
   bool closed_ WEIR_GUARDED_BY(mutex_) = false;
   bool abandoned_ WEIR_GUARDED_BY(mutex_) = false;
-  WatermarkSlot* watermark_ WEIR_GUARDED_BY(mutex_);
   // Where the last disk reads ended: a reader that goes on from there needs no look-up.
   struct Hint {
     Offset next;

@@ -51,19 +51,26 @@ Status LocalPartition::check_replaceable(const Segments& old) const {
   return Status();
 }
 
+Status LocalPartition::commit_cleaned(Offset base) {
+  FileSystem& files = environment_.files;
+  Status committed = commit_swap(files, options_.path, base);
+  if (committed.ok()) {
+    return committed;
+  }
+  drop_cleaned(files, options_.path, base);
+  const std::string swap =
+      join_path(options_.path, segment_file_name(base, kLogSuffix)) + std::string(kSwapSuffix);
+  // It would be in force after the next start, whatever became of the log until then.
+  return path_exists(files, swap) ? Status(poison(committed.error())) : std::move(committed);
+}
+
 Status LocalPartition::replace_segments(const std::vector<std::shared_ptr<Segment>>& old,
                                         const CleanedSegment& cleaned) {
   const MutexLock names(names_mutex_);
   WEIR_TRY(check_open());
   WEIR_TRY(check_replaceable(old));
   FileSystem& files = environment_.files;
-  if (Status committed = commit_swap(files, options_.path, cleaned.base); !committed.ok()) {
-    drop_cleaned(files, options_.path, cleaned.base);
-    const std::string swap = join_path(options_.path, segment_file_name(cleaned.base, kLogSuffix)) +
-                             std::string(kSwapSuffix);
-    // It would be in force after the next start, whatever became of the log until then.
-    return path_exists(files, swap) ? Status(poison(committed.error())) : std::move(committed);
-  }
+  WEIR_TRY(commit_cleaned(cleaned.base));
   std::vector<Offset> replaced;
   for (const std::shared_ptr<Segment>& segment : old) {
     replaced.push_back(segment->base_offset());

@@ -1,6 +1,7 @@
 #include "log/partition/local_partition.h"
 
 #include <algorithm>
+#include <utility>
 
 // The part of LocalPartition that keeps side-cars and knows what is damaged.
 
@@ -19,7 +20,7 @@ Status LocalPartition::write_checksums(Offset end) {
       return Status();
     }
     for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
-      if (std::min((*segment)->next_offset(), log_end_) <= recovery_point_) {
+      if (std::min((*segment)->next_offset(), offsets_.end()) <= recovery_point_) {
         break;
       }
       if ((*segment)->base_offset() < end) {
@@ -31,6 +32,20 @@ Status LocalPartition::write_checksums(Offset end) {
     WEIR_TRY(segment->write_checksums(end));
   }
   return Status();
+}
+
+void LocalPartition::suspect(Offset offset) {
+  constexpr std::size_t kSuspectsMax = 16;
+  const MutexLock lock(mutex_);
+  if (suspects_.size() == kSuspectsMax) {
+    suspects_.erase(suspects_.begin());
+  }
+  suspects_.push_back(offset);
+}
+
+std::vector<Offset> LocalPartition::take_suspects() {
+  const MutexLock lock(mutex_);
+  return std::exchange(suspects_, {});
 }
 
 std::vector<SegmentDamage> LocalPartition::damage() const {

@@ -1,6 +1,5 @@
 #include "log/partition/disk_reserve.h"
 #include "log/partition/local_partition.h"
-#include "log/partition/watermarks.h"
 #include "log/segment/segment_names.h"
 
 #include <weir/runtime/logger.h>
@@ -18,7 +17,7 @@ LocalPartition::Segments LocalPartition::unflushed_segments(bool with_active, Of
   Segments unflushed;
   *end = recovery_point_;
   for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
-    const Offset next = std::min((*segment)->next_offset(), log_end_);
+    const Offset next = std::min((*segment)->next_offset(), offsets_.end());
     if (next <= recovery_point_) {
       break;
     }
@@ -46,7 +45,12 @@ Result<DurableLog::Unflushed> LocalPartition::prepare_flush(FlushMode mode) {
       return Unflushed();  // it is to be deleted
     }
   }
-  return prepare(mode, settings().durability == DurabilityMode::kFsync);
+  Result<Unflushed> prepared = prepare(mode, settings().durability == DurabilityMode::kFsync);
+  if (prepared.ok() && options_.replicated) {
+    const MutexLock lock(mutex_);
+    flush_limit_ = prepared->end;
+  }
+  return prepared;
 }
 
 Result<DurableLog::Unflushed> LocalPartition::prepare(FlushMode mode, bool with_active) {
@@ -139,18 +143,18 @@ void LocalPartition::on_flushed(Offset end) {
     return;
   }
   const MutexLock lock(mutex_);
-  mark_flushed(end);
+  mark_flushed(std::min(end, flush_limit_));
 }
 
 // Files alone do not make a group durable, nor what follows a record of another log: the other
 // files may not have it.
 Offset LocalPartition::flushed_end(Offset end) const {
-  return transactional_end_ > high_watermark_ ? std::min(end, high_watermark_) : end;
+  return transactional_end_ > offsets_.durable_end() ? std::min(end, offsets_.durable_end()) : end;
 }
 
 void LocalPartition::mark_flushed(Offset end) {
   end = flushed_end(end);
-  if (!durability_lost_) {
+  if (!durability_lost_ && !truncating_) {
     recovery_point_ = std::max(recovery_point_, end);
     if (captured_producers_ && captured_producers_->offset <= recovery_point_) {
       flushed_producers_ = std::exchange(captured_producers_, std::nullopt);
@@ -162,22 +166,17 @@ void LocalPartition::mark_flushed(Offset end) {
   }
 }
 
-void LocalPartition::on_durable(Offset end) {
+void LocalPartition::on_durable(Offset end, std::uint32_t generation) {
   const MutexLock lock(mutex_);
-  (void)mark_durable(end);
+  if (generation == generation_) {
+    mark_durable(end);
+  }
 }
 
-bool LocalPartition::mark_durable(Offset end) {
-  if (durability_lost_) {
-    return false;
+void LocalPartition::mark_durable(Offset end) {
+  if (!durability_lost_) {
+    offsets_.advance_durable_end(end);
   }
-  if (end <= high_watermark_) {
-    return false;
-  }
-  high_watermark_ = end;
-  unstable_.advance(end);
-  publish_watermark();
-  return true;
 }
 
 void LocalPartition::on_durability_lost(const Error& error) {
@@ -188,12 +187,6 @@ void LocalPartition::on_durability_lost(const Error& error) {
   (void)poison(
       Error(Errc::kIo, fmt::format("sync failed, unknown bytes are lost: {}", error.message())));
   notify_waiters();
-}
-
-void LocalPartition::publish_watermark() {
-  if (watermark_ != nullptr) {
-    watermark_->publish(log_start_, high_watermark_, last_stable());
-  }
 }
 
 Offset LocalPartition::recovery_point() const {
@@ -252,7 +245,7 @@ void LocalPartition::release_idle() {
   std::shared_ptr<Segment> active;
   {
     const MutexLock lock(mutex_);
-    if (std::exchange(end_when_released_, log_end_) != log_end_ || closed_) {
+    if (std::exchange(end_when_released_, offsets_.end()) != offsets_.end() || closed_) {
       return;
     }
     tail_.clear();
@@ -278,12 +271,13 @@ Status LocalPartition::close(FlushMode mode) {
         return failure_ ? Status(*failure_) : Status();
       }
       closed_ = true;
+      flush_limit_ = kOffsetMax;
     }
     closed = options_.read_only ? Status() : close_files(mode);
     Segments segments;
     {
       const MutexLock lock(mutex_);
-      watermark_ = nullptr;
+      offsets_.stop_publishing();
       recent_.clear();
       hints_ = {};
       tail_.clear();

@@ -24,20 +24,23 @@ bool LocalPartition::has_producer(const SharedBytes& batch) {
   return load_be<std::int64_t>(batch.data() + kProducerIdAt) >= 0;
 }
 
-Result<std::optional<Partition::Appended>> LocalPartition::check_producer(
-    const SharedBytes& batch, const AppendOptions& options) {
-  const Timestamp now = environment_.clock.now();
+void LocalPartition::expire_producers(Timestamp now) {
   if (now - producers_expired_ >= kExpireIntervalMs || now < producers_expired_) {
     producers_.expire(now);
     producers_expired_ = now;
   }
+}
+
+Result<std::optional<Partition::Appended>> LocalPartition::check_producer(
+    const SharedBytes& batch, const AppendOptions& options) {
+  expire_producers(environment_.clock.now());
   WEIR_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch.view(), SIZE_MAX));
   Appended answer;
   answer.duplicate = true;
   {
     const MutexLock lock(mutex_);
-    answer.base_offset = log_end_;
-    answer.next_offset = log_end_;
+    answer.base_offset = offsets_.end();
+    answer.next_offset = offsets_.end();
     answer.leader_epoch = leader_epoch_;
   }
   const auto named = [this](Error error) {
@@ -83,12 +86,14 @@ void LocalPartition::note_producer(const BatchHeader& header, ByteView batch) {
     }
     if (producers_.find(header.producer_id)->transaction_first == header.base_offset) {
       const MutexLock lock(mutex_);
-      unstable_.begin(header.base_offset);
+      offsets_.transactions().begin(header.base_offset);
     }
     return;
   }
   const Result<std::optional<ControlRecord>> marker = read_end_transaction_marker(header, batch);
-  WEIR_ASSERT(marker.ok() && marker->has_value());  // check_producer() has read it
+  if (!marker.ok() || !*marker) {
+    return;  // what the leader's compaction left of a marker
+  }
   const std::optional<EndedTransaction> ended = producers_.add_marker(header, **marker);
   if (!ended) {
     return;
@@ -100,7 +105,7 @@ void LocalPartition::note_producer(const BatchHeader& header, ByteView batch) {
     active_->add_aborted(index_entry_of(*ended, producers_));
   }
   const MutexLock lock(mutex_);
-  unstable_.end(ended->first, ended->last);
+  offsets_.transactions().end(ended->first, ended->last);
   if (ended->aborted) {
     newest_abort_ = ended->last;
   }
@@ -150,18 +155,12 @@ void LocalPartition::capture_producers(Offset at) {
   }
   ProducersAt captured{at, producers_.encode()};
   const MutexLock lock(mutex_);
-  if (at == log_end_) {
+  if (at == offsets_.end()) {
     captured_producers_ = std::move(captured);
   }
 }
 
 // --- Readers
-
-Offset LocalPartition::last_stable() const {
-  // Records of an open transaction may have been deleted.
-  return std::max(log_start_, options_.read_only ? std::min(told_last_stable_, high_watermark_)
-                                                 : unstable_.last_stable(high_watermark_));
-}
 
 Status LocalPartition::collect_aborted(FetchResult& result) const {
   const Offset from = result.batches.front().header.base_offset;

@@ -37,16 +37,44 @@ void await_segment_swap(FileSystem& files, const std::string& folder) {
 
 PartitionOffsets LocalPartition::offsets() const {
   const MutexLock lock(mutex_);
-  return {log_start_, high_watermark_, last_stable(), log_end_, leader_epoch_};
+  return {offsets_.start(), offsets_.high_watermark(), offsets_.last_stable(), offsets_.end(),
+          leader_epoch_};
 }
 
 std::optional<Offset> LocalPartition::epoch_end_offset(LeaderEpoch epoch) const {
   const MutexLock lock(mutex_);
-  return epochs_.end_offset(epoch, log_end_);
+  return epochs_.end_offset(epoch, offsets_.end());
+}
+
+Offset LocalPartition::durable_end() const {
+  const MutexLock lock(mutex_);
+  return offsets_.durable_end();
+}
+
+LeaderEpoch LocalPartition::last_epoch() const {
+  const MutexLock lock(mutex_);
+  return epochs_.latest();
+}
+
+LeaderEpoch LocalPartition::epoch_at(Offset offset) const {
+  const MutexLock lock(mutex_);
+  return epochs_.epoch_at(offset);
+}
+
+std::optional<ReplicaLog::EpochEnd> LocalPartition::find_epoch_end(LeaderEpoch epoch) const {
+  const MutexLock lock(mutex_);
+  const std::optional<Offset> end = epochs_.end_offset(epoch, offsets_.end());
+  if (!end) {
+    return std::nullopt;
+  }
+  const std::vector<EpochStart>& entries = epochs_.entries();
+  const auto later = std::ranges::upper_bound(entries, epoch, {}, &EpochStart::epoch);
+  return EpochEnd{later == entries.begin() ? epoch : std::prev(later)->epoch, *end};
 }
 
 Result<FetchResult> LocalPartition::read(Offset from, std::size_t bytes_max,
                                          FetchIsolation isolation) {
+  const ReaderGate::Reading held = hold_files();
   for (int look = 1;; ++look) {
     std::uint64_t seen = 0;
     Result<FetchResult> result = read_batches_from(from, bytes_max, isolation, seen);
@@ -58,6 +86,9 @@ Result<FetchResult> LocalPartition::read(Offset from, std::size_t bytes_max,
       }
     }
     if (result.ok() || look == kLooksMax || !segments_changed(result.error(), seen)) {
+      if (!result.ok() && options_.replicated && result.error().code() != Errc::kOffsetOutOfRange) {
+        suspect(from);
+      }
       return result;
     }
   }
@@ -95,18 +126,18 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
   {
     const MutexLock lock(mutex_);
     seen = segment_changes_;
-    if (from < log_start_ || from > log_end_) {
-      return offset_out_of_range_error(options_.name, from, log_start_, log_end_);
+    if (from < offsets_.start() || from > offsets_.end()) {
+      return offset_out_of_range_error(options_.name, from, offsets_.start(), offsets_.end());
     }
     // Read once: what the answer says and what it holds are of the same moment (KAFKA-9807).
     result.next_offset = from;
-    result.log_start = log_start_;
-    result.high_watermark = high_watermark_;
-    result.last_stable_offset = last_stable();
+    result.log_start = offsets_.start();
+    result.high_watermark = offsets_.high_watermark();
+    result.last_stable_offset = offsets_.last_stable();
     result.leader_epoch = leader_epoch_;
-    limit = isolation == FetchIsolation::kLogEnd      ? log_end_
+    limit = isolation == FetchIsolation::kLogEnd      ? offsets_.end()
             : isolation == FetchIsolation::kCommitted ? result.last_stable_offset
-                                                      : high_watermark_;
+                                                      : offsets_.high_watermark();
     if (from >= limit) {
       return result;
     }
@@ -231,6 +262,7 @@ void LocalPartition::touch(const std::shared_ptr<Segment>& segment) {
 }
 
 Result<std::optional<Offset>> LocalPartition::offset_for_time(Timestamp time) {
+  const ReaderGate::Reading held = hold_files();
   for (int look = 1;; ++look) {
     std::uint64_t seen = 0;
     Result<std::optional<Offset>> result = find_time(time, seen);
@@ -248,8 +280,8 @@ Result<std::optional<Offset>> LocalPartition::find_time(Timestamp time, std::uin
     const MutexLock lock(mutex_);
     seen = segment_changes_;
     segments = segments_;
-    from = log_start_;
-    limit = high_watermark_;
+    from = offsets_.start();
+    limit = offsets_.high_watermark();
   }
   for (const std::shared_ptr<Segment>& segment : segments) {
     if (segment->base_offset() >= limit || segment->next_offset() <= from ||
@@ -278,8 +310,7 @@ Status LocalPartition::refresh(Offset log_start, Offset high_watermark,
     const MutexLock appending(append_mutex_);
     {
       const MutexLock lock(mutex_);
-      const bool same = log_start_ == log_start && high_watermark_ == high_watermark;
-      if (closed_ || (same && (!last_stable || *last_stable == told_last_stable_))) {
+      if (closed_ || offsets_.follows(log_start, high_watermark, last_stable)) {
         return Status();
       }
     }
@@ -301,11 +332,8 @@ Status LocalPartition::refresh(Offset log_start, Offset high_watermark,
     }
     const MutexLock lock(mutex_);
     segments_ = std::move(segments);
-    log_start_ = log_start;
-    high_watermark_ = high_watermark;
-    told_last_stable_ = stable;
+    offsets_.follow(log_start, high_watermark, high_watermark, stable);
     newest_abort_ = high_watermark;  // unknown: the files are asked
-    log_end_ = high_watermark;
     if (!epochs.empty()) {
       epochs_ = std::move(epochs);
       leader_epoch_ = std::max(leader_epoch_, epochs_.latest());

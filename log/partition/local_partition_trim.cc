@@ -13,19 +13,18 @@ Status LocalPartition::advance_log_start(Offset before) {
     WEIR_TRY(check_open());
     {
       const MutexLock lock(mutex_);
-      if (before > high_watermark_ || before < Offset(0)) {
-        return Error(
-            Errc::kOffsetOutOfRange,
-            fmt::format("records of {} below {} cannot be deleted: give 0 to its high "
-                        "watermark {}, or -1 for that",
-                        options_.name.to_string(), before.value(), high_watermark_.value()));
+      if (before > offsets_.high_watermark() || before < Offset(0)) {
+        return Error(Errc::kOffsetOutOfRange,
+                     fmt::format("records of {} below {} cannot be deleted: give 0 to its high "
+                                 "watermark {}, or -1 for that",
+                                 options_.name.to_string(), before.value(),
+                                 offsets_.high_watermark().value()));
       }
-      if (before <= log_start_) {
+      if (before <= offsets_.start()) {
         return Status();
       }
-      log_start_ = before;
+      offsets_.set_start(before);
       epochs_.truncate_from_start(before);
-      publish_watermark();
     }
     epochs_dirty_ = true;
     unclean_ = true;
@@ -41,12 +40,12 @@ Status LocalPartition::remove_old_segments() {
   Segments doomed;
   {
     const MutexLock lock(mutex_);
-    while (segments_.size() > 1 && segments_[1]->base_offset() <= log_start_) {
+    while (segments_.size() > 1 && segments_[1]->base_offset() <= offsets_.start()) {
       doomed.push_back(segments_.front());
       segments_.erase(segments_.begin());
     }
     forget(doomed);
-    tail_.drop_below(log_start_);
+    tail_.drop_below(offsets_.start());
     count_tail();
   }
   if (doomed.empty()) {
@@ -77,7 +76,7 @@ Status LocalPartition::roll_active() {
     return Status();
   }
   unclean_ = true;
-  return roll(settings());
+  return roll(settings(), offsets().log_end);
 }
 
 }  // namespace weir::log

@@ -5,6 +5,14 @@
 namespace weir::log {
 
 Error missing_offsets_error(const Partition::OpenOptions& partition, Offset from, Offset to) {
+  if (partition.replicated) {
+    return {Errc::kCorrupt,
+            fmt::format("offsets {} to {} of {} are missing from {}: a segment file is lost or "
+                        "damaged; try again when they have been copied from another replica; "
+                        "reading can resume at offset {}",
+                        from.value(), to.value() - 1, partition.name.to_string(), partition.path,
+                        to.value())};
+  }
   return {Errc::kCorrupt,
           fmt::format("offsets {} to {} of {} are missing from {}: a segment file is lost or "
                       "damaged; restore it from a backup and run `weir log recover`, or run "

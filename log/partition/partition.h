@@ -110,8 +110,8 @@ struct FetchResult {
   LeaderEpoch leader_epoch;
 };
 
-// The ordered log of one partition: segments, indexes, epochs, high watermark. A replica in Kafka's
-// words; here it is always the leader.
+// The ordered log of one partition: segments, indexes, epochs, high watermark. Unless it is
+// replicated (see ReplicaLog), it is always the leader.
 //
 // Threading: thread-safe. Appends of one partition are serialised; reads run beside them.
 // Bounds:    keeps the last appended batches in memory, at most `tail_cache_bytes`, so that a
@@ -163,6 +163,8 @@ class Partition : public DurableLog, public std::enable_shared_from_this<Partiti
     // `leader_epoch` is ignored.
     bool replicated = false;
     Offset high_watermark = Offset(0);  // of a replicated log, as last checkpointed
+    // Where its truncations are recorded (log/partition/truncation_file.h), if it is replicated.
+    std::string truncation_file;
   };
 
   // Opens or makes the log. An unclean start scans from the recovery point, cuts the tail behind

@@ -49,7 +49,9 @@ Result<LoadedLog> PartitionLoading::run() {
 
 // Whether a batch of the files that the write-ahead log does not have may be judged by that.
 bool PartitionLoading::cuts_unlogged() const {
-  return replays() && options_.wal_tail->intact && options_.recovery_point_known && !memory_log();
+  // A replica has no atomic groups, and its leader decides which batches it keeps.
+  return replays() && options_.wal_tail->intact && options_.recovery_point_known && !memory_log() &&
+         !options_.replicated;
 }
 
 Status PartitionLoading::list_folder() {
@@ -252,9 +254,11 @@ Offset PartitionLoading::log_start_for(Offset first_stored) const {
 
 void PartitionLoading::finish_offsets() {
   const Offset first = log_.segments.empty() ? Offset(0) : log_.segments.front()->base_offset();
+  // A replica that restarts below its log start saves the new start first.
+  const bool is_restarting = options_.replicated && options_.recovery_point <= options_.log_start;
   // The log start moves durably before a file is given up. What was written again has told of it.
   if (!options_.read_only && options_.log_start_known && first > options_.log_start &&
-      log_.report.replayed_bytes == 0) {
+      log_.report.replayed_bytes == 0 && !is_restarting) {
     damaged(fmt::format("{}: offsets {} to {} are gone: no segment file holds them", options_.path,
                         options_.log_start.value(), first.value() - 1));
   }
@@ -273,7 +277,7 @@ void PartitionLoading::go_on_behind_lost() {
                       recovery_point_.value()));
   log_.report.lost_from = log_.log_end;
   log_.report.lost_to = recovery_point_;
-  if (log_.log_end == log_.log_start) {  // nothing is left
+  if (log_.log_end == log_.log_start && !options_.replicated) {  // nothing is left
     log_.log_start = log_start_for(recovery_point_);
   }
   log_.log_end = recovery_point_;
@@ -285,6 +289,12 @@ Status PartitionLoading::load_producers() {
   load.clean = options_.clean;
   load.rebuild = options_.rebuild_producer_files;
   load.trusted = options_.clean ? kOffsetMax : options_.recovery_point;
+  if (options_.replicated) {
+    load.high_watermark = std::clamp(options_.high_watermark, log_.log_start, log_.log_end);
+    load.compacts = options_.settings.cleanup.compacts;
+    // After a repair, the later snapshots are renewed too.
+    load.trusted = load.rebuild ? Offset(0) : load.trusted;
+  }
   load.known = options_.producers;
   load.limits = environment_.producers;
   load.now = environment_.clock.now();

@@ -15,6 +15,10 @@
 namespace weir::log {
 namespace {
 
+// A snapshot has only the last batch of each producer. A replica reads this much of the log after
+// it, to find the batches that producers may still retry.
+constexpr std::uint64_t kRetryWindowBytes = 8U << 20U;
+
 class ProducerLoader {
  public:
   explicit ProducerLoader(const ProducerLoad& load)
@@ -27,6 +31,8 @@ class ProducerLoader {
     WEIR_TRY_ASSIGN(Offset from, choose(limit, true));
     if (load_.rebuild) {
       WEIR_TRY_ASSIGN(from, choose(first_base(), false));
+    } else if (may_miss_unreplicated(from)) {
+      WEIR_TRY_ASSIGN(from, choose(*load_.high_watermark, false));
     }
     for (bool sound = false; !sound;) {
       WEIR_TRY_ASSIGN(const std::optional<Offset> broken, check_indexes(from));
@@ -57,6 +63,22 @@ class ProducerLoader {
     return load_.segments.empty() ? load_.log_end : load_.segments.front()->base_offset();
   }
 
+  bool may_miss_unreplicated(Offset from) const {
+    return load_.high_watermark && from > *load_.high_watermark &&
+           (!out_.state.empty() || !snapshots_.empty());
+  }
+
+  Offset retry_window_start() const {
+    std::uint64_t bytes = 0;
+    for (auto segment = load_.segments.rbegin(); segment != load_.segments.rend(); ++segment) {
+      bytes += (*segment)->size_bytes();
+      if (bytes >= kRetryWindowBytes) {
+        return (*segment)->base_offset();
+      }
+    }
+    return first_base();
+  }
+
   // Sets the state to the newest one that is known at or below `limit`; returns where it stands.
   Result<Offset> choose(Offset limit, bool with_known) {
     out_.state = ProducerState(load_.limits);
@@ -71,7 +93,10 @@ class ProducerLoader {
       WEIR_WARN("producers not taken from the checkpoint partition={} error=\"{}\"",
                 load_.name.to_string(), state.error().message());
     }
-    if (!load_.clean && !load_.read_only && !load_.known) {
+    if (!load_.clean && load_.high_watermark) {
+      // Compaction may have removed the marker of a transaction that an older snapshot has open.
+      limit = load_.compacts ? limit : std::min(limit, retry_window_start());
+    } else if (!load_.clean && !load_.read_only && !load_.known) {
       // No checkpoint has kept its producers yet, so a snapshot may be that of a recovery, which
       // has one batch of each: all of the log is walked.
       return first_base();
@@ -262,6 +287,9 @@ class ProducerLoader {
     if (ended && ended->aborted) {
       aborted.push_back(index_entry_of(*ended, out_.state));
     }
+    if (ended && ended->last >= load_.high_watermark.value_or(kOffsetMax)) {
+      out_.unreplicated.push_back(*ended);
+    }
     return Status();
   }
 
@@ -364,6 +392,17 @@ class ProducerLoader {
 
 std::string snapshot_path(const std::string& folder, Offset offset) {
   return join_path(folder, segment_file_name(offset, kSnapshotSuffix));
+}
+
+UnstableTransactions unstable_transactions(const LoadedProducers& producers) {
+  UnstableTransactions unstable;
+  for (const auto& [first, producer] : producers.state.open_transactions()) {
+    unstable.begin(first);
+  }
+  for (const EndedTransaction& ended : producers.unreplicated) {
+    unstable.end(ended.first, ended.last);
+  }
+  return unstable;
 }
 
 Result<LoadedProducers> load_producers(const ProducerLoad& load) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/partition/partition.h"
+#include "log/partition/unstable_transactions.h"
 #include "log/segment/segment.h"
 
 #include <memory>
@@ -30,6 +31,9 @@ struct ProducerLoad {
   // Segments that were walked and have no batch with a producer id: they are not walked again.
   std::set<Offset> plain;
   bool rebuild = false;  // trusts no transaction index and checks every snapshot
+  // Of a replicated log. The transactions that end at or above it are reported.
+  std::optional<Offset> high_watermark;
+  bool compacts = false;
 };
 
 struct LoadedProducers {
@@ -39,7 +43,10 @@ struct LoadedProducers {
   // At the base of the last segment, unless the walk began behind it: a log whose last segment is
   // never flushed has no later state that it may keep.
   std::optional<ProducersAt> at_last_segment;
+  std::vector<EndedTransaction> unreplicated;  // see ProducerLoad::high_watermark
 };
+
+UnstableTransactions unstable_transactions(const LoadedProducers& producers);
 
 // The producers at the end of the log: the newest state that is known, from wal/producers (all five
 // batches of each) or from a .snapshot file (one), and the batches behind it (ProducerStateManager.

@@ -22,7 +22,8 @@ class ReplicaLog : public Partition {
   // Appends another replica's batches unchanged. `batches` is a sequence of whole batches. Each is
   // verified by its CRC and applied to the producer state without validation. Offsets may skip,
   // because the leader may have compacted them, but the first batch must end after the log end and
-  // may start before it only in an empty log. Requires: not the leader.
+  // may start before it only in an empty log. Empty batches are stored in the gaps.
+  // Requires: not the leader.
   // Errors: kCorrupt, kOffsetOutOfRange, kNoSpace (a prefix may have been appended); kClosed, kIo.
   virtual Status append_replicated(const SharedSlice& batches) = 0;
 

@@ -183,6 +183,9 @@ void PartitionLoading::note_damage(const Candidate& candidate) {
                         candidate.segment->path(kLogSuffix), damage.what, damage.position,
                         damage.from.value(), damage.to.value() - 1));
   }
+  if (options_.replicated && !candidate.result.damage.empty()) {
+    candidate.segment->set_damage(candidate.result.damage);  // so that it is repaired
+  }
 }
 
 // The log ends with `candidate`, at the end of its last whole batch.

@@ -18,6 +18,10 @@ class TailCache {
 
   // Requires: `header` goes on where the last batch ended.
   void push(SharedBytes batch, const BatchHeader& header);
+  // The same for a batch that shares its buffer with its neighbours. The buffer is counted once.
+  void push_slice(SharedSlice batch, const BatchHeader& header);
+  // `bytes`, or a copy if they would keep a far larger buffer alive.
+  static SharedSlice without_waste(const SharedSlice& bytes);
   // Whole batches from the one that holds `from`, ending at or below `limit`: at least one if there
   // is any, then up to `bytes_max`. False when `from` lies before the first batch.
   bool collect(Offset from, Offset limit, std::size_t bytes_max,
@@ -29,8 +33,9 @@ class TailCache {
 
  private:
   struct Entry {
-    SharedBytes bytes;
+    SharedSlice batch;
     BatchHeader header;
+    std::size_t counted = 0;  // the capacity of a buffer is counted for its last batch
   };
   std::optional<std::deque<Entry>> entries_;  // none while empty: a deque alone takes 576 bytes
   std::size_t bytes_ = 0;

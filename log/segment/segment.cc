@@ -221,7 +221,9 @@ Status Segment::write_index_files(ByteView offsets, ByteView times, bool durable
 
 void Segment::seal(Offset end) {
   const MutexLock lock(mutex_);
-  sealed_ = true;
+  if (!std::exchange(sealed_, true)) {
+    stored_end_ = next_offset_;
+  }
   next_offset_ = end;
   if (indexes_ != nullptr) {
     indexes_->finish();
@@ -237,6 +239,16 @@ std::uint64_t Segment::size_bytes() const {
 Offset Segment::next_offset() const {
   const MutexLock lock(mutex_);
   return next_offset_;
+}
+
+std::optional<Offset> Segment::stored_end() const {
+  const MutexLock lock(mutex_);
+  return sealed_ ? stored_end_ : next_offset_;
+}
+
+void Segment::set_stored_end(Offset end) {
+  const MutexLock lock(mutex_);
+  stored_end_ = end;
 }
 
 bool Segment::sealed() const {

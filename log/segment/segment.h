@@ -108,6 +108,10 @@ class Segment {
   // --- Readers.
   std::uint64_t size_bytes() const;
   Offset next_offset() const;  // behind the last batch; for a sealed one the base of the next
+  // The end of the offsets in the file. If a sealed segment's is below next_offset(), the offsets
+  // between are lost. nullopt until it is known (log/segment/segment_inspection.h).
+  std::optional<Offset> stored_end() const;
+  void set_stored_end(Offset end);
   bool sealed() const;
   // Opens the file if it is not. Errors: kNotFound also for a segment that was retired, and for a
   // sealed one of a read-only log that another one has taken the place of.
@@ -209,6 +213,7 @@ class Segment {
   std::unique_ptr<SegmentIndexes> indexes_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t size_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   Offset next_offset_ WEIR_GUARDED_BY(mutex_);
+  std::optional<Offset> stored_end_ WEIR_GUARDED_BY(mutex_);  // once it is sealed
   bool sealed_ WEIR_GUARDED_BY(mutex_) = false;
   bool retired_ WEIR_GUARDED_BY(mutex_) = false;
   std::optional<Timestamp> largest_timestamp_ WEIR_GUARDED_BY(mutex_);  // sealed, once known

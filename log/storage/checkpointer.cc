@@ -28,7 +28,8 @@ Status Checkpointer::write_offsets(const std::string& path, const OffsetCheckpoi
     std::erase_if(offsets, [&](const auto& entry) {
       const TopicImage* topic = image.find(entry.first.topic);
       return entry.first.topic != kMetadataTopic &&
-             (topic == nullptr || !context_.start.topics.contains(topic->id) || forgotten.contains({topic->id, entry.first.partition}));
+             (topic == nullptr || !context_.start.topics.contains(topic->id) ||
+              forgotten.contains({topic->id, entry.first.partition}));
     });
     for (const auto& [name, opened] : all) {
       if (opened.partition) {
@@ -82,8 +83,8 @@ Status Checkpointer::write_lowered(const Partition& partition, Offset end) {
       has_offsets |= written == written_offsets_.end() ||
                      checkpointed(written->second, log.name).value_or(end) > end;
     }
-    has_producers =
-        !knows_producers_file_.value_or(false) || written_producers_.contains({log.topic_id, log.name.partition});
+    has_producers = !knows_producers_file_.value_or(false) ||
+                    written_producers_.contains({log.topic_id, log.name.partition});
   }
   WEIR_TRY(has_offsets ? write_offset_files() : Status());
   return has_producers ? write_producers() : Status();
@@ -134,7 +135,8 @@ Status Checkpointer::write_producers() {
       all.erase({options.topic_id, options.name.partition});
     }
   }
-  if (knows_producers_file_.value_or(context_.start.producers.empty()) && all == written_producers_) {
+  if (knows_producers_file_.value_or(context_.start.producers.empty()) &&
+      all == written_producers_) {
     return {};
   }
   knows_producers_file_ = false;
@@ -148,7 +150,7 @@ Status Checkpointer::write_shutdown_files(std::int64_t broker_epoch) {
   WEIR_TRY(write_offset_files());
   WEIR_TRY(write_producers());
   if (!context_.is_clustered()) {
-  WEIR_TRY(write_kafka_files(context_.files, context_.layout.log, kNodeId, context_.clock.now()));
+    WEIR_TRY(write_kafka_files(context_.files, context_.layout.log, kNodeId, context_.clock.now()));
   }
   if (logs_.has_failed_partitions()) {
     return {};  // no marker: the next start must recover them

@@ -24,6 +24,9 @@ class Checkpointer {
   Status write_recovery_points() WEIR_EXCLUDES(mutex_);
   // Recovery points, high watermarks and log start offsets.
   Status write_offset_files() WEIR_EXCLUDES(mutex_);
+  Status write_producers() WEIR_EXCLUDES(mutex_);
+  // Before a truncation to `end`: rewrites those files that may have a higher offset for the log.
+  Status write_lowered(const Partition& partition, Offset end) WEIR_EXCLUDES(mutex_);
   Status write_cleaner_offsets(const Cleaner& cleaner) WEIR_EXCLUDES(mutex_);
   // All files of a clean shutdown, with the marker last. Requires: the partitions are closed.
   Status write_shutdown_files(std::int64_t broker_epoch);
@@ -43,7 +46,6 @@ class Checkpointer {
                        Offset (*select)(const Partition&)) WEIR_REQUIRES(mutex_);
   Status write_if_changed(const std::string& path, OffsetCheckpoint offsets) WEIR_REQUIRES(mutex_);
   Status write_log_starts() WEIR_REQUIRES(mutex_);
-  Status write_producers() WEIR_EXCLUDES(mutex_);
   // Makes the saved producer state independent of the batches below `before`.
   Status save_producers(Partition& partition, Offset before);
 
@@ -55,6 +57,8 @@ class Checkpointer {
   // What this process last wrote.
   std::map<std::string, OffsetCheckpoint> written_offsets_ WEIR_GUARDED_BY(mutex_);
   ProducersOfPartitions written_producers_ WEIR_GUARDED_BY(mutex_);
+  // Whether the file has that content: unset before the first write, false after a failed one.
+  std::optional<bool> knows_producers_file_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::log

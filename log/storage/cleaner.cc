@@ -193,6 +193,28 @@ void Cleaner::forget(const Uuid& topic_id) {
   std::erase_if(horizons_, is_its);
 }
 
+Status Cleaner::while_paused(const PartitionKey& key, const std::function<Status()>& change) {
+  ++wait_for_turn_;
+  const MutexLock one(step_mutex_);
+  --wait_for_turn_;
+  turn_.notify_all();
+  if (running_ && key_of(running_->target) == key) {
+    running_.reset();
+  }
+  failed_.erase(key);
+  return change();
+}
+
+bool Cleaner::rewind(const PartitionKey& key, Offset end) {
+  const MutexLock lock(mutex_);
+  const auto found = clean_ends_.find(key);
+  if (found == clean_ends_.end() || found->second < end) {
+    return false;
+  }
+  found->second = end;
+  return true;
+}
+
 void Cleaner::stop() {
   ++wait_for_turn_;
   const MutexLock one(step_mutex_);
@@ -243,8 +265,10 @@ Status Cleaner::retain(const CleanupTarget& target) {
     }
     segments.push_back(facts);
   }
+  // A replica that starts after the first batch of a transaction would not know that it is open.
+  const Offset limit = partition->options().replicated ? at.last_stable : at.high_watermark;
   const RetentionDecision decision =
-      decide_retention(segments, target.settings, at.log_start, at.high_watermark, now);
+      decide_retention(segments, target.settings, at.log_start, limit, now);
   if (decision.log_start == at.log_start) {
     // Segments below it are left of a round that could not finish.
     const bool is_left = segments.size() > 1 && segments[1].base <= at.log_start;
@@ -373,7 +397,8 @@ Status Cleaner::run_pass() {
     }
     if (!running_) {
       return stopped_ ? Error(Errc::kClosed, "the log is closed")
-                      : Error(Errc::kUnknownTopic, "the topic was deleted during the pass");
+                      : Error(Errc::kUnknownTopic,
+                              "the partition was deleted or truncated during the pass");
     }
   }
 }

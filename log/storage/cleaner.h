@@ -78,6 +78,12 @@ class Cleaner {
   Status compact_now(const TopicPartition& name) WEIR_EXCLUDES(step_mutex_, mutex_);
   // The topic was deleted: no step touches it any more when this returns.
   void forget(const Uuid& topic_id) WEIR_EXCLUDES(step_mutex_, mutex_);
+  // Runs `change`, which replaces the partition's segments, between two steps. A pass over the
+  // partition is dropped, and an earlier failure is forgotten.
+  Status while_paused(const PartitionKey& key, const std::function<Status()>& change)
+      WEIR_EXCLUDES(step_mutex_, mutex_);
+  // The partition's offsets from `end` on are dirty. Returns false if none of them was clean.
+  bool rewind(const PartitionKey& key, Offset end) WEIR_EXCLUDES(mutex_);
   // Waits for a step that is under way; no step does anything afterwards.
   void stop() WEIR_EXCLUDES(step_mutex_, mutex_);
 
@@ -133,7 +139,7 @@ class Cleaner {
 
   Mutex step_mutex_;  // held during a step's I/O; before the host's and mutex_
   CondVar turn_;
-  std::atomic<int> wait_for_turn_{0};  // forget(), stop()
+  std::atomic<int> wait_for_turn_{0};  // forget(), while_paused(), stop()
   bool stopped_ WEIR_GUARDED_BY(step_mutex_) = false;
   Timestamp retained_ WEIR_GUARDED_BY(step_mutex_) = kNoTimestamp;  // the last round began
   Timestamp looked_ WEIR_GUARDED_BY(step_mutex_) = kNoTimestamp;    // nothing was due

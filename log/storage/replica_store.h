@@ -3,6 +3,7 @@
 #include "log/partition/replica_log.h"
 #include "log/storage/cleaner_service.h"
 
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -39,10 +40,29 @@ class ReplicaStore {
   };
   // The offsets of `log` that cannot be read: damaged bytes and lost files. In ascending order.
   std::vector<Range> damaged_ranges(const ReplicaLog& log) const;
+  // Verifies the segment that holds `offset` now, so that damaged_ranges() lists what is wrong in
+  // it. A failed read has the same effect. Errors: kClosed, kIo.
+  Status inspect(ReplicaLog& log, Offset offset);
   // Replaces the damage in a prefix [from, to) of such a range with another replica's batches.
   // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
   // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
   Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+
+ private:
+  // Runs `change` between two steps of the cleaner and the scrubber.
+  Status while_paused(const ReplicaLog& log, const std::function<Status()>& change);
+  // Before a truncation to `end`, which keeps the stored batches below `kept_end`.
+  Status forget_tail(const ReplicaLog& log, Offset end, Offset kept_end);
+  // Replaces the log's entries in the scrub checkpoint.
+  Status save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage);
+  Status replace_range(ReplicaLog& log, Range range, const std::vector<FetchedBatch>& batches);
+
+  const DirectoryContext& context_;
+  const MetadataCache& cache_;
+  LogManager& logs_;
+  Checkpointer& checkpointer_;
+  CleanerService& cleaning_;
+  Mutex& step_mutex_;
 };
 
 }  // namespace weir::log

@@ -1,0 +1,179 @@
+#include "log/storage/replica_store.h"
+
+#include "log/compaction/log_repair.h"
+#include "log/partition/log_editor.h"
+#include "log/segment/segment_inspection.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+LocalPartition& local_partition_of(ReplicaLog& log) {
+  return dynamic_cast<LocalPartition&>(log);
+}
+
+PartitionKey partition_key_of(const Partition& log) {
+  return {log.options().topic_id, log.options().name.partition};
+}
+
+}  // namespace
+
+ReplicaStore::ReplicaStore(const DirectoryContext& context, const MetadataCache& cache,
+                           LogManager& logs, Checkpointer& checkpointer, CleanerService& cleaning,
+                           Mutex& step_mutex)
+    : context_(context),
+      cache_(cache),
+      logs_(logs),
+      checkpointer_(checkpointer),
+      cleaning_(cleaning),
+      step_mutex_(step_mutex) {}
+
+Result<std::shared_ptr<ReplicaLog>> ReplicaStore::open(const TopicPartition& name,
+                                                       const Uuid& topic_id) {
+  const auto unknown = [&] {
+    return Error(Errc::kUnknownTopic,
+                 fmt::format("topic {} with id {} was deleted", name.topic, topic_id.to_string()));
+  };
+  const bool exists = name.topic == kMetadataTopic || cache_.read([&](const MetadataImage& image) {
+    const TopicImage* const topic = image.find(name.topic);
+    return topic != nullptr && topic->id == topic_id;
+  });
+  if (!exists) {
+    return unknown();
+  }
+  WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, logs_.partition(name));
+  if (partition->options().topic_id != topic_id) {
+    return unknown();
+  }
+  return std::dynamic_pointer_cast<ReplicaLog>(partition);
+}
+
+Status ReplicaStore::while_paused(const ReplicaLog& log, const std::function<Status()>& change) {
+  return cleaning_.cleaner().while_paused(partition_key_of(log), [&, this] {
+    const MutexLock lock(step_mutex_);
+    return change();
+  });
+}
+
+Status ReplicaStore::truncate_to(ReplicaLog& log, Offset end) {
+  LogEditor editor(local_partition_of(log));
+  WEIR_TRY_ASSIGN(const bool is_done, editor.truncate_epochs(end));
+  if (is_done) {
+    return Status();
+  }
+  return while_paused(log, [&, this] {
+    return editor.truncate_to(end, [&, this](Offset cut) { return forget_tail(log, cut, cut); });
+  });
+}
+
+Status ReplicaStore::restart_at(ReplicaLog& log, Offset start) {
+  WEIR_TRY(while_paused(log, [&, this] {
+    return LogEditor(local_partition_of(log)).restart_at(start, [&, this](Offset cut) {
+      return forget_tail(log, cut, Offset(0));
+    });
+  }));
+  checkpointer_.write_offset_files().ignore("recovery takes the start from the truncation file");
+  return Status();
+}
+
+Status ReplicaStore::forget_tail(const ReplicaLog& log, Offset end, Offset kept_end) {
+  WEIR_TRY(checkpointer_.write_lowered(log, end));
+  if (cleaning_.cleaner().rewind(partition_key_of(log), kept_end)) {
+    WEIR_TRY(cleaning_.write_checkpoint());
+  }
+  std::vector<SegmentDamage> damage = log.damage();
+  const auto is_cut = [kept_end](const SegmentDamage& one) { return one.range.to >= kept_end; };
+  return std::erase_if(damage, is_cut) > 0 ? save_damage(log, std::move(damage)) : Status();
+}
+
+Status ReplicaStore::save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage) {
+  const std::string& path = context_.layout.scrub_memory;
+  Result<ScrubMemory> memory = read_scrub_memory(context_.files, path);
+  if (!memory.ok()) {
+    // The next start ignores a damaged file.
+    return memory.error().code() == Errc::kCorrupt ? Status() : memory.status();
+  }
+  std::vector<SegmentDamage>& saved = memory->damage[partition_key_of(log)];
+  if (saved == damage) {
+    return Status();
+  }
+  saved = std::move(damage);
+  return replace_file(context_.files, path, encode_scrub_memory(*memory));
+}
+
+Status ReplicaStore::advance_log_start(ReplicaLog& log, Offset start) {
+  const PartitionOffsets at = log.offsets();
+  start = std::min(start, at.high_watermark);
+  return start <= at.log_start ? Status() : checkpointer_.delete_records(log, start);
+}
+
+Status ReplicaStore::inspect(ReplicaLog& log, Offset offset) {
+  WEIR_TRY(log.health());
+  const MutexLock lock(step_mutex_);
+  const std::vector<std::shared_ptr<Segment>> segments = log.segments();
+  const auto above = std::ranges::upper_bound(segments, offset, {}, &Segment::base_offset);
+  return above == segments.begin() ? Status() : inspect_segment(**std::prev(above));
+}
+
+std::vector<ReplicaStore::Range> ReplicaStore::damaged_ranges(const ReplicaLog& log) const {
+  std::vector<Range> ranges;
+  if (!log.health().ok()) {
+    return ranges;
+  }
+  // The inspection records what it finds, but does not change the log's content.
+  LocalPartition& inspected = local_partition_of(const_cast<ReplicaLog&>(log));
+  const MutexLock lock(step_mutex_);
+  for (const UnreadableRange& range : find_unreadable(context_.files, inspected)) {
+    if (const Offset from = std::max(range.from, log.offsets().log_start); from < range.to) {
+      ranges.push_back({from, range.to});
+    }
+  }
+  return ranges;
+}
+
+Status ReplicaStore::repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches) {
+  ReplicatedBatches received;
+  for (const SharedSlice& slice : batches) {
+    WEIR_TRY(split_batches(slice, received));
+  }
+  WEIR_TRY(while_paused(log, [&, this] { return replace_range(log, range, received); }));
+  WEIR_INFO("replica repaired partition={} offsets={}-{}", log.options().name.to_string(),
+            range.from.value(), range.to.value() - 1);
+  return Status();
+}
+
+Status ReplicaStore::replace_range(ReplicaLog& log, Range range,
+                                   const std::vector<FetchedBatch>& batches) {
+  // Above the saved recovery point, recovery would compare the repair with the write-ahead log.
+  WEIR_TRY(log.flush());
+  WEIR_TRY(checkpointer_.write_recovery_points());
+  LocalPartition& local = local_partition_of(log);
+  WEIR_TRY_ASSIGN(const LogEditor::Repaired repaired,
+                  write_repaired_segment(context_.files, local, range.from, range.to, batches));
+  // Saved positions must not outlive the file that they describe.
+  std::vector<SegmentDamage> elsewhere = log.damage();
+  std::erase_if(elsewhere,
+                [&repaired](const SegmentDamage& one) { return one.segment == repaired.segment; });
+  Status done = save_damage(log, std::move(elsewhere));
+  if (done.ok()) {
+    done = LogEditor(local).install(repaired);
+  }
+  if (!done.ok()) {
+    if (log.health().ok()) {  // otherwise recovery finishes or drops the swap
+      drop_cleaned(context_.files, log.options().path, repaired.segment);
+    }
+    return done;
+  }
+  save_damage(log, log.damage()).ignore("the scrubber finds the rest again");
+  checkpointer_.write_recovery_points().ignore("the next checkpoint writes them");
+  checkpointer_.write_producers().ignore("the next checkpoint writes them");
+  return Status();
+}
+
+}  // namespace weir::log
