@@ -1,13 +1,18 @@
 #pragma once
 
 #include "log/controller/controller_client.h"
-#include "log/coordinator/transaction_messages.h"
+#include "log/coordinator/coordinator_api.h"
 #include "log/replica/replica_manager.h"
 
+#include <array>
+#include <atomic>
 #include <functional>
+#include <memory>
 #include <string>
 
 namespace weir::log {
+
+class Shards;  // log/shard/shards.h
 
 // The group and transaction coordinators of a cluster node: one for each partition of
 // `__consumer_offsets` and `__transaction_state` that it leads.
@@ -29,6 +34,17 @@ class Coordinators {
   // that suits a Produce response: if the coordinator cannot tell yet, NOT_ENOUGH_REPLICAS.
   void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
               std::vector<TopicPartition> partitions, std::function<void(std::int16_t)> done);
+
+  // For the request handlers, which must not outlive the node.
+  std::shared_ptr<GroupApi> groups() const;
+  std::shared_ptr<TransactionApi> transactions() const;
+
+ private:
+  void request_topic(Kind kind);
+
+  ControllerClient& controller_;
+  std::array<std::atomic<bool>, 2> is_requested_ = {};  // by Kind
+  const std::shared_ptr<Shards> shards_;
 };
 
 }  // namespace weir::log
