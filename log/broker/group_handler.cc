@@ -1,44 +1,13 @@
 #include "log/broker/group_handler.h"
 
-#include "log/broker/group_lookup.h"
+#include "log/broker/local_groups.h"
+#include "log/broker/pending_reply.h"
 
 #include <algorithm>
 #include <cctype>
 
 namespace weir::log::broker {
 namespace {
-
-// Carries the coordinator's answer from its thread to the connection. The coordinator may keep its
-// callback after the connection has closed, so the callback holds nothing of the transport.
-template <class Answer>
-class AnswerWait final : public Wait {
- public:
-  explicit AnswerWait(std::function<void(const Answer&)> reply) : reply_(std::move(reply)) {}
-
-  std::function<void(const Answer&)> callback(const WaitList& waits) const {
-    return [slot = slot_, wake = waits.waker()](const Answer& answer) {
-      slot->answer = answer;
-      slot->is_set.store(true);
-      wake();
-    };
-  }
-
-  bool try_complete(bool /*is_expired*/) override {
-    const bool is_set = slot_->is_set.load();
-    if (is_set) {
-      reply_(slot_->answer);
-    }
-    return is_set;
-  }
-
- private:
-  struct Slot {
-    Answer answer;
-    std::atomic<bool> is_set{false};
-  };
-  const std::shared_ptr<Slot> slot_ = std::make_shared<Slot>();
-  const std::function<void(const Answer&)> reply_;
-};
 
 std::optional<std::string> null_if_empty(const std::string& text) {
   return text.empty() ? std::nullopt : std::optional(text);
@@ -112,6 +81,9 @@ void describe_group(const GroupSnapshot& snapshot,
 
 }  // namespace
 
+GroupHandler::GroupHandler(LogDirectory& directory, const BrokerOptions& options)
+    : groups_(group_api(directory, options)) {}
+
 void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) const {
   const auto refuse = [&](std::int16_t code) {
     call.responder.send(
@@ -130,23 +102,20 @@ void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) c
   if (leaves_on_close && !request.member_id.empty()) {
     call.session.members.emplace(request.group_id, request.member_id);
   }
-  auto wait = std::make_unique<AnswerWait<JoinGroupAnswer>>(
-      [responder = call.responder, &members = call.session.members, group = request.group_id,
-       leaves_on_close](const JoinGroupAnswer& answer) {
-        if (answer.error == GroupError::kUnknownMemberId) {
-          members.erase({group, answer.member_id});
-        } else if (leaves_on_close && !answer.member_id.empty()) {
-          members.emplace(group, answer.member_id);
-        }
-        responder.send(join_response(answer));
-      });
-  const Status asked =
-      directory_.groups().join(join_request(request, call), wait->callback(call.session.waits));
-  if (asked.ok()) {
-    call.session.waits.add(std::move(wait));
-  } else {
-    refuse(coordinator_code(asked.error()));
-  }
+  const auto respond = [&members = call.session.members, group = request.group_id,
+                        asked_as = request.member_id,
+                        leaves_on_close](ErrorCode code, const JoinGroupAnswer& answer) {
+    if (code != error::kNone) {
+      return protocol::JoinGroupResponse{.error_code = code, .member_id = asked_as};
+    }
+    if (answer.error == GroupError::kUnknownMemberId) {
+      members.erase({group, answer.member_id});
+    } else if (leaves_on_close && !answer.member_id.empty()) {
+      members.emplace(group, answer.member_id);
+    }
+    return join_response(answer);
+  };
+  groups_->join(join_request(request, call), reply_with<JoinGroupAnswer>(call, respond));
 }
 
 void GroupHandler::sync(const protocol::SyncGroupRequest& request, Call& call) const {
@@ -165,141 +134,141 @@ void GroupHandler::sync(const protocol::SyncGroupRequest& request, Call& call) c
   for (const auto& given : request.assignments) {
     translated.assignments.emplace_back(given.member_id, given.assignment.data);
   }
-  auto wait = std::make_unique<AnswerWait<SyncGroupAnswer>>(
-      [responder = call.responder](const SyncGroupAnswer& answer) {
-        responder.send(SyncGroupResponse{.error_code = group_code(answer.error),
-                                         .protocol_type = null_if_empty(answer.protocol_type),
-                                         .protocol_name = null_if_empty(answer.protocol),
-                                         .assignment = {answer.assignment}});
-      });
-  const Status asked = directory_.groups().sync(translated, wait->callback(call.session.waits));
-  if (asked.ok()) {
-    call.session.waits.add(std::move(wait));
-  } else {
-    call.responder.send(SyncGroupResponse{.error_code = coordinator_code(asked.error())});
-  }
+  const auto respond = [](ErrorCode code, const SyncGroupAnswer& answer) {
+    return SyncGroupResponse{.error_code = code == error::kNone ? group_code(answer.error) : code,
+                             .protocol_type = null_if_empty(answer.protocol_type),
+                             .protocol_name = null_if_empty(answer.protocol),
+                             .assignment = {answer.assignment}};
+  };
+  groups_->sync(std::move(translated), reply_with<SyncGroupAnswer>(call, respond));
 }
 
-protocol::HeartbeatResponse GroupHandler::heartbeat(const protocol::HeartbeatRequest& request,
-                                                    Call& call) const {
+void GroupHandler::heartbeat(const protocol::HeartbeatRequest& request, Call& call) const {
+  using protocol::HeartbeatResponse;
   if (!call.access.allows_group(Operation::kRead, request.group_id)) {
-    return {.error_code = error::kGroupAuthorizationFailed};
+    call.responder.send(HeartbeatResponse{.error_code = error::kGroupAuthorizationFailed});
+    return;
   }
-  const Result<GroupError> answer = directory_.groups().heartbeat(
-      {request.group_id, request.generation_id, request.member_id, request.group_instance_id});
-  if (call.session.client.is_attached && !request.group_instance_id && answer.ok() &&
-      *answer == GroupError::kUnknownMemberId) {
-    call.session.members.erase({request.group_id, request.member_id});
-  }
-  return {.error_code = answer.ok() ? group_code(*answer) : coordinator_code(answer.error())};
+  const GroupIdentity who{request.group_id, request.generation_id, request.member_id,
+                          request.group_instance_id};
+  const auto respond = [&members = call.session.members, who](ErrorCode code) {
+    if (!who.instance_id && code == group_code(GroupError::kUnknownMemberId)) {
+      members.erase({who.group, who.member_id});
+    }
+    return HeartbeatResponse{.error_code = code};
+  };
+  groups_->heartbeat(who, reply_with<>(call, respond));
 }
 
-protocol::LeaveGroupResponse GroupHandler::leave(const protocol::LeaveGroupRequest& request,
-                                                 Call& call) const {
+void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call) const {
+  using protocol::LeaveGroupResponse;
   if (!call.access.allows_group(Operation::kRead, request.group_id)) {
-    return {.error_code = error::kGroupAuthorizationFailed};
+    call.responder.send(LeaveGroupResponse{.error_code = error::kGroupAuthorizationFailed});
+    return;
   }
+  const bool is_single = call.version < 3;
   std::vector<LeavingMember> members;
-  if (call.version < 3) {
+  if (is_single) {
     members.push_back({request.member_id, std::nullopt});
   }
   for (const auto& member : request.members) {
     members.push_back({member.member_id, member.group_instance_id});
   }
-  const auto answers = directory_.groups().leave(request.group_id, members);
-  if (!answers.ok()) {
-    return {.error_code = coordinator_code(answers.error())};
-  }
-  protocol::LeaveGroupResponse response;
-  for (std::size_t i = 0; i < members.size(); ++i) {
-    call.session.members.erase({request.group_id, members[i].member_id});
-    if (call.version < 3) {
-      response.error_code = group_code((*answers)[i]);
-    } else {
-      response.members.push_back(
-          {members[i].member_id, members[i].instance_id, group_code((*answers)[i])});
+  const auto respond = [&session = call.session, group = request.group_id, members, is_single](
+                           ErrorCode code, const std::vector<GroupError>& answers) {
+    LeaveGroupResponse response{.error_code = code};
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      session.members.erase({group, members[i].member_id});
+      if (is_single) {
+        response.error_code = group_code(answers[i]);
+      } else {
+        response.members.push_back(
+            {members[i].member_id, members[i].instance_id, group_code(answers[i])});
+      }
     }
-  }
-  return response;
+    return response;
+  };
+  groups_->leave(request.group_id, std::move(members),
+                 reply_with<std::vector<GroupError>>(call, respond));
 }
 
 void GroupHandler::remove_members(const Session& session) const {
   for (const auto& [group, member_id] : session.members) {
-    const LeavingMember member{member_id, std::nullopt};
-    directory_.groups().leave(group, {&member, 1}).status().ignore("its session times out");
+    // If this fails, the member's session times out.
+    groups_->leave(group, {{member_id, std::nullopt}},
+                   [](ErrorCode /*code*/, const std::vector<GroupError>& /*answers*/) {});
   }
 }
 
-protocol::DescribeGroupsResponse GroupHandler::describe(
-    const protocol::DescribeGroupsRequest& request, Call& call) const {
-  protocol::DescribeGroupsResponse response;
+void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call& call) const {
+  std::vector<std::string> groups;
   std::set<std::string_view> seen;
   for (const std::string& group : request.groups) {
-    if (!seen.insert(group).second) {
-      continue;
+    if (seen.insert(group).second) {
+      groups.push_back(group);
     }
-    auto& result = response.groups.emplace_back();
-    result.group_id = group;
-    if (!call.access.allows_group(Operation::kDescribe, group)) {
-      result.error_code = error::kGroupAuthorizationFailed;
-    } else if (const auto snapshot = look_up_group(directory_, group); !snapshot.ok()) {
-      result.error_code = coordinator_code(snapshot.error());
+  }
+  const auto respond = [&access = call.access, groups,
+                        with_operations = request.include_authorized_operations](
+                           const Answers<GroupSnapshot>& answers) {
+    protocol::DescribeGroupsResponse response;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      const auto& [code, snapshot] = answers[i];
+      auto& result = response.groups.emplace_back();
+      result.group_id = groups[i];
+      result.error_code = code;
+      if (code == error::kNone) {
+        describe_group(snapshot, result);
+      }
+      if (code == error::kNone && with_operations) {
+        result.authorized_operations = access.allowed_operations(ResourceType::kGroup, groups[i]);
+      }
+    }
+    return response;
+  };
+  const PendingReply<GroupSnapshot> reply(call, groups.size(), respond);
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (call.access.allows_group(Operation::kDescribe, groups[i])) {
+      groups_->describe(groups[i], reply.part(i));
     } else {
-      describe_group(*snapshot, result);
-      if (request.include_authorized_operations) {
-        result.authorized_operations = call.access.allowed_operations(ResourceType::kGroup, group);
-      }
+      reply.part(i)(error::kGroupAuthorizationFailed, {});
     }
   }
-  return response;
 }
 
-protocol::ListGroupsResponse GroupHandler::list(const protocol::ListGroupsRequest& request,
-                                                Call& call) const {
-  protocol::ListGroupsResponse response;
-  const auto collect = [&]() -> Status {
-    WEIR_TRY_ASSIGN(const auto with_record, directory_.groups().groups());
-    WEIR_TRY_ASSIGN(const auto with_offsets, directory_.offsets().groups());
-    std::set<std::string> groups(with_record.begin(), with_record.end());
-    groups.insert(with_offsets.begin(), with_offsets.end());
-    const bool sees_all = call.access.allows_cluster(Operation::kDescribe);
-    for (const std::string& group : groups) {
-      WEIR_TRY_ASSIGN(const GroupSnapshot snapshot, look_up_group(directory_, group));
-      const std::string state(group_state_name(snapshot.state));
-      if (state_is_listed(request.states_filter, state) &&
-          (sees_all || call.access.allows_group(Operation::kDescribe, group))) {
-        response.groups.push_back({group, snapshot.protocol_type, state});
+void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) const {
+  const auto respond = [&access = call.access, filter = request.states_filter](
+                           ErrorCode code, const std::vector<ListedGroup>& groups) {
+    protocol::ListGroupsResponse response{.error_code = code};
+    const bool sees_all = access.allows_cluster(Operation::kDescribe);
+    for (const ListedGroup& listed : groups) {
+      const std::string state(group_state_name(listed.state));
+      if (state_is_listed(filter, state) &&
+          (sees_all || access.allows_group(Operation::kDescribe, listed.group))) {
+        response.groups.push_back({listed.group, listed.protocol_type, state});
       }
     }
-    return {};
+    return response;
   };
-  if (const Status collected = collect(); !collected.ok()) {
-    return {.error_code = coordinator_code(collected.error())};
-  }
-  return response;
+  groups_->list(reply_with<std::vector<ListedGroup>>(call, respond));
 }
 
-protocol::DeleteGroupsResponse GroupHandler::remove(const protocol::DeleteGroupsRequest& request,
-                                                    Call& call) const {
-  const auto remove_one = [&](const std::string& group) {
-    if (!call.access.allows_group(Operation::kDelete, group)) {
-      return error::kGroupAuthorizationFailed;
+void GroupHandler::remove(const protocol::DeleteGroupsRequest& request, Call& call) const {
+  const std::vector<std::string>& groups = request.groups_names;
+  const PendingReply<> reply(call, groups.size(), [groups](const Answers<>& answers) {
+    protocol::DeleteGroupsResponse response;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      response.results.push_back({groups[i], std::get<0>(answers[i])});
     }
-    const Status deleted = directory_.groups().delete_group(group);
-    if (deleted.ok()) {
-      return error::kNone;
+    return response;
+  });
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (call.access.allows_group(Operation::kDelete, groups[i])) {
+      groups_->remove(groups[i], reply.part(i));
+    } else {
+      reply.part(i)(error::kGroupAuthorizationFailed);
     }
-    if (deleted.error().code() == Errc::kNotFound) {
-      return error::kGroupIdNotFound;
-    }
-    return deleted.error().code() == Errc::kLocked ? error::kNonEmptyGroup
-                                                   : coordinator_code(deleted.error());
-  };
-  protocol::DeleteGroupsResponse response;
-  for (const std::string& group : request.groups_names) {
-    response.results.push_back({group, remove_one(group)});
   }
-  return response;
 }
 
 }  // namespace weir::log::broker

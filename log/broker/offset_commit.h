@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/broker/call.h"
+#include "log/broker/pending_reply.h"
 
 #include <vector>
 
@@ -32,11 +32,11 @@ std::int16_t check_committed_offset(const std::string& topic, const Asked& asked
              : error::kNone;
 }
 
-// Checks each offset of the request and passes the valid ones to `store`, which returns their error
-// code. A `refusal` other than kNone applies to all of them instead.
+// Checks each offset of the request and passes the valid ones to `store`, with the callback that
+// replies. A `refusal` other than kNone applies to all of them instead.
 template <class Response, class Request, class Store>
-Response commit_valid_offsets(const Request& request, std::int16_t refusal, Call& call,
-                              const Store& store) {
+void commit_valid_offsets(const Request& request, std::int16_t refusal, Call& call,
+                          const Store& store) {
   // A commit is one batch. This keeps it below what GroupOffsets can encode.
   constexpr std::size_t kCommitBytesMax = 32U << 20U;
   constexpr std::size_t kRecordOverheadBytes = 128;
@@ -60,11 +60,15 @@ Response commit_valid_offsets(const Request& request, std::int16_t refusal, Call
       }
     }
   }
-  if (!offsets.empty()) {
-    set_remaining_errors(
-        response, bytes > kCommitBytesMax ? error::kInvalidCommitOffsetSize : store(offsets));
+  Done<> done = reply_with<>(call, [checked = std::move(response)](ErrorCode code) mutable {
+    set_remaining_errors(checked, code);
+    return std::move(checked);
+  });
+  if (offsets.empty() || bytes > kCommitBytesMax) {
+    done(error::kInvalidCommitOffsetSize);  // if there are none, each has its error already
+  } else {
+    store(std::move(offsets), std::move(done));
   }
-  return response;
 }
 
 }  // namespace weir::log::broker
