@@ -11,6 +11,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -51,6 +52,10 @@ struct Records {
 
 template <class T>
 concept Integer = std::integral<T> && !std::same_as<T, bool>;
+
+// If one is nullable, a byte precedes it: -1 for null, or else 1.
+template <class T>
+concept NestedStruct = std::is_aggregate_v<T> && !std::same_as<T, Bytes>;
 
 // Records (records.schema) follow other rules than requests and responses:
 // - A negative length is read as null, or as empty if the field is not nullable.
@@ -100,6 +105,16 @@ class WireReader {
     if (const std::int64_t length = read_length(std::same_as<T, std::string> ? kShort : kLong);
         mode_ == WireMode::kRecord ? length >= 0 : length != -1) {
       read_content(value.emplace(), length);
+    }
+  }
+  template <NestedStruct T>
+  void read(std::optional<T>& value) {
+    std::int8_t marker = 0;
+    read(marker);
+    value.reset();
+    if (marker >= 0) {
+      value = T{};
+      read(*value);
     }
   }
   template <class Struct>
@@ -187,8 +202,13 @@ class WireWriter {
   // Before version `nullable_since`, null is written as empty.
   template <class T>
   void write(const std::optional<T>& value, std::int16_t nullable_since = 0) {
+    if constexpr (NestedStruct<T>) {
+      write(static_cast<std::int8_t>(value ? 1 : -1));
+    }
     if (value) {
       write(*value);
+    } else if (NestedStruct<T>) {
+      return;
     } else if (version_ < nullable_since) {
       write(T());
     } else if (std::same_as<T, std::string> && !is_flexible_) {
