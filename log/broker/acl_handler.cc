@@ -1,5 +1,7 @@
 #include "log/broker/acl_handler.h"
 
+#include "log/broker/async_reply.h"
+
 #include <algorithm>
 #include <map>
 #include <tuple>
@@ -71,6 +73,9 @@ Outcome AclHandler::check_access(Operation operation, const Call& call) const {
   if (!options_.authorizes) {
     return {error::kSecurityDisabled, "this server does not enforce ACLs; enable its authorizer"};
   }
+  if (!mode_.has_caught_up()) {
+    return catching_up();
+  }
   return {call.access.allows_cluster(operation) ? error::kNone
                                                 : error::kClusterAuthorizationFailed};
 }
@@ -100,9 +105,9 @@ protocol::DescribeAclsResponse AclHandler::describe(const protocol::DescribeAcls
   return response;
 }
 
-protocol::CreateAclsResponse AclHandler::create(const protocol::CreateAclsRequest& request,
-                                                Call& call) const {
-  protocol::CreateAclsResponse response;
+void AclHandler::create(const protocol::CreateAclsRequest& request, Call& call) const {
+  AsyncReply<protocol::CreateAclsResponse> reply(call);
+  protocol::CreateAclsResponse& response = reply.response();
   const Outcome access = check_access(Operation::kAlter, call);
   std::vector<Acl> valid;
   for (const auto& given : request.creations) {
@@ -113,38 +118,44 @@ protocol::CreateAclsResponse AclHandler::create(const protocol::CreateAclsReques
       valid.push_back(std::move(acl));
     }
   }
-  const Status stored = valid.empty() ? Status() : directory_.create_acls(valid);
-  for (auto& result : response.results) {
-    if (result.error_code == error::kNone) {
-      outcome_of(stored).store_in(result);
+  const auto on_stored = [&response](const Outcome& stored) {
+    for (auto& result : response.results) {
+      if (result.error_code == error::kNone) {
+        Outcome(stored).store_in(result);
+      }
     }
+  };
+  if (!valid.empty()) {
+    mode_.create_acls(valid, reply.expect<Outcome>(on_stored));
   }
-  return response;
+  reply.send();
 }
 
-protocol::DeleteAclsResponse AclHandler::remove(const protocol::DeleteAclsRequest& request,
-                                                Call& call) const {
-  protocol::DeleteAclsResponse response;
+void AclHandler::remove(const protocol::DeleteAclsRequest& request, Call& call) const {
+  AsyncReply<protocol::DeleteAclsResponse> reply(call);
+  reply.response().filter_results.reserve(request.filters.size());
   const Outcome access = check_access(Operation::kAlter, call);
   for (const auto& filter : request.filters) {
-    auto& result = response.filter_results.emplace_back();
+    auto& result = reply.response().filter_results.emplace_back();
     (access.ok() ? check_acl_filter(filter) : Outcome(access)).store_in(result);
     if (result.error_code != error::kNone) {
       continue;
     }
     std::vector<Acl> matching = *directory_.acls();
     std::erase_if(matching, [&](const Acl& acl) { return !acl_matches(filter, acl); });
-    if (const Status deleted = directory_.delete_acls(matching); !deleted.ok()) {
-      outcome_of(deleted).store_in(result);
-      continue;
-    }
     for (const Acl& acl : matching) {
       result.matching_acls.push_back({error::kNone, std::nullopt, acl.resource_type,
                                       acl.resource_name, acl.pattern_type, acl.principal, acl.host,
                                       acl.operation, acl.permission_type});
     }
+    mode_.delete_acls(matching, reply.expect<Outcome>([&result](Outcome deleted) {
+      if (!deleted.ok()) {
+        result.matching_acls.clear();
+      }
+      std::move(deleted).store_in(result);
+    }));
   }
-  return response;
+  reply.send();
 }
 
 }  // namespace weir::log::broker

@@ -52,10 +52,20 @@ class Authorizer {
   bool allows_cluster(Operation operation) const {
     return allows(operation, ResourceType::kCluster, kClusterName);
   }
+  bool allows_creating_topic(std::string_view name) const {
+    return allows_cluster(Operation::kCreate) || allows_topic(Operation::kCreate, name);
+  }
+  // Whether no ACL can affect this client.
+  bool is_exempt() const { return is_exempt_; }
   // Whether there is a topic name that the client may write to.
   bool allows_writing_any_topic() const;
   // Kafka's authorized_operations: bit n is set if operation n is allowed.
   std::int32_t allowed_operations(ResourceType type, std::string_view name) const;
+  std::int32_t allowed_cluster_operations() const {
+    return allows_cluster(Operation::kDescribe)
+               ? allowed_operations(ResourceType::kCluster, kClusterName)
+               : 0;
+  }
 
  private:
   bool is_about_client(const Acl& acl) const;

@@ -34,6 +34,9 @@ struct BrokerOptions {
   std::map<std::string, std::string> described_settings;
   MetricsRegistry* metrics = nullptr;  // optional; outlives the broker
   ClusterNode* cluster = nullptr;      // set if the directory is a node; outlives the broker
+  // Times the waits, so the executors' timers must follow it. Null: the system clock. A cluster node
+  // always uses the clock of its directory.
+  const Clock* clock = nullptr;
 };
 
 // The outcome of a request.
@@ -59,7 +62,7 @@ class BrokerConnection {
   virtual void close() = 0;
 };
 
-// Serves Kafka requests from a data directory. It knows no sockets and no authentication.
+// Serves Kafka requests from a data directory, alone or as a node of a cluster. It knows no sockets and no authentication.
 // Threading: thread-safe. Only the destructor blocks.
 class Broker {
  public:

@@ -18,12 +18,12 @@ namespace weir::log::broker {
 
 // The state of one connection. Threading: confined to the connection.
 struct Session {
-  Session(LogDirectory& directory, const BrokerOptions& options, ClientInfo peer,
-          std::function<void()> wake)
+  Session(LogDirectory& directory, const BrokerOptions& options, Mode& mode, ClientInfo peer,
+          const Clock& clock, std::function<void()> wake)
       : client(std::move(peer)),
         access(directory, options, client),
-        partitions(directory),
-        waits(std::move(wake)) {}
+        partitions(directory, mode),
+        waits(clock, std::move(wake)) {}
 
   const ClientInfo client;
   const Authorizer access;

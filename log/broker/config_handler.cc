@@ -1,5 +1,6 @@
 #include "log/broker/config_handler.h"
 
+#include "log/metadata/min_isr.h"
 #include "log/partition/topic_settings.h"
 
 #include <fmt/format.h>
@@ -67,12 +68,6 @@ std::vector<std::string> split_config_list(std::string_view text) {
   return items;
 }
 
-// The changes to one topic, in the form that LogDirectory::alter_topic() takes.
-struct ConfigChanges {
-  TopicConfig set;
-  std::vector<std::string> remove;
-};
-
 // AlterConfigs replaces all settings of the topic.
 Outcome plan_changes(const protocol::AlterConfigsRequest::Resource& resource,
                      const TopicConfig& current, ConfigChanges& changes) {
@@ -113,7 +108,7 @@ Outcome plan_changes(const protocol::IncrementalAlterConfigsRequest::Resource& r
     } else if (!config.value || change < ConfigChange::kSet || change > ConfigChange::kSubtract) {
       return {error::kInvalidRequest,
               fmt::format("setting {} needs a value and a known operation", config.name)};
-    } else if (change == ConfigChange::kSet || is_replication_setting(config.name)) {
+    } else if (change == ConfigChange::kSet || is_throttle_setting(config.name)) {
       changes.set[config.name] = *config.value;
     } else if (config.name == "cleanup.policy") {
       changes.set[config.name] =
@@ -132,7 +127,19 @@ std::int8_t config_source_of(const TopicSetting& setting) {
   return setting.source == SettingSource::kTopic ? kTopicSource : kDefaultSource;
 }
 
-bool is_replication_setting(std::string_view name) {
+std::vector<TopicSetting> effective_settings(const TopicConfig& config,
+                                             std::int32_t replication_factor) {
+  std::vector<TopicSetting> settings = list_topic_settings(config);
+  TopicSetting& min_isr = *std::ranges::find(settings, "min.insync.replicas", &TopicSetting::name);
+  const NodeIds replicas(static_cast<std::size_t>(std::max(replication_factor, 1)));
+  min_isr.default_value = std::to_string(min_isr_of({}, {.replicas = replicas}));
+  if (min_isr.source == SettingSource::kDefault) {
+    min_isr.value = min_isr.default_value;
+  }
+  return settings;
+}
+
+bool is_throttle_setting(std::string_view name) {
   return name == "leader.replication.throttled.replicas" ||
          name == "follower.replication.throttled.replicas";
 }
@@ -141,11 +148,11 @@ Outcome ConfigHandler::describe_topic(const std::string& name, Call& call, Confi
   if (!call.access.allows_topic(Operation::kDescribeConfigs, name)) {
     return {error::kTopicAuthorizationFailed};
   }
-  const Result<std::vector<TopicSetting>> settings = directory_.topic_settings(name);
-  if (!settings.ok()) {
-    return outcome_of(settings.status());
+  const std::optional<TopicDescription> topic = mode_.topic(name);
+  if (!topic) {
+    return mode_.unknown_topic(name);
   }
-  for (const TopicSetting& setting : *settings) {
+  for (const TopicSetting& setting : effective_settings(topic->config, topic->replication_factor)) {
     configs.push_back({.name = setting.name,
                        .value = setting.value,
                        .config_source = config_source_of(setting),
@@ -167,17 +174,20 @@ Outcome ConfigHandler::describe_broker(const std::string& name, Call& call,
   if (name.empty()) {
     return {};  // the dynamic defaults of the cluster: there are none
   }
-  if (name != std::to_string(kNodeId)) {
-    return {error::kInvalidRequest, fmt::format("the only broker has the ID {}", kNodeId)};
+  if (name != std::to_string(mode_.node_id())) {
+    return {error::kInvalidRequest,
+            fmt::format("this broker has the ID {}; ask each broker for its own settings",
+                        mode_.node_id())};
   }
   std::map<std::string, std::string> settings = options_.described_settings;
   settings["auto.create.topics.enable"] = fmt::format("{}", options_.auto_create_topics);
   settings["broker.id"] = settings["node.id"] = name;
-  settings["default.replication.factor"] = std::to_string(1);
+  settings["default.replication.factor"] = std::to_string(mode_.default_replication_factor());
   settings["delete.topic.enable"] = "true";
   settings["fetch.max.bytes"] = std::to_string(options_.fetch_bytes_max);
   settings["num.partitions"] = std::to_string(options_.default_partitions);
-  const std::vector<TopicSetting> defaults = list_topic_settings({});
+  const std::vector<TopicSetting> defaults =
+      effective_settings({}, mode_.default_replication_factor());
   for (const auto& [topic_name, broker_name] : kBrokerNamesOfTopicSettings) {
     settings.emplace(broker_name,
                      std::ranges::find(defaults, topic_name, &TopicSetting::name)->value);
@@ -226,7 +236,7 @@ DescribeConfigsResponse ConfigHandler::describe(const protocol::DescribeConfigsR
 }
 
 template <class Resource>
-Outcome ConfigHandler::change(const Resource& resource, bool validate_only, Call& call) const {
+Outcome ConfigHandler::plan(const Resource& resource, Call& call, ConfigChanges& changes) const {
   const std::string& name = resource.resource_name;
   if (resource.resource_type != kTopicResource) {
     return call.access.allows_cluster(Operation::kAlterConfigs)
@@ -238,9 +248,9 @@ Outcome ConfigHandler::change(const Resource& resource, bool validate_only, Call
   if (!call.access.allows_topic(Operation::kAlterConfigs, name)) {
     return {error::kTopicAuthorizationFailed};
   }
-  const Result<TopicDescription> topic = directory_.describe_topic(name);
-  if (!topic.ok()) {
-    return outcome_of(topic.status());
+  const std::optional<TopicDescription> topic = mode_.topic(name);
+  if (!topic) {
+    return mode_.unknown_topic(name);
   }
   std::set<std::string_view> seen;
   for (const auto& config : resource.configs) {
@@ -249,36 +259,39 @@ Outcome ConfigHandler::change(const Resource& resource, bool validate_only, Call
               fmt::format("setting {} is given more than once", config.name)};
     }
   }
-  ConfigChanges changes;
   if (Outcome planned = plan_changes(resource, topic->config, changes); !planned.ok()) {
     return planned;
   }
-  std::erase_if(changes.set, [](const auto& entry) { return is_replication_setting(entry.first); });
-  std::erase_if(changes.remove, is_replication_setting);
-  return outcome_of(validate_only ? parse_topic_settings(name, changes.set).status()
-                                  : directory_.alter_topic(name, changes.set, changes.remove));
+  std::erase_if(changes.set, [](const auto& entry) { return is_throttle_setting(entry.first); });
+  std::erase_if(changes.remove, is_throttle_setting);
+  return {};
 }
 
 template <class Response, class Request>
-Response ConfigHandler::change_all(const Request& request, Call& call) const {
-  Response response;
+void ConfigHandler::change_all(const Request& request, Call& call) const {
+  AsyncReply<Response> reply(call);
+  reply.response().responses.reserve(request.resources.size());
   for (const auto& resource : request.resources) {
-    auto& result = response.responses.emplace_back();
+    auto& result = reply.response().responses.emplace_back();
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
-    change(resource, request.validate_only, call).store_in(result);
+    ConfigChanges changes;
+    plan(resource, call, changes).store_in(result);
+    if (result.error_code == error::kNone) {
+      mode_.alter_topic(resource.resource_name, changes, {.validate_only = request.validate_only},
+                        reply.store_in(result));
+    }
   }
-  return response;
+  reply.send();
 }
 
-protocol::AlterConfigsResponse ConfigHandler::replace(const protocol::AlterConfigsRequest& request,
-                                                      Call& call) const {
-  return change_all<protocol::AlterConfigsResponse>(request, call);
+void ConfigHandler::replace(const protocol::AlterConfigsRequest& request, Call& call) const {
+  change_all<protocol::AlterConfigsResponse>(request, call);
 }
 
-protocol::IncrementalAlterConfigsResponse ConfigHandler::alter(
-    const protocol::IncrementalAlterConfigsRequest& request, Call& call) const {
-  return change_all<protocol::IncrementalAlterConfigsResponse>(request, call);
+void ConfigHandler::alter(const protocol::IncrementalAlterConfigsRequest& request,
+                          Call& call) const {
+  change_all<protocol::IncrementalAlterConfigsResponse>(request, call);
 }
 
 }  // namespace weir::log::broker

@@ -1,26 +1,26 @@
 #pragma once
 
-#include "log/broker/call.h"
+#include "log/broker/async_reply.h"
 
 namespace weir::log::broker {
 
 // Kafka's ConfigSource of a topic setting.
 std::int8_t config_source_of(const TopicSetting& setting);
-// Whether it is a Kafka topic setting that only concerns replication. It is accepted and dropped.
-bool is_replication_setting(std::string_view name);
+// As list_topic_settings(), with the default of min.insync.replicas for this replication factor.
+std::vector<TopicSetting> effective_settings(const TopicConfig& config,
+                                             std::int32_t replication_factor);
+// Whether it is a Kafka topic setting that throttles replication. It is accepted and dropped.
+bool is_throttle_setting(std::string_view name);
 
 // Describes the settings of topics and of the broker, and changes those of topics.
 class ConfigHandler {
  public:
-  ConfigHandler(LogDirectory& directory, const BrokerOptions& options)
-      : directory_(directory), options_(options) {}
+  ConfigHandler(const BrokerOptions& options, Mode& mode) : options_(options), mode_(mode) {}
 
   protocol::DescribeConfigsResponse describe(const protocol::DescribeConfigsRequest& request,
                                              Call& call) const;
-  protocol::AlterConfigsResponse replace(const protocol::AlterConfigsRequest& request,
-                                         Call& call) const;
-  protocol::IncrementalAlterConfigsResponse alter(
-      const protocol::IncrementalAlterConfigsRequest& request, Call& call) const;
+  void replace(const protocol::AlterConfigsRequest& request, Call& call) const;
+  void alter(const protocol::IncrementalAlterConfigsRequest& request, Call& call) const;
 
  private:
   using Configs = std::vector<protocol::DescribeConfigsResponse::Config>;
@@ -28,12 +28,12 @@ class ConfigHandler {
   Outcome describe_topic(const std::string& name, Call& call, Configs& configs) const;
   Outcome describe_broker(const std::string& name, Call& call, Configs& configs) const;
   template <class Response, class Request>
-  Response change_all(const Request& request, Call& call) const;
+  void change_all(const Request& request, Call& call) const;
   template <class Resource>
-  Outcome change(const Resource& resource, bool validate_only, Call& call) const;
+  Outcome plan(const Resource& resource, Call& call, ConfigChanges& changes) const;
 
-  LogDirectory& directory_;
   const BrokerOptions& options_;
+  Mode& mode_;
 };
 
 }  // namespace weir::log::broker

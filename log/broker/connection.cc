@@ -4,12 +4,14 @@
 
 namespace weir::log::broker {
 
-void Connection::start(LogDirectory& directory, const BrokerOptions& options, ClientInfo client) {
-  session_.emplace(directory, options, std::move(client), [weak = weak_from_this()] {
-    if (const std::shared_ptr<Connection> self = weak.lock()) {
-      self->wake();
-    }
-  });
+void Connection::start(LogDirectory& directory, const BrokerOptions& options, Mode& mode,
+                       ClientInfo client) {
+  session_.emplace(directory, options, mode, std::move(client), scheduler_->clock(),
+                   [weak = weak_from_this()] {
+                     if (const std::shared_ptr<Connection> self = weak.lock()) {
+                       self->wake();
+                     }
+                   });
 }
 
 void Connection::abandon() {
@@ -25,12 +27,16 @@ void Connection::abandon() {
 void Connection::submit(protocol::RequestFrame request, Done done) {
   scheduler_->run([&] {
     const Pool pool = router_.pool_of(request);
+    std::optional<MonotonicTime> parks_until;
+    if (router_.awaits_catch_up(request)) {
+      parks_until = scheduler_->clock().monotonic() + std::chrono::seconds(1);
+    }
     {
       const MutexLock lock(mutex_);
       if (is_closed_) {
         return;
       }
-      queue_.push_back({std::move(request), std::move(done), pool});
+      queue_.push_back({std::move(request), std::move(done), pool, parks_until});
       if (std::exchange(is_running_, true)) {
         return;
       }
@@ -66,12 +72,14 @@ Connection::Turn Connection::take_turn(Pool pool) {
   const MutexLock lock(mutex_);
   Turn turn;
   turn.polls = std::exchange(is_woken_, false);
-  if (!queue_.empty() && queue_.front().pool == pool) {
+  const bool is_held = session_->waits.is_held();
+  const bool has_request = !is_held && !queue_.empty();
+  if (has_request && queue_.front().pool == pool) {
     turn.pending = std::move(queue_.front());
     queue_.pop_front();
-  } else if (!queue_.empty()) {
+  } else if (has_request) {
     turn.next = Turn::Next::kChangePool;
-  } else if (is_closed_) {
+  } else if (is_closed_ && !is_held) {
     turn.next = Turn::Next::kFinish;
   } else if (!turn.polls) {
     turn.next = Turn::Next::kIdle;
@@ -91,7 +99,7 @@ void Connection::drain(Pool pool) {
       session_->waits.poll();
     }
     if (turn.pending) {
-      router_.handle(*session_, turn.pending->request, std::move(turn.pending->done));
+      start_request(*std::move(turn.pending));
     }
     if (turn.next == Turn::Next::kFinish) {
       finish(pool);
@@ -106,6 +114,17 @@ void Connection::drain(Pool pool) {
   resume(pool);
 }
 
+void Connection::start_request(Pending pending) {
+  if (pending.parks_until && router_.awaits_catch_up(pending.request) &&
+      scheduler_->clock().monotonic() < *pending.parks_until) {
+    session_->waits.pause(std::chrono::milliseconds(20));
+    const MutexLock lock(mutex_);
+    queue_.push_front(std::move(pending));
+    return;
+  }
+  router_.handle(*session_, pending.request, std::move(pending.done));
+}
+
 // A timer that is early enough stays armed, so a busy connection sets one per timeout and not one
 // per request.
 void Connection::arm_timer() {
@@ -113,7 +132,7 @@ void Connection::arm_timer() {
   if (due == MonotonicTime::max()) {
     return;
   }
-  const MonotonicTime now = system_clock().monotonic();
+  const MonotonicTime now = scheduler_->clock().monotonic();
   if (timer_ && now < timer_due_ && timer_due_ <= due) {
     return;
   }
@@ -135,7 +154,7 @@ void Connection::finish(Pool pool) {
   if (timer_) {
     scheduler_->timers().cancel(*timer_);
   }
-  on_finished_(shared_from_this());
+  on_finished_();
 }
 
 }  // namespace weir::log::broker

@@ -15,13 +15,13 @@ namespace weir::log::broker {
 // Threading: thread-safe.
 class Connection final : public BrokerConnection, public std::enable_shared_from_this<Connection> {
  public:
-  using OnFinished = std::function<void(const std::shared_ptr<Connection>&)>;
+  using OnFinished = std::function<void()>;
 
   // `router` and `on_finished` are used only until the scheduler stops. The caller keeps the
   // connection alive until `on_finished` or abandon().
   Connection(std::shared_ptr<Scheduler> scheduler, Router& router, OnFinished on_finished)
       : scheduler_(std::move(scheduler)), router_(router), on_finished_(std::move(on_finished)) {}
-  void start(LogDirectory& directory, const BrokerOptions& options, ClientInfo client);
+  void start(LogDirectory& directory, const BrokerOptions& options, Mode& mode, ClientInfo client);
   // Drops all requests. Requires: the scheduler has stopped.
   void abandon();
 
@@ -33,6 +33,8 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
     protocol::RequestFrame request;
     Done done;
     Pool pool = Pool::kStorage;
+    // How long it may wait for a node that is catching up.
+    std::optional<MonotonicTime> parks_until = {};
   };
   struct Turn {
     enum class Next { kIdle, kContinue, kChangePool, kFinish };
@@ -45,6 +47,7 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
   void resume(Pool pool);
   void drain(Pool pool);
   Turn take_turn(Pool pool);
+  void start_request(Pending pending);
   void arm_timer();
   void finish(Pool pool);
 

@@ -1,5 +1,7 @@
 #include "log/broker/fetch_handler.h"
 
+#include "log/broker/epoch_lookup.h"
+
 #include <algorithm>
 #include <chrono>
 
@@ -32,7 +34,8 @@ class FetchWait final : public Wait {
         memory_(memory),
         bytes_min_(byte_limit(request.min_bytes)),
         bytes_max_(std::min(bytes_max, byte_limit(request.max_bytes))),
-        is_committed_(request.isolation_level == 1) {
+        is_committed_(request.isolation_level == 1),
+        rack_(request.rack_id) {
     response_.responses.reserve(request.topics.size());
     std::set<const Partition*> seen;
     for (const FetchRequest::Topic& topic : request.topics) {
@@ -44,7 +47,7 @@ class FetchWait final : public Wait {
     std::vector<std::shared_ptr<Partition>> all;
     all.reserve(sources_.size());
     for (const Source& source : sources_) {
-      all.push_back(source.partition);
+      all.push_back(source.replica.log);
     }
     return all;
   }
@@ -71,7 +74,7 @@ class FetchWait final : public Wait {
 
  private:
   struct Source {
-    std::shared_ptr<Partition> partition;
+    Replica replica;
     FetchRequest::Partition asked;
     FetchResponse::Partition* result = nullptr;  // in `response_`
   };
@@ -81,15 +84,18 @@ class FetchWait final : public Wait {
     entry.topic = topic.topic;
     entry.partitions.reserve(topic.partitions.size());
     const bool is_allowed = call.access.allows_topic(Operation::kRead, topic.topic);
+    // KIP-392. Only a client with a rack is ever sent to a follower. Any other one that asks a
+    // follower has outdated metadata.
+    const PartitionUse use = rack_.empty() ? PartitionUse::kLeader : PartitionUse::kAnyReplica;
     for (const FetchRequest::Partition& asked : topic.partitions) {
       FetchResponse::Partition& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition;
       if (!is_allowed) {
         fail(result, error::kTopicAuthorizationFailed);
-      } else if (auto opened = call.session.partitions.open(topic.topic, asked.partition);
+      } else if (auto opened = call.session.partitions.open(topic.topic, asked.partition, use);
                  !opened.ok()) {
         fail(result, storage_code(opened.error()));
-      } else if (seen.insert(opened->get()).second) {
+      } else if (seen.insert(opened->log.get()).second) {
         sources_.push_back({*std::move(opened), asked, &result});
       } else {
         fail(result, error::kInvalidRequest);  // each repetition would read a batch
@@ -103,15 +109,20 @@ class FetchWait final : public Wait {
   }
 
   std::int16_t read(const Source& source) {
-    const PartitionOffsets offsets = source.partition->offsets();
+    const PartitionOffsets offsets = source.replica.log->offsets();
     const Offset from(source.asked.fetch_offset);
     if (const std::int16_t code =
             check_leader_epoch(source.asked.current_leader_epoch, offsets.leader_epoch);
         code != error::kNone) {
       return code;
     }
-    if (from < offsets.log_start || from > offsets.log_end) {
-      return error::kOffsetOutOfRange;
+    const bool has_diverged = report_divergence(source);
+    if (!has_diverged && (from < offsets.log_start || from > offsets.log_end)) {
+      if (is_gone(source)) {
+        return error::kNotLeaderOrFollower;
+      }
+      const bool is_behind = from > offsets.log_end && !source.replica.is_leader();
+      return is_behind ? error::kOffsetNotAvailable : error::kOffsetOutOfRange;
     }
     FetchResponse::Partition& result = *source.result;
     result.high_watermark = offsets.high_watermark.value();
@@ -120,12 +131,34 @@ class FetchWait final : public Wait {
     if (is_committed_) {
       result.aborted_transactions.emplace();
     }
+    result.preferred_read_replica = source.replica.preferred_read_replica(rack_, from);
+    if (has_diverged || result.preferred_read_replica != kNoNode) {
+      is_urgent_ = true;
+      return error::kNone;
+    }
     if (from < (is_committed_ ? offsets.last_stable : offsets.high_watermark)) {
       return read_batches(source);
     }
-    const Status health = source.partition->health();
-    const bool is_gone = !health.ok() && health.error().code() == Errc::kClosed;
-    return is_gone ? error::kNotLeaderOrFollower : error::kNone;
+    return is_gone(source) ? error::kNotLeaderOrFollower : error::kNone;
+  }
+
+  static bool is_gone(const Source& source) {
+    const Status health = source.replica.log->health();
+    return !health.ok() && health.error().code() == Errc::kClosed;
+  }
+
+  // KIP-595: tells a client that has read records which an unclean election has removed.
+  static bool report_divergence(const Source& source) {
+    const LeaderEpoch last(source.asked.last_fetched_epoch);
+    if (last < LeaderEpoch(0) || source.replica.view == nullptr || !source.replica.is_leader()) {
+      return false;
+    }
+    const std::optional<EpochEnd> found = find_epoch_end(*source.replica.log, last);
+    if (!found || (found->epoch == last && found->end >= Offset(source.asked.fetch_offset))) {
+      return false;
+    }
+    source.result->diverging_epoch = {found->epoch.value(), found->end.value()};
+    return true;
   }
 
   std::int16_t read_batches(const Source& source) {
@@ -138,7 +171,7 @@ class FetchWait final : public Wait {
       is_urgent_ = true;
       return error::kNone;
     }
-    Result<FetchResult> fetched = source.partition->read(
+    Result<FetchResult> fetched = source.replica.log->read(
         Offset(source.asked.fetch_offset), limit,
         is_committed_ ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark);
     if (!fetched.ok()) {
@@ -174,6 +207,7 @@ class FetchWait final : public Wait {
   const std::size_t bytes_min_;
   const std::size_t bytes_max_;
   const bool is_committed_;
+  const std::string rack_;
   FetchResponse response_;
   std::vector<Source> sources_;
   // Waiting would not help: a partition has an error, or more records than the response can take.

@@ -1,207 +1,203 @@
 #include "log/broker/metadata_handler.h"
 
+#include "log/broker/broker_list.h"
 #include "log/partition/topic_settings.h"
-#include "log/segment/segment.h"
 
 #include <set>
 
 namespace weir::log::broker {
 namespace {
 
-using protocol::FindCoordinatorResponse;
+using protocol::DescribeTopicPartitionsResponse;
 using protocol::MetadataResponse;
 
-MetadataResponse::Topic topic_metadata(LogDirectory& directory, const TopicDescription& topic) {
-  MetadataResponse::Topic result{.name = topic.name, .is_internal = topic.internal};
-  for (std::int32_t index = 0; index < topic.partitions; ++index) {
-    // A partition that does not open keeps its leader, so that a client gets the real error.
-    const auto partition = directory.partition({topic.name, PartitionId(index)});
-    result.partitions.push_back(
-        {.partition_index = index,
-         .leader_id = kNodeId,
-         .leader_epoch = partition.ok() ? (*partition)->offsets().leader_epoch.value() : -1,
-         .replica_nodes = {kNodeId},
-         .isr_nodes = {kNodeId}});
+template <class Entry>
+Entry partition_entry(std::int32_t index, const PartitionImage& state, const BrokerList& brokers) {
+  const bool has_leader = brokers.find(state.leader) != nullptr;
+  Entry entry{.error_code = has_leader ? error::kNone : error::kLeaderNotAvailable,
+              .partition_index = index,
+              .leader_id = has_leader ? state.leader : kNoNode,
+              .leader_epoch = state.leader_epoch.value(),
+              .replica_nodes = state.replicas,
+              .isr_nodes = state.isr};
+  for (const NodeId replica : state.replicas) {
+    if (brokers.find(replica) == nullptr) {
+      entry.offline_replicas.push_back(replica);
+    }
   }
-  return result;
+  return entry;
 }
 
-FindCoordinatorResponse::Coordinator coordinator_of(const std::string& key, std::int8_t type,
-                                                    const Call& call) {
-  constexpr std::int8_t kGroupKey = 0;
-  constexpr std::int8_t kTransactionKey = 1;
-  FindCoordinatorResponse::Coordinator result{.key = key, .node_id = -1, .port = -1};
-  if (type != kGroupKey && type != kTransactionKey) {
-    result.error_code = error::kInvalidRequest;
-  } else if (type == kGroupKey && !call.access.allows_group(Operation::kDescribe, key)) {
-    result.error_code = error::kGroupAuthorizationFailed;
-  } else if (type == kTransactionKey &&
-             !call.access.allows_transaction(Operation::kDescribe, key)) {
-    result.error_code = error::kTransactionalIdAuthorizationFailed;
+// Finds the topic, or sets `code` to the reason why the client cannot see it.
+std::optional<TopicDescription> visible_topic(const Topology& topology, const Authorizer& access,
+                                              const std::string& name, std::int16_t& code) {
+  const bool has_caught_up = topology.has_caught_up();  // before the lookup, since it can change
+  std::optional<TopicDescription> topic;
+  if (!access.allows_topic(Operation::kDescribe, name)) {
+    code = error::kTopicAuthorizationFailed;
+  } else if (!validate_topic_name(name).ok()) {
+    code = error::kInvalidTopic;
+  } else if (!has_caught_up) {
+    code = error::kLeaderNotAvailable;
   } else {
-    result.node_id = kNodeId;
-    result.host = call.session.client.advertised_host;
-    result.port = call.session.client.advertised_port;
+    topic = topology.topic(name);
+    code = topic ? error::kNone : error::kUnknownTopicOrPartition;
   }
-  return result;
+  return topic;
 }
 
-std::int32_t cluster_operations(const Authorizer& access) {
-  return access.allows_cluster(Operation::kDescribe)
-             ? access.allowed_operations(ResourceType::kCluster, kClusterName)
-             : 0;
-}
-
-std::int64_t stored_bytes_of(const Partition& partition) {
-  std::uint64_t bytes = 0;
-  for (const std::shared_ptr<Segment>& segment : partition.segments()) {
-    bytes += segment->size_bytes();
-  }
-  return static_cast<std::int64_t>(bytes);
-}
-
-// The partitions that a DescribeLogDirs request asks for, by topic.
-std::map<std::string, std::set<std::int32_t>> log_dir_selection(
-    LogDirectory& directory, const protocol::DescribeLogDirsRequest& request) {
-  std::map<std::string, std::set<std::int32_t>> selection;
-  if (request.topics) {
-    for (const auto& topic : *request.topics) {
-      selection[topic.topic].insert(topic.partitions.begin(), topic.partitions.end());
-    }
-    return selection;
-  }
-  for (const TopicDescription& topic : directory.list_topics()) {
-    for (std::int32_t index = 0; index < topic.partitions; ++index) {
-      selection[topic.name].insert(index);
+std::set<std::string> visible_topic_names(const Topology& topology, const Authorizer& access) {
+  std::set<std::string> names;
+  for (TopicDescription& topic : topology.topics()) {
+    if (access.allows_topic(Operation::kDescribe, topic.name)) {
+      names.insert(std::move(topic.name));
     }
   }
-  return selection;
+  return names;
+}
+
+// Fills the topics of one Metadata response.
+struct TopicDescriber {
+  const Topology& topology;
+  const Authorizer& access;
+  BrokerList brokers;
+  bool includes_operations = false;
+
+  void describe(MetadataResponse::Topic& result) const {
+    const auto topic = visible_topic(topology, access, result.name, result.error_code);
+    if (!topic) {
+      return;
+    }
+    result.is_internal = topic->internal;
+    std::int32_t index = 0;
+    for (const PartitionImage& state : topology.partitions(*topic, 0, topic->partitions)) {
+      result.partitions.push_back(
+          partition_entry<MetadataResponse::Partition>(index++, state, brokers));
+    }
+    if (result.partitions.empty()) {
+      result.error_code = error::kLeaderNotAvailable;  // it was deleted meanwhile
+    } else if (includes_operations) {
+      result.topic_authorized_operations =
+          access.allowed_operations(ResourceType::kTopic, result.name);
+    }
+  }
+
+  // Another client may have created the topic first.
+  void describe_created(const Outcome& created, MetadataResponse::Topic& result) const {
+    describe(result);
+    if (created.code == error::kInvalidTopic || created.code == error::kInvalidReplicationFactor) {
+      result.error_code = created.code;
+    } else if (created.code == error::kRequestTimedOut && result.partitions.empty()) {
+      result.error_code = error::kLeaderNotAvailable;
+    }
+  }
+};
+
+std::vector<MetadataResponse::Topic> requested_topics(const protocol::MetadataRequest& request) {
+  std::vector<MetadataResponse::Topic> topics;
+  std::set<std::string_view> seen;
+  for (const auto& topic : *request.topics) {
+    if (seen.insert(topic.name).second) {
+      topics.push_back({.name = topic.name});
+    }
+  }
+  return topics;
 }
 
 }  // namespace
 
-MetadataResponse::Topic MetadataHandler::named_topic(const std::string& name, bool may_create,
-                                                     Call& call) const {
-  if (!call.access.allows_topic(Operation::kDescribe, name)) {
-    return {.error_code = error::kTopicAuthorizationFailed, .name = name};
+void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& call) const {
+  const bool asks_all = !request.topics || (call.version == 0 && request.topics->empty());
+  if (asks_all && !mode_.has_caught_up()) {
+    call.responder.send(MetadataResponse());  // clients retry if there are no brokers
+    return;
   }
-  if (!validate_topic_name(name).ok()) {
-    return {.error_code = error::kInvalidTopic, .name = name};
+  const TopicDescriber describer{mode_, call.access, BrokerList(mode_, call.session.client),
+                                 request.include_topic_authorized_operations};
+  AsyncReply<MetadataResponse> reply(call);
+  MetadataResponse& response = reply.response();
+  for (const BrokerAddress& broker : describer.brokers.all()) {
+    response.brokers.push_back({broker.id, broker.host, broker.port, broker.rack});
   }
-  Result<TopicDescription> topic = directory_.describe_topic(name);
-  if (!topic.ok() && may_create && !is_internal_topic(name)) {
-    if (!call.access.allows_cluster(Operation::kCreate) &&
-        !call.access.allows_topic(Operation::kCreate, name)) {
-      return {.error_code = error::kTopicAuthorizationFailed, .name = name};
-    }
-    topic = directory_.create_topic({.name = name, .partitions = options_.default_partitions});
-    if (!topic.ok() && topic.error().code() != Errc::kInvalidTopic) {
-      topic = directory_.describe_topic(name);  // another client may have created it
-    }
+  response.cluster_id = mode_.cluster_id();
+  response.controller_id = describer.brokers.controller();
+  if (request.include_cluster_authorized_operations) {
+    response.cluster_authorized_operations = call.access.allowed_cluster_operations();
   }
-  if (!topic.ok()) {
-    return {.error_code = storage_code(topic.error()), .name = name};
-  }
-  return topic_metadata(directory_, *topic);
-}
-
-MetadataResponse MetadataHandler::metadata(const protocol::MetadataRequest& request,
-                                           Call& call) const {
-  const ClientInfo& client = call.session.client;
-  MetadataResponse response;
-  response.brokers.push_back({kNodeId, client.advertised_host, client.advertised_port, {}});
-  response.cluster_id = directory_.cluster_id();
-  response.controller_id = kNodeId;
-  if (!request.topics || (call.version == 0 && request.topics->empty())) {
-    for (const TopicDescription& topic : directory_.list_topics()) {
-      if (call.access.allows_topic(Operation::kDescribe, topic.name)) {
-        response.topics.push_back(topic_metadata(directory_, topic));
-      }
+  if (asks_all) {
+    for (const std::string& name : visible_topic_names(mode_, call.access)) {
+      response.topics.push_back({.name = name});
     }
   } else {
-    const bool may_create = options_.auto_create_topics && request.allow_auto_topic_creation;
-    std::set<std::string_view> seen;
-    for (const auto& topic : *request.topics) {
-      if (seen.insert(topic.name).second) {
-        response.topics.push_back(named_topic(topic.name, may_create, call));
-      }
-    }
+    response.topics = requested_topics(request);
   }
+  const bool may_create =
+      !asks_all && options_.auto_create_topics && request.allow_auto_topic_creation;
   for (MetadataResponse::Topic& topic : response.topics) {
-    if (request.include_topic_authorized_operations && topic.error_code == error::kNone) {
-      topic.topic_authorized_operations =
-          call.access.allowed_operations(ResourceType::kTopic, topic.name);
+    describer.describe(topic);
+    if (!may_create || topic.error_code != error::kUnknownTopicOrPartition ||
+        is_internal_topic(topic.name)) {
+      continue;
     }
+    if (!call.access.allows_creating_topic(topic.name)) {
+      topic.error_code = error::kTopicAuthorizationFailed;
+      continue;
+    }
+    mode_.create_topic({.name = topic.name, .partitions = options_.default_partitions}, {},
+                       {.timeout = std::chrono::seconds(1)},
+                       reply.expect<Outcome>([describer, &topic](const Outcome& created) {
+                         describer.describe_created(created, topic);
+                       }));
   }
-  if (request.include_cluster_authorized_operations) {
-    response.cluster_authorized_operations = cluster_operations(call.access);
-  }
-  return response;
+  reply.send();
 }
 
-FindCoordinatorResponse MetadataHandler::find_coordinator(
-    const protocol::FindCoordinatorRequest& request, Call& call) const {
-  if (call.version < 4) {
-    const auto found = coordinator_of(request.key, request.key_type, call);
-    return {.error_code = found.error_code,
-            .node_id = found.node_id,
-            .host = found.host,
-            .port = found.port};
+// KIP-966. The topics are sorted by name, and a cursor names the first partition of the next page.
+DescribeTopicPartitionsResponse MetadataHandler::describe_partitions(
+    const protocol::DescribeTopicPartitionsRequest& request, Call& call) const {
+  constexpr std::int32_t kPageMax = 2000;  // max.request.partition.size.limit
+  if (request.topics.empty() && !mode_.has_caught_up()) {
+    return {.topics = {{.error_code = error::kLeaderNotAvailable}}};
   }
-  FindCoordinatorResponse response;
-  for (const std::string& key : request.coordinator_keys) {
-    response.coordinators.push_back(coordinator_of(key, request.key_type, call));
+  std::set<std::string> names =
+      request.topics.empty() ? visible_topic_names(mode_, call.access) : std::set<std::string>();
+  for (const auto& topic : request.topics) {
+    names.insert(topic.name);
   }
-  return response;
-}
-
-protocol::DescribeClusterResponse MetadataHandler::describe_cluster(
-    const protocol::DescribeClusterRequest& request, Call& call) const {
-  constexpr std::int8_t kBrokers = 1;
-  constexpr std::int8_t kControllers = 2;
-  protocol::DescribeClusterResponse response;
-  if (request.endpoint_type != kBrokers) {
-    response.error_code = request.endpoint_type == kControllers ? error::kMismatchedEndpointType
-                                                                : error::kUnsupportedEndpointType;
-    response.error_message = "this server has only broker endpoints; connect to it as a broker";
-    return response;
-  }
-  const ClientInfo& client = call.session.client;
-  response.cluster_id = directory_.cluster_id();
-  response.controller_id = kNodeId;
-  response.brokers.push_back({kNodeId, client.advertised_host, client.advertised_port, {}});
-  if (request.include_cluster_authorized_operations) {
-    response.cluster_authorized_operations = cluster_operations(call.access);
-  }
-  return response;
-}
-
-protocol::DescribeLogDirsResponse MetadataHandler::describe_log_dirs(
-    const protocol::DescribeLogDirsRequest& request, Call& call) const {
-  if (!call.access.allows_cluster(Operation::kDescribe)) {
-    return {.error_code = error::kClusterAuthorizationFailed};
-  }
-  protocol::DescribeLogDirsResponse response;
-  auto& result = response.results.emplace_back();
-  result.log_dir = directory_.layout().log;
-  for (const auto& [topic, indexes] : log_dir_selection(directory_, request)) {
-    auto& entry = result.topics.emplace_back();
-    entry.name = topic;
-    for (const std::int32_t index : indexes) {
-      if (const auto partition = call.session.partitions.open(topic, index); partition.ok()) {
-        entry.partitions.push_back(
-            {.partition_index = index, .partition_size = stored_bytes_of(**partition)});
-      }
+  const auto cursor = request.cursor.value_or(protocol::DescribeTopicPartitionsRequest::Cursor());
+  const BrokerList brokers(mode_, call.session.client);
+  DescribeTopicPartitionsResponse response;
+  std::int32_t room = std::clamp(request.response_partition_limit, 1, kPageMax);
+  for (auto name = names.lower_bound(cursor.topic_name); name != names.end(); ++name) {
+    std::int32_t index = *name == cursor.topic_name ? std::max(cursor.partition_index, 0) : 0;
+    if (room == 0) {
+      response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, index};
+      break;
+    }
+    auto& result = response.topics.emplace_back();
+    result.name = *name;
+    const auto topic = visible_topic(mode_, call.access, *name, result.error_code);
+    if (!topic) {
+      continue;
+    }
+    result.topic_id = topic->id;
+    result.is_internal = topic->internal;
+    result.topic_authorized_operations =
+        call.access.allowed_operations(ResourceType::kTopic, *name);
+    for (const PartitionImage& state : mode_.partitions(*topic, index, room)) {
+      auto entry =
+          partition_entry<DescribeTopicPartitionsResponse::Partition>(index++, state, brokers);
+      entry.eligible_leader_replicas = state.elr;
+      entry.last_known_elr = state.last_known_elr;
+      result.partitions.push_back(std::move(entry));
+      --room;
+    }
+    if (index < topic->partitions) {
+      response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, index};
+      break;
     }
   }
   return response;
-}
-
-// With one broker there is never a reassignment. kafka-topics asks when it describes a topic.
-protocol::ListPartitionReassignmentsResponse MetadataHandler::list_reassignments(
-    const protocol::ListPartitionReassignmentsRequest& /*request*/, Call& call) const {
-  const bool is_allowed = call.access.allows_cluster(Operation::kDescribe);
-  return {.error_code = is_allowed ? error::kNone : error::kClusterAuthorizationFailed};
 }
 
 }  // namespace weir::log::broker

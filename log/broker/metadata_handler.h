@@ -1,32 +1,21 @@
 #pragma once
 
-#include "log/broker/call.h"
+#include "log/broker/async_reply.h"
 
 namespace weir::log::broker {
 
-// The requests that describe the cluster. This broker leads every partition and is the controller
-// and every coordinator.
+// The requests that describe topics and their partitions.
 class MetadataHandler {
  public:
-  MetadataHandler(LogDirectory& directory, const BrokerOptions& options)
-      : directory_(directory), options_(options) {}
+  MetadataHandler(const BrokerOptions& options, Mode& mode) : options_(options), mode_(mode) {}
 
-  protocol::MetadataResponse metadata(const protocol::MetadataRequest& request, Call& call) const;
-  protocol::FindCoordinatorResponse find_coordinator(
-      const protocol::FindCoordinatorRequest& request, Call& call) const;
-  protocol::DescribeClusterResponse describe_cluster(
-      const protocol::DescribeClusterRequest& request, Call& call) const;
-  protocol::DescribeLogDirsResponse describe_log_dirs(
-      const protocol::DescribeLogDirsRequest& request, Call& call) const;
-  protocol::ListPartitionReassignmentsResponse list_reassignments(
-      const protocol::ListPartitionReassignmentsRequest& request, Call& call) const;
+  void metadata(const protocol::MetadataRequest& request, Call& call) const;
+  protocol::DescribeTopicPartitionsResponse describe_partitions(
+      const protocol::DescribeTopicPartitionsRequest& request, Call& call) const;
 
  private:
-  protocol::MetadataResponse::Topic named_topic(const std::string& name, bool may_create,
-                                                Call& call) const;
-
-  LogDirectory& directory_;
   const BrokerOptions& options_;
+  Mode& mode_;
 };
 
 }  // namespace weir::log::broker

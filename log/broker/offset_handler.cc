@@ -1,5 +1,6 @@
 #include "log/broker/offset_handler.h"
 
+#include "log/broker/epoch_lookup.h"
 #include "log/record/batch_decoder.h"
 
 #include <algorithm>
@@ -9,22 +10,6 @@ namespace {
 
 using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
-
-// The first leader epoch that ends after `offset`, or the current one.
-LeaderEpoch epoch_at(const Partition& partition, Offset offset, LeaderEpoch current) {
-  std::int32_t low = 0;
-  std::int32_t high = current.value();
-  while (low < high) {
-    const std::int32_t middle = low + (high - low) / 2;
-    const std::optional<Offset> end = partition.epoch_end_offset(LeaderEpoch(middle));
-    if (!end || *end > offset) {
-      high = middle;
-    } else {
-      low = middle + 1;
-    }
-  }
-  return LeaderEpoch(high);
-}
 
 // Leaves `result` alone if no record below `end` is late enough.
 Status find_by_time(Partition& partition, Timestamp time, Offset end,
@@ -48,10 +33,16 @@ Status find_by_time(Partition& partition, Timestamp time, Offset end,
   return {};
 }
 
-std::int16_t list_offset(Partition& partition, const ListOffsetsRequest::Partition& asked,
-                         bool is_committed, ListOffsetsResponse::Partition& result) {
+std::int16_t list_offset(const Replica& replica, const ListOffsetsRequest::Partition& asked,
+                         bool is_committed, std::int16_t version,
+                         ListOffsetsResponse::Partition& result) {
   constexpr Timestamp kLatest = -1;
   constexpr Timestamp kEarliest = -2;
+  // KIP-207: a new leader must not report an earlier end than its predecessor did.
+  const std::int16_t not_yet =
+      version >= 5 ? error::kOffsetNotAvailable : error::kLeaderNotAvailable;
+  const bool knows_end = replica.has_current_high_watermark();  // before the offsets are read
+  Partition& partition = *replica.log;
   const PartitionOffsets offsets = partition.offsets();
   if (const std::int16_t code =
           check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
@@ -60,10 +51,15 @@ std::int16_t list_offset(Partition& partition, const ListOffsetsRequest::Partiti
   }
   const Offset end = is_committed ? offsets.last_stable : offsets.high_watermark;
   if (asked.timestamp >= 0) {
-    return outcome_of(find_by_time(partition, asked.timestamp, end, result)).code;
+    const std::int16_t code =
+        outcome_of(find_by_time(partition, asked.timestamp, end, result)).code;
+    return code == error::kNone && result.offset < 0 && !knows_end ? not_yet : code;
   }
   if (asked.timestamp < kEarliest) {
     return error::kUnsupportedVersion;
+  }
+  if (asked.timestamp == kLatest && !knows_end) {
+    return not_yet;
   }
   const Offset offset = asked.timestamp == kLatest ? end : offsets.log_start;
   result.offset = offset.value();
@@ -71,22 +67,23 @@ std::int16_t list_offset(Partition& partition, const ListOffsetsRequest::Partiti
   return error::kNone;
 }
 
-std::int16_t find_epoch_end(const Partition& partition,
+std::int16_t describe_epoch(const Partition& partition,
                             const protocol::OffsetForLeaderEpochRequest::Partition& asked,
                             protocol::OffsetForLeaderEpochResponse::Partition& result) {
   const PartitionOffsets offsets = partition.offsets();
   const std::int16_t code = check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
-  const LeaderEpoch epoch(asked.leader_epoch);
-  const std::optional<Offset> end = partition.epoch_end_offset(epoch);
-  if (code == error::kNone && end) {
-    const bool is_itself = epoch == offsets.leader_epoch || *end <= offsets.log_start;
-    result.leader_epoch = (is_itself ? epoch : epoch_at(partition, end->plus(-1), epoch)).value();
-    result.end_offset = end->value();
+  const std::optional<EpochEnd> found = find_epoch_end(partition, LeaderEpoch(asked.leader_epoch));
+  if (const Status health = partition.health(); !found && !health.ok()) {
+    return storage_code(health.error());  // it has just lost the leadership
+  }
+  if (code == error::kNone && found) {
+    result.leader_epoch = found->epoch.value();
+    result.end_offset = found->end.value();
   }
   return code;
 }
 
-// Stores the error of `action(partition)` in `result`, or why it could not be called.
+// Stores the error of `action(leader)` in `result`, or why it could not be called.
 template <class Item, class Action>
 void with_partition(Call& call, Operation operation, const std::string& topic, std::int32_t index,
                     Item& result, const Action& action) {
@@ -94,8 +91,8 @@ void with_partition(Call& call, Operation operation, const std::string& topic, s
     result.error_code = error::kTopicAuthorizationFailed;
     return;
   }
-  const Result<std::shared_ptr<Partition>> opened = call.session.partitions.open(topic, index);
-  result.error_code = opened.ok() ? action(**opened) : storage_code(opened.error());
+  const Result<Replica> opened = call.session.partitions.open(topic, index);
+  result.error_code = opened.ok() ? action(*opened) : storage_code(opened.error());
 }
 
 }  // namespace
@@ -115,8 +112,9 @@ ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& reques
         continue;
       }
       with_partition(call, Operation::kDescribe, topic.name, asked.partition_index, result,
-                     [&](Partition& partition) {
-                       return list_offset(partition, asked, request.isolation_level == 1, result);
+                     [&](const Replica& leader) {
+                       return list_offset(leader, asked, request.isolation_level == 1, call.version,
+                                          result);
                      });
     }
   }
@@ -134,7 +132,7 @@ protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(
       result.partition = asked.partition;
       with_partition(
           call, Operation::kDescribe, topic.topic, asked.partition, result,
-          [&](const Partition& partition) { return find_epoch_end(partition, asked, result); });
+          [&](const Replica& leader) { return describe_epoch(*leader.log, asked, result); });
     }
   }
   return response;
@@ -150,12 +148,13 @@ protocol::DeleteRecordsResponse OffsetHandler::delete_records(
       auto& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition_index;
       result.low_watermark = -1;
-      const auto trim = [&](const Partition& partition) {
+      const auto trim = [&](const Replica& leader) {
+        const Partition& partition = *leader.log;
         if (is_internal_topic(topic.name)) {
           return error::kInvalidTopic;
         }
         const std::int16_t code =
-            outcome_of(directory_.delete_records(partition.options().name, Offset(asked.offset)))
+            outcome_of(replicas_.delete_records(partition.options().name, Offset(asked.offset)))
                 .code;
         result.low_watermark = code == error::kNone ? partition.offsets().log_start.value() : -1;
         return code == error::kInvalidConfig ? error::kPolicyViolation : code;

@@ -7,7 +7,7 @@ namespace weir::log::broker {
 // The requests that look up or move the offsets of a partition.
 class OffsetHandler {
  public:
-  explicit OffsetHandler(LogDirectory& directory) : directory_(directory) {}
+  explicit OffsetHandler(Replicas& replicas) : replicas_(replicas) {}
 
   protocol::ListOffsetsResponse list_offsets(const protocol::ListOffsetsRequest& request,
                                              Call& call) const;
@@ -17,7 +17,7 @@ class OffsetHandler {
                                                  Call& call) const;
 
  private:
-  LogDirectory& directory_;
+  Replicas& replicas_;
 };
 
 }  // namespace weir::log::broker

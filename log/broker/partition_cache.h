@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/broker/mode.h"
 #include "log/storage/log_directory.h"
 
 #include <cstdint>
@@ -14,27 +15,26 @@ namespace weir::log::broker {
 // Threading: confined to the connection.
 class PartitionCache {
  public:
-  enum class Use { kRead, kAppend };
+  PartitionCache(LogDirectory& directory, Mode& mode) : directory_(directory), mode_(mode) {}
 
-  explicit PartitionCache(LogDirectory& directory) : directory_(directory) {}
-
-  // Errors: those of LogDirectory::partition() and partition_for_append().
-  Result<std::shared_ptr<Partition>> open(const std::string& topic, std::int32_t index,
-                                          Use use = Use::kRead);
-  bool exists(const std::string& topic, std::int32_t index);
+  // Errors: those of Replicas::open(); kClosed if `use` needs the leader and this is a follower.
+  Result<Replica> open(const std::string& topic, std::int32_t index,
+                       PartitionUse use = PartitionUse::kLeader);
+  // On any node. It is true if this node cannot tell yet.
+  bool exists(const std::string& topic, std::int32_t index) const;
 
  private:
   struct Slot {
-    std::weak_ptr<Partition> partition;  // an idle connection must not keep deleted files open
-    Use use = Use::kRead;
+    std::weak_ptr<Partition> log;  // an idle connection must not keep deleted files open
+    const ReplicaView* view = nullptr;
+    bool can_append = false;
   };
+  Result<Replica> find(const std::string& topic, std::int32_t index, PartitionUse use);
 
   LogDirectory& directory_;
+  Mode& mode_;
   std::uint64_t generation_ = 0;
   std::map<std::string, std::map<std::int32_t, Slot>> topics_;
-  // The last topic that did not exist. The directory's error for one is expensive, because it
-  // suggests a similar name, and a request can ask for thousands of its partitions.
-  std::string missing_topic_;
 };
 
 }  // namespace weir::log::broker

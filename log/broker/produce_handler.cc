@@ -1,5 +1,6 @@
 #include "log/broker/produce_handler.h"
 
+#include "log/broker/async_reply.h"
 #include "log/record/batch_decoder.h"
 
 #include <fmt/format.h>
@@ -22,7 +23,15 @@ class ProduceWait final : public Wait {
     ProduceResponse::PartitionResponse* result = nullptr;  // in `response`
   };
 
-  explicit ProduceWait(Responder responder) : responder_(std::move(responder)) {}
+  ProduceWait(Responder responder, std::int16_t acks)
+      : responder_(std::move(responder)), acks_(acks) {}
+
+  // A duplicate waits like the original, which may not be acknowledged yet.
+  void await(Unacknowledged batch) {
+    if (acks_ != 0 && !is_acknowledged(batch)) {
+      batches.push_back(std::move(batch));
+    }
+  }
 
   bool try_complete(bool is_expired) override {
     std::erase_if(batches, [&](const Unacknowledged& batch) { return settle(batch, is_expired); });
@@ -51,8 +60,13 @@ class ProduceWait final : public Wait {
   std::vector<Unacknowledged> batches;
 
  private:
-  static bool settle(const Unacknowledged& batch, bool is_expired) {
-    if (batch.partition->offsets().high_watermark >= batch.end) {
+  bool is_acknowledged(const Unacknowledged& batch) const {
+    const Partition& partition = *batch.partition;
+    return (acks_ == 1 ? partition.durable_end() : partition.offsets().high_watermark) >= batch.end;
+  }
+
+  bool settle(const Unacknowledged& batch, bool is_expired) const {
+    if (is_acknowledged(batch)) {
       return true;
     }
     const Status health = batch.partition->health();
@@ -65,6 +79,7 @@ class ProduceWait final : public Wait {
   }
 
   Responder responder_;
+  const std::int16_t acks_;
 };
 
 Result<BatchHeader> single_batch_header(ByteView bytes) {
@@ -101,153 +116,185 @@ std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader&
   return errors;
 }
 
+Outcome check_topic(const ProduceRequest& request, const std::string& topic,
+                    const Authorizer& access) {
+  if (request.acks < -1 || request.acks > 1) {
+    return {error::kInvalidRequiredAcks};
+  }
+  if (request.transactional_id &&
+      !access.allows_transaction(Operation::kWrite, *request.transactional_id)) {
+    return {error::kTransactionalIdAuthorizationFailed};
+  }
+  if (!access.allows_topic(Operation::kWrite, topic)) {
+    return {error::kTopicAuthorizationFailed};
+  }
+  if (is_internal_topic(topic)) {
+    return {error::kInvalidTopic, fmt::format("topic {} is internal; write to another", topic)};
+  }
+  return {};
+}
+
+struct IncomingBatch {
+  std::shared_ptr<Partition> partition = {};
+  SharedSlice bytes = {};
+  BatchHeader header = {};
+  ProduceResponse::PartitionResponse* result = nullptr;
+  std::uint64_t verification = 0;  // not 0: the coordinator must confirm the transaction first
+};
+
+// Checks what can be checked before the append, and fills `batch`.
+Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
+                    const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch) {
+  Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
+  if (!opened.ok()) {
+    return outcome_of(opened.status());
+  }
+  batch.partition = std::move(opened->log);
+  if (!data.records.slices.empty()) {
+    batch.bytes = data.records.slices[0];
+  }
+  const Result<BatchHeader> header = single_batch_header(batch.bytes.bytes);
+  if (!header.ok()) {
+    return outcome_of(header.status());
+  }
+  batch.header = *header;
+  if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
+    return {error::kUnsupportedCompressionType};
+  }
+  if (!header->is_transactional() || header->is_control()) {
+    return {};
+  }
+  if (!request.transactional_id) {
+    return {error::kTransactionalIdAuthorizationFailed};
+  }
+  // KIP-890: the first batch of a transaction is accepted only if the coordinator knows the
+  // partition. Otherwise no marker would ever end it.
+  const auto guard = batch.partition->start_verification(
+      header->producer_id, header->producer_epoch, header->base_sequence);
+  batch.verification = guard.ok() ? guard->value_or(0) : 0;
+  return outcome_of(guard.status());
+}
+
 // Appends the batches of one request.
 class BatchAppender {
  public:
-  BatchAppender(LogDirectory& directory, const ProduceRequest& request, Call& call,
-                ProduceWait& wait)
-      : directory_(directory), request_(request), call_(call), wait_(wait) {}
+  BatchAppender(const ProduceRequest& request, Call& call)
+      : acks_(request.acks),
+        timeout_ms_(request.timeout_ms),
+        wait_(std::make_unique<ProduceWait>(std::move(call.responder), request.acks)) {}
 
-  Outcome check_topic(const std::string& topic) const {
-    if (request_.acks < -1 || request_.acks > 1) {
-      return {error::kInvalidRequiredAcks};
+  ProduceResponse& response() { return wait_->response; }
+
+  Outcome append(const IncomingBatch& batch) {
+    AppendOptions options;
+    options.verification = batch.verification;
+    options.requires_min_isr = acks_ == -1;
+    SharedBytes bytes = SharedBytes::copy_of(batch.bytes.bytes);
+    stamp_offset(bytes.data(), Offset(0), kNoLeaderEpoch);
+    const Result<Partition::Appended> appended = batch.partition->append(std::move(bytes), options);
+    batch.result->log_start_offset = batch.partition->offsets().log_start.value();
+    if (!appended.ok()) {
+      return explain(appended.error(), batch);
     }
-    if (request_.transactional_id &&
-        !call_.access.allows_transaction(Operation::kWrite, *request_.transactional_id)) {
-      return {error::kTransactionalIdAuthorizationFailed};
-    }
-    if (!call_.access.allows_topic(Operation::kWrite, topic)) {
-      return {error::kTopicAuthorizationFailed};
-    }
-    if (is_internal_topic(topic)) {
-      return {error::kInvalidTopic, fmt::format("topic {} is internal; write to another", topic)};
-    }
+    batch.result->base_offset = appended->base_offset.value();
+    batch.result->log_append_time_ms = appended->log_append_time;
+    wait_->await({batch.partition, appended->next_offset, batch.result});
     return {};
   }
 
-  Outcome append(const std::string& topic, const ProduceRequest::PartitionData& data,
-                 ProduceResponse::PartitionResponse& result) {
-    const auto opened =
-        call_.session.partitions.open(topic, data.index, PartitionCache::Use::kAppend);
-    if (!opened.ok()) {
-      return outcome_of(opened.status());
+  // After the last append.
+  void reply(WaitList& waits) {
+    if (acks_ == 0) {
+      wait_->complete_without_response();
+      return;
     }
-    Partition& partition = **opened;
-    const ByteView bytes = data.records.slices.empty() ? ByteView() : data.records.slices[0].bytes;
-    const Result<BatchHeader> header = single_batch_header(bytes);
-    if (!header.ok()) {
-      return outcome_of(header.status());
+    std::vector<std::shared_ptr<Partition>> partitions;
+    partitions.reserve(wait_->batches.size());
+    for (const ProduceWait::Unacknowledged& batch : wait_->batches) {
+      partitions.push_back(batch.partition);
     }
-    if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call_.version < 7) {
-      return {error::kUnsupportedCompressionType};
-    }
-    AppendOptions options;
-    if (header->is_transactional() && !header->is_control()) {
-      if (Outcome verified = verify(partition, *header, options); !verified.ok()) {
-        return verified;
-      }
-    }
-    SharedBytes batch = SharedBytes::copy_of(bytes);
-    stamp_offset(batch.data(), Offset(0), kNoLeaderEpoch);
-    const Result<Partition::Appended> appended = partition.append(std::move(batch), options);
-    const PartitionOffsets offsets = partition.offsets();
-    result.log_start_offset = offsets.log_start.value();
-    if (!appended.ok()) {
-      return explain(appended.error(), partition.settings(), *header, bytes, result);
-    }
-    result.base_offset = appended->base_offset.value();
-    result.log_append_time_ms = appended->log_append_time;
-    if (offsets.high_watermark < appended->next_offset) {
-      wait_.batches.push_back({*opened, appended->next_offset, &result});
-    }
-    return {};
+    // Kafka ignores the timeout for acks=1, so a client may send any value with it.
+    constexpr std::int32_t kLeaderTimeoutMs = 30'000;
+    const std::chrono::milliseconds timeout(acks_ == 1 ? std::max(timeout_ms_, kLeaderTimeoutMs)
+                                                       : timeout_ms_);
+    waits.add(std::move(wait_), std::move(partitions), timeout);
   }
 
  private:
   // Per request. They take far more memory than the compressed records that cause them.
   static constexpr std::size_t kRecordErrorsMax = 10'000;
 
-  // KIP-890: the first batch of a transaction is accepted only if the coordinator knows the
-  // partition. Otherwise no marker would ever end it.
-  Outcome verify(Partition& partition, const BatchHeader& header, AppendOptions& options) const {
-    if (!request_.transactional_id) {
-      return {error::kTransactionalIdAuthorizationFailed};
-    }
-    const auto guard = partition.start_verification(header.producer_id, header.producer_epoch,
-                                                    header.base_sequence);
-    if (!guard.ok() || !*guard) {
-      return outcome_of(guard.status());
-    }
-    options.verification = **guard;
-    TransactionCode code = TransactionCode::kNone;
-    const Status verified = directory_.transactions().verify(
-        *request_.transactional_id, {header.producer_id, header.producer_epoch},
-        {partition.options().name}, 0, &code);
-    Outcome outcome = outcome_of(verified);
-    if (code == TransactionCode::kConcurrentTransactions) {
-      outcome.code = error::kNotEnoughReplicas;  // every producer retries this one
-    } else if (code == TransactionCode::kInvalidProducerIdMapping) {
-      outcome.code = static_cast<std::int16_t>(code);
-    }
-    return outcome;
-  }
-
-  Outcome explain(const Error& failure, const PartitionSettings& settings,
-                  const BatchHeader& header, ByteView batch,
-                  ProduceResponse::PartitionResponse& result) {
+  Outcome explain(const Error& failure, const IncomingBatch& batch) {
+    const PartitionSettings settings = batch.partition->settings();
     Outcome outcome = outcome_of(failure);
-    const auto size = static_cast<std::int64_t>(batch.size());
+    const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
     if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
         size <= settings.max_message_bytes) {
       outcome.code = error::kRecordListTooLarge;
     } else if (failure.code() == Errc::kInvalidRecord && settings.cleanup.compacts &&
                record_errors_ < kRecordErrorsMax) {
-      result.record_errors = records_without_key(header, batch);
-      record_errors_ += result.record_errors.size();
+      batch.result->record_errors = records_without_key(batch.header, batch.bytes.bytes);
+      record_errors_ += batch.result->record_errors.size();
     }
     return outcome;
   }
 
-  LogDirectory& directory_;
-  const ProduceRequest& request_;
-  Call& call_;
-  ProduceWait& wait_;
+  std::int16_t acks_;
+  std::int32_t timeout_ms_;
+  std::unique_ptr<ProduceWait> wait_;
   std::size_t record_errors_ = 0;
 };
+
+// The connection is held meanwhile, so that the producer's next batch cannot overtake these.
+void verify_and_append(Replicas& replicas, const std::string& transactional_id,
+                       const std::vector<IncomingBatch>& batches,
+                       const std::shared_ptr<BatchAppender>& appender, WaitList& waits) {
+  auto steps = std::make_unique<Continuations>(waits.waker(),
+                                               [appender, &waits] { appender->reply(waits); });
+  for (const IncomingBatch& batch : batches) {
+    replicas.verify(
+        transactional_id, {batch.header.producer_id, batch.header.producer_epoch},
+        batch.partition->options().name,
+        steps->expect<Outcome>([target = appender.get(), batch](Outcome verified) {
+          (verified.ok() ? target->append(batch) : std::move(verified)).store_in(*batch.result);
+        }));
+  }
+  waits.hold(std::move(steps));
+}
 
 }  // namespace
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
-  auto wait = std::make_unique<ProduceWait>(std::move(call.responder));
-  BatchAppender appender(directory_, request, call, *wait);
-  wait->response.responses.reserve(request.topic_data.size());
+  BatchAppender appender(request, call);
+  std::vector<IncomingBatch> unverified;
+  appender.response().responses.reserve(request.topic_data.size());
   for (const ProduceRequest::TopicData& topic : request.topic_data) {
-    ProduceResponse::Entry& entry = wait->response.responses.emplace_back();
+    ProduceResponse::Entry& entry = appender.response().responses.emplace_back();
     entry.name = topic.name;
     entry.partition_responses.reserve(topic.partition_data.size());  // the wait points into it
-    const Outcome checked = appender.check_topic(topic.name);
+    const Outcome checked = check_topic(request, topic.name, call.access);
     for (const ProduceRequest::PartitionData& data : topic.partition_data) {
       ProduceResponse::PartitionResponse& result = entry.partition_responses.emplace_back();
       result.index = data.index;
       result.base_offset = -1;
-      (checked.ok() ? appender.append(topic.name, data, result) : Outcome(checked))
-          .store_in(result);
+      IncomingBatch batch{.result = &result};
+      Outcome admitted =
+          checked.ok() ? admit_batch(request, topic.name, data, call, batch) : checked;
+      if (!admitted.ok()) {
+        std::move(admitted).store_in(result);
+      } else if (batch.verification != 0) {
+        unverified.push_back(std::move(batch));
+      } else {
+        appender.append(batch).store_in(result);
+      }
     }
   }
-  if (request.acks == 0) {
-    wait->complete_without_response();
-    return;
+  if (unverified.empty()) {
+    appender.reply(call.session.waits);
+  } else {
+    verify_and_append(replicas_, *request.transactional_id, unverified,
+                      std::make_shared<BatchAppender>(std::move(appender)), call.session.waits);
   }
-  std::vector<std::shared_ptr<Partition>> partitions;
-  partitions.reserve(wait->batches.size());
-  for (const ProduceWait::Unacknowledged& batch : wait->batches) {
-    partitions.push_back(batch.partition);
-  }
-  // Kafka ignores the timeout for acks=1, so a client may send any value with it.
-  constexpr std::int32_t kLeaderTimeoutMs = 30'000;
-  const std::chrono::milliseconds timeout(
-      request.acks == 1 ? std::max(request.timeout_ms, kLeaderTimeoutMs) : request.timeout_ms);
-  call.session.waits.add(std::move(wait), std::move(partitions), timeout);
 }
 
 }  // namespace weir::log::broker

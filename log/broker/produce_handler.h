@@ -4,15 +4,16 @@
 
 namespace weir::log::broker {
 
-// Produce. The reply waits until the high watermark has passed every batch, also for acks=1.
+// Produce. The reply waits until the high watermark has passed every batch; for acks=1, until the
+// batches are durable on this node.
 class ProduceHandler {
  public:
-  explicit ProduceHandler(LogDirectory& directory) : directory_(directory) {}
+  explicit ProduceHandler(Replicas& replicas) : replicas_(replicas) {}
 
   void produce(const protocol::ProduceRequest& request, Call& call) const;
 
  private:
-  LogDirectory& directory_;
+  Replicas& replicas_;
 };
 
 }  // namespace weir::log::broker

@@ -32,18 +32,21 @@ void Router::refuse_sasl() {
   };
 }
 
-Router::Router(LogDirectory& directory, const BrokerOptions& options)
-    : metrics_(options.metrics),
-      produce_(directory),
+Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode)
+    : topology_(mode),
+      metrics_(options.metrics),
+      produce_(mode),
       fetch_(options),
-      offsets_(directory),
-      metadata_(directory, options),
-      groups_(directory),
-      commits_(directory),
-      transactions_(directory),
-      topics_(directory, options),
-      configs_(directory, options),
-      acls_(directory, options) {
+      offsets_(mode),
+      metadata_(options, mode),
+      cluster_(directory, mode),
+      reassignments_(mode),
+      groups_(directory, options),
+      commits_(directory, options),
+      transactions_(directory, options),
+      topics_(options, mode),
+      configs_(options, mode),
+      acls_(directory, options, mode) {
   using enum Pool;
   add(kStorage, produce_, &ProduceHandler::produce);
   add(kStorage, fetch_, &FetchHandler::fetch);
@@ -51,10 +54,15 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options)
   add(kStorage, offsets_, &OffsetHandler::offset_for_leader_epoch);
   add(kCoordination, offsets_, &OffsetHandler::delete_records);
   add(options.auto_create_topics ? kCoordination : kStorage, metadata_, &MetadataHandler::metadata);
-  add(kStorage, metadata_, &MetadataHandler::find_coordinator);
-  add(kStorage, metadata_, &MetadataHandler::describe_cluster);
-  add(kStorage, metadata_, &MetadataHandler::describe_log_dirs);
-  add(kStorage, metadata_, &MetadataHandler::list_reassignments);
+  add(kStorage, metadata_, &MetadataHandler::describe_partitions);
+  add(kStorage, cluster_, &ClusterHandler::find_coordinator);
+  add(kStorage, cluster_, &ClusterHandler::describe_cluster);
+  add(kStorage, cluster_, &ClusterHandler::describe_quorum);
+  add(kStorage, cluster_, &ClusterHandler::describe_log_dirs);
+  add(kStorage, cluster_, &ClusterHandler::unregister);
+  add(kStorage, reassignments_, &ReassignmentHandler::elect);
+  add(kStorage, reassignments_, &ReassignmentHandler::alter);
+  add(kStorage, reassignments_, &ReassignmentHandler::list);
   add(kCoordination, groups_, &GroupHandler::join);
   add(kCoordination, groups_, &GroupHandler::sync);
   add(kCoordination, groups_, &GroupHandler::heartbeat);
@@ -95,6 +103,13 @@ Pool Router::pool_of(const protocol::RequestFrame& request) const {
                                 : routes_[static_cast<std::size_t>(request.api_key)].pool;
 }
 
+bool Router::awaits_catch_up(const protocol::RequestFrame& request) const {
+  return !topology_.has_caught_up() && request.api != nullptr &&
+         request.api_key != protocol::ApiVersionsRequest::kInfo.key &&
+         request.api_key != protocol::DescribeClusterRequest::kInfo.key &&
+         request.api_key != protocol::DescribeQuorumRequest::kInfo.key;
+}
+
 void Router::handle(Session& session, const protocol::RequestFrame& request,
                     BrokerConnection::Done done) {
   if (request.api == nullptr && request.api_key != protocol::ApiVersionsRequest::kInfo.key) {
@@ -102,6 +117,12 @@ void Router::handle(Session& session, const protocol::RequestFrame& request,
           fmt::format("API key {} version {} is not supported; the client must use a version that "
                       "ApiVersions lists",
                       request.api_key, request.version)});
+    return;
+  }
+  // Outdated ACLs would admit the wrong clients, or refuse others with an error that is fatal.
+  if (!session.access.is_exempt() && !topology_.has_caught_up() &&
+      request.api_key != protocol::ApiVersionsRequest::kInfo.key) {
+    done({{}, "this node does not have the cluster's current ACLs yet; the client should retry"});
     return;
   }
   metrics_.count_request(request.api_key, request.body.bytes.size());

@@ -2,6 +2,7 @@
 
 #include "log/broker/acl_handler.h"
 #include "log/broker/call.h"
+#include "log/broker/cluster_handler.h"
 #include "log/broker/commit_handler.h"
 #include "log/broker/config_handler.h"
 #include "log/broker/fetch_handler.h"
@@ -9,6 +10,7 @@
 #include "log/broker/metadata_handler.h"
 #include "log/broker/offset_handler.h"
 #include "log/broker/produce_handler.h"
+#include "log/broker/reassignment_handler.h"
 #include "log/broker/scheduler.h"
 #include "log/broker/topic_handler.h"
 #include "log/broker/transaction_handler.h"
@@ -22,10 +24,12 @@ namespace weir::log::broker {
 // Threading: thread-safe.
 class Router {
  public:
-  // Both outlive the router.
-  Router(LogDirectory& directory, const BrokerOptions& options);
+  // All outlive the router.
+  Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode);
 
   Pool pool_of(const protocol::RequestFrame& request) const;
+  // Whether the request would get a better reply once this node has caught up with its cluster.
+  bool awaits_catch_up(const protocol::RequestFrame& request) const;
   void handle(Session& session, const protocol::RequestFrame& request, BrokerConnection::Done done);
   // Blocks if the session has group members.
   void end_session(const Session& session) const { groups_.remove_members(session); }
@@ -42,11 +46,14 @@ class Router {
   template <class Response>
   void refuse_sasl();
 
+  const Topology& topology_;
   RequestMetrics metrics_;
   const ProduceHandler produce_;
   const FetchHandler fetch_;
   const OffsetHandler offsets_;
   const MetadataHandler metadata_;
+  const ClusterHandler cluster_;
+  const ReassignmentHandler reassignments_;
   const GroupHandler groups_;
   const CommitHandler commits_;
   const TransactionHandler transactions_;

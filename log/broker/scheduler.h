@@ -17,7 +17,8 @@ enum class Pool { kStorage, kCoordination };
 // Threading: thread-safe.
 class Scheduler : public std::enable_shared_from_this<Scheduler> {
  public:
-  explicit Scheduler(Broker::Executors executors) : executors_(executors) {}
+  Scheduler(Broker::Executors executors, const Clock& clock)
+      : executors_(executors), clock_(clock) {}
 
   // Runs `task` on this thread unless the broker has stopped.
   template <class Task>
@@ -41,6 +42,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
     });
   }
 
+  const Clock& clock() const { return clock_; }
   // Requires: called inside run().
   Executor& timers() const { return executors_.storage; }
 
@@ -64,6 +66,7 @@ class Scheduler : public std::enable_shared_from_this<Scheduler> {
   }
 
   const Broker::Executors executors_;
+  const Clock& clock_;
   std::atomic<std::uint32_t> state_{0};  // kStopped plus the number of running tasks
   Mutex mutex_;
   CondVar idle_;

@@ -23,6 +23,7 @@ void for_each_name(const Topics& topics, Results& results, const Action& action)
   for (const auto& topic : topics) {
     ++counts[topic.name];
   }
+  results.reserve(topics.size());  // callbacks point into it
   for (const auto& topic : topics) {
     if (const int count = std::exchange(counts[topic.name], 0); count > 0) {
       auto& result = results.emplace_back();
@@ -34,38 +35,29 @@ void for_each_name(const Topics& topics, Results& results, const Action& action)
   }
 }
 
-template <class Assignments>
-bool assigns_only_this_broker(const Assignments& assignments) {
-  return std::ranges::all_of(assignments, [](const auto& assignment) {
-    return assignment.broker_ids.size() == 1 && assignment.broker_ids[0] == kNodeId;
-  });
+Outcome incomplete_assignment() {
+  return {error::kInvalidReplicaAssignment, "assign each new partition exactly once"};
 }
 
-Outcome invalid_assignment() {
-  return {error::kInvalidReplicaAssignment,
-          fmt::format("assign each new partition exactly once, to broker {} alone", kNodeId)};
-}
-
-Outcome read_partition_count(const CreateTopicsRequest::Topic& topic, TopicSpec& spec) {
+Outcome read_placement(const CreateTopicsRequest::Topic& topic, TopicSpec& spec,
+                       std::vector<NodeIds>& assignment) {
+  spec.replication_factor = topic.replication_factor;
   if (!topic.assignments.empty()) {
     if (topic.num_partitions != -1 || topic.replication_factor != -1) {
       return {error::kInvalidRequest,
               "with an assignment, the partition count and the replication factor must be -1"};
     }
-    std::set<std::int32_t> indexes;
-    for (const auto& assignment : topic.assignments) {
-      indexes.insert(assignment.partition_index);
+    assignment.resize(topic.assignments.size());
+    for (const auto& given : topic.assignments) {
+      if (const auto index = static_cast<std::size_t>(given.partition_index);
+          index < assignment.size()) {
+        assignment[index] = given.broker_ids;
+      }
     }
-    spec.partitions = static_cast<std::int32_t>(topic.assignments.size());
-    if (!assigns_only_this_broker(topic.assignments) ||
-        indexes.size() != topic.assignments.size() || *indexes.begin() != 0 ||
-        *indexes.rbegin() != spec.partitions - 1) {
-      return invalid_assignment();
+    if (std::ranges::count(assignment, NodeIds()) > 0) {
+      return incomplete_assignment();
     }
-  } else if (topic.replication_factor != -1 && topic.replication_factor != 1) {
-    return {error::kInvalidReplicationFactor,
-            fmt::format("replication factor {} is not possible with one broker; use 1 or -1",
-                        topic.replication_factor)};
+    spec.partitions = static_cast<std::int32_t>(assignment.size());
   } else if (topic.num_partitions != -1) {
     spec.partitions = topic.num_partitions;
   }
@@ -76,7 +68,8 @@ Outcome read_partition_count(const CreateTopicsRequest::Topic& topic, TopicSpec&
   return {};
 }
 
-Outcome read_topic_spec(const CreateTopicsRequest::Topic& topic, TopicSpec& spec) {
+Outcome read_topic_spec(const CreateTopicsRequest::Topic& topic, TopicSpec& spec,
+                        std::vector<NodeIds>& assignment) {
   if (const Status named = validate_topic_name(topic.name); !named.ok()) {
     return outcome_of(named);
   }
@@ -88,108 +81,132 @@ Outcome read_topic_spec(const CreateTopicsRequest::Topic& topic, TopicSpec& spec
     if (!config.value) {
       return {error::kInvalidConfig, fmt::format("setting {} needs a value", config.name)};
     }
-    if (!is_replication_setting(config.name)) {
+    if (!is_throttle_setting(config.name)) {
       spec.config[config.name] = *config.value;
     }
   }
   const Status parsed = parse_topic_settings(spec.name, spec.config).status();
-  return parsed.ok() ? read_partition_count(topic, spec) : outcome_of(parsed);
+  return parsed.ok() ? read_placement(topic, spec, assignment) : outcome_of(parsed);
 }
 
 }  // namespace
 
-Outcome TopicHandler::create_topic(const CreateTopicsRequest::Topic& topic, bool validate_only,
-                                   Call& call, CreateTopicsResponse::Topic& result) const {
-  if (!call.access.allows_cluster(Operation::kCreate) &&
-      !call.access.allows_topic(Operation::kCreate, topic.name)) {
-    return {error::kTopicAuthorizationFailed};
+void TopicHandler::describe_created(const TopicSpec& spec, const Authorizer& access,
+                                    CreateTopicsResponse::Topic& result) const {
+  std::int32_t factor =
+      spec.replication_factor > 0 ? spec.replication_factor : mode_.default_replication_factor();
+  if (const std::optional<TopicDescription> topic = mode_.topic(spec.name)) {
+    result.topic_id = topic->id;
+    factor = topic->replication_factor;
   }
-  TopicSpec spec{.name = topic.name, .partitions = options_.default_partitions};
-  if (Outcome read = read_topic_spec(topic, spec); !read.ok()) {
-    return read;
-  }
-  if (!validate_only) {
-    const Result<TopicDescription> created = directory_.create_topic(spec);
-    if (!created.ok()) {
-      return outcome_of(created.status());
-    }
-    result.topic_id = created->id;
-  } else if (directory_.describe_topic(topic.name).ok()) {
-    return {error::kTopicAlreadyExists, fmt::format("topic {} exists already", topic.name)};
-  }
-  if (!call.access.allows_topic(Operation::kDescribeConfigs, topic.name)) {
+  if (!access.allows_topic(Operation::kDescribeConfigs, spec.name)) {
     result.topic_config_error_code = error::kTopicAuthorizationFailed;
-    return {};
+    return;
   }
   result.num_partitions = spec.partitions;
-  result.replication_factor = 1;
+  result.replication_factor = static_cast<std::int16_t>(factor);
   result.configs.emplace();
-  for (const TopicSetting& setting : list_topic_settings(spec.config)) {
+  for (const TopicSetting& setting : effective_settings(spec.config, factor)) {
     result.configs->push_back(
         {.name = setting.name, .value = setting.value, .config_source = config_source_of(setting)});
   }
-  return {};
 }
 
-CreateTopicsResponse TopicHandler::create(const CreateTopicsRequest& request, Call& call) const {
-  CreateTopicsResponse response;
-  for_each_name(request.topics, response.topics, [&](const auto& topic, auto& result) {
-    return create_topic(topic, request.validate_only, call, result);
-  });
-  return response;
+void TopicHandler::create(const CreateTopicsRequest& request, Call& call) const {
+  AsyncReply<CreateTopicsResponse> reply(call);
+  const auto start = [&](const CreateTopicsRequest::Topic& topic,
+                         CreateTopicsResponse::Topic& result) -> Outcome {
+    if (!call.access.allows_creating_topic(topic.name)) {
+      return {error::kTopicAuthorizationFailed};
+    }
+    TopicSpec spec{.name = topic.name, .partitions = options_.default_partitions};
+    std::vector<NodeIds> assignment;
+    if (Outcome read = read_topic_spec(topic, spec, assignment); !read.ok()) {
+      return read;
+    }
+    mode_.create_topic(
+        spec, assignment, change_options(request.timeout_ms, request.validate_only),
+        reply.expect<Outcome>([this, spec, &access = call.access, &result](Outcome created) {
+          if (created.ok()) {
+            describe_created(spec, access, result);
+          }
+          std::move(created).store_in(result);
+        }));
+    return {};
+  };
+  for_each_name(request.topics, reply.response().topics, start);
+  reply.send();
 }
 
-Outcome TopicHandler::delete_topic(protocol::DeleteTopicsResponse::Entry& topic, Call& call) const {
-  if (topic.name.has_value() != topic.topic_id.is_zero()) {
+Outcome TopicHandler::find_deleted(protocol::DeleteTopicsResponse::Entry& entry,
+                                   const Authorizer& access,
+                                   std::optional<TopicDescription>& topic) const {
+  if (entry.name.has_value() != entry.topic_id.is_zero()) {
     return {error::kInvalidRequest, "give either the name or the ID of the topic"};
   }
-  if (!topic.name) {
-    const std::vector<TopicDescription> all = directory_.list_topics();
-    const auto found = std::ranges::find(all, topic.topic_id, &TopicDescription::id);
+  if (!mode_.has_caught_up()) {
+    return catching_up();
+  }
+  if (entry.name) {
+    topic = mode_.topic(*entry.name);
+  } else {
+    const std::vector<TopicDescription> all = mode_.topics();
+    const auto found = std::ranges::find(all, entry.topic_id, &TopicDescription::id);
     if (found == all.end()) {
       return {error::kUnknownTopicId};
     }
-    if (!call.access.allows_topic(Operation::kDescribe, found->name)) {
+    if (!access.allows_topic(Operation::kDescribe, found->name)) {
       return {error::kTopicAuthorizationFailed};
     }
-    topic.name = found->name;
+    entry.name = found->name;
+    topic = *found;
   }
-  if (!call.access.allows_cluster(Operation::kDelete) &&
-      !call.access.allows_topic(Operation::kDelete, *topic.name)) {
+  if (!access.allows_cluster(Operation::kDelete) &&
+      !access.allows_topic(Operation::kDelete, *entry.name)) {
     return {error::kTopicAuthorizationFailed};
   }
-  return outcome_of(directory_.delete_topic(*topic.name));
+  return {topic ? error::kNone : error::kUnknownTopicOrPartition};
 }
 
-protocol::DeleteTopicsResponse TopicHandler::remove(const protocol::DeleteTopicsRequest& request,
-                                                    Call& call) const {
-  protocol::DeleteTopicsResponse response;
+void TopicHandler::remove(const protocol::DeleteTopicsRequest& request, Call& call) const {
+  AsyncReply<protocol::DeleteTopicsResponse> reply(call);
+  auto& entries = reply.response().responses;
   for (const std::string& name : request.topic_names) {
-    response.responses.push_back({.name = name});
+    entries.push_back({.name = name});
   }
   for (const auto& topic : request.topics) {
-    response.responses.push_back({.name = topic.name, .topic_id = topic.topic_id});
+    entries.push_back({.name = topic.name, .topic_id = topic.topic_id});
   }
-  for (auto& topic : response.responses) {
-    delete_topic(topic, call).store_in(topic);
+  for (auto& entry : entries) {
+    std::optional<TopicDescription> topic;
+    find_deleted(entry, call.access, topic).store_in(entry);
+    if (entry.error_code != error::kNone) {
+      continue;
+    }
+    mode_.delete_topic(*topic, change_options(request.timeout_ms),
+                       reply.expect<Outcome>([&entry](Outcome deleted) {
+                         if (deleted.code == error::kUnknownTopicId && entry.topic_id.is_zero()) {
+                           deleted = {error::kUnknownTopicOrPartition};  // the client gave a name
+                         }
+                         std::move(deleted).store_in(entry);
+                       }));
   }
-  return response;
+  reply.send();
 }
 
-Outcome TopicHandler::grow_topic(const protocol::CreatePartitionsRequest::Topic& topic,
-                                 bool validate_only) const {
-  const Result<TopicDescription> current = directory_.describe_topic(topic.name);
-  if (!current.ok()) {
-    return outcome_of(current.status());
+Outcome TopicHandler::check_new_partitions(
+    const protocol::CreatePartitionsRequest::Topic& topic) const {
+  const std::optional<TopicDescription> current = mode_.topic(topic.name);
+  if (!current) {
+    return mode_.unknown_topic(topic.name);
   }
   if (topic.count <= current->partitions || topic.count > kTopicPartitionsMax) {
     return {error::kInvalidPartitions,
             fmt::format("topic {} has {} partitions and can only grow; use {} to {}", topic.name,
                         current->partitions, current->partitions + 1, kTopicPartitionsMax)};
   }
-  if (topic.assignments && (std::ssize(*topic.assignments) != topic.count - current->partitions ||
-                            !assigns_only_this_broker(*topic.assignments))) {
-    return invalid_assignment();
+  if (topic.assignments && std::ssize(*topic.assignments) != topic.count - current->partitions) {
+    return incomplete_assignment();
   }
   if (is_ordered_topic(current->config)) {
     return {error::kPolicyViolation,
@@ -197,24 +214,32 @@ Outcome TopicHandler::grow_topic(const protocol::CreatePartitionsRequest::Topic&
                         "set weir.ordered=false first",
                         topic.name)};
   }
-  if (validate_only) {
-    return {current->internal ? error::kInvalidTopic : error::kNone};
-  }
-  Outcome grown =
-      outcome_of(directory_.grow_topic(topic.name, topic.count, OrderedGrowth::kRefuse));
-  grown.code = grown.code == error::kInvalidRequest ? error::kInvalidPartitions : grown.code;
-  return grown;
+  return {};
 }
 
-protocol::CreatePartitionsResponse TopicHandler::create_partitions(
-    const protocol::CreatePartitionsRequest& request, Call& call) const {
-  protocol::CreatePartitionsResponse response;
-  for_each_name(request.topics, response.results, [&](const auto& topic, auto& /*result*/) {
-    return call.access.allows_topic(Operation::kAlter, topic.name)
-               ? grow_topic(topic, request.validate_only)
-               : Outcome{error::kTopicAuthorizationFailed};
-  });
-  return response;
+void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& request,
+                                     Call& call) const {
+  AsyncReply<protocol::CreatePartitionsResponse> reply(call);
+  for_each_name(request.topics, reply.response().results,
+                [&](const auto& topic, auto& result) -> Outcome {
+                  if (!call.access.allows_topic(Operation::kAlter, topic.name)) {
+                    return {error::kTopicAuthorizationFailed};
+                  }
+                  if (Outcome checked = check_new_partitions(topic); !checked.ok()) {
+                    return checked;
+                  }
+                  std::vector<NodeIds> assignment;
+                  if (topic.assignments) {
+                    for (const auto& given : *topic.assignments) {
+                      assignment.push_back(given.broker_ids);
+                    }
+                  }
+                  mode_.grow_topic(topic.name, topic.count, assignment,
+                                   change_options(request.timeout_ms, request.validate_only),
+                                   reply.store_in(result));
+                  return {};
+                });
+  reply.send();
 }
 
 }  // namespace weir::log::broker

@@ -1,31 +1,27 @@
 #pragma once
 
-#include "log/broker/call.h"
+#include "log/broker/async_reply.h"
 
 namespace weir::log::broker {
 
 // Creates, grows and deletes topics.
 class TopicHandler {
  public:
-  TopicHandler(LogDirectory& directory, const BrokerOptions& options)
-      : directory_(directory), options_(options) {}
+  TopicHandler(const BrokerOptions& options, Mode& mode) : options_(options), mode_(mode) {}
 
-  protocol::CreateTopicsResponse create(const protocol::CreateTopicsRequest& request,
-                                        Call& call) const;
-  protocol::DeleteTopicsResponse remove(const protocol::DeleteTopicsRequest& request,
-                                        Call& call) const;
-  protocol::CreatePartitionsResponse create_partitions(
-      const protocol::CreatePartitionsRequest& request, Call& call) const;
+  void create(const protocol::CreateTopicsRequest& request, Call& call) const;
+  void remove(const protocol::DeleteTopicsRequest& request, Call& call) const;
+  void create_partitions(const protocol::CreatePartitionsRequest& request, Call& call) const;
 
  private:
-  Outcome create_topic(const protocol::CreateTopicsRequest::Topic& topic, bool validate_only,
-                       Call& call, protocol::CreateTopicsResponse::Topic& result) const;
-  Outcome delete_topic(protocol::DeleteTopicsResponse::Entry& topic, Call& call) const;
-  Outcome grow_topic(const protocol::CreatePartitionsRequest::Topic& topic,
-                     bool validate_only) const;
+  void describe_created(const TopicSpec& spec, const Authorizer& access,
+                        protocol::CreateTopicsResponse::Topic& result) const;
+  Outcome find_deleted(protocol::DeleteTopicsResponse::Entry& entry, const Authorizer& access,
+                       std::optional<TopicDescription>& topic) const;
+  Outcome check_new_partitions(const protocol::CreatePartitionsRequest::Topic& topic) const;
 
-  LogDirectory& directory_;
   const BrokerOptions& options_;
+  Mode& mode_;
 };
 
 }  // namespace weir::log::broker

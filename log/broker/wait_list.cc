@@ -1,6 +1,7 @@
 #include "log/broker/wait_list.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace weir::log::broker {
@@ -16,9 +17,12 @@ void WaitList::add(std::unique_ptr<Wait> wait, std::vector<std::shared_ptr<Parti
   if (wait->try_complete(timeout <= Duration::zero())) {
     return;
   }
-  std::sort(partitions.begin(), partitions.end());
-  partitions.erase(std::unique(partitions.begin(), partitions.end()), partitions.end());
-  Entry entry{std::move(wait), std::move(partitions), system_clock().monotonic() + timeout};
+  if (partitions.size() > 1) {
+    std::set<const Partition*> seen;
+    std::erase_if(partitions,
+                  [&](const auto& partition) { return !seen.insert(partition.get()).second; });
+  }
+  Entry entry{std::move(wait), std::move(partitions), clock_.monotonic() + timeout};
   for (const auto& partition : entry.partitions) {
     partition->add_waiter(notifier_);
   }
@@ -37,8 +41,24 @@ void WaitList::add(std::unique_ptr<Wait> wait) {
   }
 }
 
+void WaitList::hold(std::unique_ptr<Wait> wait) {
+  if (!wait->try_complete(false)) {
+    held_ = std::move(wait);
+  }
+}
+
+void WaitList::pause(Duration duration) {
+  paused_until_ = clock_.monotonic() + duration;
+}
+
 void WaitList::poll() {
-  const MonotonicTime now = system_clock().monotonic();
+  if (held_ != nullptr && held_->try_complete(false)) {  // it may call add()
+    held_.reset();
+  }
+  const MonotonicTime now = clock_.monotonic();
+  if (paused_until_ && *paused_until_ <= now) {
+    paused_until_.reset();
+  }
   next_deadline_ = MonotonicTime::max();
   for (Entry& entry : entries_) {
     if (entry.wait->try_complete(entry.deadline <= now)) {

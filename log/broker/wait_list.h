@@ -21,8 +21,8 @@ class Wait {
 class WaitList {
  public:
   // `wake` asks for poll(). It is called on any thread, possibly under a lock of a partition.
-  explicit WaitList(std::function<void()> wake)
-      : wake_(std::move(wake)), notifier_(std::make_shared<Notifier>(wake_)) {}
+  WaitList(const Clock& clock, std::function<void()> wake)
+      : clock_(clock), wake_(std::move(wake)), notifier_(std::make_shared<Notifier>(wake_)) {}
   ~WaitList();
   WaitList(const WaitList&) = delete;
   WaitList& operator=(const WaitList&) = delete;
@@ -32,11 +32,19 @@ class WaitList {
            Duration timeout);
   // For a wait that has its own time limit and calls waker() when it can complete.
   void add(std::unique_ptr<Wait> wait);
+  // The same, but the connection starts no other request until the wait is over, and does not end
+  // before. Requires: !is_held().
+  void hold(std::unique_ptr<Wait> wait);
+  // Holds the connection for a time.
+  void pause(Duration duration);
+  bool is_held() const { return held_ != nullptr || paused_until_.has_value(); }
   const std::function<void()>& waker() const { return wake_; }
 
   void poll();
-  // By the system clock. MonotonicTime::max() if nothing expires.
-  MonotonicTime next_deadline() const { return next_deadline_; }
+  // MonotonicTime::max() if nothing expires.
+  MonotonicTime next_deadline() const {
+    return std::min(next_deadline_, paused_until_.value_or(MonotonicTime::max()));
+  }
 
  private:
   struct Entry {
@@ -46,9 +54,12 @@ class WaitList {
   };
   void unwatch(const Entry& entry);
 
+  const Clock& clock_;
   const std::function<void()> wake_;
   const std::shared_ptr<Notifier> notifier_;
   std::vector<Entry> entries_;
+  std::unique_ptr<Wait> held_;
+  std::optional<MonotonicTime> paused_until_;
   MonotonicTime next_deadline_ = MonotonicTime::max();
 };
 

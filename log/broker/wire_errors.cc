@@ -34,7 +34,9 @@ std::int16_t storage_code(const Error& failure) {
       return error::kInvalidProducerEpoch;
     case Errc::kInvalidTxnState:
       return error::kInvalidTxnState;
-    case Errc::kClosed:  // the topic was deleted, or the server stops
+    case Errc::kUnavailable:
+      return error::kNotEnoughReplicas;
+    case Errc::kClosed:  // the leader changed, the topic was deleted, or the server stops
       return error::kNotLeaderOrFollower;
     default:
       return error::kKafkaStorageError;

@@ -29,6 +29,12 @@ struct Outcome {
   }
 };
 
+// For an admin request to a node that has just started. Clients repeat it at another node.
+inline Outcome catching_up() {
+  return {error::kNotController,
+          "this node has not caught up with the cluster yet; retry, or use another node"};
+}
+
 // For operations on topics and partitions. Never UNKNOWN_SERVER_ERROR, which makes some producers
 // write duplicates.
 std::int16_t storage_code(const Error& failure);

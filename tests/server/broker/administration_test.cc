@@ -98,6 +98,33 @@ TEST_F(BrokerAdministration, TopicsAreCreatedGrownAndDeleted) {
   EXPECT_EQ(unknown.error_message, std::nullopt);  // it must not suggest other topics
 }
 
+TEST_F(BrokerAdministration, PartitionsAreDescribedInPagesKip966) {
+  ASSERT_EQ(create({"a", 3, 1}), 0);
+  wire::DescribeTopicPartitionsRequest request{.response_partition_limit = 2};
+  const auto first = client.call(request);
+  ASSERT_EQ(first.topics.size(), 1);
+  EXPECT_EQ(first.topics[0].partitions.size(), 2);
+  EXPECT_EQ(first.next_cursor, (wire::DescribeTopicPartitionsResponse::Cursor{"a", 2}));
+  request.cursor = wire::DescribeTopicPartitionsRequest::Cursor{"a", 2};
+  const auto second = client.call(request);
+  EXPECT_EQ(second.topics.at(0).partitions.at(0).partition_index, 2);
+  EXPECT_EQ(second.topics.at(1).name, "lines");
+  EXPECT_FALSE(second.next_cursor.has_value());
+}
+
+TEST_F(BrokerAdministration, ClusterRequestsNeedTheClusterAcls) {
+  enforce_acls();
+  client = connect("User:eve");
+  EXPECT_EQ(client.call(wire::ElectLeadersRequest{}).error_code, 31);
+  EXPECT_EQ(client.call(wire::AlterPartitionReassignmentsRequest{}).error_code, 31);
+  EXPECT_EQ(client.call(wire::ListPartitionReassignmentsRequest{}).error_code, 31);
+  EXPECT_EQ(client.call(wire::DescribeQuorumRequest{}).error_code, 31);
+  EXPECT_EQ(client.call(wire::UnregisterBrokerRequest{}).error_code, 31);
+  EXPECT_EQ(client.call(wire::DescribeTopicPartitionsRequest{}).topics.size(), 0);
+  EXPECT_EQ(client.call(wire::DescribeTopicPartitionsRequest{{{"lines"}}}).topics.at(0).error_code,
+            29);
+}
+
 TEST_F(BrokerAdministration, LogDirsShowTheSizeOfPartitions) {
   client.produce("lines", batch_of({"a"}));
   const auto dirs = client.call(wire::DescribeLogDirsRequest{}).results;

@@ -64,7 +64,7 @@ TEST_F(BrokerBounds, ALongErrorMessageIsCut) {
 }
 
 TEST_F(BrokerBounds, TheSchedulerStopsAfterATaskHasThrown) {
-  broker::Scheduler scheduler({*storage, *coordination});
+  broker::Scheduler scheduler({*storage, *coordination}, clock);
   EXPECT_THROW(scheduler.run([] { throw std::bad_alloc(); }), std::bad_alloc);
   scheduler.stop();
 }
