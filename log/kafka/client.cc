@@ -18,7 +18,8 @@ Properties merged_properties(const ClientConfig& config, const ClientSpec& spec)
               {"reconnect.backoff.max.ms", "1000"},
               {"reconnect.backoff.ms", "20"},
               {"socket.keepalive.enable", "true"},
-              {"socket.nagle.disable", "true"}});
+              {"socket.nagle.disable", "true"},
+              {"topic.metadata.refresh.fast.interval.ms", "50"}});
   if (spec.type == RD_KAFKA_CONSUMER) {
     all.insert({{"enable.auto.commit", "false"}, {"enable.auto.offset.store", "false"}});
   }

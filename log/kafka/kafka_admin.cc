@@ -45,6 +45,7 @@ Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
   own.insert(portable.config.extract("weir.durability"));
   own.insert(portable.config.extract("weir.ordered"));
   WEIR_TRY(parse_topic_settings(spec.name, own).status());
+  WEIR_TRY(topics_.await_controller(spec.name));
   Status created = request_topic(spec);
   if (!created.ok() && created.error().code() == Errc::kInvalidConfig && !own.empty()) {
     created = request_topic(portable);

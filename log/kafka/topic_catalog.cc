@@ -181,6 +181,22 @@ Status TopicCatalog::check_commit(std::span<const PartitionOffset> offsets) {
   return {};
 }
 
+Status TopicCatalog::await_controller(const std::string& name) {
+  const ConfigResourcePtr resource(
+      rd_kafka_ConfigResource_new(RD_KAFKA_RESOURCE_TOPIC, name.c_str()));
+  const auto send = [&](auto* options, auto* queue) {
+    auto* one = resource.get();
+    rd_kafka_DescribeConfigs(client_.get(), &one, 1, options, queue);
+  };
+  bool is_retry = false;
+  return with_retries(client_.config().api_timeout, [&](Duration timeout) -> Status {
+    if (std::exchange(is_retry, true)) {
+      WEIR_TRY(client_.connect(timeout));  // refreshes the metadata
+    }
+    return client_.request("reach the controller", timeout, send).status();
+  });
+}
+
 Status TopicCatalog::await_change(const std::string& name,
                                   const std::function<bool(const TopicInfo*)>& is_visible) {
   return with_retries(client_.config().api_timeout, [&](Duration) -> Status {

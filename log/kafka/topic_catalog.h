@@ -30,6 +30,9 @@ class TopicCatalog {
   // accepts the topic, or null if it does not exist.
   Status await_change(const std::string& name,
                       const std::function<bool(const TopicInfo*)>& is_visible);
+  // librdkafka sends admin requests to the last controller that it heard of, even if that one is
+  // down. Waits until it knows one that responds to a harmless request about the topic.
+  Status await_controller(const std::string& name);
 
  private:
   struct Entry {
