@@ -1,47 +1,22 @@
 #include "tests/server/net/served_log.h"
+#include "tests/server/security/identity.h"
 #include "tests/support/captured_log.h"
 
+#include <weir/log/cluster_admin.h>
 #include <weir/log/kafka_backend.h>
 
 #include <gmock/gmock.h>
 
 #include <csignal>
-#include <openssl/pem.h>
 #include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 
 namespace weir::log::secure_listener_test {
 
 using net_testing::RawClient;
 using net_testing::request_bytes;
 using net_testing::size_prefix;
+using net_testing::write_identity;
 using ::testing::HasSubstr;
-
-// Writes a self-signed certificate and its key, which is encrypted unless `password` is empty.
-void write_identity(const std::string& path, const char* common_name, std::string password = "") {
-  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
-      EVP_PKEY_Q_keygen(nullptr, nullptr, "EC", "P-256"), EVP_PKEY_free);
-  const std::unique_ptr<X509, decltype(&X509_free)> certificate(X509_new(), X509_free);
-  X509_NAME* const name = X509_get_subject_name(certificate.get());
-  for (const auto& [field, value] : {std::pair("O", "Weir"), std::pair("CN", common_name)}) {
-    X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8,
-                               reinterpret_cast<const unsigned char*>(value), -1, -1, 0);
-  }
-  X509_set_issuer_name(certificate.get(), name);
-  X509_gmtime_adj(X509_getm_notBefore(certificate.get()), -3600);
-  X509_gmtime_adj(X509_getm_notAfter(certificate.get()), 3600);
-  X509_set_pubkey(certificate.get(), key.get());
-  X509_set_version(certificate.get(), X509_VERSION_3);
-  X509_EXTENSION* const host =
-      X509V3_EXT_conf_nid(nullptr, nullptr, NID_subject_alt_name, "IP:127.0.0.1");
-  X509_add_ext(certificate.get(), host, -1);
-  X509_EXTENSION_free(host);
-  X509_sign(certificate.get(), key.get(), EVP_sha256());
-  const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(path.c_str(), "w"), BIO_free);
-  PEM_write_bio_X509(file.get(), certificate.get());
-  PEM_write_bio_PrivateKey(file.get(), key.get(), password.empty() ? nullptr : EVP_aes_128_cbc(),
-                           nullptr, 0, nullptr, password.data());
-}
 
 class SecureListener : public net_testing::ServedLog {
  protected:
@@ -99,6 +74,18 @@ class SecureListener : public net_testing::ServedLog {
   const std::string plain_token_ = fmt::format("{0}alice{0}alice-secret", '\0');
   weir::testing::CapturedLog captured_;
 };
+
+TEST_F(SecureListener, ServesClusterAdminOverTlsWithScram) {
+  const std::string address = serve_as("SASL_SSL", only_for("User:alice"));
+  const auto describe = [&](const char* password, const std::string& trusted) {
+    Properties properties = login("SCRAM-SHA-256", password);
+    properties.insert({{"security.protocol", "sasl_ssl"}, {"ssl.ca.location", trusted}});
+    return ClusterAdmin::open(address, {.properties = properties}).value()->cluster();
+  };
+  EXPECT_EQ(describe("alice-secret", server_pem_).value().controller, 1);
+  EXPECT_EQ(describe("wrong", server_pem_).error().code(), Errc::kUnauthorized);
+  EXPECT_EQ(describe("alice-secret", alice_pem_).error().code(), Errc::kUnauthorized);
+}
 
 TEST_F(SecureListener, CarriesRecordsOverTlsWithSaslPlain) {
   serve_as("SASL_SSL", only_for("User:alice"));

@@ -1,0 +1,41 @@
+#include <weir/log/cluster_admin.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::log {
+
+ClusterHealth assess_health(const ClusterState& cluster,
+                            std::span<const PartitionState> partitions) {
+  ClusterHealth health;
+  if (cluster.controller < 0) {
+    health.problems.push_back(cluster.quorum_problem);
+  }
+  for (const NodeState& node : cluster.nodes) {
+    if (!node.is_reachable.value_or(true)) {
+      health.problems.push_back(fmt::format("node {} is not reachable", node.id));
+    } else if (node.is_fenced) {
+      health.problems.push_back(fmt::format("node {} is fenced", node.id));
+    } else if (!node.is_broker() && !node.metadata_lag) {  // otherwise a dedicated Kafka controller
+      health.problems.push_back(fmt::format("node {} has not joined", node.id));
+    }
+  }
+  const auto count = [&](bool (PartitionState::*is_counted)() const, const char* what) {
+    const auto found = static_cast<std::size_t>(std::ranges::count_if(partitions, is_counted));
+    if (found > 0) {
+      health.problems.push_back(
+          fmt::format("{} {} {}", found, found == 1 ? "partition is" : "partitions are", what));
+    }
+    return found;
+  };
+  health.offline = count(&PartitionState::is_offline, "offline");
+  health.under_min_isr = count(&PartitionState::is_under_min_isr, "below min.insync.replicas");
+  health.under_replicated = count(&PartitionState::is_under_replicated, "under-replicated");
+  health.reassigning = count(&PartitionState::is_being_reassigned, "being reassigned");
+  health.unreplicated = static_cast<std::size_t>(
+      std::ranges::count(partitions, std::size_t{1}, &PartitionState::replication_factor));
+  return health;
+}
+
+}  // namespace weir::log
