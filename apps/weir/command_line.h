@@ -54,7 +54,8 @@ void define_topic_commands(CommandLine& line);
 void define_record_commands(CommandLine& line);       // produce, consume, replay, mirror
 void define_application_commands(CommandLine& line);  // group, app, dlq, session, state
 void define_log_commands(CommandLine& line);
-void define_server_commands(CommandLine& line);     // serve, user
+void define_server_commands(CommandLine& line);  // serve, user
+void define_cluster_commands(CommandLine& line);
 void define_reference_commands(CommandLine& line);  // config, version, help, completion
 
 // Null if `parent` has no such command.

@@ -24,8 +24,16 @@ struct TopicCreateOptions {
 };
 int topic_create(const CommonOptions& common, const TopicCreateOptions& options);
 int topic_list(const CommonOptions& common);
-// Every topic when `name` is empty.
-int topic_describe(const CommonOptions& common, const std::string& name);
+
+struct TopicDescribeOptions {
+  std::string name;  // empty: all topics
+  // If any is set, only the partitions that match one of them are shown.
+  bool under_replicated = false;
+  bool at_min_isr = false;
+  bool under_min_isr = false;
+  bool unavailable = false;
+};
+int topic_describe(const CommonOptions& common, const TopicDescribeOptions& options);
 
 struct TopicDeleteOptions {
   std::string name;

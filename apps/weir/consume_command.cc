@@ -59,7 +59,7 @@ class ConsumeRun final : private GroupListener {
   bool has_enough() const { return options_.max_messages && printed_ >= *options_.max_messages; }
   // A follower waits for an unavailable cluster; any other reader fails.
   bool waits_out(const Status& status) const {
-    return options_.follow && common_.is_cluster() && !status.ok() &&
+    return options_.follow && !log_.bootstrap_servers().empty() && !status.ok() &&
            is_retriable(status.error().code());
   }
   void note_failure(const Status& status) {

@@ -27,10 +27,32 @@ void define_topic_create(CommandLine& line, CLI::App& topic) {
   repeatable(command.add_option("--config", options.config, "Topic setting"), "K=V");
   command
       .add_option("--replication-factor", options.replication_factor,
-                  "Replicas on Kafka (default: the broker's)")
+                  "Replicas in a cluster (default: the cluster's)")
       ->check(CLI::Range(1, INT16_MAX));
   command.add_flag("--if-not-exists", options.if_not_exists,
                    "Succeed without changes if the topic exists");
+}
+
+void define_topic_describe(CommandLine& line, CLI::App& topic) {
+  auto [command, options] =
+      line.add(topic,
+               {"describe",
+                "Show partitions, offsets and settings",
+                {"weir topic describe orders",
+                 "weir topic describe --under-replicated-partitions --bootstrap-server node1:9092"},
+                "In a cluster it also shows each partition's leader, replicas, ISR and ELR."},
+               topic_describe);
+  add_topic_name(command, options.name)
+      ->required(false)
+      ->description("Topic name (default: all topics)");
+  command.add_flag("--under-replicated-partitions", options.under_replicated,
+                   "Only partitions with a replica that is not in sync");
+  command.add_flag("--at-min-isr-partitions", options.at_min_isr,
+                   "Only partitions with exactly min.insync.replicas in sync");
+  command.add_flag("--under-min-isr-partitions", options.under_min_isr,
+                   "Only partitions with fewer than min.insync.replicas in sync");
+  command.add_flag("--unavailable-partitions", options.unavailable,
+                   "Only partitions without a leader");
 }
 
 void define_topic_delete(CommandLine& line, CLI::App& topic) {
@@ -86,12 +108,7 @@ void define_topic_commands(CommandLine& line) {
   CLI::App& topic = line.add_group("topic", "Create, inspect, change and delete topics");
   define_topic_create(line, topic);
   line.add(topic, {"list", "List topics", {"weir topic list -o json"}}, topic_list);
-  auto [describe_command, described] = line.add(
-      topic, {"describe", "Show partitions, offsets and settings", {"weir topic describe orders"}},
-      topic_describe);
-  add_topic_name(describe_command, described)
-      ->required(false)
-      ->description("Topic name (default: all topics)");
+  define_topic_describe(line, topic);
   define_topic_delete(line, topic);
   define_topic_alter(line, topic);
   define_topic_delete_records(line, topic);

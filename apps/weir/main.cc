@@ -13,6 +13,7 @@ int run_tool(int argc, char** argv) {
   define_application_commands(line);
   define_log_commands(line);
   define_server_commands(line);
+  define_cluster_commands(line);
   define_reference_commands(line);
   // Set last, because commands inherit the footer when they are added.
   line.root().footer(

@@ -306,7 +306,7 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
     source.reset();
   }
   WEIR_TRY_ASSIGN(const auto target, LogHandle::open(to, Access::kCreate));
-  if (source && to.is_cluster() && source->cluster_id() == target->cluster_id()) {
+  if (source && !target->cluster_id().empty() && source->cluster_id() == target->cluster_id()) {
     WEIR_TRY(check_mirror_names(options, from, from));  // two addresses of one cluster
   }
   const MirrorContext context{(source ? source : target)->backend(),

@@ -3,6 +3,7 @@
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/weir/cluster_commands.h"
 #include "apps/weir/commands.h"
 
 #include <fmt/core.h>
@@ -38,39 +39,113 @@ std::string topic_json(const TopicDescription& topic, const std::string& partiti
       config_json(topic.config), topic.replication_factor);
 }
 
+// What is known of a partition, as the rest of a line and as further JSON members.
+struct PartitionFacts {
+  std::string text;
+  std::string json;
+};
+
+PartitionFacts replication_facts(const log::PartitionState& state) {
+  PartitionFacts facts{
+      fmt::format("\tLeader: {}\tReplicas: {}\tIsr: {}\tElr: {}",
+                  state.is_offline() ? "none" : std::to_string(state.leader),
+                  node_list(state.replicas), node_list(state.isr), node_list(state.elr)),
+      fmt::format(
+          R"(,"leader":{},"replicas":{},"isr":{},"elr":{},"addingReplicas":{},"removingReplicas":{},"minIsr":{})",
+          state.is_offline() ? "null" : std::to_string(state.leader), node_array(state.replicas),
+          node_array(state.isr), node_array(state.elr), node_array(state.adding),
+          node_array(state.removing), state.min_isr == 0 ? "null" : std::to_string(state.min_isr))};
+  if (state.is_being_reassigned()) {
+    facts.text += fmt::format("\tAdding: {}\tRemoving: {}", node_list(state.adding),
+                              node_list(state.removing));
+  }
+  return facts;
+}
+
+// `state` is null outside a cluster. Returns the exit code.
+int add_offset_facts(Admin& admin, const TopicPartition& name, const log::PartitionState* state,
+                     PartitionFacts& facts) {
+  const Result<PartitionOffsets> at = admin.offsets(name);
+  if (!at.ok()) {
+    facts.json += fmt::format(R"(,"error":{})", json_string(at.error().to_string()));
+    facts.text += fmt::format("\tError: {}", errc_name(at.error().code()));
+    return report(kProgram, at.error());
+  }
+  const LeaderEpoch epoch = state != nullptr ? state->leader_epoch : at->leader_epoch;
+  facts.json += fmt::format(
+      R"(,"leaderEpoch":{},"logStartOffset":{},"highWatermark":{},"logEndOffset":{})",
+      epoch.value(), at->log_start.value(), at->high_watermark.value(), at->log_end.value());
+  facts.text += fmt::format(
+      "\tLeaderEpoch: {}\tLogStartOffset: {}\tHighWatermark: {}\tLogEndOffset: {}", epoch.value(),
+      at->log_start.value(), at->high_watermark.value(), at->log_end.value());
+  return kOk;
+}
+
 // Reports unreadable partitions and describes the others. Returns the exit code.
-int describe_one(Admin& admin, const TopicDescription& topic, Format format, Output& out) {
+int describe_one(Admin& admin, const TopicDescription& topic,
+                 const std::vector<log::PartitionState>& states, Format format, Output& out) {
   int code = kOk;
   std::string partitions;
   std::string lines;
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
-    const Result<PartitionOffsets> offsets = admin.offsets({topic.name, PartitionId(i)});
-    if (!offsets.ok()) {
-      code = std::max(code, report(kProgram, offsets.error()));
-      partitions += fmt::format(R"({}{{"partition":{},"error":{}}})", i == 0 ? "" : ",", i,
-                                json_string(offsets.error().to_string()));
-      lines += fmt::format("  Partition: {}\tError: {}\n", i, errc_name(offsets.error().code()));
-      continue;
+    const TopicPartition name{topic.name, PartitionId(i)};
+    const auto found = std::ranges::lower_bound(states, name, {}, &log::PartitionState::name);
+    const log::PartitionState* state =
+        found != states.end() && found->name == name ? &*found : nullptr;
+    PartitionFacts facts = state != nullptr ? replication_facts(*state) : PartitionFacts();
+    if (state == nullptr || !state->is_offline()) {  // only a leader knows the offsets
+      code = std::max(code, add_offset_facts(admin, name, state, facts));
     }
-    const PartitionOffsets& at = *offsets;
-    partitions += fmt::format(
-        R"({}{{"partition":{},"leaderEpoch":{},"logStartOffset":{},"highWatermark":{},"logEndOffset":{}}})",
-        i == 0 ? "" : ",", i, at.leader_epoch.value(), at.log_start.value(),
-        at.high_watermark.value(), at.log_end.value());
-    lines += fmt::format(
-        "  Partition: {}\tLeaderEpoch: {}\tLogStartOffset: {}\tHighWatermark: {}\tLogEndOffset: "
-        "{}\n",
-        i, at.leader_epoch.value(), at.log_start.value(), at.high_watermark.value(),
-        at.log_end.value());
+    partitions += fmt::format(R"({}{{"partition":{}{}}})", i == 0 ? "" : ",", i, facts.json);
+    lines += fmt::format("  Partition: {}{}\n", i, facts.text);
   }
   if (format == Format::kJson) {
     out.line(topic_json(topic, "[" + partitions + "]"));
   } else {
-    out.write(fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tConfigs: {}\n{}", topic.name,
-                          topic.id.to_string(), topic.partitions, config_text(topic.config),
-                          lines));
+    const std::string factor =
+        states.empty() ? "" : fmt::format("\tReplicationFactor: {}", topic.replication_factor);
+    out.write(fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}{}\tConfigs: {}\n{}",
+                          topic.name, topic.id.to_string(), topic.partitions, factor,
+                          config_text(topic.config), lines));
   }
   return code;
+}
+
+// Empty for a data directory, and for a cluster that only librdkafka can use.
+std::vector<log::PartitionState> replication_states(const LogHandle& handle,
+                                                    const std::string& topic) {
+  if (handle.bootstrap_servers().empty()) {
+    return {};
+  }
+  const auto admin = log::ClusterAdmin::open(handle.bootstrap_servers(), handle.kafka_options());
+  Result<std::vector<log::PartitionState>> states =
+      admin.ok() ? (*admin)->partitions(topic) : admin.error();
+  if (!states.ok()) {
+    say("{}: warning: replicas are not shown: {}\n", kProgram, escaped(states.error().message()));
+    return {};
+  }
+  return *std::move(states);
+}
+
+Result<int> describe_matching(log::ClusterAdmin& admin, const TopicDescribeOptions& options,
+                              Format format) {
+  WEIR_TRY_ASSIGN(const std::vector<log::PartitionState> states, admin.partitions(options.name));
+  Output out;
+  for (const log::PartitionState& state : states) {
+    if ((options.under_replicated && state.is_under_replicated()) ||
+        (options.at_min_isr && state.is_at_min_isr()) ||
+        (options.under_min_isr && state.is_under_min_isr()) ||
+        (options.unavailable && state.is_offline())) {
+      const PartitionFacts facts = replication_facts(state);
+      const std::int32_t index = state.name.partition.value();
+      out.line(format == Format::kJson
+                   ? fmt::format(R"({{"topic":{},"partition":{}{}}})",
+                                 json_string(state.name.topic), index, facts.json)
+                   : fmt::format("Topic: {}\tPartition: {}{}", escaped(state.name.topic), index,
+                                 facts.text));
+    }
+  }
+  return int{kOk};
 }
 
 }  // namespace
@@ -110,7 +185,14 @@ int topic_list(const CommonOptions& common) {
   });
 }
 
-int topic_describe(const CommonOptions& common, const std::string& name) {
+int topic_describe(const CommonOptions& common, const TopicDescribeOptions& options) {
+  if (options.under_replicated || options.at_min_isr || options.under_min_isr ||
+      options.unavailable) {
+    return with_cluster(common, [&](log::ClusterAdmin& admin) {
+      return describe_matching(admin, options, common.format);
+    });
+  }
+  const std::string& name = options.name;
   int code = kOk;
   const int opened = with_log(common, Access::kRead, [&](LogHandle& log) -> Status {
     Admin& admin = log.admin();
@@ -121,9 +203,10 @@ int topic_describe(const CommonOptions& common, const std::string& name) {
       WEIR_TRY_ASSIGN(TopicDescription one, admin.describe_topic(name));
       topics.push_back(std::move(one));
     }
+    const auto states = replication_states(log, name);
     Output out;
     for (const TopicDescription& topic : topics) {
-      code = std::max(code, describe_one(admin, topic, common.format, out));
+      code = std::max(code, describe_one(admin, topic, states, common.format, out));
     }
     return {};
   });

@@ -14,6 +14,7 @@ from support import BIN, DATA, GPL, Case, table
 
 USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
+CLUSTER_COMMANDS = {("cluster", verb) for verb in ("status", "elect", "reassign", "rebalance", "remove-node")}
 
 
 class Verb:
@@ -151,7 +152,18 @@ class Help(ToolCase):
             names.update((group, verb) for verb in self.subcommands(group))
             if not self.subcommands(group):
                 names.add((group,))
-        self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)} | SERVER_COMMANDS)
+        self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)} | SERVER_COMMANDS
+                         | CLUSTER_COMMANDS)
+
+    def test_cluster_commands_have_examples_and_name_mistakes(self):
+        for words in CLUSTER_COMMANDS:
+            self.assertRegex(self.weir(*words, "--help").decode(), f"Examples?:\n  weir {' '.join(words)}")
+        for arguments, parts in ((("status", "--timeout", "5"), ("--wait",)), (("elect", "--partition", "0"), ("--topic",)),
+                                 (("reassign", "t", "--partition", "0"), ("--replicas", "--cancel")),
+                                 (("reassign", "t", "--partition", "0", "--replicas", "1,2", "--cancel"), ("--cancel",)),
+                                 (("rebalance", "--replication-factor", "0"), ("--replication-factor",))):
+            with self.subTest(arguments):
+                self.assert_fails(USAGE, *parts, arguments=("cluster", *arguments))
 
     def subcommands(self, *words):
         text = self.weir(*words, "--help").decode()
