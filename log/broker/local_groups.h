@@ -2,6 +2,7 @@
 
 #include "log/broker/broker.h"
 #include "log/coordinator/coordinator_api.h"
+#include "log/coordinator/group_service.h"
 
 #include <memory>
 
