@@ -14,8 +14,6 @@
 namespace weir::log {
 namespace {
 
-constexpr int kScramIterationsMax = 1'000'000;
-
 const EVP_MD* algorithm_of(ScramHash hash) {
   return hash == ScramHash::kSha256 ? EVP_sha256() : EVP_sha512();
 }
@@ -44,6 +42,14 @@ bool equal_in_constant_time(ByteView a, ByteView b) {
   return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
+// Requires: equal sizes.
+std::string exclusive_or(std::string a, ByteView b) {
+  for (std::size_t i = 0; i < a.size(); ++i) {
+    a[i] = static_cast<char>(a[i] ^ b[i]);
+  }
+  return a;
+}
+
 }  // namespace
 
 std::string_view scram_mechanism(ScramHash hash) {
@@ -61,17 +67,28 @@ std::optional<ScramHash> scram_hash_of(std::string_view mechanism) {
 
 ScramVerifier ScramVerifier::derive(ScramHash hash, std::string_view password, std::string salt,
                                     int iterations) {
+  return ScramClientKeys::derive(hash, password, std::move(salt), iterations).verifier;
+}
+
+ScramClientKeys ScramClientKeys::derive(ScramHash hash, std::string_view password, std::string salt,
+                                        int iterations) {
   std::string salted(digest_size(hash), '\0');
   const int done =
       PKCS5_PBKDF2_HMAC(password.data(), static_cast<int>(password.size()), octets(salt),
                         static_cast<int>(salt.size()), iterations, algorithm_of(hash),
                         static_cast<int>(salted.size()), writable_octets(salted));
   WEIR_ASSERT(done == 1);
-  return {.hash = hash,
-          .iterations = iterations,
-          .salt = std::move(salt),
-          .stored_key = digest_of(hash, hmac(hash, salted, "Client Key")),
-          .server_key = hmac(hash, salted, "Server Key")};
+  const std::string key = hmac(hash, salted, "Client Key");
+  return {.verifier = {.hash = hash,
+                       .iterations = iterations,
+                       .salt = std::move(salt),
+                       .stored_key = digest_of(hash, key),
+                       .server_key = hmac(hash, salted, "Server Key")},
+          .client_key = key};
+}
+
+std::string ScramClientKeys::proof(std::string_view auth_message) const {
+  return exclusive_or(hmac(verifier.hash, verifier.stored_key, auth_message), client_key);
 }
 
 std::optional<ScramVerifier> ScramVerifier::parse(std::string_view text) {
@@ -110,13 +127,10 @@ bool ScramVerifier::accepts_password(std::string_view password) const {
 }
 
 bool ScramVerifier::accepts_proof(ByteView proof, std::string_view auth_message) const {
-  std::string client_key = hmac(hash, stored_key, auth_message);
-  if (proof.size() != client_key.size()) {
+  if (proof.size() != digest_size(hash)) {
     return false;
   }
-  for (std::size_t i = 0; i < proof.size(); ++i) {
-    client_key[i] = static_cast<char>(client_key[i] ^ proof[i]);
-  }
+  const std::string client_key = exclusive_or(hmac(hash, stored_key, auth_message), proof);
   return equal_in_constant_time(digest_of(hash, client_key), stored_key);
 }
 

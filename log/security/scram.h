@@ -14,6 +14,7 @@ namespace weir::log {
 enum class ScramHash { kSha256, kSha512 };
 
 inline constexpr int kScramIterations = 4096;
+inline constexpr int kScramIterationsMax = 1'000'000;
 inline constexpr std::size_t kScramSaltBytes = 24;
 
 // "SCRAM-SHA-256" or "SCRAM-SHA-512".
@@ -38,6 +39,17 @@ struct ScramVerifier {
   // Both compare in constant time.
   bool accepts_password(std::string_view password) const;
   bool accepts_proof(ByteView proof, std::string_view auth_message) const;
+};
+
+// The client's keys for one salt.
+struct ScramClientKeys {
+  ScramVerifier verifier;
+  std::string client_key;
+
+  // Takes milliseconds.
+  static ScramClientKeys derive(ScramHash hash, std::string_view password, std::string salt,
+                                int iterations);
+  std::string proof(std::string_view auth_message) const;
 };
 
 std::string hmac(ScramHash hash, ByteView key, ByteView data);

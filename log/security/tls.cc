@@ -73,6 +73,20 @@ int openssl_length(std::size_t size) {
   return static_cast<int>(std::min<std::size_t>(size, INT_MAX));
 }
 
+std::optional<std::string> subject_of(const X509* certificate) {
+  if (certificate == nullptr) {
+    return std::nullopt;
+  }
+  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
+  WEIR_ASSERT(text != nullptr);
+  // Like Java, leave UTF-8 unescaped.
+  X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0,
+                     XN_FLAG_RFC2253 & ~std::size_t{ASN1_STRFLGS_ESC_MSB});
+  std::string name(BIO_ctrl_pending(text.get()), '\0');
+  BIO_read(text.get(), name.data(), openssl_length(name.size()));
+  return name;
+}
+
 }  // namespace
 
 TlsSession::~TlsSession() {
@@ -85,7 +99,7 @@ TlsSession::~TlsSession() {
 
 Result<TlsSession::Progress> TlsSession::handshake() {
   ERR_clear_error();
-  return interpret(SSL_accept(ssl_));
+  return interpret(SSL_do_handshake(ssl_));
 }
 
 Result<TlsSession::Progress> TlsSession::read(std::span<char> out) {
@@ -107,6 +121,14 @@ Result<TlsSession::Progress> TlsSession::interpret(int result) {
     return Progress{.awaits_write = cause == SSL_ERROR_WANT_WRITE};
   }
   has_failed_ = cause != SSL_ERROR_ZERO_RETURN;
+  if (cause == SSL_ERROR_SSL && SSL_is_server(ssl_) == 0) {
+    const auto verified = SSL_get_verify_result(ssl_);
+    const std::string reason = openssl_reason();
+    return Error(
+        Errc::kIo,
+        fmt::format("TLS failed: {}; check the security protocol and the certificates",
+                    verified == X509_V_OK ? reason : X509_verify_cert_error_string(verified)));
+  }
   if (cause == SSL_ERROR_SSL) {
     return Error(Errc::kIo, fmt::format("TLS failed: {}; check the client's security.protocol and "
                                         "certificates",
@@ -116,23 +138,12 @@ Result<TlsSession::Progress> TlsSession::interpret(int result) {
 }
 
 std::optional<std::string> TlsSession::peer_name() const {
-  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
-  if (certificate == nullptr) {
-    return std::nullopt;
-  }
-  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
-  WEIR_ASSERT(text != nullptr);
-  // Like Java, leave UTF-8 unescaped.
-  X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0,
-                     XN_FLAG_RFC2253 & ~std::size_t{ASN1_STRFLGS_ESC_MSB});
-  std::string name(BIO_ctrl_pending(text.get()), '\0');
-  BIO_read(text.get(), name.data(), openssl_length(name.size()));
-  return name;
+  return subject_of(SSL_get0_peer_certificate(ssl_));
 }
 
-Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) {
+Result<std::unique_ptr<TlsContext>> TlsContext::create() {
   ERR_clear_error();
-  SSL_CTX* const context = SSL_CTX_new(TLS_server_method());
+  SSL_CTX* const context = SSL_CTX_new(TLS_method());
   if (context == nullptr) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("cannot initialize TLS: {}; check openssl.cnf", openssl_reason()));
@@ -147,8 +158,31 @@ Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) 
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(context, 1);
-  WEIR_TRY(load_identity(context, options));
-  WEIR_TRY(load_trust(context, options));
+  return owner;
+}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) {
+  WEIR_TRY_ASSIGN(auto owner, create());
+  WEIR_TRY(load_identity(owner->context_, options));
+  WEIR_TRY(load_trust(owner->context_, options));
+  return owner;
+}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::load_client(const TlsClientOptions& options) {
+  WEIR_TRY_ASSIGN(auto owner, create());
+  owner->verifies_host_ = options.verifies_host;
+  if (!options.certificate_file.empty()) {
+    WEIR_TRY(load_identity(owner->context_, {.certificate_file = options.certificate_file,
+                                             .key_file = options.key_file,
+                                             .key_password = options.key_password,
+                                             .trust_file = {}}));
+  }
+  if (options.trust_file.empty()) {
+    SSL_CTX_set_default_verify_paths(owner->context_);
+  } else if (SSL_CTX_load_verify_file(owner->context_, options.trust_file.c_str()) != 1) {
+    return unusable_pem("ssl.truststore.location", options.trust_file, "CA certificates");
+  }
+  SSL_CTX_set_verify(owner->context_, SSL_VERIFY_PEER, nullptr);
   return owner;
 }
 
@@ -156,13 +190,39 @@ TlsContext::~TlsContext() {
   SSL_CTX_free(context_);
 }
 
-Result<std::unique_ptr<TlsSession>> TlsContext::accept(int socket) const {
+Result<SSL*> TlsContext::new_ssl(int socket) const {
   SSL* const ssl = SSL_new(context_);
   if (ssl == nullptr || SSL_set_fd(ssl, socket) != 1) {
     SSL_free(ssl);
     return Error(Errc::kIo, fmt::format("cannot start TLS: {}", openssl_reason()));
   }
+  return ssl;
+}
+
+Result<std::unique_ptr<TlsSession>> TlsContext::accept(int socket) const {
+  WEIR_TRY_ASSIGN(SSL* const ssl, new_ssl(socket));
+  SSL_set_accept_state(ssl);
   return std::make_unique<TlsSession>(ssl);
+}
+
+Result<std::unique_ptr<TlsSession>> TlsContext::connect(int socket, const std::string& host) const {
+  WEIR_TRY_ASSIGN(SSL* const ssl, new_ssl(socket));
+  auto session = std::make_unique<TlsSession>(ssl);
+  SSL_set_connect_state(ssl);
+  if (host.find_first_not_of("0123456789.") != std::string::npos &&
+      host.find(':') == std::string::npos) {
+    std::string name = host;  // server name indication, which excludes IP addresses
+    SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
+  }
+  // SSL_set1_host() also accepts an IP address. An empty name would turn the check off.
+  if (verifies_host_ && (host.empty() || SSL_set1_host(ssl, host.c_str()) != 1)) {
+    return Error(Errc::kIo, fmt::format("cannot start TLS: \"{}\" is not a host name", host));
+  }
+  return session;
+}
+
+std::optional<std::string> TlsContext::own_name() const {
+  return subject_of(SSL_CTX_get0_certificate(context_));
 }
 
 }  // namespace weir::log

@@ -27,7 +27,16 @@ struct TlsOptions {
   ClientCertificates client_certificates = ClientCertificates::kNone;
 };
 
-// The server's side of TLS on a non-blocking socket. OpenSSL drives the socket itself because
+// All files are in PEM format.
+struct TlsClientOptions {
+  std::string trust_file = {};        // issuers of server certificates; empty: the system's
+  std::string certificate_file = {};  // as in TlsOptions; empty: no client certificate
+  std::string key_file = {};
+  std::string key_password = {};
+  bool verifies_host = true;  // ssl.endpoint.identification.algorithm is not empty
+};
+
+// One side of TLS on a socket, usually a non-blocking one. OpenSSL drives the socket itself because
 // asio::ssl::stream keeps about 70 KiB of buffers for each idle connection.
 // Threading: confined to one thread, on which SIGPIPE is blocked.
 // Errors: kClosed if the peer is gone, otherwise kIo.
@@ -49,7 +58,7 @@ class TlsSession {
   Result<Progress> read(std::span<char> out);
   // A repeated call must pass at least the same bytes; they may have moved.
   Result<Progress> write(ByteView bytes);
-  // The subject of the verified client certificate (RFC 2253).
+  // The subject of the peer's verified certificate (RFC 2253).
   std::optional<std::string> peer_name() const;
 
  private:
@@ -64,17 +73,25 @@ class TlsContext {
  public:
   // Errors: kInvalidConfig, which names the setting and the file.
   static Result<std::unique_ptr<TlsContext>> load(const TlsOptions& options);
+  static Result<std::unique_ptr<TlsContext>> load_client(const TlsClientOptions& options);
   TlsContext(const TlsContext&) = delete;
   TlsContext& operator=(const TlsContext&) = delete;
   ~TlsContext();
 
   // Does not take ownership of `socket`.
   Result<std::unique_ptr<TlsSession>> accept(int socket) const;
+  // The same for a context of load_client(). The server's certificate must name `host`.
+  Result<std::unique_ptr<TlsSession>> connect(int socket, const std::string& host) const;
+  // The subject of this side's certificate, as the other side's peer_name() gives it.
+  std::optional<std::string> own_name() const;
 
  private:
   explicit TlsContext(ssl_ctx_st* context) : context_(context) {}
+  static Result<std::unique_ptr<TlsContext>> create();
+  Result<ssl_st*> new_ssl(int socket) const;
 
   ssl_ctx_st* const context_;
+  bool verifies_host_ = false;
 };
 
 }  // namespace weir::log
