@@ -31,14 +31,19 @@ class HeldLog final : public SharedLog {
   EmbeddedLog* embedded() override { return log_.get(); }
   const std::string& state_directory() const override { return log_->state_directory(); }
   std::vector<std::string> addresses() const override { return addresses_; }
+  std::string http_address() const override { return http_address_; }
   Status close() override;
 
  private:
   HeldLog(std::unique_ptr<EmbeddedLog> log, std::unique_ptr<Server> server)
-      : log_(std::move(log)), addresses_(server->addresses()), server_(std::move(server)) {}
+      : log_(std::move(log)),
+        addresses_(server->addresses()),
+        http_address_(server->http_address()),
+        server_(std::move(server)) {}
 
   const std::unique_ptr<EmbeddedLog> log_;
   const std::vector<std::string> addresses_;
+  const std::string http_address_;
   Mutex mutex_;
   std::unique_ptr<Server> server_ WEIR_GUARDED_BY(mutex_);
 };

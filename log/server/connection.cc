@@ -83,6 +83,11 @@ void Connection::close_if_expired(MonotonicTime now) {
   }
 }
 
+void Connection::finish() {
+  is_finishing_ = true;
+  advance();
+}
+
 void Connection::advance() {
   if (!stream_) {
     return;
@@ -93,7 +98,7 @@ void Connection::advance() {
     return;
   }
   // Writes stay charged to the connection until they finish. A waiting request is cancelled.
-  const bool is_ending = has_input_ended_ || !responses_.close_reason().empty();
+  const bool is_ending = has_input_ended_ || is_finishing_ || !responses_.close_reason().empty();
   if ((is_ending && responses_.is_empty()) || (has_input_ended_ && barrier_)) {
     close(responses_.close_reason());
     return;
@@ -176,7 +181,7 @@ Status Connection::receive() {
 
 // A connection pauses only while it has a reply or a write outstanding, which will resume it.
 bool Connection::may_dispatch() const {
-  if (!responses_.close_reason().empty()) {
+  if (is_finishing_ || !responses_.close_reason().empty()) {
     return false;
   }
   return responses_.is_empty() ||

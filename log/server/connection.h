@@ -46,10 +46,12 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // `context` outlives the connection.
   explicit Connection(const Context& context) : context_(context) {}
 
-  // The callers of these three keep the connection alive until they return.
+  // The callers of these four keep the connection alive until they return.
   void start(AcceptedClient client);
   void close(std::string_view reason);
   void close_if_expired(MonotonicTime now);
+  // Starts no more requests, and closes when those in progress are answered.
+  void finish();
 
   const std::string& peer() const { return peer_; }
   bool is_attached() const { return client_.is_attached; }
@@ -84,6 +86,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonotonicTime last_sent_{};  // or when the output became non-empty
   bool has_shaken_hands_ = false;
   bool has_input_ended_ = false;
+  bool is_finishing_ = false;
   bool is_scheduled_ = false;
 };
 

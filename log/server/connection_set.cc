@@ -32,6 +32,9 @@ ConnectionSet::ConnectionSet(EventLoop& loop, const Clock& clock, const Connecti
       connections_max_(std::min(limits.connections_max, descriptors_for_connections())) {}
 
 void ConnectionSet::add(AcceptedClient client) {
+  if (is_draining_) {
+    return;
+  }
   ++accepted_;
   std::atomic<std::size_t>& count = client.info.is_attached ? attached_count_ : network_count_;
   if (count >= connections_max_) {
@@ -50,6 +53,13 @@ void ConnectionSet::add(AcceptedClient client) {
 void ConnectionSet::close_all() {
   for (const std::shared_ptr<Connection>& connection : snapshot()) {
     connection->close("");
+  }
+}
+
+void ConnectionSet::drain() {
+  is_draining_ = true;
+  for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    connection->finish();
   }
 }
 

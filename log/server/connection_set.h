@@ -12,7 +12,7 @@
 namespace weir::log {
 
 // Owns the open connections and enforces the limits that concern all of them.
-// Threading: confined to the loop's thread, except for collect().
+// Threading: confined to the loop's thread, except for collect() and is_drained().
 class ConnectionSet final : private Connection::Owner {
  public:
   // The arguments outlive the set.
@@ -21,6 +21,9 @@ class ConnectionSet final : private Connection::Owner {
 
   void add(AcceptedClient client);
   void close_all();
+  // Turns new clients away, and closes each connection when its requests are answered.
+  void drain();
+  bool is_drained() const { return is_draining_ && network_count_ + attached_count_ == 0; }
   // Logs at most 10 messages in 10 seconds, and counts the others.
   void warn(std::string_view message);
   void collect(std::vector<MetricSample>& samples) const;
@@ -42,6 +45,7 @@ class ConnectionSet final : private Connection::Owner {
   std::atomic<std::size_t> buffered_bytes_{0};
   std::atomic<std::size_t> accepted_{0};
   std::atomic<std::size_t> dropped_{0};
+  std::atomic<bool> is_draining_{false};
   bool is_sweep_scheduled_ = false;
   MonotonicTime warning_window_end_{};
   std::size_t warnings_ = 0;  // in the window, including those not logged

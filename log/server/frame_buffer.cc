@@ -23,7 +23,8 @@ std::span<char> FrameBuffer::space() {
   const std::size_t filled = body_.size();
   if (filled == body_.capacity()) {
     SharedBytes larger = SharedBytes::allocate(
-        std::min(size_, std::max(kFirstFrameCapacity, filled * kFrameGrowth)));
+        trusts_sizes_ ? size_
+                      : std::min(size_, std::max(kFirstFrameCapacity, filled * kFrameGrowth)));
     std::copy_n(body_.data(), filled, larger.data());
     larger.resize(filled);
     body_ = std::move(larger);

@@ -18,6 +18,8 @@ class FrameBuffer {
   // `count` bytes were stored in space(). Errors: kInvalidArgument if the frame's size is not 1 to
   // `size_max`, which is the value of `setting`.
   Status commit(std::size_t count, std::size_t size_max, std::string_view setting);
+  // From now on a frame is allocated whole when its size is known, so that none of it is copied.
+  void trust_sizes() { trusts_sizes_ = true; }
 
   std::size_t received_bytes() const { return prefix_bytes_ + body_.size(); }
   bool is_complete() const { return size_ > 0 && body_.size() == size_; }
@@ -29,6 +31,7 @@ class FrameBuffer {
   std::size_t prefix_bytes_ = 0;
   std::size_t size_ = 0;  // 0 until the prefix is complete
   SharedBytes body_;
+  bool trusts_sizes_ = false;
 };
 
 }  // namespace weir::log

@@ -54,8 +54,13 @@ Result<std::unique_ptr<Listener>> Listener::open_attached(EventLoop& loop, Descr
   return listener;
 }
 
-void Listener::start(ConnectionSet& connections) {
-  const auto again = [this, &connections] { start(connections); };
+void Listener::start(Handlers handlers) {
+  handlers_ = std::move(handlers);
+  accept_waiting();
+}
+
+void Listener::accept_waiting() {
+  const auto again = [this] { accept_waiting(); };
   std::vector<AcceptedClient> clients;
   std::optional<Error> failure;
   for (int turn = 0; turn < kAcceptsPerTurn; ++turn) {
@@ -72,15 +77,14 @@ void Listener::start(ConnectionSet& connections) {
   }
   if (failure) {
     // The socket stays readable, so waiting for that would spin. Clients wait in the backlog.
-    connections.warn(
-        fmt::format("{}; retrying; check the limit on open files", failure->message()));
+    handlers_.warn(fmt::format("{}; retrying; check the limit on open files", failure->message()));
     loop_.post_after(kAcceptRetryDelay, again);
   } else {
     socket_->when(Readiness::kReadable, again);
   }
   // Last, so that an exception cannot end the accepting.
   for (AcceptedClient& client : clients) {
-    connections.add(std::move(client));
+    handlers_.accept(std::move(client));
   }
 }
 
@@ -94,6 +98,7 @@ AcceptedClient Listener::describe(Descriptor socket, const SocketAddress& peer) 
                                       ? SocketAddress::local_of(socket.get()).host()
                                       : tcp_->advertised_host;
     client.info.advertised_port = tcp_->advertised_port;
+    client.info.listener = tcp_->name;
     client.peer = peer.to_string();
     client.tls = tls_;
     client.uses_sasl = tcp_->uses_sasl;

@@ -12,12 +12,6 @@
 namespace weir::log {
 namespace {
 
-struct NamedEndpoint {
-  std::string name;
-  std::string host;
-  std::uint16_t port = 0;
-};
-
 using ProtocolMap = std::map<std::string, std::string>;
 
 // Listener names are not case-sensitive.
@@ -30,7 +24,7 @@ std::string listener_name(std::string_view text) {
 }
 
 // "[HOST:]PORT", where an IPv6 host is in brackets.
-std::optional<NamedEndpoint> parse_endpoint(std::string_view name, std::string_view text) {
+std::optional<Endpoint> parse_endpoint(std::string_view name, std::string_view text) {
   const std::size_t colon = text.rfind(':');
   std::string_view host = colon == std::string_view::npos ? "" : text.substr(0, colon);
   const std::string_view port = colon == std::string_view::npos ? text : text.substr(colon + 1);
@@ -39,7 +33,7 @@ std::optional<NamedEndpoint> parse_endpoint(std::string_view name, std::string_v
   } else if (host.find_first_of(":/") != std::string_view::npos) {
     return std::nullopt;
   }
-  NamedEndpoint endpoint{.name = listener_name(name), .host = std::string(host)};
+  Endpoint endpoint{.name = listener_name(name), .host = std::string(host)};
   const auto [end, failed] = std::from_chars(port.data(), port.data() + port.size(), endpoint.port);
   if (failed != std::errc() || end != port.data() + port.size()) {
     return std::nullopt;
@@ -47,12 +41,11 @@ std::optional<NamedEndpoint> parse_endpoint(std::string_view name, std::string_v
   return endpoint;
 }
 
-Result<std::vector<NamedEndpoint>> parse_endpoints(std::string_view setting,
-                                                   std::string_view text) {
-  std::vector<NamedEndpoint> endpoints;
+Result<std::vector<Endpoint>> parse_endpoints(std::string_view setting, std::string_view text) {
+  std::vector<Endpoint> endpoints;
   for (const std::string_view item : list_items(text, ',')) {
     const std::size_t mark = item.find("://");
-    std::optional<NamedEndpoint> endpoint;
+    std::optional<Endpoint> endpoint;
     if (mark != std::string_view::npos && item.rfind(':') != mark) {
       endpoint = parse_endpoint(item.substr(0, mark), item.substr(mark + 3));
     }
@@ -61,7 +54,7 @@ Result<std::vector<NamedEndpoint>> parse_endpoints(std::string_view setting,
           Errc::kInvalidConfig,
           fmt::format("{}: \"{}\" is not a listener; write NAME://HOST:PORT", setting, item));
     }
-    if (std::ranges::find(endpoints, endpoint->name, &NamedEndpoint::name) != endpoints.end()) {
+    if (std::ranges::find(endpoints, endpoint->name, &Endpoint::name) != endpoints.end()) {
       return Error(Errc::kInvalidConfig, fmt::format("{}: {} occurs twice; give each listener its "
                                                      "own name",
                                                      setting, endpoint->name));
@@ -71,14 +64,14 @@ Result<std::vector<NamedEndpoint>> parse_endpoints(std::string_view setting,
   return endpoints;
 }
 
-Result<std::vector<NamedEndpoint>> endpoints_to_bind(const ListenerSettings& settings) {
+Result<std::vector<Endpoint>> endpoints_to_bind(const ListenerSettings& settings) {
   if (settings.listen.empty()) {
     return parse_endpoints("listeners", settings.listeners);
   }
   if (!settings.listeners.empty()) {
     return Error(Errc::kInvalidConfig, "both --listen and listeners are set; remove one of them");
   }
-  std::optional<NamedEndpoint> endpoint = parse_endpoint("PLAINTEXT", settings.listen);
+  std::optional<Endpoint> endpoint = parse_endpoint("PLAINTEXT", settings.listen);
   if (!endpoint) {
     return Error(
         Errc::kInvalidConfig,
@@ -88,7 +81,7 @@ Result<std::vector<NamedEndpoint>> endpoints_to_bind(const ListenerSettings& set
   if (endpoint->host.empty()) {
     endpoint->host = "127.0.0.1";
   }
-  return std::vector<NamedEndpoint>{*endpoint};
+  return std::vector<Endpoint>{*endpoint};
 }
 
 Result<ProtocolMap> parse_protocol_map(std::string_view text) {
@@ -110,7 +103,7 @@ Result<ProtocolMap> parse_protocol_map(std::string_view text) {
   return protocols;
 }
 
-Result<ListenerConfig> make_listener(const NamedEndpoint& endpoint, const ProtocolMap& protocols) {
+Result<ListenerConfig> make_listener(const Endpoint& endpoint, const ProtocolMap& protocols) {
   const auto found = protocols.find(endpoint.name);
   if (found == protocols.end()) {
     return Error(Errc::kInvalidConfig, fmt::format("listener {} has no security protocol; add it "
@@ -129,17 +122,26 @@ Result<ListenerConfig> make_listener(const NamedEndpoint& endpoint, const Protoc
 
 }  // namespace
 
+std::optional<Endpoint> parse_node_address(std::string_view text) {
+  const auto is_visible = [](char c) { return c > ' ' && c <= '~'; };
+  std::optional<Endpoint> endpoint = parse_endpoint(kNodeListenerName, text);
+  const bool is_valid = endpoint && endpoint->port != 0 && !endpoint->host.empty() &&
+                        endpoint->host.size() <= 255 && endpoint->host != "0.0.0.0" &&
+                        endpoint->host != "::" && std::ranges::all_of(text, is_visible);
+  return is_valid ? endpoint : std::nullopt;
+}
+
 Result<std::vector<ListenerConfig>> parse_listeners(const ListenerSettings& settings) {
   WEIR_TRY_ASSIGN(const ProtocolMap protocols, parse_protocol_map(settings.protocol_map));
-  WEIR_TRY_ASSIGN(const std::vector<NamedEndpoint> endpoints, endpoints_to_bind(settings));
-  WEIR_TRY_ASSIGN(const std::vector<NamedEndpoint> advertised,
+  WEIR_TRY_ASSIGN(const std::vector<Endpoint> endpoints, endpoints_to_bind(settings));
+  WEIR_TRY_ASSIGN(const std::vector<Endpoint> advertised,
                   parse_endpoints("advertised.listeners", settings.advertised));
   std::vector<ListenerConfig> listeners;
-  for (const NamedEndpoint& endpoint : endpoints) {
+  for (const Endpoint& endpoint : endpoints) {
     WEIR_TRY_ASSIGN(ListenerConfig listener, make_listener(endpoint, protocols));
     listeners.push_back(std::move(listener));
   }
-  for (const NamedEndpoint& endpoint : advertised) {
+  for (const Endpoint& endpoint : advertised) {
     const auto found = std::ranges::find(listeners, endpoint.name, &ListenerConfig::name);
     if (found == listeners.end() || endpoint.host == "0.0.0.0" || endpoint.host == "::") {
       return Error(Errc::kInvalidConfig,

@@ -13,7 +13,7 @@
 namespace weir::log {
 namespace {
 
-struct ServerSettings {
+struct ServerSettings : NodeSettings {
   std::string listeners;
   std::string advertised_listeners;
   std::string protocol_map;
@@ -96,7 +96,7 @@ constexpr std::array kServerProperties{
     text_setting("ssl.key.password", &ServerSettings::key_password,
                  "Password of an encrypted private key."),
     text_setting("ssl.truststore.location", &ServerSettings::truststore,
-                 "PEM file with the CA certificates that issue client certificates."),
+                 "PEM file with the CA certificates that issue client and node certificates."),
     text_setting("ssl.truststore.type", &ServerSettings::truststore_type,
                  "Format of the trust store.", "PEM"),
     text_setting("ssl.client.auth", &ServerSettings::client_auth,
@@ -124,6 +124,21 @@ constexpr std::array kServerProperties{
     number_setting("weir.coordination.threads", &ServerSettings::coordination_threads, 1, 256,
                    "Threads that serve groups, transactions and administration."),
 };
+
+std::vector<ServerProperty> all_server_properties() {
+  std::vector<ServerProperty> all(kServerProperties.begin(), kServerProperties.end());
+  for (const Property<NodeSettings>& property : node_properties()) {
+    all.push_back(
+        {.name = property.name,
+         .member = std::visit([](auto member) { return decltype(ServerProperty::member)(member); },
+                              property.member),
+         .min = property.min,
+         .max = property.max,
+         .one_of = property.one_of,
+         .doc = property.doc});
+  }
+  return all;
+}
 
 Error invalid_server_setting(std::string_view problem) {
   return {Errc::kInvalidConfig, fmt::format("server: {}", problem)};
@@ -153,6 +168,13 @@ Status configure_listeners(const ServerOptions& options, const ServerSettings& s
   return {};
 }
 
+TlsOptions tls_files(const ServerSettings& settings) {
+  return {.certificate_file = settings.keystore,
+          .key_file = settings.key,
+          .key_password = settings.key_password,
+          .trust_file = settings.truststore};
+}
+
 Status configure_tls(const ServerSettings& settings, ServerConfig& config) {
   if (std::ranges::none_of(config.listeners, &ListenerConfig::uses_tls)) {
     return {};
@@ -160,10 +182,7 @@ Status configure_tls(const ServerSettings& settings, ServerConfig& config) {
   if (settings.keystore.empty()) {
     return invalid_server_setting("a listener uses TLS; set ssl.keystore.location");
   }
-  config.tls = TlsOptions{.certificate_file = settings.keystore,
-                          .key_file = settings.key,
-                          .key_password = settings.key_password,
-                          .trust_file = settings.truststore};
+  config.tls = tls_files(settings);
   if (settings.client_auth == "none") {
     return {};
   }
@@ -241,16 +260,41 @@ Status configure_broker(const ServerSettings& settings, BrokerOptions& broker) {
   return {};
 }
 
+void describe_node_settings(const NodeSettings& settings, BrokerOptions& broker) {
+  for (const Property<NodeSettings>& property : node_properties()) {
+    if (!property.name.ends_with(".password")) {
+      broker.described_settings.emplace(property.name, property_text(property, settings));
+    }
+  }
+}
+
+Status configure_node(const ServerOptions& options, const ClusterOptions& cluster,
+                      const ServerSettings& settings, ServerConfig& config) {
+  const ServerSecurity security{.first_listener = config.listeners.front(),
+                                .tls = config.tls.value_or(tls_files(settings)),
+                                .users_file = settings.users_file,
+                                .sasl_mechanisms = config.sasl_mechanisms,
+                                .super_users = config.broker.super_users,
+                                .allow_unauthenticated = options.allow_unauthenticated};
+  WEIR_TRY_ASSIGN(config.node, NodeSetup::make(cluster, settings, security));
+  config.node->transport.handshake_timeout = config.limits.authentication_timeout;
+  return {};
+}
+
 }  // namespace
 
-Result<ServerConfig> ServerConfig::parse(const ServerOptions& options) {
+Result<ServerConfig> ServerConfig::parse(const ServerOptions& options,
+                                         const ClusterOptions& cluster) {
   std::map<std::string, std::string> own;
   std::map<std::string, std::string> of_http;
   for (const auto& [name, value] : options.properties) {
     (name.starts_with(kHttpSettings) ? of_http : own).emplace(name, value);
   }
-  WEIR_TRY_ASSIGN(const ServerSettings settings,
-                  parse_settings<ServerSettings>("server", kServerProperties, own));
+  WEIR_TRY_ASSIGN(ServerSettings settings,
+                  parse_settings<ServerSettings>("server", all_server_properties(), own));
+  if (cluster.is_set() && options.listen.empty() && list_items(settings.listeners, ',').empty()) {
+    WEIR_TRY_ASSIGN(settings.listeners, default_node_listener(cluster, settings));
+  }
   ServerConfig config;
   WEIR_TRY_ASSIGN(config.http, parse_http_settings(of_http));
   WEIR_TRY(configure_listeners(options, settings, config));
@@ -258,6 +302,10 @@ Result<ServerConfig> ServerConfig::parse(const ServerOptions& options) {
   WEIR_TRY(configure_sasl(settings, config));
   WEIR_TRY(configure_limits(settings, config));
   WEIR_TRY(configure_broker(settings, config.broker));
+  if (cluster.is_set()) {
+    WEIR_TRY(configure_node(options, cluster, settings, config));
+    describe_node_settings(settings, config.broker);
+  }
   return config;
 }
 
@@ -266,7 +314,7 @@ Status ServerOptions::validate() const {
 }
 
 std::vector<SettingDescription> server_settings() {
-  return describe_settings<ServerSettings>(kServerProperties);
+  return describe_settings<ServerSettings>(all_server_properties());
 }
 
 }  // namespace weir::log

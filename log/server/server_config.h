@@ -3,6 +3,7 @@
 #include "log/broker/broker.h"
 #include "log/security/tls.h"
 #include "log/server/listener_config.h"
+#include "log/server/node_settings.h"
 
 #include <weir/log/server.h>
 #include <weir/runtime/http_endpoint.h>
@@ -37,9 +38,11 @@ struct ServerConfig {
   int coordination_threads = 0;
   BrokerOptions broker;
   std::optional<HttpEndpointOptions> http;
+  std::optional<NodeSetup> node;  // set for a node of a cluster
 
   // Resolves host names, but opens no socket or file. Errors: kInvalidConfig.
-  static Result<ServerConfig> parse(const ServerOptions& options);
+  static Result<ServerConfig> parse(const ServerOptions& options,
+                                    const ClusterOptions& cluster = {});
 };
 
 }  // namespace weir::log

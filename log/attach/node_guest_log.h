@@ -1,0 +1,61 @@
+#pragma once
+
+#include "log/storage/log_directory.h"
+
+#include <weir/log/shared_log.h>
+
+#include <fmt/core.h>
+
+#include <utility>
+
+namespace weir::log {
+
+// The SharedLog of a process that opened the directory of a running node: a client of its cluster.
+// Threading: thread-safe.
+class NodeGuestLog final : public SharedLog {
+ public:
+  // Errors: as KafkaBackend::open().
+  static Result<std::unique_ptr<SharedLog>> connect(const std::string& path, NodeAccess access) {
+    auto client = KafkaBackend::open(access.bootstrap_servers, access.kafka_options);
+    if (!client.ok()) {
+      return std::move(client).error().with_context(
+          fmt::format("{} is a node of cluster {}", path, access.cluster_id));
+    }
+    return std::unique_ptr<SharedLog>(
+        new NodeGuestLog(path, std::move(access), std::move(*client)));
+  }
+
+  Admin& admin() override { return client_->admin(); }
+  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
+    return client_->make_source(options);
+  }
+  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
+    return client_->make_sink(options);
+  }
+  Result<std::unique_ptr<Group>> make_group(const std::string& group_id) override {
+    return client_->make_group(group_id);
+  }
+  Result<std::unique_ptr<Group>> make_group_member(const std::string& group_id,
+                                                   const GroupOptions& options) override {
+    return client_->make_group_member(group_id, options);
+  }
+  bool is_shared() const override { return true; }
+
+  EmbeddedLog* embedded() override { return nullptr; }
+  const std::string& state_directory() const override { return state_directory_; }
+  std::vector<std::string> addresses() const override { return {}; }
+  Status close() override { return {}; }
+  const NodeAccess* node_access() const override { return &access_; }
+
+ private:
+  NodeGuestLog(const std::string& path, NodeAccess access, std::unique_ptr<KafkaBackend> client)
+      : state_directory_(DirectoryLayout(path).state),
+        access_(std::move(access)),
+        client_(std::move(client)) {}
+
+  const std::string state_directory_;
+  const NodeAccess access_;
+  const std::unique_ptr<KafkaBackend> client_;
+};
+
+}  // namespace weir::log
