@@ -44,6 +44,25 @@ class Talk {
 
   Status execute() {
     WEIR_TRY_ASSIGN(log_, cli::LogHandle::open(options_.common, cli::Access::kCreate));
+    const cli::StopSignal signal([this] { stop_ = true; });
+    Status done = log_->wait_until_ready([this] { return stop_.load(); });
+    if (done.ok()) {
+      done = execute_on_log();
+    } else if (stop_) {
+      done = Status();
+    }
+    server_.reset();
+    processor_.reset();
+    Status closed = log_->close();
+    return done.ok() || !log_->failure().ok() ? closed : done;
+  }
+
+  bool is_right() const {
+    return violations() == 0 && (is_interrupted_ || verdict_.unanswered == 0);
+  }
+
+ private:
+  Status execute_on_log() {
     WEIR_TRY(prepare_topic(options_.topic));
     WEIR_TRY(prepare_topic(answers_));
     WEIR_TRY(count_sent());
@@ -52,7 +71,6 @@ class Talk {
         server_, cli::StatusServer::open(
                      {{kHttpListen, options_.http}}, session_pages(*processor_),
                      {kProgram, log_->state_directory(), options_.group, options_.common.quiet}));
-    const cli::StopSignal signal([this] { stop_ = true; });
     const MonotonicTime began = system_clock().monotonic();
     std::thread sender([this] { send(); });
     Status worked = work();
@@ -78,21 +96,17 @@ class Talk {
                                                         return owner_.owns(session);
                                                       }}));
     print();
-    return log_->close();
+    return {};
   }
 
-  bool is_right() const {
-    return violations() == 0 && (is_interrupted_ || verdict_.unanswered == 0);
-  }
-
- private:
   // Adding partitions would move sessions and lose their order, so the topic is set to refuse it.
   Status prepare_topic(const std::string& name) {
     const TopicConfig ordered{{"weir.ordered", "true"}};
     Admin& admin = log_->admin();
     const Result<TopicDescription> topic = admin.describe_topic(name);
     if (!topic.ok()) {
-      return admin.create_topic({name, options_.partitions, ordered}).status();
+      const Status made = admin.create_topic({name, options_.partitions, ordered}).status();
+      return !made.ok() && made.error().code() == Errc::kTopicExists ? Status() : made;
     }
     return options_.common.is_cluster() || topic->config.contains("weir.ordered")
                ? Status()
@@ -134,7 +148,7 @@ class Talk {
     } else {
       processing.skips_applied = true;
     }
-    if (options_.common.is_cluster()) {
+    if (!log_->bootstrap_servers().empty()) {
       // A restart after a crash waits this long for its predecessor to leave the group.
       processing.member.emplace().session_timeout = std::chrono::seconds(10);
     }
@@ -211,6 +225,7 @@ class Talk {
   Status work() {
     const cli::Progress progress(options_.common, [this] { return progress_text(); });
     while (!stop_) {
+      WEIR_TRY(log_->failure());
       WEIR_TRY(processor_->run_once(kLook));
       if (is_sent_) {
         WEIR_TRY(sent());

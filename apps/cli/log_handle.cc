@@ -13,8 +13,21 @@
 namespace weir::cli {
 namespace {
 
+using Properties = std::map<std::string, std::string>;
+
+Result<Properties> client_properties(const LogLocation& location) {
+  if (location.command_config.empty()) {
+    return Properties();
+  }
+  WEIR_TRY_ASSIGN(Properties properties, read_properties_file(location.command_config));
+  properties.erase("bootstrap.servers");  // the command line takes precedence
+  return properties;
+}
+
 Result<std::unique_ptr<log::SharedLog>> open_shared(const LogLocation& location) {
   log::SharedLogOptions options;
+  options.cluster = location.node;
+  WEIR_TRY_ASSIGN(options.cluster.client_properties, client_properties(location));
   options.server.listen = location.listen;
   options.server.allow_unauthenticated = location.allow_unauthenticated;
   if (!location.server_config.empty()) {
@@ -27,15 +40,6 @@ Result<std::unique_ptr<log::SharedLog>> open_shared(const LogLocation& location)
   return shared;
 }
 
-Result<std::unique_ptr<log::KafkaBackend>> open_cluster(const LogLocation& location) {
-  log::KafkaOptions options;
-  if (!location.command_config.empty()) {
-    WEIR_TRY_ASSIGN(options.properties, read_properties_file(location.command_config));
-    options.properties.erase("bootstrap.servers");  // the command line takes precedence
-  }
-  return log::KafkaBackend::open(location.bootstrap_server, options);
-}
-
 }  // namespace
 
 Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, Access access) {
@@ -44,12 +48,18 @@ Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, 
     std::signal(SIGPIPE, SIG_IGN);
   }
   std::unique_ptr<LogHandle> handle(new LogHandle());
-  if (location.is_cluster()) {
-    WEIR_TRY_ASSIGN(auto cluster, open_cluster(location));
+  const bool is_node_directory =
+      !location.is_cluster() && log::SharedLog::find_node(location.data).has_value();
+  if (location.is_cluster() || (is_node_directory && access == Access::kRead)) {
+    WEIR_TRY_ASSIGN(log::NodeAccess cluster, locate_cluster(location));
+    WEIR_TRY(handle->connect(std::move(cluster)));
     // A checkpoint is valid only for the cluster whose changelog it was built from.
-    handle->state_directory_ = join_path("./weir-state", state_folder_of(cluster->cluster_id()));
-    handle->cluster_id_ = cluster->cluster_id();
-    handle->backend_ = std::move(cluster);
+    handle->state_directory_ =
+        is_node_directory ? join_path(location.data, "state")
+                          : join_path("./weir-state", state_folder_of(handle->cluster_id()));
+  } else if (!location.command_config.empty() && !is_node_directory && !location.node.is_set()) {
+    return Error(Errc::kInvalidArgument,
+                 "--command-config requires --bootstrap-server, or the --data of a running node");
   } else {
     WEIR_TRY(handle->open_directory(location, access));
   }
@@ -57,6 +67,31 @@ Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, 
     handle->state_directory_ = location.state_dir;
   }
   return handle;
+}
+
+Result<log::NodeAccess> LogHandle::locate_cluster(const LogLocation& location) {
+  WEIR_TRY_ASSIGN(const Properties properties, client_properties(location));
+  if (location.is_cluster()) {
+    return log::NodeAccess{.cluster_id = {},
+                           .bootstrap_servers = location.bootstrap_server,
+                           .kafka_options = {.properties = properties}};
+  }
+  if (std::optional<log::NodeAccess> node = log::SharedLog::find_node(location.data, properties)) {
+    return std::move(*node);
+  }
+  return Error(Errc::kInvalidArgument,
+               fmt::format("no cluster node is running on {}; select a cluster with "
+                           "--bootstrap-server, or a running node with --data",
+                           location.data));
+}
+
+Status LogHandle::connect(log::NodeAccess cluster) {
+  WEIR_TRY_ASSIGN(auto client,
+                  log::KafkaBackend::open(cluster.bootstrap_servers, cluster.kafka_options));
+  cluster_ = std::move(cluster);
+  cluster_.cluster_id = client->cluster_id();
+  backend_ = std::move(client);
+  return {};
 }
 
 Status LogHandle::open_directory(const LogLocation& location, Access access) {
@@ -78,9 +113,16 @@ Status LogHandle::open_directory(const LogLocation& location, Access access) {
   WEIR_TRY_ASSIGN(auto shared, open_shared(location));
   shared_ = shared.get();
   embedded_ = shared->embedded();
+  if (const log::NodeAccess* const node = shared->node_access()) {
+    cluster_ = *node;
+  }
   state_directory_ = shared->state_directory();
   backend_ = std::move(shared);
   return {};
+}
+
+Status LogHandle::wait_until_ready(const std::function<bool()>& is_cancelled) {
+  return shared_ != nullptr ? shared_->wait_until_ready(is_cancelled) : Status();
 }
 
 Status LogHandle::close() {

@@ -5,12 +5,14 @@
 #include <weir/log/shared_log.h>
 #include <weir/runtime/backend.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 
 namespace weir::cli {
 
-// What a program needs from a data directory. A cluster allows everything its ACLs allow.
+// What a program needs from a data directory. A cluster allows everything its ACLs allow. Except for
+// kExclusive, the directory of a running node stands for its cluster.
 enum class Access {
   kRead,       // reads the files, whether or not another process holds the directory
   kWrite,      // holds the directory, which must exist, or attaches to its holder
@@ -25,6 +27,9 @@ class LogHandle {
  public:
   // Errors: kLocked (names the holder), kNotFound, kInvalidConfig, kUnavailable, kUnauthorized.
   static Result<std::unique_ptr<LogHandle>> open(const LogLocation& location, Access access);
+  // The cluster of --bootstrap-server, whose id is then empty, or of the node that is running on
+  // --data. It does not connect. Errors: kInvalidArgument (neither), kNotFound, kInvalidConfig.
+  static Result<log::NodeAccess> locate_cluster(const LogLocation& location);
 
   Backend& backend() { return *backend_; }
   Admin& admin() { return backend_->admin(); }
@@ -32,20 +37,26 @@ class LogHandle {
   log::EmbeddedLog* embedded() { return embedded_; }
   // Where applications keep their local state. The directory may not exist yet.
   const std::string& state_directory() const { return state_directory_; }
-  // Empty for a data directory.
-  const std::string& cluster_id() const { return cluster_id_; }
+  // These three are empty for a data directory that is not a running node's.
+  const std::string& cluster_id() const { return cluster_.cluster_id; }
+  const std::string& bootstrap_servers() const { return cluster_.bootstrap_servers; }
+  const log::KafkaOptions& kafka_options() const { return cluster_.kafka_options; }
+  // As in log::SharedLog. Both are ok unless this process is a node.
+  Status wait_until_ready(const std::function<bool()>& is_cancelled);
+  Status failure() const { return shared_ != nullptr ? shared_->failure() : Status(); }
   // Marks a data directory as cleanly closed. Idempotent.
   Status close();
 
  private:
   LogHandle() = default;
+  Status connect(log::NodeAccess cluster);
   Status open_directory(const LogLocation& location, Access access);
 
   std::unique_ptr<Backend> backend_;
   log::SharedLog* shared_ = nullptr;
   log::EmbeddedLog* embedded_ = nullptr;
   std::string state_directory_;
-  std::string cluster_id_;
+  log::NodeAccess cluster_;
 };
 
 }  // namespace weir::cli

@@ -42,11 +42,14 @@ void add_location_options(CLI::App& app, LogLocation& location, const std::strin
                              ->type_name("HOST:PORT")
                              ->check(not_empty("the address is empty; specify HOST:PORT"))
                              ->excludes(data);
-  app.add_option(prefix + "command-config", location.command_config,
-                 "File of Kafka client properties, such as TLS and SASL settings")
-      ->type_name("FILE")
-      ->check(not_empty("the path is empty; specify a file"))
-      ->needs(servers);
+  CLI::Option* config =
+      app.add_option(prefix + "command-config", location.command_config,
+                     "File of Kafka client properties, such as TLS and SASL settings")
+          ->type_name("FILE")
+          ->check(not_empty("the path is empty; specify a file"));
+  if (prefix != "--") {  // --data can name a running node, which LogHandle finds out
+    config->needs(servers);
+  }
 }
 
 void add_common_options(CLI::App& app, CommonOptions& options) {
@@ -68,6 +71,27 @@ void add_common_options(CLI::App& app, CommonOptions& options) {
   app.fallthrough();
 }
 
+void add_node_options(CLI::App& app, log::ClusterOptions& node) {
+  CLI::Option* cluster = app.add_option("--cluster-id", node.cluster_id,
+                                        "Run as a node of the replicated cluster with this name")
+                             ->type_name("NAME")
+                             ->check(not_empty("the name is empty; specify the cluster's name"));
+  app.add_option("--node-id", node.node_id, "This node's unique number")
+      ->type_name("N")
+      ->needs(cluster);
+  app.add_option("--voters", node.voters,
+                 "The nodes of the metadata quorum, at the addresses that nodes use")
+      ->type_name("ID@HOST:PORT,...")
+      ->needs(cluster);
+  app.add_option("--node-address", node.node_address,
+                 "Address for the other nodes (default: this node's entry in --voters)")
+      ->type_name("HOST:PORT")
+      ->needs(cluster);
+  app.add_option("--rack", node.rack, "This node's rack or zone, for the placement of replicas")
+      ->type_name("NAME")
+      ->needs(cluster);
+}
+
 void add_listen_options(CLI::App& app, LogLocation& location) {
   app.add_option("--listen", location.listen, "Also serve the data directory to Kafka clients")
       ->type_name("[HOST:]PORT")
@@ -80,6 +104,8 @@ void add_listen_options(CLI::App& app, LogLocation& location) {
       ->excludes("--bootstrap-server");
   app.add_flag("--allow-unauthenticated", location.allow_unauthenticated,
                "Allow a listener without authentication on an address other than loopback");
+  add_node_options(app, location.node);
+  app.get_option("--cluster-id")->excludes("--bootstrap-server");
 }
 
 namespace {

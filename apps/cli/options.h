@@ -2,6 +2,7 @@
 
 #include "apps/cli/output.h"
 
+#include <weir/log/cluster_options.h>
 #include <weir/runtime/result.h>
 
 #include <map>
@@ -23,6 +24,7 @@ struct LogLocation {
   std::string listen = {};          // serves the data directory to Kafka clients
   std::string server_config = {};   // file of server settings
   bool allow_unauthenticated = false;
+  log::ClusterOptions node = {};  // makes this process a node of a Weir cluster
 
   bool is_cluster() const { return !bootstrap_server.empty(); }
   // Empty if no log is selected.
@@ -43,7 +45,10 @@ void add_location_options(CLI::App& app, LogLocation& location, const std::strin
                           const std::string& role);
 // Adds --data, --bootstrap-server, --command-config, --state-dir, -o, -v and -q.
 void add_common_options(CLI::App& app, CommonOptions& options);
-// Adds --listen, --server-config and --allow-unauthenticated. Call it after add_common_options().
+// Adds --cluster-id, --node-id, --voters, --node-address and --rack.
+void add_node_options(CLI::App& app, log::ClusterOptions& node);
+// Adds those and --listen, --server-config and --allow-unauthenticated. Call it after
+// add_common_options().
 void add_listen_options(CLI::App& app, LogLocation& location);
 // Parses; true to go on, else *exit_code is what the program returns (help 0, mistakes 2).
 bool parse(CLI::App& app, int argc, char** argv, CommonOptions& options, int* exit_code);

@@ -34,6 +34,7 @@ namespace {
 
 constexpr auto kRedrawInterval = std::chrono::milliseconds(250);
 constexpr auto kDrainTime = std::chrono::seconds(60);
+constexpr auto kLingerTime = std::chrono::seconds(5);
 constexpr std::size_t kRowsOnTerminal = 20;
 
 // A value that a source cannot deserialize stops the application.
@@ -66,9 +67,14 @@ class Run {
       WEIR_TRY(open_stored());
     }
     WEIR_TRY_ASSIGN(log_, LogHandle::open(options_.common, Access::kCreate));
-    Status done = execute_on_log();
+    Status done = log_->wait_until_ready([this] { return stop_.load(); });
+    if (done.ok()) {
+      done = execute_on_log();  // leaves the group before a node stops
+    } else if (stop_) {
+      done = Status();
+    }
     Status closed = log_->close();
-    return done.ok() ? closed : done;
+    return done.ok() || !log_->failure().ok() ? closed : done;
   }
   bool drained_in_time() const { return in_time_; }
   bool refused_input() const { return feeder_ && feeder_->refused(); }
@@ -125,6 +131,11 @@ class Run {
                                        {program_.name, app_options.state_dir,
                                         options_.application_id, options_.common.quiet}));
     Status worked = work(app, backend.admin());
+    // Instances that end together take the cluster with them, so they read their results first.
+    const bool ends_as_node = is_node() && worked.ok() && !stop_;
+    if (ends_as_node) {
+      worked = view_->load();
+    }
     Status stopped = app.stop(kDrainTime);
     if (!stopped.ok() && stopped.error().code() == Errc::kTimedOut) {
       in_time_ = false;
@@ -135,12 +146,44 @@ class Run {
     if (!stopped.ok()) {
       return stopped.error();
     }
-    WEIR_TRY(view_->load());
+    if (!ends_as_node) {
+      return load_and_print();
+    }
+    print();
+    linger();
+    return {};
+  }
+
+  bool is_node() const { return options_.common.node.is_set(); }
+
+  Status load_and_print() {
+    Status loaded = view_->load();
+    if (loaded.ok()) {
+      print();
+    } else if (is_node() && is_retriable(loaded.error().code())) {
+      say("{}: the results are stored, but too few nodes are left to show them\n", program_.name);
+      return {};
+    }
+    return loaded;
+  }
+
+  void print() {
     if (stdout_is_terminal()) {
       show_picture({});
     }
     Output().write(program_.table->text(rows(), options_.common.format));
-    return {};
+  }
+
+  // Keeps this node in the quorum while other instances may be about to finish.
+  void linger() {
+    const MonotonicTime deadline = system_clock().monotonic() + kLingerTime;
+    while (!stop_ && system_clock().monotonic() < deadline) {
+      const Result<GroupDescription> group = log_->admin().describe_group(options_.application_id);
+      if (!group.ok() || group->members.empty()) {
+        return;
+      }
+      bell_.wait(std::chrono::milliseconds(50));
+    }
   }
 
   // An input that was read before may be gone for now. One that never was is a mistake, which to
@@ -217,6 +260,9 @@ class Run {
       settings.erase("state.dir");
     }
     settings.try_emplace("state.dir", log_->state_directory());
+    if (is_node()) {
+      settings.try_emplace("session.timeout.ms", "6000");  // group.min.session.timeout.ms
+    }
     return AppOptions::parse(settings);
   }
 
@@ -279,6 +325,7 @@ class Run {
     std::unique_ptr<DrainWatch> drain;
     Duration pause = std::chrono::milliseconds(2);  // grows: a short input is done at once
     while (!stop_) {
+      WEIR_TRY(log_->failure());
       WEIR_TRY(app.error());
       bool fed = false;
       {

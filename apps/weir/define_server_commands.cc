@@ -9,11 +9,13 @@ void define_serve(CommandLine& line) {
       line.add(line.root(),
                {"serve",
                 "Serve a data directory to Kafka clients",
-                {"weir serve", "weir serve --config server.properties --http 8080"},
+                {"weir serve", "weir serve --config server.properties --http 8080",
+                 "weir serve --cluster-id shop --node-id 1 --voters 1@a:9093,2@b:9093,3@c:9093"},
                 "Runs until SIGINT or SIGTERM. For the settings, see: weir config list server"},
                serve);
   command
-      .add_option("--listen", options.listen, "Address for Kafka clients (default 127.0.0.1:9092)")
+      .add_option("--listen", options.listen,
+                  "Address for Kafka clients (default 127.0.0.1:9092; on a node, a free port)")
       ->type_name("[HOST:]PORT");
   command.add_option("--config", options.config_file, "Properties file of server and log settings")
       ->type_name("FILE");
@@ -21,6 +23,7 @@ void define_serve(CommandLine& line) {
                    "Allow a listener without authentication on an address other than loopback");
   command.add_option("--http", options.http, "Serve /metrics and /health on this address")
       ->type_name("[HOST:]PORT");
+  add_node_options(command, options.node);
 }
 
 void define_user_command(CommandLine& line, CLI::App& parent, const CommandHelp& help,

@@ -8,6 +8,7 @@
 
 #include <weir/log/server.h>
 #include <weir/log/settings.h>
+#include <weir/log/shared_log.h>
 #include <weir/runtime/http_settings.h>
 
 #include <fmt/core.h>
@@ -19,13 +20,8 @@
 namespace weir::cli {
 namespace {
 
-struct ServeSettings {
-  log::EmbeddedLogOptions log;
-  log::ServerOptions server;
-};
-
-Result<ServeSettings> read_serve_settings(const ServeOptions& options) {
-  ServeSettings settings;
+Result<log::SharedLogOptions> read_serve_settings(const ServeOptions& options) {
+  log::SharedLogOptions settings;
   std::map<std::string, std::string>& properties = settings.server.properties;
   if (!options.config_file.empty()) {
     WEIR_TRY_ASSIGN(properties, read_properties_file(options.config_file));
@@ -38,7 +34,9 @@ Result<ServeSettings> read_serve_settings(const ServeOptions& options) {
   if (!options.http.empty()) {
     properties[kHttpListen] = options.http;
   }
-  const bool has_address = !options.listen.empty() || properties.contains("listeners");
+  settings.cluster = options.node;
+  const bool has_address =
+      !options.listen.empty() || properties.contains("listeners") || options.node.is_set();
   settings.server.listen = has_address ? options.listen : "127.0.0.1:9092";
   settings.server.allow_unauthenticated = options.allow_unauthenticated;
   WEIR_TRY(settings.server.validate());
@@ -53,7 +51,9 @@ void raise_descriptor_limit() {
   }
 }
 
-void announce_addresses(const CommonOptions& common, const log::Server& server) {
+// `Listening` is log::Server or log::SharedLog.
+template <class Listening>
+void announce_addresses(const CommonOptions& common, const Listening& server) {
   if (const std::string http = server.http_address(); !http.empty() && !common.quiet) {
     say("{}: serving /metrics and /health on http://{}\n", kProgram, http);
   }
@@ -65,12 +65,24 @@ void announce_addresses(const CommonOptions& common, const log::Server& server) 
   }
 }
 
+Status serve_as_node(const CommonOptions& common, const log::SharedLogOptions& settings,
+                     const std::atomic<bool>& is_stopping, Bell& bell) {
+  WEIR_TRY_ASSIGN(const auto node, log::SharedLog::open(common.data, settings));
+  announce_addresses(common, *node);
+  while (!is_stopping && node->failure().ok()) {
+    // Only for its messages: a server keeps waiting for the other nodes.
+    node->wait_until_ready([&] { return is_stopping.load(); }).ignore("close() reports a failure");
+    bell.wait(std::chrono::milliseconds(100));
+  }
+  return node->close();
+}
+
 Status serve_until_stopped(const CommonOptions& common, const ServeOptions& options) {
   if (common.is_cluster()) {
     return Error(Errc::kInvalidArgument,
                  "serve works on a data directory; use --data instead of --bootstrap-server");
   }
-  WEIR_TRY_ASSIGN(const ServeSettings settings, read_serve_settings(options));
+  WEIR_TRY_ASSIGN(const log::SharedLogOptions settings, read_serve_settings(options));
   raise_descriptor_limit();  // before the log derives its own limit from it
   std::signal(SIGPIPE, SIG_IGN);
   Bell bell;
@@ -80,6 +92,9 @@ Status serve_until_stopped(const CommonOptions& common, const ServeOptions& opti
     bell.ring();
   });
 
+  if (settings.cluster.is_set()) {
+    return serve_as_node(common, settings, is_stopping, bell);
+  }
   WEIR_TRY_ASSIGN(const auto served, log::EmbeddedLog::open(common.data, settings.log));
   Result<std::unique_ptr<log::Server>> server = log::Server::start(*served, settings.server);
   if (server.ok()) {

@@ -11,6 +11,7 @@ struct ServeOptions {
   std::string config_file;
   std::string http;
   bool allow_unauthenticated = false;
+  log::ClusterOptions node;
 };
 int serve(const CommonOptions& common, const ServeOptions& options);
 
