@@ -27,12 +27,18 @@ admin = importlib.import_module("confluent_kafka.admin")
 PARTITIONS = 4
 VALUE = bytes(100)
 TIMEOUT = 120
-UNITS = {"start": "ms", "idle_rss": "MiB", "peak_rss": "MiB", "cpu": "ns", "ack_p99": "us", "end_to_end_p99": "us"}
+UNITS = {"start": "ms", "idle_rss": "MiB", "peak_rss": "MiB", "cpu": "ns", "ack_p99": "us", "end_to_end_p99": "us",
+         "throughput": "MB/s", "crash": "ms", "stop": "ms", "handover": "ms"}
 WEIR_TOPICS = {"memory": {"weir.durability": "memory"}, "fsync": {"weir.durability": "fsync"}}
 KAFKA_TOPICS = {"memory": {}, "fsync": {"flush.messages": "1"}}
 # Those of kafka-server-start.sh and kafka-run-class.sh.
 JVM_OPTIONS = ("-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
                "-XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15").split()
+
+
+def broker_command(properties: str) -> list[str]:
+    return [kafka.JAVA, *JVM_OPTIONS, f"-Dlog4j2.configurationFile={ROOT}/bench/kafka_streams/log4j2.properties",
+            "-cp", f"{kafka.JARS}/*", "kafka.Kafka", properties]
 
 
 def kafka_command(folder: Path, port: int, controller_port: int) -> list[str]:
@@ -46,8 +52,7 @@ def kafka_command(folder: Path, port: int, controller_port: int) -> list[str]:
     config = folder / "kafka.properties"
     config.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
     kafka.run("kafka.tools.StorageTool", "format", "--cluster-id=" + "weir" * 5 + "AA", "--config", str(config))
-    return [kafka.JAVA, *JVM_OPTIONS, f"-Dlog4j2.configurationFile={ROOT}/bench/kafka_streams/log4j2.properties",
-            "-cp", f"{kafka.JARS}/*", "kafka.Kafka", str(config)]
+    return broker_command(str(config))
 
 
 def responds(port: int) -> bool:
@@ -59,13 +64,17 @@ def responds(port: int) -> bool:
         return False
 
 
+def cpu_nanoseconds(pid: int) -> int:
+    return time.clock_gettime_ns(~pid << 3 | 2)  # clock_getcpuclockid(3), which Python lacks
+
+
 class Broker:
     def __init__(self, pid: int, port: int) -> None:
         self.pid = pid
         self.settings = {"bootstrap.servers": f"127.0.0.1:{port}", "socket.nagle.disable": True, "log_level": 3}
 
     def cpu_nanoseconds(self) -> int:
-        return time.clock_gettime_ns(~self.pid << 3 | 2)  # clock_getcpuclockid(3), which Python lacks
+        return cpu_nanoseconds(self.pid)
 
     def mebibytes(self, field: str) -> float:
         return int(Path(f"/proc/{self.pid}/status").read_text().partition(f"{field}:")[2].split()[0]) / 1024
@@ -184,8 +193,8 @@ def measure(command: list[str], port: int, topics: dict[str, dict[str, str]],
         return figures | {"peak_rss": broker.mebibytes("VmHWM")}
 
 
-def report(output: str, metric: str, value: float, baseline: float | None) -> None:
-    row = {"job": "server", "metric": metric, "value": round(value, 1), "unit": UNITS[metric.split(".")[-1]],
+def report(output: str, job: str, metric: str, value: float, baseline: float | None) -> None:
+    row = {"job": job, "metric": metric, "value": round(value, 1), "unit": UNITS[metric.split(".")[-1]],
            "ratio": round(value / baseline, 3) if baseline else None,
            "against": f"Kafka {kafka.VERSION}" if baseline else ""}
     text = "\t".join("" if field is None else str(field) for field in row.values())
@@ -215,11 +224,11 @@ def main() -> None:
         port, controller_port = kafka.free_ports(2)
         baseline = measure(kafka_command(Path(folder), port, controller_port), port, KAFKA_TOPICS, options)
         for metric, value in baseline.items():
-            report(options.output, f"kafka.{metric}", value, None)
+            report(options.output, "server", f"kafka.{metric}", value, None)
         (port,) = kafka.free_ports(1)
         command = [options.program, "serve", "--data", f"{folder}/weir", "--listen", f"127.0.0.1:{port}"]
         for metric, value in measure(command, port, WEIR_TOPICS, options).items():
-            report(options.output, metric, value, baseline[metric])
+            report(options.output, "server", metric, value, baseline[metric])
 
 
 if __name__ == "__main__":

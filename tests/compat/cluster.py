@@ -27,6 +27,10 @@ class Cluster:
     until ACLs grant them; clients of `bootstrap` may do everything.
     """
 
+    @staticmethod
+    def command(properties):
+        return kafka.command("kafka.Kafka", properties, heap="512m")
+
     def __init__(self, folder, brokers=1, settings=None, users=None):
         self.folders = [pathlib.Path(folder, f"broker-{node}") for node in range(brokers)]
         ports = kafka.free_ports(3 * brokers)
@@ -92,7 +96,7 @@ class Cluster:
         """Starts the nodes (default: the first) and waits until they serve requests."""
         nodes = nodes or (0,)
         for node in nodes:
-            command = kafka.command("kafka.Kafka", str(self.folders[node] / "server.properties"), heap="512m")
+            command = self.command(str(self.folders[node] / "server.properties"))
             with open(self.folders[node] / "broker.out", "ab") as output:
                 self.processes[node] = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT)
         deadline = time.monotonic() + kafka.TIMEOUT

@@ -1,0 +1,156 @@
+"""Operating a cluster of `weir serve` processes."""
+import os
+import pathlib
+import shutil
+import subprocess
+import unittest
+import urllib.request
+
+from nodes import Nodes
+from support import BIN, GPL, TIMEOUT, Case
+
+WEIR = os.path.join(BIN, "weir")
+
+
+def numbers(first, end):
+    return "".join(f"{number}\n" for number in range(first, end))
+
+
+class ClusterCase(Case):
+    def start(self, **options):
+        self.nodes = self.enterContext(Nodes(self.folder, WEIR, **options))
+
+    def create(self, *arguments):
+        self.nodes.weir("topic", "create", "orders", "--replication-factor", "3", *arguments)
+        self.nodes.await_healthy()
+
+    def listed(self, option):
+        return [row for row in self.nodes.rows("topic", "describe", option) if row["topic"] == "orders"]
+
+    def assert_has(self, text):
+        self.assertEqual(self.nodes.weir("consume", "orders", "--from-beginning"), text)
+
+    def stored(self, node):
+        return b"".join(path.read_bytes() for path in sorted(self.nodes.data(node).glob("log/orders-0/*.log")))
+
+    def assert_identical_copies(self):
+        """Stops the cluster."""
+        self.nodes.await_healthy()
+        for process in self.nodes.processes.values():
+            process.terminate()
+        for node in self.nodes.ids:
+            self.assertEqual(self.nodes.processes.pop(node).wait(TIMEOUT), 0, self.nodes.logs())
+        self.assertTrue(self.stored(1) and self.stored(1) == self.stored(2) == self.stored(3))
+
+
+class Failures(ClusterCase):
+    def test_writes_survive_one_failure_and_are_refused_below_the_minimum(self):
+        self.start()
+        self.create("--config", "min.insync.replicas=2")
+        self.nodes.weir("produce", "orders", stdin=numbers(0, 100))
+        self.nodes.kill(1)
+        self.nodes.weir("produce", "orders", stdin=numbers(100, 200))
+        self.nodes.wait_until(lambda: self.listed("--at-min-isr-partitions"))
+        self.assertEqual(len(self.listed("--under-replicated-partitions")), 1)
+        self.assertEqual(self.nodes.run("cluster", "status", "--check").returncode, 1)
+
+        self.nodes.weir("topic", "alter", "orders", "--config", "min.insync.replicas=3")
+        self.nodes.wait_until(lambda: self.listed("--under-min-isr-partitions"))
+        properties = pathlib.Path(self.folder, "client.properties")
+        properties.write_text("delivery.timeout.ms=2000\n")
+        refused = self.nodes.run("produce", "orders", "--command-config", properties, stdin="refused\n")
+        self.assertNotEqual(refused.returncode, 0)
+        self.assert_has(numbers(0, 200))
+
+        self.nodes.start(1)
+        self.nodes.weir("produce", "orders", stdin=numbers(200, 300))
+        self.assert_has(numbers(0, 300))
+        self.assert_identical_copies()
+
+
+class Disks(ClusterCase):
+    def test_every_disk_can_be_replaced_in_turn(self):
+        self.start()
+        self.create()
+        for node in self.nodes.ids:
+            self.nodes.weir("produce", "orders", stdin=numbers(node * 100, node * 100 + 100))
+            self.nodes.stop(node)
+            shutil.rmtree(self.nodes.data(node))
+            self.nodes.start(node)
+            self.nodes.await_healthy()
+        self.assert_has(numbers(100, 400))
+        self.assert_identical_copies()
+
+    def test_a_damaged_range_is_repaired_from_another_replica(self):
+        self.start()
+        self.create()
+        self.nodes.weir("cluster", "reassign", "orders", "--partition", "0", "--replicas", "1,2,3")
+        self.nodes.weir("produce", "orders", stdin=numbers(0, 50_000))
+        self.nodes.await_healthy()
+        self.nodes.stop(1)
+        (segment,) = self.nodes.data(1).glob("log/orders-0/*.log")
+        damaged = bytearray(segment.read_bytes())
+        damaged[len(damaged) // 2] ^= 1
+        segment.write_bytes(damaged)
+        self.nodes.start(1)
+        self.nodes.await_healthy()
+        self.nodes.weir("cluster", "elect")
+        self.nodes.wait_until(lambda: self.nodes.run("consume", "orders", "--from-beginning").returncode == 0)
+        self.assert_has(numbers(0, 50_000))
+        self.assert_identical_copies()
+
+
+class Membership(ClusterCase):
+    def test_a_directory_grows_into_a_cluster(self):
+        self.data = os.path.join(self.folder, "node-1")
+        self.weir("produce", "orders", stdin=numbers(0, 100).encode())
+        self.weir("consume", "orders", "--group", "readers", "--from-beginning", "--max-messages", "60")
+        self.start()
+        self.nodes.weir("cluster", "rebalance", "--replication-factor", "3", "--execute")
+        self.nodes.weir("cluster", "status", "--wait")
+        self.nodes.kill(1)
+        self.assertEqual(self.nodes.weir("consume", "orders", "--group", "readers"), numbers(60, 100))
+        self.assert_fails(2, "--cluster-id", arguments=("produce", "orders"), stdin=b"alone\n")
+
+    def test_a_node_is_added_and_drained(self):
+        self.start()
+        self.create()
+        self.nodes.weir("produce", "orders", stdin=numbers(0, 100))
+        http = self.nodes.address(20)
+        self.nodes.start(4, "--node-address", self.nodes.node_address(4), "--http", http)
+        move = ("cluster", "reassign", "orders", "--partition", "0", "--replicas", "4")
+        self.nodes.wait_until(lambda: self.nodes.run(*move).returncode == 0)
+        self.nodes.wait_until(lambda: not list(pathlib.Path(self.folder).glob("node-[123]/log/orders-0")))
+        self.assert_has(numbers(0, 100))
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{http}/metrics") as page:
+            self.assertIn(b"\nweir_replica_leader_count 1\n", page.read())
+
+        self.nodes.weir("cluster", "rebalance", "--exclude", "4", "--execute")
+        self.nodes.weir("cluster", "status", "--wait")
+        self.nodes.stop(4)
+        self.nodes.wait_until(lambda: self.nodes.run("cluster", "remove-node", "4").returncode == 0)
+        self.nodes.await_healthy()
+        self.assert_has(numbers(0, 100))
+
+    def test_a_wrong_cluster_id_and_a_duplicate_node_id_are_refused(self):
+        self.start()
+        self.create()
+        voters = self.nodes.voters
+        for cluster, node, cause in (("other", 4, "cluster id"), ("test", 2, "node id 2")):
+            self.data = os.path.join(self.folder, f"stranger-{node}")
+            done = subprocess.run(
+                self.command("weir", "serve", "--cluster-id", cluster, "--node-id", str(node), "--voters", voters,
+                             "--node-address", self.nodes.node_address(9)),
+                capture_output=True, text=True, timeout=TIMEOUT, check=False)
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(cause, done.stderr.splitlines()[-1])
+        self.nodes.weir("produce", "orders", stdin=numbers(0, 10))
+        self.assert_identical_copies()
+
+
+class Demo(unittest.TestCase):
+    def test_three_programs_count_exactly_while_one_is_killed(self):
+        script = pathlib.Path(__file__).resolve().parents[2] / "scripts/demo-cluster"
+        done = subprocess.run([script, BIN, GPL], capture_output=True, text=True, timeout=4 * TIMEOUT, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn("345\tthe\n", done.stdout)

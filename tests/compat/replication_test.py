@@ -1,0 +1,85 @@
+"""Three Weir nodes lose nothing while they are killed, paused and restarted under a foreign client and a pipeline."""
+import json
+import pathlib
+import signal
+import sys
+import time
+
+import served
+from shop import Shop
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "apps"))
+from nodes import Nodes
+
+
+class Replication(Shop):
+    session_timeout_ms = 6000
+
+    def setUp(self):
+        python = served.installed("python") / "bin/python"
+        self.prepare(lambda folder: Nodes(folder, served.WEIR))
+        for topic in ("plain", "atomic"):
+            self.weir("topic", "create", topic, "--partitions", "3", "--replication-factor", "3")
+        self.ledger = self.enterContext(served.Process(python, served.DRIVERS / "ledger.py", self.cluster.bootstrap))
+        self.await_writes()
+
+    def await_writes(self):
+        print(file=self.ledger.child.stdin)
+        try:
+            self.ledger.line()
+        except AssertionError as error:
+            self.fail(f"{error}{self.logs()}")
+
+    def outage(self):
+        """Some outages end before the other nodes notice them."""
+        if self.random.random() < 0.3:
+            time.sleep(self.random.random())
+        else:
+            time.sleep(2.5)
+            self.await_writes()
+
+    def kill(self, node):
+        self.cluster.kill(node)
+        self.outage()
+        self.cluster.start(node)
+
+    def pause(self, node):
+        self.cluster.processes[node].send_signal(signal.SIGSTOP)
+        self.outage()
+        self.cluster.processes[node].send_signal(signal.SIGCONT)
+
+    def kill_all(self, _):
+        for node in self.cluster.ids:
+            self.cluster.kill(node)
+        for node in self.cluster.ids:
+            self.cluster.start(node)
+
+    def check_ledger(self):
+        self.ledger.child.stdin.close()
+        result = json.loads(self.ledger.line())
+        self.assertEqual(result["failures"], [])
+        count = len(result["acknowledged"])
+        # Number n is the only record at offset n // 3 of partition n % 3.
+        expected = [[number, number // 3] for number in range(count)]
+        self.assertTrue(sorted(result["acknowledged"]) == expected, "an acknowledgement has the wrong offset")
+        for partition in range(3):
+            self.assertTrue(result["plain"][partition] == expected[partition::3], f"plain-{partition} differs")
+            self.assertEqual([number for number, _ in result["atomic"][partition]], result["committed"])
+
+    def test_kills_pauses_and_a_rolling_restart(self):
+        faults = [self.kill, self.pause, self.kill_all]
+        if served.FULL:
+            faults += self.random.choices(faults, weights=(10, 9, 1), k=100)
+        for fault in faults:
+            self.feed()
+            fault(self.random.choice(self.cluster.ids))
+            self.await_writes()
+            self.cluster.await_healthy()
+        for node in self.cluster.ids:
+            self.feed()
+            self.cluster.stop(node)
+            self.await_writes()
+            self.cluster.start(node)
+            self.cluster.await_healthy()
+        self.check_ledger()
+        self.finish()
