@@ -91,11 +91,15 @@ void NodeLifecycle::send_registration() {
   context_.messenger.send(quorum_.leader(), message);
 }
 
+// A node that is to be a voter stays fenced until it is one. Otherwise the cluster would look healthy
+// after a disk was replaced, although the next replacement would end its quorum.
 void NodeLifecycle::send_heartbeat() {
+  has_joined_ =
+      has_joined_ || quorum_.is_voter() || !context_.config.voters.contains(context_.id());
   protocol::NodeHeartbeat message{quorum_.epoch().value(),
                                   broker_epoch_,
                                   sequence_++,
-                                  quorum_.applied_offset().value(),
+                                  has_joined_ ? quorum_.applied_offset().value() : -1,
                                   phase_ == Phase::kMovingLeaders,
                                   {}};
   for (const TopicPartition& name : unfit_) {

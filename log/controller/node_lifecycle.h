@@ -47,6 +47,7 @@ class NodeLifecycle {
   Quorum& quorum_;
   Phase phase_ = Phase::kRunning;
   std::int64_t broker_epoch_ = -1;  // until this incarnation's registration is applied
+  bool has_joined_ = false;
   std::int64_t replaced_broker_epoch_ = -1;
   std::int64_t sequence_ = 0;
   std::vector<TopicPartition> unfit_;

@@ -222,6 +222,11 @@ Offset Quorum::next_offset() const {
   return core_->log().end();
 }
 
+bool Quorum::is_voter() const {
+  return core_ && applied_offset() >= core_->log().voters_end() &&
+         has_voter(core_->log().voters(), {context_.id(), context_.directory.directory_id()});
+}
+
 QuorumStatus Quorum::status() const {
   QuorumStatus status{leader(), epoch(), applied_offset(), {}};
   if (!core_) {

@@ -55,6 +55,8 @@ class Quorum {
   bool is_active() const { return published_.is_active; }
   Offset applied_offset() const;
   QuorumStatus status() const;
+  // Whether the newest voter set is committed and has this node's directory.
+  bool is_voter() const;
 
   // The rest requires is_active().
 
