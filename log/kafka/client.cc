@@ -182,6 +182,10 @@ Error Client::describe(Code code, std::string_view action, const char* detail) {
                       cause, config().bootstrap_servers)
                 : fmt::format("the process that serves {} exited or does not respond; try again",
                               config().unix_socket);
+    if (code == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && config().unix_socket.empty()) {
+      cause +=
+          ", and that the partition has a leader and enough in-sync replicas (weir cluster status)";
+    }
   }
   return Error(errc, fmt::format("cannot {}: {}", action, cause));
 }
@@ -258,7 +262,8 @@ Result<EventPtr> Client::request(std::string_view action, Duration timeout, cons
   const Owned<rd_kafka_AdminOptions_t, rd_kafka_AdminOptions_destroy> options(
       rd_kafka_AdminOptions_new(handle_, RD_KAFKA_ADMIN_OP_ANY));
   rd_kafka_AdminOptions_set_request_timeout(options.get(), std::max(1, to_ms(timeout)), nullptr, 0);
-  rd_kafka_AdminOptions_set_operation_timeout(options.get(), to_ms(timeout), nullptr, 0);
+  // The broker's timeout expires first, because its response names the cause.
+  rd_kafka_AdminOptions_set_operation_timeout(options.get(), to_ms(timeout * 4 / 5), nullptr, 0);
   const QueuePtr queue(rd_kafka_queue_new(handle_));
   send(options.get(), queue.get());
   EventPtr event(rd_kafka_queue_poll(queue.get(), to_ms(timeout) + 100));

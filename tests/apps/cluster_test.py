@@ -56,10 +56,9 @@ class Failures(ClusterCase):
 
         self.nodes.weir("topic", "alter", "orders", "--config", "min.insync.replicas=3")
         self.nodes.wait_until(lambda: self.listed("--under-min-isr-partitions"))
-        properties = pathlib.Path(self.folder, "client.properties")
-        properties.write_text("delivery.timeout.ms=2000\n")
-        refused = self.nodes.run("produce", "orders", "--command-config", properties, stdin="refused\n")
+        refused = self.nodes.run("produce", "orders", "--config", "delivery.timeout.ms=3000", stdin="refused\n")
         self.assertNotEqual(refused.returncode, 0)
+        self.assertIn("in-sync replicas", refused.stderr)
         self.assert_has(numbers(0, 200))
 
         self.nodes.start(1)
@@ -103,6 +102,7 @@ class Disks(ClusterCase):
 class Membership(ClusterCase):
     def test_a_directory_grows_into_a_cluster(self):
         self.data = os.path.join(self.folder, "node-1")
+        self.weir("topic", "create", "orders")
         self.weir("produce", "orders", stdin=numbers(0, 100).encode())
         self.weir("consume", "orders", "--group", "readers", "--from-beginning", "--max-messages", "60")
         self.start()
@@ -122,8 +122,8 @@ class Membership(ClusterCase):
         self.nodes.wait_until(lambda: self.nodes.run(*move).returncode == 0)
         self.nodes.wait_until(lambda: not list(pathlib.Path(self.folder).glob("node-[123]/log/orders-0")))
         self.assert_has(numbers(0, 100))
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{http}/metrics") as page:
-            self.assertIn(b"\nweir_replica_leader_count 1\n", page.read())
+        get = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
+        self.nodes.wait_until(lambda: b"\nweir_replica_leader_count 1\n" in get(f"http://{http}/metrics").read())
 
         self.nodes.weir("cluster", "rebalance", "--exclude", "4", "--execute")
         self.nodes.weir("cluster", "status", "--wait")
