@@ -10,6 +10,7 @@ SharedSlice join_slices(const std::vector<SharedSlice>& slices) {
     size += slice.bytes.size();
   }
   SharedBytes all = SharedBytes::allocate(size);
+  all.resize(size);
   char* out = all.data();
   for (const SharedSlice& slice : slices) {
     out = std::ranges::copy(slice.bytes, out).out;
