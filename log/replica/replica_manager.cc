@@ -162,6 +162,7 @@ void ReplicaManager::Parts::take_role(Replica& replica, MonotonicTime now) {
     return;
   }
   if (const Status taken = replicas_.take_role(replica); !taken.ok()) {
+    replicas_.fail_if_fatal(taken.error());
     // With these two, a later delta removes the replica, or the directory is closing.
     const Errc code = taken.error().code();
     if (code != Errc::kUnknownTopic && code != Errc::kClosed &&

@@ -220,6 +220,11 @@ Status DirectoryRecovery::recover_all() {
       replayed += report.replayed_bytes;
       has_damage = has_damage || !report.damaged.empty();
     } else {
+      // Recovery runs once per start, so a node would otherwise serve on without this replica.
+      const Errc code = one.partition.error().code();
+      if (context_.is_clustered() && (code == Errc::kIo || is_shortage(code))) {
+        return one.partition.status();
+      }
       ++failed;
     }
     logs_.add_recovered(std::move(one));
