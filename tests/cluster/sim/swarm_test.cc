@@ -1,0 +1,65 @@
+#include "tests/cluster/sim/swarm.h"
+
+#include "tests/support/size_of_run.h"
+
+#include <gtest/gtest.h>
+
+namespace weir::log::sim {
+namespace {
+
+constexpr std::uint64_t kShards = 4;
+
+using SimulatedSwarm = ::testing::TestWithParam<std::uint64_t>;
+
+std::vector<std::uint64_t> seeds_of(std::uint64_t shard) {
+  if (const std::optional<std::uint64_t> given = weir::testing::given_seed()) {
+    return std::vector(*given % kShards == shard ? 1U : 0U, *given);
+  }
+  const std::uint64_t usual = weir::testing::kIsSanitized ? 8 : 200;
+  const std::uint64_t count =
+      weir::testing::is_full_run() && !weir::testing::kIsSanitized ? 10'000 : usual;
+  std::vector<std::uint64_t> seeds;
+  for (std::uint64_t seed = shard; seed < count; seed += kShards) {
+    seeds.push_back(seed);
+  }
+  return seeds;
+}
+
+TEST_P(SimulatedSwarm, KeepsEveryInvariant) {
+  const std::vector<std::uint64_t> seeds = seeds_of(GetParam());
+  Counts total;
+  for (const std::uint64_t seed : seeds) {
+    const RunResult result = run_seed(seed);
+    EXPECT_TRUE(result.failure.empty()) << result.failure;
+    for (const auto& [what, count] : result.counts) {
+      total[what] += count;
+    }
+  }
+  if (seeds.size() < 50) {
+    return;
+  }
+  fmt::print("{} seeds: {}\n", seeds.size(), total);
+  for (const char* what :
+       {"acknowledged batches", "committed transactions", "aborted transactions", "offset commits",
+        "follower fetches", "controller elections", "partition elections", "elections from the ELR",
+        "truncations", "installed snapshots", "compacted records", "repairs", "replaced disks",
+        "crashes", "power cuts", "controlled shutdowns"}) {
+    EXPECT_GT(total[what], 0) << what;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, SimulatedSwarm, ::testing::Range(std::uint64_t{0}, kShards));
+
+TEST(SimulatedTrace, ASeedRepeatsIt) {
+  std::set<std::uint64_t> hashes;
+  const std::uint64_t seeds = weir::testing::rounds<std::uint64_t>(4, 200);
+  for (std::uint64_t seed = 0; seed < seeds; ++seed) {
+    const std::uint64_t hash = run_seed(seed).trace_hash;
+    EXPECT_EQ(run_seed(seed).trace_hash, hash) << "seed " << seed;
+    hashes.insert(hash);
+  }
+  EXPECT_EQ(hashes.size(), seeds);
+}
+
+}  // namespace
+}  // namespace weir::log::sim
