@@ -73,6 +73,7 @@ class PartitionLoading {
   Status cut_at(std::size_t& keep, std::size_t at, Offset base, const std::string& why);
   Status walk_again(Candidate& candidate, Offset stop_at);
   Status replay_beginning();
+  Status rewrite_unflushed();
   Status replay();
   Status append_missing(const WalBatch& batch);
   void note_gone(Offset from, Offset to);

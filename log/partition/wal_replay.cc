@@ -92,8 +92,35 @@ Status PartitionLoading::replay_beginning() {
   return files_.sync_directory(options_.path);
 }
 
+// A failed sync leaves its pages in the cache, marked as clean, so the next sync would skip them. A
+// node stops at such an error and is often restarted at once.
+Status PartitionLoading::rewrite_unflushed() {
+  std::string buffer;
+  for (const std::shared_ptr<Segment>& segment : log_.segments) {
+    if (segment->next_offset() <= recovery_point_) {
+      continue;
+    }
+    const Result<std::optional<std::uint64_t>> first =
+        segment->locate(std::max(recovery_point_, segment->base_offset()));
+    WEIR_TRY_ASSIGN(const std::shared_ptr<File> file, segment->file());
+    const std::uint64_t end = segment->size_bytes();
+    for (std::uint64_t at = first.ok() ? first->value_or(0) : 0; at < end; at += buffer.size()) {
+      buffer.resize(std::min<std::uint64_t>(end - at, 1U << 20U));
+      WEIR_TRY_ASSIGN(const std::size_t read, file->read_at(at, buffer));
+      WEIR_TRY(file->write_at(at, ByteView(buffer).substr(0, read)));
+    }
+    if (segment->sealed()) {
+      segment->release();
+    }
+  }
+  return Status();
+}
+
 // Appends what the write-ahead log has behind the end of the files.
 Status PartitionLoading::replay() {
+  if (options_.replicated && !memory_log()) {
+    WEIR_TRY(rewrite_unflushed());
+  }
   Offset known_end;
   const Offset kept_end = log_.log_end;
   for (const WalBatch& batch : options_.wal_tail->batches) {
