@@ -82,10 +82,11 @@ function(weir_test_code target)
   weir_compile_in_groups(${target})
 endfunction()
 
-# weir_tests(FOLDER DEPENDS target...): one test program from every *_test.cc below tests/FOLDER.
+# weir_tests(FOLDER DEPENDS target... [EXCLUDE file...]): one test program from every *_test.cc below tests/FOLDER.
 function(weir_tests folder)
-  cmake_parse_arguments(arg "" "" "DEPENDS;LABELS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "DEPENDS;LABELS;EXCLUDE" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/tests/${folder}/*.cc)
+  list(REMOVE_ITEM sources ${arg_EXCLUDE} "")
   if(WEIR_TEST_MENTIONS)
     foreach(source IN LISTS sources)
       file(STRINGS ${source} found REGEX "${WEIR_TEST_MENTIONS}" LIMIT_COUNT 1)

@@ -8,11 +8,13 @@ constexpr ControllerClient::Options kHasty{.timeout = ms(1000)};
 
 }  // namespace
 
-AdminChurn::AdminChurn(Clients& clients, TopicSpec scratch, const SimProducer& trimmed)
+AdminChurn::AdminChurn(Clients& clients, TopicSpec scratch, const SimProducer& trimmed,
+                       int lowest_min_isr)
     : cluster_(clients.cluster),
       simulation_(clients.cluster.simulation()),
       scratch_(std::move(scratch)),
       trimmed_(trimmed),
+      lowest_min_isr_(lowest_min_isr),
       client_(clients) {}
 
 void AdminChurn::act() {
@@ -34,8 +36,8 @@ void AdminChurn::act() {
     case 3:
       controller.alter_topic(
           partition.name.topic,
-          {{"min.insync.replicas", std::to_string(simulation_.rng().between(1, 3))}}, {}, kHasty,
-          kIgnoreResult);
+          {{"min.insync.replicas", std::to_string(simulation_.rng().between(lowest_min_isr_, 3))}},
+          {}, kHasty, kIgnoreResult);
       break;
     case 4:
       recreate(controller);

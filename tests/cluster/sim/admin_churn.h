@@ -7,8 +7,8 @@ namespace weir::log::sim {
 // An operator who changes the cluster at random and ignores the results.
 class AdminChurn {
  public:
-  // It deletes and creates `scratch`, and deletes records that `trimmed` has written.
-  AdminChurn(Clients& clients, TopicSpec scratch, const SimProducer& trimmed);
+  // It deletes and creates `scratch`, deletes records that `trimmed` has written, and sets min.insync.replicas to `lowest_min_isr` or more.
+  AdminChurn(Clients& clients, TopicSpec scratch, const SimProducer& trimmed, int lowest_min_isr);
 
   void act();
 
@@ -21,6 +21,7 @@ class AdminChurn {
   Simulation& simulation_;
   const TopicSpec scratch_;
   const SimProducer& trimmed_;
+  const int lowest_min_isr_;
   KafkaClient client_;
 };
 

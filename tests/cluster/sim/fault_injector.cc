@@ -3,6 +3,23 @@
 #include "log/segment/segment.h"
 
 namespace weir::log::sim {
+namespace {
+
+// Any byte but those of a batch's leader epoch. The CRC does not cover them, and a node notices their damage only when it scrubs a segment that has a checksum file.
+std::size_t position_to_damage(Simulation& simulation, ByteView segment) {
+  constexpr std::size_t kEpochBytes = 4;
+  std::vector<ByteView> batches;
+  for (ByteView rest = segment; !rest.empty(); rest.remove_prefix(batches.back().size())) {
+    batches.push_back(rest.substr(0, read_batch_header(rest).value().size_bytes()));
+  }
+  const ByteView batch = simulation.pick(batches);
+  const std::size_t span = simulation.percent(30) ? kBatchCrcStart : batch.size();
+  const std::size_t at = simulation.rng().below(span - kEpochBytes);
+  return static_cast<std::size_t>(batch.data() - segment.data()) +
+         (at < kBatchLengthEnd ? at : at + kEpochBytes);
+}
+
+}  // namespace
 
 FaultInjector::FaultInjector(SimCluster& cluster)
     : cluster_(cluster), simulation_(cluster.simulation()) {
@@ -158,7 +175,8 @@ void FaultInjector::flip_bit(PartitionHistory& partition) {
   if (!segment.sealed() || segment.size_bytes() == 0 || segment.next_offset() > limit) {
     return;
   }
-  const std::uint64_t position = simulation_.rng().below(segment.size_bytes());
+  const std::size_t position =
+      position_to_damage(simulation_, read_file(node.disk(), segment.path(".log")).value());
   simulation_.note(
       fmt::format("flip a bit at {} of {} on node {}", position, segment.path(".log"), node.id()));
   simulation_.count("flipped bits");

@@ -102,6 +102,8 @@ void SimCluster::await(const std::string& invariant, const std::function<std::st
 std::string SimCluster::unhealthy_part() {
   for (SimNode& one : nodes_) {
     one.start();  // a controlled shutdown may have ended since
+  }
+  for (SimNode& one : nodes_) {
     const BrokerImage* broker = history_.image.broker(one.id());
     if (!one.is_up() || one.is_shutting_down() || !one.cluster().is_ready() ||
         !broker->is_active()) {
@@ -176,9 +178,10 @@ void SimCluster::audit() {
         }
         for (const LoggedRecord& record : *records) {
           const LoggedRecord& other = all.try_emplace(record.offset, record).first->second;
-          WEIR_SIM_CHECK(simulation_, other == record, "replicas end up identical",
-                         "{}: node {} has {}, another has {}", name.to_string(), id,
-                         record.to_string(), other.to_string());
+          if (other != record) {
+            return fmt::format("{}: node {} has {}, another has {}", name.to_string(), id,
+                               record.to_string(), other.to_string());
+          }
         }
       }
     }

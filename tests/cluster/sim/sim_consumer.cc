@@ -26,6 +26,7 @@ void SimConsumer::fetch() {
                                  .min_bytes = 1,
                                  .max_bytes = 1 << 20,
                                  .isolation_level = static_cast<std::int8_t>(reads_committed_)};
+  request.rack_id = tries_follower ? "reader" : "";  // only such clients are served by followers
   request.topics.push_back({name_.topic,
                             {{.partition = name_.partition.value(),
                               .fetch_offset = position_.value(),

@@ -87,11 +87,13 @@ void grow_standalone_topic(SimCluster& cluster, Workload& work) {
 void run_phases(SimCluster& cluster, Workload& work) {
   Simulation& simulation = cluster.simulation();
   FaultInjector faults(cluster);
+  // A partition survives the loss of min.insync.replicas - 1 copies.
+  const bool loses_copy = simulation.percent(70);
   std::optional<AdminChurn> admin;
   if (simulation.percent(60)) {
     const TopicSpec scratch = topic_spec("scratch", 1);
     cluster.create_topic(scratch);
-    admin.emplace(work.clients, scratch, work.producers.front());
+    admin.emplace(work.clients, scratch, work.producers.front(), loses_copy ? 2 : 1);
     work.add_producer(
         {.partition = first_of("scratch"), .is_idempotent = false, .is_checked = false});
   }
@@ -116,7 +118,7 @@ void run_phases(SimCluster& cluster, Workload& work) {
   storm(ms(7000));
   work.clients.loss_percent = 0;
   cluster.settle();
-  if (!simulation.has_failed() && simulation.percent(70)) {
+  if (!simulation.has_failed() && loses_copy) {
     if (simulation.percent(50)) {
       for (PartitionHistory& partition : cluster.history().partitions) {
         faults.flip_bit(partition);
