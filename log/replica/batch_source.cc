@@ -1,5 +1,7 @@
 #include "log/replica/batch_source.h"
 
+#include "log/replica/log_matching.h"
+
 #include <algorithm>
 #include <utility>
 
@@ -16,6 +18,17 @@ void add_slice(std::vector<SharedSlice>& slices, SharedSlice slice) {
     }
   }
   slices.push_back(std::move(slice));
+}
+
+// The CRC does not cover the leader epoch, and a wrong one would enter the receiver's epoch cache.
+void correct_epoch(const EpochHistory& history, FetchedBatch& batch) {
+  if (history.last_epoch < LeaderEpoch(0) || history.contains(batch.header)) {
+    return;
+  }
+  SharedBytes copy = SharedBytes::copy_of(batch.bytes.bytes);
+  stamp_offset(copy.data(), batch.header.base_offset, history.epoch_at(batch.header.last_offset()));
+  const ByteView bytes = copy.view();
+  batch.bytes = {std::move(copy), bytes};
 }
 
 }  // namespace
@@ -37,6 +50,7 @@ Result<CopiedBatches> read_for_replica(const Replica& replica, Offset from, Offs
         }
         break;
       }
+      correct_epoch(EpochHistory::of(replica.log()), batch);
     }
     copied.end = std::min(batch.header.next_offset(), to);
     add_slice(copied.records.slices, std::move(batch.bytes));

@@ -11,14 +11,19 @@ EpochHistory EpochHistory::of(const ReplicaLog& log) {
 }
 
 LeaderEpoch EpochHistory::epoch_of_last_batch() const {
-  if (log_start >= log_end) {
-    return kNoLeaderEpoch;
+  return log_start < log_end ? epoch_at(log_end.plus(-1)) : kNoLeaderEpoch;
+}
+
+LeaderEpoch EpochHistory::epoch_at(Offset offset) const {
+  LeaderEpoch epoch = last_epoch;
+  while (epoch > LeaderEpoch(0)) {
+    const std::optional<ReplicaLog::EpochEnd> previous = find_end(epoch.plus(-1));
+    if (!previous || previous->end <= offset) {
+      break;
+    }
+    epoch = previous->epoch;
   }
-  if (last_epoch <= LeaderEpoch(0)) {
-    return last_epoch;
-  }
-  const std::optional<ReplicaLog::EpochEnd> previous = find_end(last_epoch.plus(-1));
-  return previous && previous->end >= log_end ? previous->epoch : last_epoch;
+  return epoch;
 }
 
 bool EpochHistory::contains(const BatchHeader& batch) const {

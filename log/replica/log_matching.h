@@ -23,6 +23,8 @@ struct EpochHistory {
   static EpochHistory of(const ReplicaLog& log);
   // Unlike `last_epoch`, it skips an epoch without records. kNoLeaderEpoch if the log is empty.
   LeaderEpoch epoch_of_last_batch() const;
+  // Requires: `offset` is in the log.
+  LeaderEpoch epoch_at(Offset offset) const;
   // Whether this log's batch at these offsets was written in the same epoch, and thus is the same.
   bool contains(const BatchHeader& batch) const;
 };

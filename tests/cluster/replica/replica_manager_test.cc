@@ -19,12 +19,12 @@ struct ReplicaManagerTest : replica_fixture::ThreeReplicas {
     return found == samples.end() ? -1 : found->value;
   }
   // Damages the first batch, and evicts it from memory.
-  void damage(NodeId id) {
+  void damage(NodeId id, std::size_t position = kBatchHeaderBytes + 7) {
     const std::shared_ptr<Partition> log = *nodes[id]->directory->partition(orders);
     ASSERT_TRUE(succeeds(nodes[id]->directory->checkpoint()));
     log->release_idle();
     log->release_idle();
-    nodes[id]->files.flip_bit(log->segments().front()->path(kLogSuffix), kBatchHeaderBytes + 7, 0);
+    nodes[id]->files.flip_bit(log->segments().front()->path(kLogSuffix), position, 0);
   }
 
   const TopicPartition orders{"orders", PartitionId(0)};
@@ -246,6 +246,20 @@ TEST_F(ReplicaManagerTest, ALeaderRepairsWhatAFollowerNeedsFromAnotherFollower) 
   EXPECT_TRUE(nodes[1]->unfit.empty());
   EXPECT_EQ(metric(1, "repaired_ranges_total"), 1);
   EXPECT_EQ(committed(1), committed(2));
+  EXPECT_EQ(committed(3), committed(2));
+}
+
+TEST_F(ReplicaManagerTest, AFollowerDoesNotCopyADamagedLeaderEpoch) {
+  create_topic();
+  isolated = {3};
+  elect(1, {1, 2});
+  append(1, "first");
+  append(1, "second");
+  pass(10);
+  damage(1, kBatchLengthEnd + 2);
+  isolated = {};
+  pass(3000);
+  EXPECT_EQ(view(3)->offsets().high_watermark, Offset(2));
   EXPECT_EQ(committed(3), committed(2));
 }
 

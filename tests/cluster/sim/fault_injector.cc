@@ -5,7 +5,8 @@
 namespace weir::log::sim {
 namespace {
 
-// Any byte but those of a batch's leader epoch. The CRC does not cover them, and a node notices their damage only when it scrubs a segment that has a checksum file.
+// Any byte but those of a batch's leader epoch. The CRC does not cover them, and a node notices
+// their damage only when it scrubs a segment that has a checksum file.
 std::size_t position_to_damage(Simulation& simulation, ByteView segment) {
   constexpr std::size_t kEpochBytes = 4;
   std::vector<ByteView> batches;
