@@ -1,6 +1,18 @@
 #include "log/shard/cluster_groups.h"
 
 namespace weir::log {
+namespace {
+
+// Clients do not expect COORDINATOR_LOAD_IN_PROGRESS from SyncGroup or Heartbeat.
+template <class... Values>
+Done<Values...> while_loading(ErrorCode instead, Done<Values...> done) {
+  return [instead, reply = std::move(done)](ErrorCode code, Values... values) {
+    reply(code == protocol::error::kCoordinatorLoadInProgress ? instead : code,
+          std::move(values)...);
+  };
+}
+
+}  // namespace
 
 void ClusterGroups::join(JoinGroupRequest request, Done<JoinGroupAnswer> done) {
   const std::string group = request.group;
@@ -12,14 +24,14 @@ void ClusterGroups::join(JoinGroupRequest request, Done<JoinGroupAnswer> done) {
 
 void ClusterGroups::sync(SyncGroupRequest request, Done<SyncGroupAnswer> done) {
   const std::string group = request.group;
-  shards_.run(group, std::move(done),
+  shards_.run(group, while_loading(code_of(GroupError::kRebalanceInProgress), std::move(done)),
               [asked = std::move(request)](GroupShard& shard, Done<SyncGroupAnswer> reply) {
                 shard.sync(asked, std::move(reply));
               });
 }
 
 void ClusterGroups::heartbeat(const GroupIdentity& who, Done<> done) {
-  shards_.run(who.group, std::move(done),
+  shards_.run(who.group, while_loading(protocol::error::kNone, std::move(done)),
               [who](GroupShard& shard, const Done<>& reply) { reply(shard.heartbeat(who)); });
 }
 

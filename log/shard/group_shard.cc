@@ -189,7 +189,10 @@ void GroupShard::fetch(OffsetQuery query, Done<FetchedOffsets> done) {
     // What is committed so far is a valid answer, unless it must be the latest.
     const ErrorCode status =
         asked.require_stable && code != protocol::error::kNone ? code : log_.status();
-    reply(status, status == protocol::error::kNone ? offsets_.fetch(asked) : FetchedOffsets());
+    // Java consumers before 3.9 treat COORDINATOR_NOT_AVAILABLE in this response as fatal.
+    reply(status == protocol::error::kCoordinatorNotAvailable ? protocol::error::kNotCoordinator
+                                                              : status,
+          status == protocol::error::kNone ? offsets_.fetch(asked) : FetchedOffsets());
   };
   if (require_stable) {
     log_.confirm_leadership(std::move(answer));

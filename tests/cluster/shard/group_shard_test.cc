@@ -66,6 +66,23 @@ TEST_F(GroupShardTest, LoadsOnlyWhenTheWholeLogIsCommitted) {
   EXPECT_EQ(committed(0), 9);
 }
 
+TEST_F(GroupShardTest, MembersDoNotSeeThatTheCoordinatorLoads) {
+  const GroupIdentity member = stable_member();
+  stalled = {offsets_topic};
+  commit(1, 9, member);
+  elect(offsets_topic, 0);
+  ASSERT_EQ(fetch(0)->code, error::kCoordinatorLoadInProgress);
+  EXPECT_EQ(ask([&](const auto& done) { at(0).groups().heartbeat(member, done); })->code, 0);
+  EXPECT_EQ(sync(0, {})->code, 27);  // REBALANCE_IN_PROGRESS
+}
+
+TEST_F(GroupShardTest, AStableFetchThatTimesOutGetsNotCoordinator) {
+  stalled = {offsets_topic};
+  const Later<FetchedOffsets> stable = fetch(1, true);
+  pass(std::chrono::seconds(6));
+  EXPECT_EQ(stable->code, error::kNotCoordinator);
+}
+
 TEST_F(GroupShardTest, LoadsALogOfSeveralSteps) {
   for (int i = 1; i <= 600; ++i) {
     at(1).groups().commit({"g", -1, "", {}},
