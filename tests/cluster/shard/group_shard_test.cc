@@ -83,6 +83,13 @@ TEST_F(GroupShardTest, AStableFetchThatTimesOutGetsNotCoordinator) {
   EXPECT_EQ(stable->code, error::kNotCoordinator);
 }
 
+TEST_F(GroupShardTest, AppendsNothingBelowMinIsr) {
+  set_min_isr(offsets_topic, 1, 2);
+  EXPECT_EQ(commit(1, 5)->code, error::kCoordinatorNotAvailable);
+  EXPECT_EQ(fetch(1, true)->code, error::kNotCoordinator);
+  EXPECT_EQ(logs.at(offsets_topic)->offsets().log_end, Offset(0));
+}
+
 TEST_F(GroupShardTest, LoadsALogOfSeveralSteps) {
   for (int i = 1; i <= 600; ++i) {
     at(1).groups().commit({"g", -1, "", {}},

@@ -99,6 +99,12 @@ void ShardWorld::elect(const std::string& topic, NodeId leader, NodeId unaware) 
   settle();
 }
 
+void ShardWorld::set_min_isr(const std::string& topic, NodeId leader, std::size_t min_isr) {
+  nodes.at(leader)->views.at(topic)->set_in_sync(
+      LeaderState({.self = leader}, {.replicas = {0, 1}, .isr = {leader}}, min_isr, Offset(0),
+                  clock.monotonic()));
+}
+
 void ShardWorld::deliver(const Message& message) {
   nodes.at(message.to)
       ->messenger.dispatch(nodes.at(message.from)->messenger.self(), message.type, message.body);

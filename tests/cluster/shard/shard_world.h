@@ -69,6 +69,8 @@ struct ShardWorld : ::testing::Test {
   void remove(const std::string& topic);
   // `unaware` learns nothing of it.
   void elect(const std::string& topic, NodeId leader, NodeId unaware = kNoNode);
+  // Tells the leader's view, whose follower never fetches. With 2, it is below min ISR.
+  void set_min_isr(const std::string& topic, NodeId leader, std::size_t min_isr);
   // Runs tasks, delivers messages and commits records until nothing moves.
   void settle();
   void pass(Duration time);

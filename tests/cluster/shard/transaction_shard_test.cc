@@ -59,6 +59,24 @@ struct TransactionShardTest : ShardWorld {
   const ProducerIdAndEpoch producer;
 };
 
+TEST_F(TransactionShardTest, ADecidedTransactionCompletesOnceMinIsrIsBack) {
+  ASSERT_EQ(add()->code, error::kNone);
+  set_min_isr(state_topic, 0, 2);
+  EXPECT_EQ(end(true)->code, error::kCoordinatorNotAvailable);
+  set_min_isr(state_topic, 0, 1);
+  stalled = {"orders"};
+  end(true);
+  const Offset decided = logs.at(state_topic)->offsets().log_end;
+  set_min_isr(state_topic, 0, 2);
+  stalled = {};
+  pass(std::chrono::seconds(3));
+  EXPECT_EQ(logs.at(state_topic)->offsets().log_end, decided);
+  set_min_isr(state_topic, 0, 1);
+  pass(std::chrono::seconds(2));
+  EXPECT_EQ(status(), TransactionStatus::kCompleteCommit);
+  EXPECT_EQ(markers(), "C");
+}
+
 TEST_F(TransactionShardTest, EachStepIsCommittedBeforeTheNext) {
   ASSERT_EQ(add()->code, error::kNone);
   stalled = {state_topic, "orders"};
