@@ -261,15 +261,18 @@ void TransactionCoordinator::add_partitions(const AddPartitions& request, Timest
   const auto id = ids_.find(request.transactional_id);
   const Entry& entry = id->second;
   const bool open = entry.value.status == TransactionStatus::kOngoing;
-  std::set<TopicPartition> partitions = open ? entry.partitions : std::set<TopicPartition>();
-  partitions.insert(request.partitions.begin(), request.partitions.end());
-  if (request.verify_only || (open && partitions.size() == entry.partitions.size())) {
+  const auto is_added = [&entry](const TopicPartition& one) {
+    return entry.partitions.contains(one);
+  };
+  if (request.verify_only || (open && std::ranges::all_of(request.partitions, is_added))) {
     TransactionAnswer answer;
     answer.request = request.request;
     answer.producer = request.producer;
     effects.emplace_back(std::move(answer));
     return;
   }
+  std::set<TopicPartition> partitions = open ? entry.partitions : std::set<TopicPartition>();
+  partitions.insert(request.partitions.begin(), request.partitions.end());
   if (partitions.size() > options_.partitions_per_transaction_max) {
     refuse(request.request, TransactionCode::kPolicyViolation,
            fmt::format("transactional id {}: its transaction would have {} partitions, at most {} "
