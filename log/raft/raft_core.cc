@@ -58,11 +58,13 @@ Duration RaftCore::tick() {
       count_votes();
     }
   }
-  if (leader() == kNoNode) {
+  const Duration interval = state_.config.heartbeat_interval();
+  // A new leader knows only the voters, so an observer asks them as soon as its leader is quiet.
+  const bool is_quiet = follower_ && state_.now - leader_heard_ > interval * 3 / 2;
+  if (leader() == kNoNode || (is_quiet && !has_voter(voters(), state_.config.self))) {
     announce();
   }
   settle();
-  const Duration interval = state_.config.heartbeat_interval();
   return leader_ ? interval : std::min<Duration>(interval, election_deadline_ - state_.now);
 }
 

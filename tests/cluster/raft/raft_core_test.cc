@@ -188,6 +188,17 @@ TEST_F(RaftTrio, ObserverBecomesAVoterOnlyWithADurableLog) {  // KAFKA-17332
   EXPECT_EQ(world.core(a).voters().size(), 4U);
 }
 
+TEST_F(RaftTrio, ObserverFindsANewLeaderBeforeItsElectionTimeout) {
+  world.wipe(4);
+  world.start(4);
+  world.run(1000);
+  ASSERT_EQ(world.core(4).leader(), a);
+  world.input(a, [](RaftCore& core) { core.retire(); });
+  world.run(200);  // half of the election timeout
+  ASSERT_NE(world.leader(), a);
+  EXPECT_EQ(world.core(4).leader(), world.leader());
+}
+
 TEST_F(RaftTrio, ChangesOneVoterAtATime) {
   world.cut_power(c);
   EXPECT_EQ(remove(7).error().code(), Errc::kNotFound);
