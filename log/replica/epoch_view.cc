@@ -98,8 +98,10 @@ Result<Partition::Appended> EpochView::append(SharedBytes batch, AppendOptions o
     WEIR_TRY(check_min_isr());
   }
   options.leader_epoch = epoch_;
+  const std::size_t bytes = batch.size();
   Result<Appended> appended = log_->append(std::move(batch), options);
   if (appended.ok()) {
+    bytes_in_ += appended->duplicate ? 0 : bytes;
     report_change();
   }
   return appended;

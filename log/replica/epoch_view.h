@@ -40,6 +40,8 @@ class EpochView final : public ReplicaView {
 
   void report_damage(Offset offset);
   ReplicaLog& log() const { return *log_; }
+  // Of the batches that were appended through this view.
+  std::uint64_t bytes_in() const { return bytes_in_; }
 
   bool is_leader() const override { return role_ == Role::kLeader; }
   bool has_current_high_watermark() const override;
@@ -128,6 +130,7 @@ class EpochView final : public ReplicaView {
 
   std::atomic<bool> is_reported_ = false;
   std::atomic<std::int64_t> damaged_offset_ = -1;
+  std::atomic<std::uint64_t> bytes_in_ = 0;
 
   mutable Mutex isr_mutex_;
   std::vector<InSync> in_sync_followers_ WEIR_GUARDED_BY(isr_mutex_);

@@ -13,6 +13,9 @@ void ReplicaMetrics::count(Replica& replica) {
     under_replicated_ += state.isr.size() + state.adding.size() < state.replicas.size() ? 1U : 0U;
     under_min_isr_ += state.isr.size() < leader->min_isr() ? 1U : 0U;
     at_min_isr_ += state.isr.size() == leader->min_isr() ? 1U : 0U;
+    if (const std::uint64_t bytes = replica.view()->bytes_in(); bytes > 0) {
+      led_bytes_in_.emplace_back(replica.name(), bytes);
+    }
   } else if (const FollowerState* const follower = replica.follower()) {
     const Offset end = replica.log().offsets().log_end;
     const auto lag =
@@ -56,6 +59,12 @@ void ReplicaMetrics::collect(std::vector<MetricSample>& samples) const {
           "Bytes sent to followers (ReplicationBytesOutPerSec).");
   counter("weir_replica_repaired_ranges_total", totals_.repaired_ranges,
           "Damaged ranges, or pieces of them, that were restored from another replica.");
+  for (const auto& [name, bytes] : led_bytes_in_) {
+    labels = metric_labels(
+        {{"topic", name.topic}, {"partition", std::to_string(name.partition.value())}});
+    counter("weir_replica_leader_bytes_in_total", bytes,
+            "Bytes that this leader has appended in the current leader epoch (BytesInPerSec).");
+  }
   for (const Followed& followed : followed_) {
     labels = metric_labels({{"topic", followed.name.topic},
                             {"partition", std::to_string(followed.name.partition.value())}});

@@ -4,6 +4,7 @@
 
 #include <weir/runtime/metrics.h>
 
+#include <utility>
 #include <vector>
 
 namespace weir::log {
@@ -39,6 +40,7 @@ class ReplicaMetrics {
   std::uint64_t at_min_isr_ = 0;
   std::uint64_t lag_max_ = 0;
   std::vector<Followed> followed_;  // without those whose values are zero
+  std::vector<std::pair<TopicPartition, std::uint64_t>> led_bytes_in_;  // likewise
 };
 
 }  // namespace weir::log

@@ -48,6 +48,16 @@ TEST_F(ReplicaManagerTest, CommitsWithoutATimerOnceEveryDiskHasTheRecords) {
   EXPECT_EQ(committed(2), committed(1));
 }
 
+TEST_F(ReplicaManagerTest, OnlyALeaderThatHasAppendedReportsBytesIn) {
+  create_topic();
+  pass(1100);
+  EXPECT_EQ(metric(1, "leader_bytes_in_total"), -1);
+  append(1, "a");
+  pass(1100);
+  EXPECT_EQ(metric(1, "leader_bytes_in_total"), 69);  // a header of 61 bytes and a record of 8
+  EXPECT_EQ(metric(2, "leader_bytes_in_total"), -1);
+}
+
 TEST_F(ReplicaManagerTest, TheNextFetchReplacesALostAcknowledgement) {
   create_topic();
   lost_type = protocol::ReplicaAck::kInfo.key;
