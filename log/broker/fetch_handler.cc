@@ -175,7 +175,11 @@ class FetchWait final : public Wait {
         Offset(source.asked.fetch_offset), limit,
         is_committed_ ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark);
     if (!fetched.ok()) {
-      return storage_code(fetched.error());
+      // Consumers give up on CORRUPT_MESSAGE, but another replica can repair the damage.
+      const ReplicaView* const view = source.replica.view;
+      const bool is_repairable =
+          fetched.error().code() == Errc::kCorrupt && view != nullptr && view->has_other_replicas();
+      return is_repairable ? error::kKafkaStorageError : storage_code(fetched.error());
     }
     // Only the first batch of a response may exceed the limits.
     if (bytes_ > 0 && !fetched->batches.empty() && fetched->batches[0].bytes.bytes.size() > limit) {

@@ -40,6 +40,7 @@ void EpochView::end() {
 void EpochView::set_in_sync(const LeaderState& state) {
   const MutexLock lock(isr_mutex_);
   min_isr_ = state.min_isr();
+  has_followers_ = !state.followers().empty();
   in_sync_followers_.clear();
   for (const LeaderState::Follower& follower : state.followers()) {
     if (has_node(state.committed().isr, follower.id)) {

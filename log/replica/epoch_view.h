@@ -44,6 +44,7 @@ class EpochView final : public ReplicaView {
   std::uint64_t bytes_in() const { return bytes_in_; }
 
   bool is_leader() const override { return role_ == Role::kLeader; }
+  bool has_other_replicas() const override { return !is_leader() || has_followers_; }
   bool has_current_high_watermark() const override;
   std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const override;
 
@@ -131,6 +132,7 @@ class EpochView final : public ReplicaView {
   std::atomic<bool> is_reported_ = false;
   std::atomic<std::int64_t> damaged_offset_ = -1;
   std::atomic<std::uint64_t> bytes_in_ = 0;
+  std::atomic<bool> has_followers_ = false;
 
   mutable Mutex isr_mutex_;
   std::vector<InSync> in_sync_followers_ WEIR_GUARDED_BY(isr_mutex_);

@@ -16,6 +16,7 @@ namespace weir::log {
 class ReplicaView : public Partition {
  public:
   virtual bool is_leader() const = 0;
+  virtual bool has_other_replicas() const = 0;
   // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
   // earlier leader may have committed more.
   virtual bool has_current_high_watermark() const = 0;
