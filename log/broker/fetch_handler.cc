@@ -109,6 +109,9 @@ class FetchWait final : public Wait {
   }
 
   std::int16_t read(const Source& source) {
+    if (source.replica.is_cut_off()) {
+      return error::kNotLeaderOrFollower;
+    }
     const PartitionOffsets offsets = source.replica.log->offsets();
     const Offset from(source.asked.fetch_offset);
     if (const std::int16_t code =

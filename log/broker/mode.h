@@ -27,6 +27,7 @@ struct Replica {
   const ReplicaView* view = nullptr;  // the same object, if it is replicated
 
   bool is_leader() const { return view == nullptr || view->is_leader(); }
+  bool is_cut_off() const { return view != nullptr && view->is_cut_off(); }
   bool has_current_high_watermark() const {
     return view == nullptr || view->has_current_high_watermark();
   }
@@ -84,7 +85,7 @@ class Topology {
   // Sorted by name.
   virtual std::vector<TopicDescription> topics() const = 0;
   virtual std::optional<TopicDescription> topic(const std::string& name) const = 0;
-  // At most `count`, from index `first` on.
+  // At most `count`, from index `first` on. This node is not named as a leader that is cut off.
   virtual std::vector<PartitionImage> partitions(const TopicDescription& topic, std::int32_t first,
                                                  std::int32_t count) const = 0;
   // Sorted. Requires: `matches` is false for a partition that has one replica, which leads.

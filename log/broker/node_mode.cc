@@ -161,12 +161,22 @@ class NodeMode final : public Mode {
 
   std::vector<PartitionImage> partitions(const TopicDescription& of, std::int32_t first,
                                          std::int32_t count) const override {
-    return metadata_.read([&](const MetadataImage& image) {
+    std::vector<PartitionImage> found = metadata_.read([&](const MetadataImage& image) {
       auto states = image.partitions(of.id);
       states = states.subspan(std::min(static_cast<std::size_t>(first), states.size()));
       states = states.first(std::min(static_cast<std::size_t>(count), states.size()));
       return std::vector<PartitionImage>(states.begin(), states.end());
     });
+    if (node_.context().lease->has_lapsed(node_.context().clock.monotonic())) {
+      std::int32_t index = first;
+      for (PartitionImage& state : found) {
+        const TopicPartition name{of.name, PartitionId(index++)};
+        if (state.leader == node_id() && is_cut_off(name)) {
+          state.leader = kNoNode;
+        }
+      }
+    }
+    return found;
   }
 
   Partitions find_partitions(bool (*matches)(const PartitionImage&)) const override {
@@ -224,6 +234,11 @@ class NodeMode final : public Mode {
   }
 
  private:
+  bool is_cut_off(const TopicPartition& name) const {
+    const Result<std::shared_ptr<ReplicaView>> view = node_.replicas().view(name);
+    return view.ok() && (*view)->is_cut_off();
+  }
+
   ClusterNode& node_;
   const MetadataCache& metadata_;
   mutable std::atomic<bool> was_ready_ = false;

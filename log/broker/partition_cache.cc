@@ -8,6 +8,9 @@ Result<Replica> PartitionCache::open(const std::string& topic, std::int32_t inde
   if (replica.ok() && use != PartitionUse::kAnyReplica && !replica->is_leader()) {
     return Error(Errc::kClosed, "this node is not the partition's leader; refresh the metadata");
   }
+  if (replica.ok() && use == PartitionUse::kLeader && replica->is_cut_off()) {
+    return Error(Errc::kClosed, "this node has lost contact with the cluster; ask another node");
+  }
   return replica;
 }
 

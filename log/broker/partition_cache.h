@@ -17,7 +17,8 @@ class PartitionCache {
  public:
   PartitionCache(LogDirectory& directory, Mode& mode) : directory_(directory), mode_(mode) {}
 
-  // Errors: those of Replicas::open(); kClosed if `use` needs the leader and this is a follower.
+  // Errors: those of Replicas::open(); kClosed if `use` needs the leader and this is a follower,
+  // or if it is kLeader and the replica is cut off.
   Result<Replica> open(const std::string& topic, std::int32_t index,
                        PartitionUse use = PartitionUse::kLeader);
   // On any node. It is true if this node cannot tell yet.

@@ -149,6 +149,11 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   if (!opened.ok()) {
     return outcome_of(opened.status());
   }
+  // With acks=all, the append reports the missing replicas.
+  if (request.acks != -1 && opened->is_cut_off()) {
+    return {error::kNotLeaderOrFollower,
+            "this node has lost contact with the cluster; ask another node"};
+  }
   batch.partition = std::move(opened->log);
   if (!data.records.slices.empty()) {
     batch.bytes = data.records.slices[0];

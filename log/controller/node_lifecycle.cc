@@ -25,7 +25,7 @@ void NodeLifecycle::start() {
 }
 
 void NodeLifecycle::on_applied() {
-  last_progress_ = context_.clock.monotonic();
+  note_progress();
   std::optional<BrokerImage> own;
   bool is_any_active = false;
   context_.directory.metadata().read([&](const MetadataImage& image) {
@@ -63,6 +63,16 @@ void NodeLifecycle::set_unfit(std::vector<TopicPartition> partitions) {
   constexpr std::size_t kUnfitMax = 10'000;
   unfit_ = std::move(partitions);
   unfit_.resize(std::min(unfit_.size(), kUnfitMax));
+}
+
+// The lease outlasts a failover of the controller, even one that needs a second election.
+void NodeLifecycle::note_progress() {
+  const NodeConfig& config = context_.config;
+  last_progress_ = context_.clock.monotonic();
+  if (phase_ == Phase::kRunning) {
+    context_.lease->hold_until(last_progress_ +
+                               3 * std::max(config.session_timeout, 2 * config.election_timeout));
+  }
 }
 
 void NodeLifecycle::contact_controller() {
@@ -108,7 +118,7 @@ void NodeLifecycle::receive(const protocol::NodeVerdict& verdict) {
   if (verdict.incarnation != context_.messenger.self().incarnation) {
     return;
   }
-  last_progress_ = context_.clock.monotonic();
+  note_progress();
   switch (verdict.code) {
     case protocol::error::kNone:
       if (verdict.may_stop) {
@@ -163,6 +173,7 @@ void NodeLifecycle::shut_down(std::function<void()> done) {
   on_stopped_.push_back(std::move(done));
   if (phase_ == Phase::kRunning) {
     phase_ = Phase::kMovingLeaders;
+    context_.lease->hold_until(MonotonicTime::max());  // its heartbeats are about to end
     phase_deadline_ = context_.clock.monotonic() + kMovingLeadersMax;
     if (broker_epoch_ == -1) {
       leave_quorum();  // this incarnation has led nothing

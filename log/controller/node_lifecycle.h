@@ -33,6 +33,7 @@ class NodeLifecycle {
  private:
   enum class Phase { kRunning, kMovingLeaders, kLeavingQuorum, kStopped };
 
+  void note_progress();
   void contact_controller();
   void send_registration();
   void send_heartbeat();

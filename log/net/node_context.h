@@ -2,11 +2,13 @@
 
 #include "log/net/messenger.h"
 #include "log/net/node_config.h"
+#include "log/net/quorum_lease.h"
 #include "log/storage/log_directory.h"
 
 #include <weir/runtime/metrics.h>
 
 #include <functional>
+#include <memory>
 
 namespace weir::log {
 
@@ -24,6 +26,8 @@ struct NodeContext {
   const std::uint64_t seed;      // differs at every start
   // Stops the node because its disk failed or the cluster refuses it. Thread-safe.
   const std::function<void(const Error&)> fail;
+  // Renewed by NodeLifecycle. Shared with the replicas' views, which may outlive the node.
+  const std::shared_ptr<QuorumLease> lease = std::make_shared<QuorumLease>();
 
   NodeId id() const { return messenger.self().id; }
 };

@@ -71,7 +71,9 @@ bool EpochView::has_current_high_watermark() const {
 }
 
 std::int32_t EpochView::preferred_read_replica(const std::string& rack, Offset offset) const {
-  if (rack.empty() || has_ended_ || node_.peers->is_in_rack(node_.id, rack)) {
+  // Without a quorum the followers' leases lapse too, and they would send the consumer back.
+  if (rack.empty() || has_ended_ || node_.peers->is_in_rack(node_.id, rack) ||
+      node_.lease->has_lapsed(node_.clock.monotonic())) {
     return kNoNode;
   }
   const MutexLock lock(isr_mutex_);
@@ -119,18 +121,32 @@ Status EpochView::check_leader() const {
   return {};
 }
 
-// Without a controller the ISR cannot shrink, so its size alone does not show that a write can be
-// committed.
-Status EpochView::check_min_isr() const {
+std::size_t EpochView::count_reachable(std::size_t enough) const {
   const MonotonicTime recently = node_.clock.monotonic() - node_.session_timeout;
-  const MutexLock lock(isr_mutex_);
   std::size_t reachable = 1;
   for (const InSync& follower : in_sync_followers_) {
-    if (reachable < min_isr_ &&
+    if (reachable < enough &&
         (started_ >= recently || node_.peers->state(follower.id).last_heard >= recently)) {
       ++reachable;
     }
   }
+  return reachable;
+}
+
+bool EpochView::is_cut_off() const {
+  if (!has_other_replicas() || !node_.lease->has_lapsed(node_.clock.monotonic())) {
+    return false;
+  }
+  const MutexLock lock(isr_mutex_);
+  const std::size_t enough = std::max<std::size_t>(min_isr_, 2);  // alone, it may be deposed
+  return count_reachable(enough) < enough;
+}
+
+// Without a controller the ISR cannot shrink, so its size alone does not show that a write can be
+// committed.
+Status EpochView::check_min_isr() const {
+  const MutexLock lock(isr_mutex_);
+  const std::size_t reachable = count_reachable(min_isr_);
   if (reachable >= min_isr_) {
     return {};
   }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/net/quorum_lease.h"
 #include "log/partition/replica_log.h"
 #include "log/replica/change_queue.h"
 #include "log/replica/leader_state.h"
@@ -25,6 +26,7 @@ class EpochView final : public ReplicaView {
     Duration session_timeout{};
     std::shared_ptr<const PeerTable> peers;
     std::shared_ptr<ChangeQueue> changes;
+    std::shared_ptr<const QuorumLease> lease;
   };
   enum class Role { kLeader, kFollower };
 
@@ -45,6 +47,7 @@ class EpochView final : public ReplicaView {
 
   bool is_leader() const override { return role_ == Role::kLeader; }
   bool has_other_replicas() const override { return !is_leader() || has_followers_; }
+  bool is_cut_off() const override;
   bool has_current_high_watermark() const override;
   std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const override;
 
@@ -112,6 +115,8 @@ class EpochView final : public ReplicaView {
   Error unsupported() const;
   Status check_leader() const;
   Status check_min_isr() const;
+  // This node and the in-sync followers that have fetched recently, up to `enough`.
+  std::size_t count_reachable(std::size_t enough) const WEIR_REQUIRES(isr_mutex_);
   void report_change();
   void notify_waiters();
 

@@ -12,7 +12,8 @@ ReplicaSet::ReplicaSet(NodeContext& context, ChangeQueue::Handler on_changes)
             .clock = context.clock,
             .session_timeout = context.config.session_timeout,
             .peers = peers_,
-            .changes = std::make_shared<ChangeQueue>(context.replication, std::move(on_changes))} {}
+            .changes = std::make_shared<ChangeQueue>(context.replication, std::move(on_changes)),
+            .lease = context.lease} {}
 
 void ReplicaSet::set_brokers(const std::map<NodeId, BrokerImage>& brokers) {
   peers_->set_brokers(brokers);

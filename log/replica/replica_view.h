@@ -17,6 +17,10 @@ class ReplicaView : public Partition {
  public:
   virtual bool is_leader() const = 0;
   virtual bool has_other_replicas() const = 0;
+  // Whether clients should look for the leader elsewhere: the node's QuorumLease has lapsed, the
+  // partition has other replicas, and this is not a leader that hears from enough of them. It can
+  // become false again within the epoch, and the other methods ignore it.
+  virtual bool is_cut_off() const = 0;
   // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
   // earlier leader may have committed more.
   virtual bool has_current_high_watermark() const = 0;

@@ -54,7 +54,8 @@ class ShardSet {
     const auto found = name ? led_.find(name->partition) : led_.end();
     // The image can be ahead of the view. The next coordinator may not know all of its topics yet.
     if (found == led_.end() || found->second == nullptr ||
-        found->second->log().epoch() != context_.leader_of(*name).epoch) {
+        found->second->log().epoch() != context_.leader_of(*name).epoch ||
+        found->second->log().view().is_cut_off()) {
       return {protocol::error::kNotCoordinator, nullptr};
     }
     return {found->second->log().status(), found->second.get()};

@@ -85,6 +85,27 @@ TEST_F(NodeBroker, OnlyAcksAllWaitsForTheFollowersAlsoForADuplicate) {
   EXPECT_EQ(quorum.current_voters.size(), 3);
 }
 
+TEST_F(NodeBroker, ANodeThatIsCutOffSendsClientsElsewhereUntilTheQuorumIsBack) {
+  cluster.create_topic({.name = "single"}, {{1}});
+  crash(2);
+  crash(3);
+  simulation.run_for(ms(5000));
+  EXPECT_EQ(produce(1, write(1)), 0);
+  simulation.run_for(ms(3000));
+  EXPECT_EQ(produce(1, write(1)), 6);
+  EXPECT_EQ(produce(1, write(-1)), 19);
+  EXPECT_EQ(fetch(1, 0, "").error_code, 6);
+  EXPECT_EQ(fetch(1, 0, "rack").error_code, 6);
+  const wire::ListOffsetsRequest latest{.topics = {{"t", {{}}}}};
+  EXPECT_EQ(call(1, latest).topics.at(0).partitions.at(0).error_code, 6);
+  EXPECT_EQ(metadata(1, "t").topics.at(0).partitions.at(0).leader_id, -1);
+  EXPECT_EQ(metadata(1, "t").brokers.size(), 3);
+  EXPECT_EQ(metadata(1, "single").topics.at(0).partitions.at(0).leader_id, 1);
+  cluster.node(2).start();
+  simulation.run_for(ms(10'000));
+  EXPECT_EQ(produce(metadata(1, "t").topics.at(0).partitions.at(0).leader_id, write(1)), 0);
+}
+
 TEST_F(NodeBroker, AConsumerFetchesFromTheFollowerInItsRackKip392) {
   ASSERT_EQ(produce(1, write(-1)), 0);
   simulation.run_for(ms(600));

@@ -58,6 +58,17 @@ TEST_F(ReplicaManagerTest, OnlyALeaderThatHasAppendedReportsBytesIn) {
   EXPECT_EQ(metric(2, "leader_bytes_in_total"), -1);
 }
 
+TEST_F(ReplicaManagerTest, ALeaderWithoutALeaseContinuesWhileItHearsFromMinIsr) {
+  create_topic();
+  nodes[1]->context.lease->hold_until(clock.monotonic());
+  isolated = {3};
+  pass(3000);
+  EXPECT_FALSE(view(1)->is_cut_off());
+  isolated = {2, 3};
+  pass(3000);
+  EXPECT_TRUE(view(1)->is_cut_off());
+}
+
 TEST_F(ReplicaManagerTest, TheNextFetchReplacesALostAcknowledgement) {
   create_topic();
   lost_type = protocol::ReplicaAck::kInfo.key;

@@ -90,6 +90,20 @@ TEST_F(GroupShardTest, AppendsNothingBelowMinIsr) {
   EXPECT_EQ(logs.at(offsets_topic)->offsets().log_end, Offset(0));
 }
 
+TEST_F(GroupShardTest, SendsMembersAwayOnlyWhileItIsCutOff) {
+  const GroupIdentity member = stable_member();
+  const auto heartbeat = [&] {
+    return ask([&](const auto& done) { at(1).groups().heartbeat(member, done); })->code;
+  };
+  lease->hold_until(clock.monotonic());
+  pass(std::chrono::seconds(1));
+  EXPECT_EQ(heartbeat(), error::kNone);  // it has no other replica so far
+  set_min_isr(offsets_topic, 1, 1);
+  EXPECT_EQ(heartbeat(), error::kNotCoordinator);
+  lease->hold_until(MonotonicTime::max());
+  EXPECT_EQ(heartbeat(), error::kNone);
+}
+
 TEST_F(GroupShardTest, LoadsALogOfSeveralSteps) {
   for (int i = 1; i <= 600; ++i) {
     at(1).groups().commit({"g", -1, "", {}},

@@ -84,8 +84,8 @@ void ShardWorld::elect(const std::string& topic, NodeId leader, NodeId unaware) 
   ASSERT_TRUE(weir::testing::succeeds(replica->set_leader_epoch(epoch)));
   const auto changes = std::make_shared<ChangeQueue>(queue, [](const std::vector<ReplicaKey>&) {});
   nodes.at(leader)->views[topic] = std::make_shared<EpochView>(
-      EpochView::Node{leader, clock, {}, std::make_shared<PeerTable>(), changes}, ReplicaKey{},
-      replica, epoch, EpochView::Role::kLeader);
+      EpochView::Node{leader, clock, {}, std::make_shared<PeerTable>(), changes, lease},
+      ReplicaKey{}, replica, epoch, EpochView::Role::kLeader);
   MetadataDelta delta;
   delta.changed.push_back(
       {replica->options().name, topic_id, {.leader = leader, .leader_epoch = epoch}});

@@ -100,6 +100,7 @@ struct ShardWorld : ::testing::Test {
   weir::testing::MemoryFileSystem files{weir::testing::MemoryFileSystem::Options{.seed = 1}};
   NoDurability durability;
   LogDirectoryOptions options;
+  const std::shared_ptr<QuorumLease> lease = std::make_shared<QuorumLease>();  // of both nodes
   std::map<std::string, std::shared_ptr<ReplicaLog>> logs;
   std::map<std::string, LeaderEpoch> epochs;
   std::set<std::string> stalled;      // topics whose high watermark stands still
