@@ -1,3 +1,4 @@
+#include "log/segment/segment.h"
 #include "tests/cluster/sim/sim_cluster.h"
 #include "tests/server/broker/broker_fixture.h"
 
@@ -104,6 +105,18 @@ TEST_F(NodeBroker, ANodeThatIsCutOffSendsClientsElsewhereUntilTheQuorumIsBack) {
   cluster.node(2).start();
   simulation.run_for(ms(10'000));
   EXPECT_EQ(produce(metadata(1, "t").topics.at(0).partitions.at(0).leader_id, write(1)), 0);
+}
+
+TEST_F(NodeBroker, DamageThatAReplicaCanRepairIsRetriable) {
+  ASSERT_EQ(produce(1, write(-1)), 0);
+  sim::SimNode& leader = cluster.node(1);
+  leader.disk().complete_on(nullptr);
+  ASSERT_TRUE(leader.directory().checkpoint().ok());
+  const auto stored = leader.directory().partition({"t", PartitionId(0)}).value();
+  stored->release_idle();
+  stored->release_idle();  // now the batch is only on the disk
+  leader.disk().flip_bit(stored->segments().front()->path(".log"), kBatchHeaderBytes + 6, 0);
+  EXPECT_EQ(fetch(1, 0, "").error_code, 56);
 }
 
 TEST_F(NodeBroker, AConsumerFetchesFromTheFollowerInItsRackKip392) {
