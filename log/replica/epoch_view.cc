@@ -6,6 +6,26 @@
 #include <utility>
 
 namespace weir::log {
+namespace {
+
+// Ends `read` before its first batch with a wrong CRC. The read that starts there fails.
+Status drop_damaged_batches(FetchResult& read) {
+  for (auto batch = read.batches.begin(); batch != read.batches.end(); ++batch) {
+    const Status intact = batch->verified ? Status() : verify_batch(batch->bytes.bytes).status();
+    if (intact.ok()) {
+      continue;
+    }
+    if (batch == read.batches.begin()) {
+      return Error(Errc::kCorrupt, intact.error().message());
+    }
+    read.batches.erase(batch, read.batches.end());
+    read.next_offset = read.batches.back().header.next_offset();
+    break;
+  }
+  return {};
+}
+
+}  // namespace
 
 EpochView::EpochView(Node node, ReplicaKey key, std::shared_ptr<ReplicaLog> log, LeaderEpoch epoch,
                      Role role)
@@ -169,6 +189,12 @@ Result<FetchResult> EpochView::read(Offset from, std::size_t bytes_max, FetchIso
   Result<FetchResult> result = log_->read(from, bytes_max, isolation);
   if (has_ended_) {
     return ended();
+  }
+  // A consumer would fail on the CRC and start no repair. read_for_replica() has its own check.
+  if (result.ok() && isolation != FetchIsolation::kLogEnd && has_other_replicas()) {
+    if (Status intact = drop_damaged_batches(*result); !intact.ok()) {
+      result = std::move(intact).error();
+    }
   }
   if (result.ok()) {
     result->leader_epoch = epoch_;
