@@ -6,6 +6,26 @@
 #include <utility>
 
 namespace weir::log {
+namespace {
+
+// Ends `read` before its first batch with a wrong CRC. The read that starts there fails.
+Status drop_damaged_batches(FetchResult& read) {
+  for (auto batch = read.batches.begin(); batch != read.batches.end(); ++batch) {
+    const Status intact = batch->verified ? Status() : verify_batch(batch->bytes.bytes).status();
+    if (intact.ok()) {
+      continue;
+    }
+    if (batch == read.batches.begin()) {
+      return Error(Errc::kCorrupt, intact.error().message());
+    }
+    read.batches.erase(batch, read.batches.end());
+    read.next_offset = read.batches.back().header.next_offset();
+    break;
+  }
+  return {};
+}
+
+}  // namespace
 
 EpochView::EpochView(Node node, ReplicaKey key, std::shared_ptr<ReplicaLog> log, LeaderEpoch epoch,
                      Role role)
@@ -40,6 +60,7 @@ void EpochView::end() {
 void EpochView::set_in_sync(const LeaderState& state) {
   const MutexLock lock(isr_mutex_);
   min_isr_ = state.min_isr();
+  has_followers_ = !state.followers().empty();
   in_sync_followers_.clear();
   for (const LeaderState::Follower& follower : state.followers()) {
     if (has_node(state.committed().isr, follower.id)) {
@@ -70,7 +91,9 @@ bool EpochView::has_current_high_watermark() const {
 }
 
 std::int32_t EpochView::preferred_read_replica(const std::string& rack, Offset offset) const {
-  if (rack.empty() || has_ended_ || node_.peers->is_in_rack(node_.id, rack)) {
+  // Without a quorum the followers' leases lapse too, and they would send the consumer back.
+  if (rack.empty() || has_ended_ || node_.peers->is_in_rack(node_.id, rack) ||
+      node_.lease->has_lapsed(node_.clock.monotonic())) {
     return kNoNode;
   }
   const MutexLock lock(isr_mutex_);
@@ -98,8 +121,10 @@ Result<Partition::Appended> EpochView::append(SharedBytes batch, AppendOptions o
     WEIR_TRY(check_min_isr());
   }
   options.leader_epoch = epoch_;
+  const std::size_t bytes = batch.size();
   Result<Appended> appended = log_->append(std::move(batch), options);
   if (appended.ok()) {
+    bytes_in_ += appended->duplicate ? 0 : bytes;
     report_change();
   }
   return appended;
@@ -116,18 +141,32 @@ Status EpochView::check_leader() const {
   return {};
 }
 
-// Without a controller the ISR cannot shrink, so its size alone does not show that a write can be
-// committed.
-Status EpochView::check_min_isr() const {
+std::size_t EpochView::count_reachable(std::size_t enough) const {
   const MonotonicTime recently = node_.clock.monotonic() - node_.session_timeout;
-  const MutexLock lock(isr_mutex_);
   std::size_t reachable = 1;
   for (const InSync& follower : in_sync_followers_) {
-    if (reachable < min_isr_ &&
+    if (reachable < enough &&
         (started_ >= recently || node_.peers->state(follower.id).last_heard >= recently)) {
       ++reachable;
     }
   }
+  return reachable;
+}
+
+bool EpochView::is_cut_off() const {
+  if (!has_other_replicas() || !node_.lease->has_lapsed(node_.clock.monotonic())) {
+    return false;
+  }
+  const MutexLock lock(isr_mutex_);
+  const std::size_t enough = std::max<std::size_t>(min_isr_, 2);  // alone, it may be deposed
+  return count_reachable(enough) < enough;
+}
+
+// Without a controller the ISR cannot shrink, so its size alone does not show that a write can be
+// committed.
+Status EpochView::check_min_isr() const {
+  const MutexLock lock(isr_mutex_);
+  const std::size_t reachable = count_reachable(min_isr_);
   if (reachable >= min_isr_) {
     return {};
   }
@@ -150,6 +189,12 @@ Result<FetchResult> EpochView::read(Offset from, std::size_t bytes_max, FetchIso
   Result<FetchResult> result = log_->read(from, bytes_max, isolation);
   if (has_ended_) {
     return ended();
+  }
+  // A consumer would fail on the CRC and start no repair. read_for_replica() has its own check.
+  if (result.ok() && isolation != FetchIsolation::kLogEnd && has_other_replicas()) {
+    if (Status intact = drop_damaged_batches(*result); !intact.ok()) {
+      result = std::move(intact).error();
+    }
   }
   if (result.ok()) {
     result->leader_epoch = epoch_;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/net/quorum_lease.h"
 #include "log/partition/replica_log.h"
 #include "log/replica/change_queue.h"
 #include "log/replica/leader_state.h"
@@ -25,6 +26,7 @@ class EpochView final : public ReplicaView {
     Duration session_timeout{};
     std::shared_ptr<const PeerTable> peers;
     std::shared_ptr<ChangeQueue> changes;
+    std::shared_ptr<const QuorumLease> lease;
   };
   enum class Role { kLeader, kFollower };
 
@@ -40,8 +42,12 @@ class EpochView final : public ReplicaView {
 
   void report_damage(Offset offset);
   ReplicaLog& log() const { return *log_; }
+  // Of the batches that were appended through this view.
+  std::uint64_t bytes_in() const { return bytes_in_; }
 
   bool is_leader() const override { return role_ == Role::kLeader; }
+  bool has_other_replicas() const override { return !is_leader() || has_followers_; }
+  bool is_cut_off() const override;
   bool has_current_high_watermark() const override;
   std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const override;
 
@@ -109,6 +115,8 @@ class EpochView final : public ReplicaView {
   Error unsupported() const;
   Status check_leader() const;
   Status check_min_isr() const;
+  // This node and the in-sync followers that have fetched recently, up to `enough`.
+  std::size_t count_reachable(std::size_t enough) const WEIR_REQUIRES(isr_mutex_);
   void report_change();
   void notify_waiters();
 
@@ -128,6 +136,8 @@ class EpochView final : public ReplicaView {
 
   std::atomic<bool> is_reported_ = false;
   std::atomic<std::int64_t> damaged_offset_ = -1;
+  std::atomic<std::uint64_t> bytes_in_ = 0;
+  std::atomic<bool> has_followers_ = false;
 
   mutable Mutex isr_mutex_;
   std::vector<InSync> in_sync_followers_ WEIR_GUARDED_BY(isr_mutex_);

@@ -66,6 +66,44 @@ TEST_F(GroupShardTest, LoadsOnlyWhenTheWholeLogIsCommitted) {
   EXPECT_EQ(committed(0), 9);
 }
 
+TEST_F(GroupShardTest, MembersDoNotSeeThatTheCoordinatorLoads) {
+  const GroupIdentity member = stable_member();
+  stalled = {offsets_topic};
+  commit(1, 9, member);
+  elect(offsets_topic, 0);
+  ASSERT_EQ(fetch(0)->code, error::kCoordinatorLoadInProgress);
+  EXPECT_EQ(ask([&](const auto& done) { at(0).groups().heartbeat(member, done); })->code, 0);
+  EXPECT_EQ(sync(0, {})->code, 27);  // REBALANCE_IN_PROGRESS
+}
+
+TEST_F(GroupShardTest, AStableFetchThatTimesOutGetsNotCoordinator) {
+  stalled = {offsets_topic};
+  const Later<FetchedOffsets> stable = fetch(1, true);
+  pass(std::chrono::seconds(6));
+  EXPECT_EQ(stable->code, error::kNotCoordinator);
+}
+
+TEST_F(GroupShardTest, AppendsNothingBelowMinIsr) {
+  set_min_isr(offsets_topic, 1, 2);
+  EXPECT_EQ(commit(1, 5)->code, error::kCoordinatorNotAvailable);
+  EXPECT_EQ(fetch(1, true)->code, error::kNotCoordinator);
+  EXPECT_EQ(logs.at(offsets_topic)->offsets().log_end, Offset(0));
+}
+
+TEST_F(GroupShardTest, SendsMembersAwayOnlyWhileItIsCutOff) {
+  const GroupIdentity member = stable_member();
+  const auto heartbeat = [&] {
+    return ask([&](const auto& done) { at(1).groups().heartbeat(member, done); })->code;
+  };
+  lease->hold_until(clock.monotonic());
+  pass(std::chrono::seconds(1));
+  EXPECT_EQ(heartbeat(), error::kNone);  // it has no other replica so far
+  set_min_isr(offsets_topic, 1, 1);
+  EXPECT_EQ(heartbeat(), error::kNotCoordinator);
+  lease->hold_until(MonotonicTime::max());
+  EXPECT_EQ(heartbeat(), error::kNone);
+}
+
 TEST_F(GroupShardTest, LoadsALogOfSeveralSteps) {
   for (int i = 1; i <= 600; ++i) {
     at(1).groups().commit({"g", -1, "", {}},
