@@ -71,7 +71,7 @@ class Load:
         failures: list[Any] = []
         producer = self.producer({"linger.ms": 5, "batch.size": batch_bytes, "queue.buffering.max.kbytes": 16_384,
                                   "delivery.report.only.error": True,
-                                  "on_delivery": lambda error, _: error and failures.append(error)})
+                                  "on_delivery": lambda error, _: failures.append(error)})
         producer.produce(topic, VALUE)
         producer.flush(server.TIMEOUT)
         cpu, start = self.cpu_nanoseconds(), time.monotonic()
@@ -160,7 +160,7 @@ def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench replication", description=__doc__)
     parser.add_argument("--seconds", type=float, default=4, help="duration of each throughput case")
     parser.add_argument("--warm-up", type=float, default=10, help="seconds of load before each of them")
-    parser.add_argument("--partitions", type=int, default=50_000, help="partitions in the handover; a multiple of 1,000")
+    parser.add_argument("--partitions", type=int, default=50_000, help="for the handover; a multiple of 1,000")
     parser.add_argument("--without-kafka", action="store_true", help="measure Weir alone")
     parser.add_argument("--folder", help="put the data on this disk")
     parser.add_argument("--program", default=str(server.ROOT / "build/bin/weir"), help="the weir tool")

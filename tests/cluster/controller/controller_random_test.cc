@@ -168,6 +168,7 @@ struct RandomHistory : ControllerRig {
   // Once all nodes run, every partition gets a leader and a full ISR, and its reassignment ends.
   void heal() {
     run({});
+    registering.insert(kAllNodes.begin(), kAllNodes.end());
     start(kAllNodes, true);
     for (const auto& entry : ghosts) {
       const TopicPartition& name = entry.first;
