@@ -2,41 +2,12 @@
 
 #include "log/partition/topic_settings.h"
 #include "log/storage/directory_recovery.h"
-#include "log/storage/membership.h"
 #include "log/storage/recovery_result.h"
 #include "log/storage/topic_rules.h"
 
 #include <fmt/core.h>
 
-#include <algorithm>
-
 namespace weir::log {
-namespace {
-
-// A directory that was used without a cluster can become any node if it has no topics.
-Status discard_if_unused(const std::string& path, LogDirectoryOptions options) {
-  FileSystem& files = *options.files;
-  const DirectoryLayout layout(path);
-  if (!is_standalone_directory(files, layout)) {
-    return {};
-  }
-  options.membership.reset();
-  options.checkpoint_due = nullptr;
-  WEIR_TRY_ASSIGN(const std::unique_ptr<LogDirectory> directory, LogDirectory::open(path, options));
-  const auto is_internal = [](const TopicDescription& topic) {
-    return is_internal_topic(topic.name);
-  };
-  const bool is_unused = std::ranges::all_of(directory->list_topics(), is_internal);
-  WEIR_TRY(directory->close());
-  if (!is_unused) {
-    return {};
-  }
-  // One atomic step: check_owner() empties a directory without log/.
-  WEIR_TRY(files.rename(layout.log, join_path(layout.wal, "discarded")));
-  return files.sync_directory(layout.root);
-}
-
-}  // namespace
 
 LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& options)
     : context_(path, options),
@@ -63,10 +34,6 @@ LogDirectory::~LogDirectory() {
 Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path,
                                                          const LogDirectoryOptions& options) {
   WEIR_ASSERT(options.files != nullptr && options.clock != nullptr);
-  if (options.membership && options.membership->node_id > -1 &&
-      options.membership->node_id != kNodeId && !options.read_only) {
-    WEIR_TRY(discard_if_unused(path, options));
-  }
   std::unique_ptr<LogDirectory> directory(new LogDirectory(path, options));
   if (Status started = directory->start(); !started.ok()) {
     return std::move(started).error();

@@ -105,11 +105,6 @@ Status establish_identity(DirectoryContext& context, Rng& ids) {
   return {};
 }
 
-bool is_standalone_directory(FileSystem& files, const DirectoryLayout& layout) {
-  const Result<MetaProperties> identity = read_identity(files, layout);
-  return identity.ok() && identity->role == ClusterRole::kNone;
-}
-
 Status renew_directory_id(DirectoryContext& context, Rng& ids) {
   StartState& start = context.start;
   const Uuid old = start.directory_id;

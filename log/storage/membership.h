@@ -11,8 +11,6 @@ namespace weir::log {
 // Reads meta.properties into `context.start`, or creates it with ids from `ids`.
 // Errors: kInvalidConfig (it contradicts the options), kCorrupt, kNotFound, kIo, kNoSpace.
 Status establish_identity(DirectoryContext& context, Rng& ids);
-// Whether the directory exists and is not part of a cluster.
-bool is_standalone_directory(FileSystem& files, const DirectoryLayout& layout);
 // The node may have lost what it acknowledged, so it must return as a new replica.
 Status renew_directory_id(DirectoryContext& context, Rng& ids);
 // Makes a directory that was used without a cluster a member, for good. `end` is that of its
