@@ -76,6 +76,7 @@ Status RunningNode::start_parts(const Membership& membership, ServerConfig confi
                                                            .control = *control_,
                                                            .replication = *replication_,
                                                            .coordination = *coordination_,
+                                                           .maintenance = *maintenance_,
                                                            .on_failure = std::move(on_failure)},
                                         std::move(setup.config));
   return server_->serve(node_.get(), [this] {

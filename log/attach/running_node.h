@@ -43,6 +43,7 @@ class RunningNode {
   const std::unique_ptr<Executor> control_ = make_asio_executor(1);
   const std::unique_ptr<Executor> replication_ = make_asio_executor(1);
   const std::unique_ptr<Executor> coordination_ = make_asio_executor(1);
+  const std::unique_ptr<Executor> maintenance_ = make_asio_executor(1);
   std::unique_ptr<ClusterNode> node_;
   std::unique_ptr<SocketServer> server_;
   NodeAccess access_;

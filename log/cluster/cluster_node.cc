@@ -25,10 +25,12 @@ ClusterNode::ClusterNode(LogDirectory& directory, Ports ports, NodeConfig config
                .control = TaskQueue(ports_.control),
                .replication = TaskQueue(ports_.replication),
                .coordination = TaskQueue(ports_.coordination),
+               .maintenance = TaskQueue(ports_.maintenance),
                .seed = directory.options().seed + 1,
                .fail = [this](const Error& cause) { fail(cause); }},
-      quorum_(context_, {.on_applied = [this](MetadataDelta delta) { on_applied(std::move(delta)); },
-                         .on_leadership = [this] { on_leadership(); }}),
+      quorum_(context_,
+              {.on_applied = [this](MetadataDelta delta) { on_applied(std::move(delta)); },
+               .on_leadership = [this] { on_leadership(); }}),
       controller_service_(context_, quorum_),
       controller_client_(context_, quorum_),
       lifecycle_(context_, quorum_),
@@ -46,6 +48,7 @@ ClusterNode::~ClusterNode() {
   context_.control.stop();
   context_.replication.stop();
   context_.coordination.stop();
+  context_.maintenance.stop();
   ports_.transport.stop();
   replicas_.close();
 }

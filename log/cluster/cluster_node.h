@@ -25,6 +25,7 @@ class ClusterNode {
     Executor& control;
     Executor& replication;
     Executor& coordination;
+    Executor& maintenance;
     // Called once, on any thread, if the node cannot continue. Its owner must then destroy it.
     std::function<void(const Error&)> on_failure;
   };

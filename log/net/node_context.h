@@ -21,6 +21,7 @@ struct NodeContext {
   const TaskQueue control;       // the quorum, the controller and the node's heartbeats
   const TaskQueue replication;   // leaders and followers
   const TaskQueue coordination;  // group and transaction coordinators
+  const TaskQueue maintenance;   // slow disk work, which must not delay the other three
   const std::uint64_t seed;      // differs at every start
   // Stops the node because its disk failed or the cluster refuses it. Thread-safe.
   const std::function<void(const Error&)> fail;

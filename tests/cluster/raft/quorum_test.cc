@@ -46,6 +46,7 @@ struct Process final : Transport {
                 TaskQueue(all.executor),
                 TaskQueue(all.executor),
                 TaskQueue(all.executor),
+                TaskQueue(all.executor),
                 all.starts,
                 [](const Error& cause) { ADD_FAILURE() << cause.to_string(); }},
         quorum(context, {[this](const MetadataDelta& delta) { reported = delta.end; }, [] {}}) {}

@@ -27,7 +27,8 @@ struct Message {
 
 // The replicas of one node. Its quorum never starts: the test is the controller.
 struct Node final : Transport {
-  Node(NodeId id, const Clock& clock, Executor& executor, std::vector<Message>& network)
+  Node(NodeId id, const Clock& clock, Executor& executor, Executor& maintenance,
+       std::vector<Message>& network)
       : outbox(network),
         directory(*LogDirectory::open("/data", {.files = &files,
                                                 .clock = &clock,
@@ -43,6 +44,7 @@ struct Node final : Transport {
                 .control = TaskQueue(executor),
                 .replication = TaskQueue(executor),
                 .coordination = TaskQueue(executor),
+                .maintenance = TaskQueue(maintenance),
                 .seed = 1,
                 .fail = [](const Error& cause) { ADD_FAILURE() << cause.to_string(); }},
         quorum(context, {}),
@@ -54,6 +56,7 @@ struct Node final : Transport {
   ~Node() override {
     context.control.stop();
     context.replication.stop();
+    context.maintenance.stop();
     replicas.close();
     files.hold_submits(false);
     files.run_submitted();
@@ -82,7 +85,7 @@ struct Node final : Transport {
 struct ThreeReplicas : ::testing::Test {
   ThreeReplicas() {
     for (const NodeId id : {1, 2, 3}) {
-      nodes[id] = std::make_unique<Node>(id, clock, executor, network);
+      nodes[id] = std::make_unique<Node>(id, clock, executor, maintenance, network);
       brokers[id] = {.broker_id = id,
                      .incarnation_id = nodes[id]->messenger.self().incarnation,
                      .broker_epoch = id,
@@ -128,7 +131,8 @@ struct ThreeReplicas : ::testing::Test {
 
   // Runs tasks and delivers messages until there are none. No time passes.
   void settle() {
-    while (executor.run_ready() > 0 || !network.empty()) {
+    while (executor.run_ready() > 0 || (runs_maintenance && maintenance.run_ready() > 0) ||
+           !network.empty()) {
       for (const Message& message : std::exchange(network, {})) {
         if (!isolated.contains(message.from) && !isolated.contains(message.to) &&
             message.type != lost_type) {
@@ -181,6 +185,8 @@ struct ThreeReplicas : ::testing::Test {
 
   testing::ManualClock clock;
   testing::ManualExecutor executor{clock};
+  testing::ManualExecutor maintenance{clock};
+  bool runs_maintenance = true;
   std::vector<Message> network;
   std::vector<Message> delivered;
   std::set<NodeId> isolated;
