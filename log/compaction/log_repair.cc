@@ -127,6 +127,21 @@ void keep_within_reach(ReplicatedBatches& batches) {
 
 }  // namespace
 
+bool may_have_unreadable(const LocalPartition& log) {
+  const PartitionOffsets at = log.offsets();
+  const auto is_damaged = [&at](const Damage& damage) { return damage.to > at.log_start; };
+  Offset stored = at.log_start;
+  for (const std::shared_ptr<Segment>& segment : log.segments()) {
+    const std::optional<Offset> end = segment->stored_end();
+    if (!end || stored < segment->base_offset() ||
+        std::ranges::any_of(segment->damage(), is_damaged)) {
+      return true;
+    }
+    stored = std::max(at.log_start, *end);
+  }
+  return stored < at.log_end || log.has_suspects();
+}
+
 std::vector<UnreadableRange> find_unreadable(FileSystem& files, LocalPartition& log) {
   const std::vector<Offset> suspects = log.take_suspects();
   // Read before the segments, which get a batch before the log end moves.
@@ -182,6 +197,7 @@ Result<LogEditor::Repaired> write_repaired_segment(FileSystem& files, LocalParti
   repaired.is_last = repaired.batches.back().header.next_offset() == range.to &&
                      find_unreadable(files, log).size() == 1;
   const std::string& folder = log.options().path;
+  WEIR_TRY(log.health());  // the replica may have been removed during the inspection
   WEIR_TRY(create_directories_durably(files, folder));
   WEIR_TRY_ASSIGN(CleanedWriter writer,
                   CleanedWriter::create(

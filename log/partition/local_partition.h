@@ -72,6 +72,7 @@ class LocalPartition final : public ReplicaLog {
   LeaderEpoch epoch_at(Offset offset) const;
   // The offsets at which reads of a replicated log have failed since the last call.
   std::vector<Offset> take_suspects();
+  bool has_suspects() const;
 
   Identity identity() const override { return {options_.topic_id, options_.name.partition}; }
   std::size_t unflushed_count() const override;

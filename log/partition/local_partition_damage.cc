@@ -48,6 +48,11 @@ std::vector<Offset> LocalPartition::take_suspects() {
   return std::exchange(suspects_, {});
 }
 
+bool LocalPartition::has_suspects() const {
+  const MutexLock lock(mutex_);
+  return !suspects_.empty();
+}
+
 std::vector<SegmentDamage> LocalPartition::damage() const {
   std::vector<SegmentDamage> all;
   for (const std::shared_ptr<Segment>& segment : segments()) {

@@ -135,6 +135,10 @@ Status finish_truncation(FileSystem& files, const Partition::OpenOptions& log,
   return files.sync_directory(parent_path(log.truncation_file));
 }
 
+std::string rebuild_marker_path(const Partition::OpenOptions& log) {
+  return log.truncation_file + ".rebuild";
+}
+
 Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions& log) {
   if (log.truncation_file.empty() || log.read_only) {
     return Truncation();
@@ -149,6 +153,11 @@ Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions&
   }
   if (pending) {
     WEIR_TRY(finish_truncation(files, log, *pending));
+    log.clean = false;
+  }
+  if (path_exists(files, rebuild_marker_path(log))) {
+    log.rebuild_producer_files = true;
+    log.producers.reset();
     log.clean = false;
   }
   Truncation last = pending.value_or(finished.value_or(Truncation()));

@@ -31,6 +31,10 @@ bool has_pending_truncation(FileSystem& files, const Partition::OpenOptions& log
 Status finish_truncation(FileSystem& files, const Partition::OpenOptions& log,
                          const Truncation& truncation);
 
+// While this file exists, the saved producer state and the transaction indexes of the log may lack
+// repaired batches, and opening the log rebuilds them.
+std::string rebuild_marker_path(const Partition::OpenOptions& log);
+
 // Before a log is loaded: finishes a pending truncation, and removes from `log` what the last
 // truncation made void. Errors: kCorrupt, kIo.
 Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions& log);

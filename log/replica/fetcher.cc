@@ -201,6 +201,11 @@ Status Fetcher::append(Replica& replica, const protocol::Records& records) {
 
 void Fetcher::back_off(Replica& replica, const Error& cause) {
   replicas_.fail_if_fatal(cause);
+  if (!replicas_.check_unreserved(replica.log()).ok()) {
+    leader_of(replica).client.pause(replica.key(),
+                                    context_.clock.monotonic() + fetch_tick(context_.config));
+    return;
+  }
   // A closed log belongs to a topic that is being deleted.
   if (!std::exchange(replica.follower()->is_failing, true) && cause.code() != Errc::kClosed) {
     WEIR_WARN("replication is interrupted and will be retried partition={} leader={} error=\"{}\"",

@@ -13,6 +13,7 @@ namespace weir::log {
 namespace {
 
 constexpr std::size_t kPieceBytes = 1U << 20U;
+constexpr std::size_t kPiecesPerRewrite = 32;
 constexpr std::ptrdiff_t kRepairRequestsMax = 4;
 constexpr std::uint64_t kRepairSalt = 0x726570616972;
 
@@ -59,39 +60,35 @@ void RepairService::inspect(Replica& replica, Offset offset) {
   };
   Job& job = jobs_[replica.key()];
   if (now - job.inspected < context_.config.session_timeout ||
-      std::ranges::any_of(context_.directory.replica_store().damaged_ranges(replica.log()),
-                          holds_offset)) {
+      std::ranges::any_of(job.ranges, holds_offset)) {
     return;
   }
   job.inspected = now;
-  const Status inspected = replicas_.with_store(
-      [&](ReplicaStore& store) { return store.inspect(replica.log(), offset); });
-  if (!inspected.ok()) {
-    replicas_.fail_if_fatal(inspected.error());
-  }
+  job.suspect = offset;
+  enqueue(replica.key(), job);
 }
 
 void RepairService::check(const Replica& replica) {
-  if (!context_.directory.replica_store().damaged_ranges(replica.log()).empty()) {
-    jobs_.try_emplace(replica.key());
+  if (ReplicaStore::may_be_damaged(replica.log())) {
+    enqueue(replica.key(), jobs_[replica.key()]);
   }
 }
 
 bool RepairService::blocks_followers(Replica& replica) const {
-  if (replica.leader() == nullptr || !jobs_.contains(replica.key())) {
-    return false;
-  }
-  const auto ranges = context_.directory.replica_store().damaged_ranges(replica.log());
-  return !ranges.empty() && replica.leader()->is_needed_below(ranges.back().to);
+  const auto found = jobs_.find(replica.key());
+  return replica.leader() != nullptr && found != jobs_.end() && !found->second.ranges.empty() &&
+         ReplicaStore::may_be_damaged(replica.log()) &&
+         replica.leader()->is_needed_below(found->second.ranges.back().to);
 }
 
 void RepairService::tick(MonotonicTime now) {
   auto in_flight = std::ranges::count_if(jobs_, [now](const auto& item) {
-    return item.second.request.has_value() && now < item.second.due;
+    const Job& job = item.second;
+    return job.request ? now < job.due : !job.pieces.empty();
   });
   for (auto item = jobs_.begin(); item != jobs_.end() && in_flight < kRepairRequestsMax;) {
     Job& job = item->second;
-    if (now < job.due) {
+    if (now < job.due || job.is_queued) {
       ++item;
     } else if (request_piece(item->first, job, now)) {
       in_flight += job.request ? 1 : 0;
@@ -108,12 +105,18 @@ void RepairService::tick(MonotonicTime now) {
 bool RepairService::request_piece(const ReplicaKey& key, Job& job, MonotonicTime now) {
   job.failures += std::exchange(job.request, std::nullopt) ? 1U : 0U;
   const Replica* const replica = replicas_.find(key);
-  if (replica == nullptr || replica->view() == nullptr) {
+  if (replica == nullptr || replica->view() == nullptr ||
+      !ReplicaStore::may_be_damaged(replica->log())) {
+    job.ranges.clear();
+  }
+  const std::vector<ReplicaStore::Range>& ranges = job.ranges;
+  if (replica == nullptr || ranges.empty()) {
+    job.pieces.clear();
     return false;
   }
-  const auto ranges = context_.directory.replica_store().damaged_ranges(replica->log());
-  if (ranges.empty()) {
-    return false;
+  if (!job.pieces.empty()) {
+    enqueue(key, job);  // the source has stopped answering
+    return true;
   }
   NodeIds sources = replica->state().replicas;
   std::erase_if(sources, [this](NodeId node) {
@@ -131,10 +134,16 @@ bool RepairService::request_piece(const ReplicaKey& key, Job& job, MonotonicTime
   }
   // Each source is asked for one range before the next range has its turn.
   const ReplicaStore::Range range = ranges[job.failures / sources.size() % ranges.size()];
+  send_request(key, job, sources[job.failures % sources.size()], range);
+  return true;
+}
+
+void RepairService::send_request(const ReplicaKey& key, Job& job, NodeId source,
+                                 ReplicaStore::Range range) {
+  job.due = context_.clock.monotonic() + context_.config.session_timeout;
   job.request = protocol::ReplicaRepairRequest{rng_.uuid(), key.topic_id, key.partition,
                                                range.from.value(), range.to.value()};
-  context_.messenger.send(sources[job.failures % sources.size()], *job.request);
-  return true;
+  context_.messenger.send(source, *job.request);
 }
 
 void RepairService::on_request(const Peer& from, const protocol::ReplicaRepairRequest& request) {
@@ -164,26 +173,28 @@ void RepairService::on_response(const Peer& from, const protocol::ReplicaRepairR
     return;
   }
   Job& job = found->second;
-  const MonotonicTime now = context_.clock.monotonic();
-  const protocol::ReplicaRepairRequest request = *std::exchange(job.request, std::nullopt);
-  const Result<Offset> end = repair(*replica, request, response);
-  if (!end.ok()) {
-    replicas_.fail_if_fatal(end.error());
-    WEIR_DEBUG("repair failed partition={} source={} error=\"{}\"", replica->name().to_string(),
-               from.id, end.error().message());
+  Piece piece{*std::exchange(job.request, std::nullopt), response};
+  const ReplicaStore::Range rest{proven_end(*replica, piece), Offset(piece.request.to_offset)};
+  if (rest.from <= Offset(piece.request.from_offset)) {
+    WEIR_DEBUG("the source does not have the damaged records partition={} source={}",
+               replica->name().to_string(), from.id);
     ++job.failures;
-    job.due = now + fetch_wait(context_.config);
-    return;
+    job.due = context_.clock.monotonic() + fetch_wait(context_.config);
+  } else {
+    job.pieces.push_back(std::move(piece));
+    if (rest.from < rest.to && job.pieces.size() < kPiecesPerRewrite) {
+      send_request(found->first, job, from.id, rest);
+      return;
+    }
+    job.due = kLongAgo;
   }
-  ++repaired_count_;
-  WEIR_DEBUG("repaired damaged records partition={} from_offset={} to_offset={} source={}",
-             replica->name().to_string(), request.from_offset, end->value(), from.id);
-  request_piece(found->first, job, now);
+  if (!job.pieces.empty()) {
+    enqueue(found->first, job);
+  }
 }
 
-Result<Offset> RepairService::repair(Replica& replica,
-                                     const protocol::ReplicaRepairRequest& request,
-                                     const protocol::ReplicaRepairResponse& response) {
+Offset RepairService::proven_end(const Replica& replica, const Piece& piece) {
+  const protocol::ReplicaRepairResponse& response = piece.response;
   // Two prefixes of one leader's log are equal. Otherwise the epochs must prove it.
   const bool shares_leader =
       replica.is_validated() && response.validated_epoch == replica.epoch().value();
@@ -191,15 +202,93 @@ Result<Offset> RepairService::repair(Replica& replica,
       shares_leader
           ? Offset(response.end_offset)
           : end_if_contained(EpochHistory::of(replica.log()), response.records).value_or(kNoOffset);
-  const ReplicaStore::Range range{Offset(request.from_offset),
-                                  std::min(proven, Offset(request.to_offset))};
-  if (range.to <= range.from) {
-    return Error(Errc::kNotFound, "the source does not have these records");
+  return std::min(proven, Offset(piece.request.to_offset));
+}
+
+// The log may have been truncated since the pieces arrived, so they are proven again.
+void RepairService::take_pieces(const Replica& replica, Job& job, DiskWork& work) {
+  const Offset start(job.pieces.front().request.from_offset);
+  Offset end = start;
+  for (const Piece& piece : std::exchange(job.pieces, {})) {
+    const Offset proven = proven_end(replica, piece);
+    if (Offset(piece.request.from_offset) != end || proven <= end) {
+      break;
+    }
+    end = proven;
+    const std::vector<SharedSlice>& slices = piece.response.records.slices;
+    work.batches.insert(work.batches.end(), slices.begin(), slices.end());
   }
-  WEIR_TRY(replicas_.with_store([&](ReplicaStore& store) {
-    return store.repair(replica.log(), range, response.records.slices);
-  }));
-  return range.to;
+  if (start < end) {
+    work.repairs = {start, end};
+  }
+}
+
+void RepairService::enqueue(const ReplicaKey& key, Job& job) {
+  if (std::exchange(job.is_queued, true)) {
+    return;
+  }
+  queued_.push_back(key);
+  if (queued_.size() == 1) {
+    start_disk_work();
+  }
+}
+
+void RepairService::start_disk_work() {
+  const auto work = std::make_shared<DiskWork>();
+  work->key = queued_.front();
+  Job& job = jobs_[work->key];
+  work->suspect = std::exchange(job.suspect, std::nullopt);
+  const Replica* const replica = replicas_.find(work->key);
+  if (replica == nullptr || replica->view() == nullptr) {
+    job.pieces.clear();
+    context_.replication.post([this, work] { on_disk_work(*work); });
+    return;
+  }
+  work->log = replica->shared_log();
+  if (!job.request && !job.pieces.empty()) {
+    take_pieces(*replica, job, *work);
+  }
+  replicas_.set_reserved(work->key);
+  context_.maintenance.post([this, work] {
+    work->run(context_.directory.replica_store());
+    context_.replication.post([this, work] { on_disk_work(*work); });
+  });
+}
+
+void RepairService::DiskWork::run(ReplicaStore& store) {
+  if (repairs) {
+    status = store.repair(*log, *repairs, std::exchange(batches, {}));
+  }
+  if (suspect && status.ok()) {
+    status = store.inspect(*log, *suspect);
+  }
+  ranges = store.damaged_ranges(*log);
+}
+
+void RepairService::on_disk_work(DiskWork& work) {
+  replicas_.set_reserved(std::nullopt);
+  const MonotonicTime now = context_.clock.monotonic();
+  Job& job = jobs_[work.key];
+  job.ranges = std::move(work.ranges);
+  if (!work.status.ok()) {
+    replicas_.fail_if_fatal(work.status.error());
+    WEIR_DEBUG("repair failed partition={} error=\"{}\"", work.log->options().name.to_string(),
+               work.status.error().message());
+    ++job.failures;
+    job.due = now + fetch_wait(context_.config);
+  } else if (work.repairs) {
+    ++repaired_count_;
+  }
+  queued_.pop_front();
+  job.is_queued = job.suspect || (!job.request && !job.pieces.empty());
+  if (job.is_queued) {
+    queued_.push_back(work.key);
+  } else if (work.repairs && work.status.ok()) {
+    request_piece(work.key, job, now);
+  }
+  if (!queued_.empty()) {
+    start_disk_work();
+  }
 }
 
 }  // namespace weir::log

@@ -51,6 +51,7 @@ class Replica {
 
   // The rest requires a role.
   ReplicaLog& log() const { return *log_; }
+  const std::shared_ptr<ReplicaLog>& shared_log() const { return log_; }
   // Whether the log is known to be a prefix of the log of this epoch's leader.
   bool is_validated() const { return leader_ || follower_->is_validated; }
   // On a leader: advances the high watermark. Returns the ISR change to send, if one is due.

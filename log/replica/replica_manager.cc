@@ -308,6 +308,7 @@ Status ReplicaManager::delete_records(const TopicPartition& name, Offset before)
                                "watermark {}, or -1 for that",
                                name.to_string(), before.value(), high_watermark.value()));
     }
+    WEIR_TRY(parts_->replicas().check_unreserved(current->log()));
     return store.advance_log_start(current->log(), before == kNoOffset ? high_watermark : before);
   });
 }

@@ -2,6 +2,8 @@
 
 #include <weir/runtime/logger.h>
 
+#include <fmt/format.h>
+
 #include <utility>
 
 namespace weir::log {
@@ -61,6 +63,7 @@ void ReplicaSet::publish(const Replica& replica) {
 }
 
 Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
+  WEIR_TRY(check_unreserved(replica.log()));
   const auto truncate = [&](ReplicaStore& store) { return store.truncate_to(replica.log(), end); };
   const PartitionOffsets offsets = replica.log().offsets();
   if (end < offsets.high_watermark) {
@@ -80,6 +83,7 @@ Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
 }
 
 Status ReplicaSet::restart_at(Replica& replica, Offset start) {
+  WEIR_TRY(check_unreserved(replica.log()));
   WEIR_INFO("restarting at the leader's log start partition={} offset={} log_end={}",
             replica.name().to_string(), start.value(), replica.log().offsets().log_end.value());
   return renew_view(replica,
@@ -92,6 +96,22 @@ Status ReplicaSet::renew_view(Replica& replica,
   Status changed = replica.renew_view(node_, [&] { return with_store(change); });
   publish(replica);
   return changed;
+}
+
+void ReplicaSet::set_reserved(std::optional<ReplicaKey> key) {
+  const MutexLock no_call(store_mutex_);
+  const MutexLock lock(views_mutex_);
+  reserved_ = key;
+}
+
+Status ReplicaSet::check_unreserved(const Partition& log) const {
+  const Partition::OpenOptions& options = log.options();
+  const MutexLock lock(views_mutex_);
+  if (reserved_ != ReplicaKey{options.topic_id, options.name.partition.value()}) {
+    return {};
+  }
+  return Error(Errc::kUnavailable, fmt::format("node {} is checking or repairing {}; retry",
+                                               context_.id(), options.name.to_string()));
 }
 
 Status ReplicaSet::with_store(const std::function<Status(ReplicaStore&)>& call) {

@@ -31,10 +31,15 @@ class ReplicaSet {
   Status take_role(Replica& replica);
   void end_role(Replica& replica);
 
-  // As ReplicaStore's. These two require a follower.
+  // As ReplicaStore's. These two require a follower. Also: as check_unreserved().
   Status truncate_to(Replica& replica, Offset end);
   Status restart_at(Replica& replica, Offset start);
-  // Runs `call` while no other call to the store is running. Thread-safe.
+  // Gives one log to a task on NodeContext::maintenance, which calls the store directly, or takes it
+  // back. Meanwhile the log can be read and appended to, but nothing can be removed from it.
+  void set_reserved(std::optional<ReplicaKey> key);
+  // Thread-safe. Errors: kUnavailable.
+  Status check_unreserved(const Partition& log) const;
+  // Runs `call` while no other such call is running and no log becomes reserved. Thread-safe.
   Status with_store(const std::function<Status(ReplicaStore&)>& call);
   // Stops the node if `error` is a disk failure.
   void fail_if_fatal(const Error& error) const;
@@ -54,6 +59,7 @@ class ReplicaSet {
 
   Mutex store_mutex_;  // held during I/O, because calls for one log must not overlap
   mutable Mutex views_mutex_;
+  std::optional<ReplicaKey> reserved_ WEIR_GUARDED_BY(views_mutex_);
   std::unordered_map<TopicPartition, std::shared_ptr<EpochView>> views_
       WEIR_GUARDED_BY(views_mutex_);
 };

@@ -89,6 +89,7 @@ Status LogDirectory::delete_records(const TopicPartition& name, Offset before) {
 Status LogDirectory::clean_now() {
   WEIR_TRY(context_.check_writable("clean the log"));
   WEIR_TRY(checkpoint());
+  const ReaderGate::Reading admitted = replica_store_.admit_background_step();
   return cleaning_.cleaner().clean_now();
 }
 
@@ -96,6 +97,7 @@ Status LogDirectory::compact_topic(const std::string& name) {
   WEIR_TRY(context_.check_writable(fmt::format("compact topic {}", name)));
   WEIR_TRY_ASSIGN(const TopicDescription topic, describe_topic(name));
   WEIR_TRY(checkpoint());
+  const ReaderGate::Reading admitted = replica_store_.admit_background_step();
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
     WEIR_TRY(cleaning_.cleaner().compact_now({name, PartitionId(i)}));
   }

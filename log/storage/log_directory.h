@@ -130,13 +130,19 @@ class LogDirectory {
   // shortens recovery. Errors: kNoSpace (try again), kIo (the directory accepts no more appends).
   Status checkpoint();
   // Verifies a small part of the durable data. Returns the time to wait before the next call.
-  Duration scrub_step() { return scrubbing_.step(); }
+  Duration scrub_step() {
+    const ReaderGate::Reading admitted = replica_store_.admit_background_step();
+    return scrubbing_.step();
+  }
   ScrubProgress scrub_progress() const { return scrubbing_.progress(); }
   std::vector<QuarantinedRange> quarantined_ranges() const {
     return scrubbing_.quarantined_ranges();
   }
   // Does a small amount of retention and compaction. Returns the time to wait before the next call.
-  Duration cleaner_step() { return cleaning_.step(); }
+  Duration cleaner_step() {
+    const ReaderGate::Reading admitted = replica_store_.admit_background_step();
+    return cleaning_.step();
+  }
   // Does all retention and compaction that is due; for tools and tests. Errors: kReadOnly, kClosed,
   // or the error of the first partition that failed.
   Status clean_now();

@@ -51,6 +51,10 @@ Result<std::shared_ptr<ReplicaLog>> ReplicaStore::open(const TopicPartition& nam
   if (partition->options().topic_id != topic_id) {
     return unknown();
   }
+  if (partition->options().rebuild_producer_files &&
+      path_exists(context_.files, rebuild_marker_path(partition->options()))) {
+    finish_rebuild(*partition).ignore("the next start rebuilds them again");
+  }
   return std::dynamic_pointer_cast<ReplicaLog>(partition);
 }
 
@@ -115,20 +119,24 @@ Status ReplicaStore::advance_log_start(ReplicaLog& log, Offset start) {
 
 Status ReplicaStore::inspect(ReplicaLog& log, Offset offset) {
   WEIR_TRY(log.health());
-  const MutexLock lock(step_mutex_);
+  const ReaderGate::Writing no_steps(background_gate_);
   const std::vector<std::shared_ptr<Segment>> segments = log.segments();
   const auto above = std::ranges::upper_bound(segments, offset, {}, &Segment::base_offset);
   return above == segments.begin() ? Status() : inspect_segment(**std::prev(above));
 }
 
+bool ReplicaStore::may_be_damaged(const ReplicaLog& log) {
+  return log.health().ok() && may_have_unreadable(dynamic_cast<const LocalPartition&>(log));
+}
+
 std::vector<ReplicaStore::Range> ReplicaStore::damaged_ranges(const ReplicaLog& log) const {
   std::vector<Range> ranges;
-  if (!log.health().ok()) {
+  if (!may_be_damaged(log)) {
     return ranges;
   }
   // The inspection records what it finds, but does not change the log's content.
   LocalPartition& inspected = local_partition_of(const_cast<ReplicaLog&>(log));
-  const MutexLock lock(step_mutex_);
+  const ReaderGate::Writing no_steps(background_gate_);
   for (const UnreadableRange& range : find_unreadable(context_.files, inspected)) {
     if (const Offset from = std::max(range.from, log.offsets().log_start); from < range.to) {
       ranges.push_back({from, range.to});
@@ -142,10 +150,22 @@ Status ReplicaStore::repair(ReplicaLog& log, Range range, const std::vector<Shar
   for (const SharedSlice& slice : batches) {
     WEIR_TRY(split_batches(slice, received));
   }
-  WEIR_TRY(while_paused(log, [&, this] { return replace_range(log, range, received); }));
+  const ReaderGate::Writing no_steps(background_gate_);
+  WEIR_TRY(while_paused(log, [] { return Status(); }));  // drops a compaction of this log
+  if (Status replaced = replace_range(log, range, received); !replaced.ok()) {
+    WEIR_TRY(log.health());  // a removed replica loses its folder, which is no disk failure
+    return replaced;
+  }
   WEIR_INFO("replica repaired partition={} offsets={}-{}", log.options().name.to_string(),
             range.from.value(), range.to.value() - 1);
   return Status();
+}
+
+Status ReplicaStore::finish_rebuild(Partition& log) {
+  WEIR_TRY(log.flush());
+  WEIR_TRY(checkpointer_.write_recovery_points());
+  WEIR_TRY(checkpointer_.write_producers());
+  return context_.files.remove_file(rebuild_marker_path(log.options()));
 }
 
 Status ReplicaStore::replace_range(ReplicaLog& log, Range range,
@@ -160,17 +180,33 @@ Status ReplicaStore::replace_range(ReplicaLog& log, Range range,
   std::vector<SegmentDamage> elsewhere = log.damage();
   std::erase_if(elsewhere,
                 [&repaired](const SegmentDamage& one) { return one.segment == repaired.segment; });
-  Status done = save_damage(log, std::move(elsewhere));
+  const auto save = [&, this](std::vector<SegmentDamage> damage) -> Status {
+    const MutexLock lock(step_mutex_);
+    WEIR_TRY(log.health());
+    return save_damage(log, std::move(damage));
+  };
+  Status done = save(std::move(elsewhere));
+  if (done.ok() && repaired.is_last) {
+    done = create_directories_durably(context_.files, context_.layout.truncations);
+  }
+  if (done.ok() && repaired.is_last) {
+    done = replace_file(context_.files, rebuild_marker_path(log.options()), "");
+  }
   if (done.ok()) {
     done = LogEditor(local).install(repaired);
   }
   if (!done.ok()) {
-    if (log.health().ok()) {  // otherwise recovery finishes or drops the swap
+    // After a failure of the log, recovery finishes or drops the swap.
+    if (const Status health = log.health(); health.ok() || health.error().code() == Errc::kClosed) {
       drop_cleaned(context_.files, log.options().path, repaired.segment);
     }
     return done;
   }
-  save_damage(log, log.damage()).ignore("the scrubber finds the rest again");
+  save(log.damage()).ignore("the scrubber finds the rest again");
+  if (repaired.is_last) {
+    finish_rebuild(log).ignore("the next start rebuilds them again");
+    return Status();
+  }
   checkpointer_.write_recovery_points().ignore("the next checkpoint writes them");
   checkpointer_.write_producers().ignore("the next checkpoint writes them");
   return Status();

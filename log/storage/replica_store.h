@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/partition/reader_gate.h"
 #include "log/partition/replica_log.h"
 #include "log/storage/cleaner_service.h"
 
@@ -38,6 +39,11 @@ class ReplicaStore {
     Offset from;
     Offset to;
   };
+  // False if damaged_ranges() is empty. It does no I/O, and may overlap other calls.
+  static bool may_be_damaged(const ReplicaLog& log);
+  // Hold it during a step of the cleaner or the scrubber. The next three calls keep these out with
+  // it, and not with their locks, so that they do not delay changes to other logs.
+  ReaderGate::Reading admit_background_step() { return ReaderGate::Reading(&background_gate_); }
   // The offsets of `log` that cannot be read: damaged bytes and lost files. In ascending order.
   std::vector<Range> damaged_ranges(const ReplicaLog& log) const;
   // Verifies the segment that holds `offset` now, so that damaged_ranges() lists what is wrong in
@@ -55,6 +61,8 @@ class ReplicaStore {
   Status forget_tail(const ReplicaLog& log, Offset end, Offset kept_end);
   // Replaces the log's entries in the scrub checkpoint.
   Status save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage);
+  // Saves the rebuilt producer state and removes the rebuild marker.
+  Status finish_rebuild(Partition& log);
   Status replace_range(ReplicaLog& log, Range range, const std::vector<FetchedBatch>& batches);
 
   const DirectoryContext& context_;
@@ -63,6 +71,7 @@ class ReplicaStore {
   Checkpointer& checkpointer_;
   CleanerService& cleaning_;
   Mutex& step_mutex_;
+  mutable ReaderGate background_gate_;  // before the locks of the cleaner and the scrubber
 };
 
 }  // namespace weir::log

@@ -249,6 +249,29 @@ TEST_F(ReplicaManagerTest, ALeaderRepairsWhatAFollowerNeedsFromAnotherFollower) 
   EXPECT_EQ(committed(3), committed(2));
 }
 
+TEST_F(ReplicaManagerTest, CommitsWhileARepairWaitsForTheDisk) {
+  create_topic();
+  isolated = {3};
+  elect(1, {1, 2});
+  append(1, "damaged");
+  append(1, "intact");
+  pass(10);
+  damage(1);
+  runs_maintenance = false;
+  isolated = {};
+  pass(6000);
+  append(1, "later");
+  pass(10);
+  EXPECT_EQ(high_watermark(1), 3);
+  EXPECT_EQ(metric(1, "repaired_ranges_total"), 0);
+  EXPECT_EQ(nodes[1]->replicas.delete_records(orders, Offset(1)).error().code(),
+            Errc::kUnavailable);
+  runs_maintenance = true;
+  pass(6000);
+  EXPECT_EQ(metric(1, "repaired_ranges_total"), 1);
+  EXPECT_EQ(committed(3), committed(2));
+}
+
 TEST_F(ReplicaManagerTest, IdlePartitionsCostNoDiskOperationsAtAnElectionAndNoBytesAfterIt) {
   create_topic(200);
   pass(10);
