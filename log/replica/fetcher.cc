@@ -216,23 +216,44 @@ void Fetcher::back_off(Replica& replica, const Error& cause) {
 }
 
 void Fetcher::advance_log_starts() {
-  constexpr std::size_t kPartitionsMax = 8;
-  for (std::size_t left = std::min(kPartitionsMax, late_starts_.size()); left > 0; --left) {
-    auto next = late_starts_.upper_bound(last_advanced_);
-    next = next == late_starts_.end() ? late_starts_.begin() : next;
-    last_advanced_ = *next;
-    Replica& replica = *replicas_.find(*next);
-    const PartitionOffsets offsets = replica.log().offsets();
+  if (is_saving_starts_) {
+    return;  // that task would remove the segments below a start that it has not saved
+  }
+  std::vector<ReplicaKey> keys;
+  std::vector<std::shared_ptr<ReplicaLog>> logs;
+  for (const ReplicaKey& key : late_starts_) {
+    Replica& replica = *replicas_.find(key);
     const Offset start = replica.follower()->leader_log_start;
-    if (start > offsets.high_watermark) {
-      continue;
+    if (start <= replica.log().offsets().high_watermark &&
+        replicas_.check_unreserved(replica.log()).ok() &&
+        replica.log().advance_log_start(start).ok()) {
+      keys.push_back(key);
+      logs.push_back(replica.shared_log());
     }
-    const Status advanced = replicas_.with_store(
-        [&](ReplicaStore& store) { return store.advance_log_start(replica.log(), start); });
-    if (advanced.ok()) {
-      late_starts_.erase(next);
-    } else {
-      replicas_.fail_if_fatal(advanced.error());
+  }
+  if (keys.empty()) {
+    return;
+  }
+  for (const ReplicaKey& key : keys) {
+    late_starts_.erase(key);
+  }
+  is_saving_starts_ = true;
+  context_.maintenance.post([this, keys, logs] {
+    const Status saved = context_.directory.replica_store().save_log_starts(logs);
+    context_.replication.post([this, keys, saved] { on_starts_saved(keys, saved); });
+  });
+}
+
+void Fetcher::on_starts_saved(const std::vector<ReplicaKey>& keys, const Status& saved) {
+  is_saving_starts_ = false;
+  if (saved.ok()) {
+    return;
+  }
+  replicas_.fail_if_fatal(saved.error());
+  for (const ReplicaKey& key : keys) {
+    Replica* const replica = replicas_.find(key);
+    if (replica != nullptr && replica->follower() != nullptr) {
+      late_starts_.insert(key);
     }
   }
 }

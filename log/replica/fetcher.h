@@ -24,7 +24,7 @@ class Fetcher {
   void on_brokers();
   // Sends the requests and acknowledgements that are due. Also call it periodically.
   void flush();
-  // Adopts the leaders' log starts, for a few partitions per call, because each costs file syncs.
+  // Adopts the leaders' log starts, and saves them together on NodeContext::maintenance.
   void advance_log_starts();
 
   std::uint64_t bytes_in() const { return bytes_in_; }
@@ -44,12 +44,13 @@ class Fetcher {
   Status apply(Replica& replica, const Data& data);
   Status append(Replica& replica, const protocol::Records& records);
   void back_off(Replica& replica, const Error& cause);
+  void on_starts_saved(const std::vector<ReplicaKey>& keys, const Status& saved);
 
   NodeContext& context_;
   ReplicaSet& replicas_;
   std::map<NodeId, Leader> leaders_;  // never erased, so that session ids keep increasing
   std::set<ReplicaKey> late_starts_;
-  ReplicaKey last_advanced_;
+  bool is_saving_starts_ = false;
   std::uint64_t bytes_in_ = 0;
 };
 

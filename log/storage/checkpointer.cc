@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include <array>
 #include <utility>
 
 namespace weir::log {
@@ -161,9 +162,13 @@ Status Checkpointer::write_shutdown_files(std::int64_t broker_epoch) {
 
 Status Checkpointer::delete_records(Partition& partition, Offset before) {
   WEIR_TRY(partition.advance_log_start(before));
+  return save_log_starts(std::array{&partition});
+}
+
+Status Checkpointer::save_log_starts(std::span<Partition* const> partitions) {
   // Save the start offset first, so that a crash cannot leave it pointing at removed segments.
   const auto save_start = [&, this]() -> Status {
-    WEIR_TRY(save_producers(partition, before));
+    WEIR_TRY(save_producers(partitions));
     const MutexLock writing(mutex_);
     return write_log_starts();
   };
@@ -172,16 +177,26 @@ Status Checkpointer::delete_records(Partition& partition, Offset before) {
     saved = save_start();  // the reserve has made room
   }
   WEIR_TRY(std::move(saved));
-  return partition.remove_old_segments();
+  for (Partition* const partition : partitions) {
+    WEIR_TRY(partition->remove_old_segments());
+  }
+  return {};
 }
 
-Status Checkpointer::save_producers(Partition& partition, Offset before) {
-  if (partition.producers().empty()) {
-    return {};
+Status Checkpointer::save_producers(std::span<Partition* const> partitions) {
+  bool has_producers = false;
+  for (Partition* const partition : partitions) {
+    if (partition->producers().empty()) {
+      continue;
+    }
+    has_producers = true;
+    const std::optional<ProducersAt> known = partition->flushed_producers();
+    if (!known || known->offset < partition->offsets().log_start) {
+      WEIR_TRY(partition->flush());
+    }
   }
-  const std::optional<ProducersAt> known = partition.flushed_producers();
-  if (!known || known->offset < before) {
-    WEIR_TRY(partition.flush());
+  if (!has_producers) {
+    return {};
   }
   WEIR_TRY(write_recovery_points());  // a start ignores producer state above them
   return write_producers();           // state from an earlier flush may be only in memory

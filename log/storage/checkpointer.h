@@ -5,6 +5,7 @@
 #include "log/storage/log_manager.h"
 
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,8 @@ class Checkpointer {
   Status write_shutdown_files(std::int64_t broker_epoch);
   // Advances the log start offset durably, then removes the segments below it.
   Status delete_records(Partition& partition, Offset before);
+  // The same for partitions whose log start offsets were advanced. Each file is written once.
+  Status save_log_starts(std::span<Partition* const> partitions);
 
   // Adds the batches that earlier starts saved with save_unserved().
   Status load_unserved(WalContents& contents) WEIR_EXCLUDES(mutex_);
@@ -46,8 +49,8 @@ class Checkpointer {
                        Offset (*select)(const Partition&)) WEIR_REQUIRES(mutex_);
   Status write_if_changed(const std::string& path, OffsetCheckpoint offsets) WEIR_REQUIRES(mutex_);
   Status write_log_starts() WEIR_REQUIRES(mutex_);
-  // Makes the saved producer state independent of the batches below `before`.
-  Status save_producers(Partition& partition, Offset before);
+  // Makes the saved producer state independent of the batches below the log start offsets.
+  Status save_producers(std::span<Partition* const> partitions);
 
   const DirectoryContext& context_;
   LogManager& logs_;

@@ -117,6 +117,16 @@ Status ReplicaStore::advance_log_start(ReplicaLog& log, Offset start) {
   return start <= at.log_start ? Status() : checkpointer_.delete_records(log, start);
 }
 
+Status ReplicaStore::save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs) {
+  std::vector<Partition*> healthy;
+  for (const std::shared_ptr<ReplicaLog>& log : logs) {
+    if (log->health().ok()) {
+      healthy.push_back(log.get());
+    }
+  }
+  return checkpointer_.save_log_starts(healthy);
+}
+
 Status ReplicaStore::inspect(ReplicaLog& log, Offset offset) {
   WEIR_TRY(log.health());
   const ReaderGate::Writing no_steps(background_gate_);

@@ -34,6 +34,9 @@ class ReplicaStore {
   Status restart_at(ReplicaLog& log, Offset start);
   // Durably raises the log start offset, at most to the high watermark, and deletes old segments.
   Status advance_log_start(ReplicaLog& log, Offset start);
+  // Completes Partition::advance_log_start() for many logs at once, and skips closed ones. It may
+  // overlap a truncation.
+  Status save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs);
 
   struct Range {
     Offset from;
