@@ -24,6 +24,11 @@ void FetchClient::pause(const ReplicaKey& key, MonotonicTime until) {
   next_resume_ = std::min(next_resume_, until);
 }
 
+void FetchClient::resume(const ReplicaKey& key) {
+  paused_.erase(key);
+  add(key);
+}
+
 void FetchClient::restart() {
   open_.reset();
   changed_.clear();

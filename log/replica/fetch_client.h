@@ -33,6 +33,7 @@ class FetchClient {
   void mark_changed(const ReplicaKey& key) { changed_.insert(key); }
   // Takes the partition out of the session for a while.
   void pause(const ReplicaKey& key, MonotonicTime until);
+  void resume(const ReplicaKey& key);
   // The next request starts a new session.
   void restart();
 

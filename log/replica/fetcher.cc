@@ -46,6 +46,7 @@ void Fetcher::remove(Replica& replica) {
     leader_of(replica).client.remove(replica.key());
   }
   late_starts_.erase(replica.key());
+  deferred_cuts_.erase(replica.key());
 }
 
 void Fetcher::on_change(Replica& replica) {
@@ -124,6 +125,7 @@ void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse
     return;
   }
   if (leader.client.accept(response)) {
+    bool has_cut = false;  // each one syncs files, so a task does only one
     for (const Data& data : response.partitions) {
       Replica* const replica = replicas_.find(ReplicaKey::of(data));
       // The role may have changed since the request (KAFKA-13207).
@@ -131,12 +133,44 @@ void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse
           replica->state().leader != from.id || replica->epoch().value() != data.leader_epoch) {
         continue;
       }
-      if (const Status applied = apply(*replica, data); !applied.ok()) {
+      const bool cuts =
+          data.diverging_end >= 0 || data.error_code == protocol::error::kOffsetOutOfRange;
+      if (cuts && std::exchange(has_cut, true)) {
+        defer_cut(*replica, data);
+      } else if (const Status applied = apply(*replica, data); !applied.ok()) {
         back_off(*replica, applied.error());
       }
     }
   }
   send(from.id, leader);
+}
+
+void Fetcher::defer_cut(Replica& replica, const Data& data) {
+  if (data.diverging_end >= 0) {
+    replica.follower()->is_validated = false;
+  }
+  leader_of(replica).client.pause(replica.key(), MonotonicTime::max());
+  deferred_cuts_.insert_or_assign(replica.key(), data);
+  if (!std::exchange(is_cut_posted_, true)) {
+    context_.replication.post([this] { apply_next_cut(); });
+  }
+}
+
+void Fetcher::apply_next_cut() {
+  if (!deferred_cuts_.empty()) {
+    const auto cut = deferred_cuts_.extract(deferred_cuts_.begin());
+    Replica& replica = *replicas_.find(cut.key());
+    Leader& leader = leader_of(replica);
+    leader.client.resume(cut.key());
+    if (const Status applied = apply(replica, cut.mapped()); !applied.ok()) {
+      back_off(replica, applied.error());
+    }
+    send(replica.state().leader, leader);
+  }
+  is_cut_posted_ = !deferred_cuts_.empty();
+  if (is_cut_posted_) {
+    context_.replication.post([this] { apply_next_cut(); });
+  }
 }
 
 Status Fetcher::apply(Replica& replica, const Data& data) {

@@ -41,6 +41,9 @@ class Fetcher {
   void send(NodeId node, Leader& leader);
   FetchPosition position_of(const ReplicaKey& key);
   void on_response(const Peer& from, const protocol::ReplicaFetchResponse& response);
+  // Pauses the partition until a later task has applied `data`, which removes records.
+  void defer_cut(Replica& replica, const Data& data);
+  void apply_next_cut();
   Status apply(Replica& replica, const Data& data);
   Status append(Replica& replica, const protocol::Records& records);
   void back_off(Replica& replica, const Error& cause);
@@ -49,6 +52,8 @@ class Fetcher {
   NodeContext& context_;
   ReplicaSet& replicas_;
   std::map<NodeId, Leader> leaders_;  // never erased, so that session ids keep increasing
+  std::map<ReplicaKey, Data> deferred_cuts_;
+  bool is_cut_posted_ = false;
   std::set<ReplicaKey> late_starts_;
   bool is_saving_starts_ = false;
   std::uint64_t bytes_in_ = 0;

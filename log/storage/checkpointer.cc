@@ -84,7 +84,7 @@ Status Checkpointer::write_lowered(const Partition& partition, Offset end) {
       has_offsets |= written == written_offsets_.end() ||
                      checkpointed(written->second, log.name).value_or(end) > end;
     }
-    has_producers = !knows_producers_file_.value_or(false) ||
+    has_producers = !knows_producers_file_.value_or(context_.start.producers.empty()) ||
                     written_producers_.contains({log.topic_id, log.name.partition});
   }
   WEIR_TRY(has_offsets ? write_offset_files() : Status());

@@ -77,13 +77,12 @@ Status ReplicaStore::truncate_to(ReplicaLog& log, Offset end) {
 }
 
 Status ReplicaStore::restart_at(ReplicaLog& log, Offset start) {
-  WEIR_TRY(while_paused(log, [&, this] {
+  // Recovery takes the new start from the truncation file.
+  return while_paused(log, [&, this] {
     return LogEditor(local_partition_of(log)).restart_at(start, [&, this](Offset cut) {
       return forget_tail(log, cut, Offset(0));
     });
-  }));
-  checkpointer_.write_offset_files().ignore("recovery takes the start from the truncation file");
-  return Status();
+  });
 }
 
 Status ReplicaStore::forget_tail(const ReplicaLog& log, Offset end, Offset kept_end) {

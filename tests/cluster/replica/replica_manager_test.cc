@@ -214,6 +214,29 @@ TEST_F(ReplicaManagerTest, FollowersAdoptTheLogStartOrRestartAtIt) {
   }
 }
 
+TEST_F(ReplicaManagerTest, ManyFollowersAdoptTheLogStartOrRestartAtIt) {
+  constexpr std::int32_t kPartitions = 40;
+  create_topic(kPartitions);
+  isolated = {3};
+  elect(1, {1, 2});
+  for (std::int32_t i = 0; i < kPartitions; ++i) {
+    ASSERT_TRUE(succeeds(view(1, i)->append(batch("a", 5)).status()));
+    ASSERT_TRUE(succeeds(view(1, i)->append(batch("b", 5)).status()));
+  }
+  pass(10);
+  for (std::int32_t i = 0; i < kPartitions; ++i) {
+    ASSERT_TRUE(succeeds(nodes[1]->replicas.delete_records({"orders", PartitionId(i)}, Offset(5))));
+  }
+  isolated = {};
+  pass(1500);
+  for (const NodeId id : {2, 3}) {
+    for (std::int32_t i = 0; i < kPartitions; ++i) {
+      EXPECT_EQ(view(id, i)->offsets().log_start, Offset(5));
+      EXPECT_EQ(view(id, i)->offsets().log_end, Offset(10));
+    }
+  }
+}
+
 // KIP-392, KAFKA-14372 and KAFKA-15390.
 TEST_F(ReplicaManagerTest, PrefersOnlyAnActiveInSyncFollowerThatHasTheOffset) {
   create_topic();
