@@ -42,6 +42,7 @@ ClusterNode::ClusterNode(LogDirectory& directory, Ports ports, NodeConfig config
   context_.replication.post([this] { replicas_.start(); });
   context_.coordination.post([this] { coordinators_.start(); });
   context_.control.post([this] { start_parts(); });
+  context_.maintenance.post([this] { delete_leftovers(); });
 }
 
 ClusterNode::~ClusterNode() {
@@ -76,6 +77,16 @@ void ClusterNode::start_parts() {
       fail(writable.error());
     }
   });
+}
+
+// One per task, so that other maintenance has its turn.
+void ClusterNode::delete_leftovers() {
+  if (context_.directory.metadata_store().delete_next_leftover()) {
+    context_.maintenance.post([this] { delete_leftovers(); });
+  } else {
+    context_.maintenance.post_after(context_.config.heartbeat_interval,
+                                    [this] { delete_leftovers(); });
+  }
 }
 
 void ClusterNode::on_applied(MetadataDelta delta) {

@@ -52,6 +52,7 @@ class ClusterNode {
 
  private:
   void start_parts();
+  void delete_leftovers();
   void on_applied(MetadataDelta delta);
   void on_leadership();
   void distribute(MetadataDelta delta);

@@ -592,6 +592,7 @@ void LocalPartition::abandon() {
   {
     const MutexLock names(names_mutex_);
     const MutexLock appending(append_mutex_);
+    const MutexLock checksums(checksum_mutex_);  // the caller may remove their folder next
     const MutexLock lock(mutex_);
     closed_ = true;
     abandoned_ = true;

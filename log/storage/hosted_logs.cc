@@ -1,5 +1,6 @@
 #include "log/storage/hosted_logs.h"
 
+#include "log/partition/log_checkpoints.h"
 #include "log/partition/truncation_file.h"
 #include "log/storage/deleted_folders.h"
 #include "log/storage/topic_rules.h"
@@ -7,6 +8,15 @@
 #include <utility>
 
 namespace weir::log {
+
+HostedLogs::HostedLogs(const DirectoryContext& context, LogManager& logs,
+                       Checkpointer& checkpointer, CleanerService& cleaning, ReplicaStore& replicas)
+    : context_(context),
+      logs_(logs),
+      checkpointer_(checkpointer),
+      cleaning_(cleaning),
+      replicas_(replicas),
+      ids_(~context.options.seed) {}
 
 Status HostedLogs::apply(const StorageChange& change, const std::function<Status()>& publish) {
   if (!change.must_be_recorded) {
@@ -50,45 +60,81 @@ Status HostedLogs::remove(const std::vector<StorageChange::Replica>& removed) {
   if (removed.empty()) {
     return {};
   }
+  std::set<Uuid> deleted_topics;
   for (const StorageChange::Replica& replica : removed) {
-    WEIR_TRY(remove_one(replica));
+    logs_.begin_removal(replica.name, replica.topic_id);
+    if (!replica.may_return) {
+      deleted_topics.insert(replica.topic_id);
+    }
+  }
+  for (const Uuid& topic_id : deleted_topics) {
+    cleaning_.cleaner().forget(topic_id);
+  }
+  for (const StorageChange::Replica& replica : removed) {
+    WEIR_TRY(replica.may_return ? rename_moved(replica) : rename_deleted(replica));
   }
   WEIR_TRY(context_.files.sync_directory(context_.layout.log));
   if (path_exists(context_.files, context_.layout.checksums)) {
     WEIR_TRY(context_.files.sync_directory(context_.layout.checksums));
   }
-  delete_some_folders();  // on a full disk, this makes room for the checkpoint files
+  {
+    // On a full disk, their deletion makes room for the files below.
+    const MutexLock lock(leftovers_mutex_);
+    leftovers_.insert(leftovers_.end(), unsynced_.begin(), unsynced_.end());
+    unsynced_.clear();
+  }
+  std::vector<PartitionKey> moved;  // the damage of a deleted topic applies to no later log
+  for (const StorageChange::Replica& replica : removed) {
+    const PartitionKey key{replica.topic_id, replica.name.partition};
+    WEIR_TRY(to_void_.contains(key) ? void_wal_entries(replica) : Status());
+    to_void_.erase(key);
+    if (replica.may_return) {
+      moved.push_back(key);
+    }
+  }
   WEIR_TRY(checkpointer_.write_offset_files());
   WEIR_TRY(checkpointer_.write_producers());
-  WEIR_TRY(forget_damage(removed));
+  WEIR_TRY(moved.empty() ? Status() : replicas_.forget_damage(moved));
   return cleaning_.write_checkpoint();
 }
 
-Status HostedLogs::remove_one(const StorageChange::Replica& replica) {
+// The next start removes whatever else has the id of a deleted topic.
+Status HostedLogs::rename_deleted(const StorageChange::Replica& replica) {
+  if (!path_exists(context_.files, context_.partition_folder(replica.name))) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(std::string renamed, mark_folder_deleted(context_.files, context_.layout.log,
+                                                           replica.name, ids_.uuid()));
+  const DirectoryLayout& layout = context_.layout;
+  unsynced_.push_back({std::move(renamed)});
+  unsynced_.push_back({layout.checksum_folder(replica.topic_id, replica.name.partition)});
+  unsynced_.push_back({layout.truncation_file(replica.topic_id, replica.name.partition), false});
+  return {};
+}
+
+// The new names have a random id, because those of an earlier removal may still be in use.
+Status HostedLogs::rename_moved(const StorageChange::Replica& replica) {
   FileSystem& files = context_.files;
+  const DirectoryLayout& layout = context_.layout;
   const PartitionKey key{replica.topic_id, replica.name.partition};
-  logs_.begin_removal(replica.name, replica.topic_id);
-  Cleaner& cleaner = cleaning_.cleaner();
-  if (replica.may_return) {
-    WEIR_TRY(cleaner.while_paused(key, [] { return Status(); }));
-    cleaner.rewind(key, Offset(0));
-  } else {
-    cleaner.forget(replica.topic_id);
-  }
   if (path_exists(files, context_.partition_folder(replica.name))) {
-    // The folder of an earlier removal of this replica may still be there.
-    WEIR_TRY(remove_tree(files, join_path(context_.layout.log,
-                                          deleted_folder_name(replica.name, replica.topic_id))));
-    WEIR_TRY_ASSIGN(std::string renamed, mark_folder_deleted(files, context_.layout.log,
-                                                             replica.name, replica.topic_id));
-    renamed_.push_back(std::move(renamed));
+    to_void_.insert(key);
+    WEIR_TRY(cleaning_.cleaner().while_paused(key, [] { return Status(); }));
+    WEIR_TRY_ASSIGN(std::string renamed,
+                    mark_folder_deleted(files, layout.log, replica.name, ids_.uuid()));
+    unsynced_.push_back({std::move(renamed)});
+  } else if (checkpointed(context_.start.recovery_points, replica.name) > Offset(0) ||
+             path_exists(files, layout.truncation_file(key.first, key.second))) {
+    to_void_.insert(key);  // a crash followed the rename, or an empty log was restarted
   }
-  WEIR_TRY(remove_tree(files, context_.layout.checksum_folder(key.first, key.second)));
-  if (replica.may_return) {
-    return void_wal_entries(replica);
+  cleaning_.cleaner().rewind(key, Offset(0));
+  // Unlike a removal, a rename cannot fail because the scrubber is still writing there.
+  if (const std::string checksums = layout.checksum_folder(key.first, key.second);
+      path_exists(files, checksums)) {
+    std::string renamed = layout.checksum_folder(ids_.uuid(), key.second);
+    WEIR_TRY(files.rename(checksums, renamed));
+    unsynced_.push_back({std::move(renamed)});
   }
-  files.remove_file(context_.layout.truncation_file(key.first, key.second))
-      .ignore("most logs have none, and the next start removes it");
   return {};
 }
 
@@ -105,25 +151,22 @@ Status HostedLogs::void_wal_entries(const StorageChange::Replica& replica) {
   return finish_truncation(context_.files, log, emptied);
 }
 
-Status HostedLogs::forget_damage(const std::vector<StorageChange::Replica>& removed) {
-  const std::string& path = context_.layout.scrub_memory;
-  Result<ScrubMemory> memory = read_scrub_memory(context_.files, path);
-  if (!memory.ok()) {
-    return {};  // the next start ignores it too
+bool HostedLogs::delete_next_leftover() {
+  Leftover next;
+  {
+    const MutexLock lock(leftovers_mutex_);
+    if (leftovers_.empty()) {
+      return false;
+    }
+    next = std::move(leftovers_.front());
+    leftovers_.pop_front();
   }
-  std::size_t erased = 0;
-  for (const StorageChange::Replica& replica : removed) {
-    erased += memory->damage.erase({replica.topic_id, replica.name.partition});
+  if (next.is_folder) {
+    remove_deleted_folder(context_.files, next.path);
+  } else {
+    context_.files.remove_file(next.path).ignore("most logs have none; the next start retries");
   }
-  return erased > 0 ? replace_file(context_.files, path, encode_scrub_memory(*memory)) : Status();
-}
-
-void HostedLogs::delete_some_folders() {
-  constexpr int kFoldersMax = 16;
-  for (int i = 0; i < kFoldersMax && !renamed_.empty(); ++i) {
-    remove_deleted_folder(context_.files, renamed_.front());
-    renamed_.pop_front();
-  }
+  return true;
 }
 
 }  // namespace weir::log

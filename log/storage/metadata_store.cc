@@ -16,7 +16,7 @@ MetadataStore::MetadataStore(const DirectoryContext& context, MetadataCache& cac
       logs_(logs),
       replicas_(replicas),
       metadata_(context, cache, logs, checkpointer, cleaning),
-      hosted_(context, logs, checkpointer, cleaning) {}
+      hosted_(context, logs, checkpointer, cleaning, replicas) {}
 
 Status MetadataStore::load() {
   log_ = std::dynamic_pointer_cast<ReplicaLog>(logs_.metadata());
@@ -149,7 +149,6 @@ Result<MetadataDelta> MetadataStore::apply(Offset end) {
 }
 
 void MetadataStore::maintain() {
-  hosted_.delete_some_folders();
   if (is_member_) {
     metadata_.snapshot_if_due();
   }

@@ -53,8 +53,10 @@ class MetadataStore {
   Offset applied_offset() const { return metadata_.next_offset(); }
   // Applies at least one batch. Requires: `end` is above applied_offset(), committed and durable.
   Result<MetadataDelta> apply(Offset end);
-  // Writes a snapshot if one is due, and deletes a part of what is obsolete.
+  // Writes a snapshot if one is due.
   void maintain();
+  // Deletes a file or folder of a removed replica; false if none is left. Thread-safe.
+  bool delete_next_leftover() { return hosted_.delete_next_leftover(); }
 
   // --- Snapshots
   // The newest one; it ends at 0 if there is none.

@@ -110,6 +110,20 @@ Status ReplicaStore::save_damage(const ReplicaLog& log, std::vector<SegmentDamag
   return replace_file(context_.files, path, encode_scrub_memory(*memory));
 }
 
+Status ReplicaStore::forget_damage(const std::vector<PartitionKey>& logs) {
+  const MutexLock lock(step_mutex_);
+  const std::string& path = context_.layout.scrub_memory;
+  Result<ScrubMemory> memory = read_scrub_memory(context_.files, path);
+  if (!memory.ok()) {
+    return {};  // the next start ignores it too
+  }
+  std::size_t erased = 0;
+  for (const PartitionKey& key : logs) {
+    erased += memory->damage.erase(key);
+  }
+  return erased > 0 ? replace_file(context_.files, path, encode_scrub_memory(*memory)) : Status();
+}
+
 Status ReplicaStore::advance_log_start(ReplicaLog& log, Offset start) {
   const PartitionOffsets at = log.offsets();
   start = std::min(start, at.high_watermark);

@@ -56,6 +56,8 @@ class ReplicaStore {
   // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
   // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
   Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+  // Removes these logs from the scrub checkpoint. Requires: they are closed.
+  Status forget_damage(const std::vector<PartitionKey>& logs);
 
  private:
   // Runs `change` between two steps of the cleaner and the scrubber.

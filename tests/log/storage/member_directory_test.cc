@@ -141,6 +141,23 @@ TEST_F(MemberDirectory, DescribesOnlyWhatChanged) {
   EXPECT_FALSE(path_exists(*files, "data/log/orders-0"));
 }
 
+TEST_F(MemberDirectory, OnlyRenamesTheFoldersOfRemovedReplicas) {
+  const auto renamed = [this] {
+    return std::ranges::count_if(files->list("data/log").value(), [](const DirectoryEntry& entry) {
+      return entry.name.ends_with("-delete");
+    });
+  };
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(succeeds(replicate(2)));
+    ASSERT_TRUE(succeeds(commit(move_to({3})).status()));
+    ASSERT_TRUE(succeeds(commit(move_to({3, 2})).status()));
+  }
+  EXPECT_EQ(renamed(), 2);
+  while (store().delete_next_leftover()) {
+  }
+  EXPECT_EQ(renamed(), 0);
+}
+
 TEST_F(MemberDirectory, FailsOnARecordThatContradictsTheImage) {  // KAFKA-14275
   EXPECT_EQ(commit({PartitionChangeMetadataRecord{PartitionId(7), id(1), 2}}).error().code(),
             Errc::kCorrupt);
