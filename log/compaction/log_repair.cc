@@ -129,7 +129,9 @@ void keep_within_reach(ReplicatedBatches& batches) {
 
 bool may_have_unreadable(const LocalPartition& log) {
   const PartitionOffsets at = log.offsets();
-  const auto is_damaged = [&at](const Damage& damage) { return damage.to > at.log_start; };
+  const auto is_damaged = [&at](const Damage& damage) {
+    return std::max(damage.from, at.log_start) < damage.to;
+  };
   Offset stored = at.log_start;
   for (const std::shared_ptr<Segment>& segment : log.segments()) {
     const std::optional<Offset> end = segment->stored_end();

@@ -316,14 +316,14 @@ TEST(GrowingDirectory, BecomesNode1WithAllItsData) {
   EXPECT_EQ(node.store().applied_offset().next(), node.store().durable_end());
 }
 
-TEST(GrowingDirectory, BecomesAnyNodeIfItHasNoTopics) {
+TEST(GrowingDirectory, IsRefusedAsAnotherNodeEvenWithoutTopics) {
   Member node;
   ASSERT_TRUE(succeeds(node.open(std::nullopt)));
+  const Uuid before = node.directory->directory_id();
   ASSERT_TRUE(succeeds(node.close()));
-  ASSERT_TRUE(succeeds(node.open()));
-  EXPECT_EQ(node.directory->node_id(), 2);
-  EXPECT_FALSE(node.store().is_founder());
-  EXPECT_EQ(node.store().durable_end(), Offset(0));
+  EXPECT_THAT(node.open().error().message(), HasSubstr("give node 2 an empty directory"));
+  ASSERT_TRUE(succeeds(node.open(std::nullopt)));
+  EXPECT_EQ(node.directory->directory_id(), before);
 }
 
 }  // namespace

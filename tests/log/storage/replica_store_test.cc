@@ -1,3 +1,4 @@
+#include "log/segment/segment_names.h"
 #include "tests/log/storage/replica_on_disk.h"
 #include "tests/support/size_of_run.h"
 
@@ -359,6 +360,38 @@ TEST_F(ReplicatedLog, ATruncationForgetsTheDamageThatItRemoves) {
   crash(true);
   open();
   expect_intact(joined(leader_batches(0, 6), leader_batches(6, 13, 2)));
+}
+
+TEST(ReplicaRepair, RestoresAnAbortMarkerDespiteACrash) {
+  StoredBatches all =
+      joined({stamped(producer_batch({1, 0, 0, true}, 1), 0, 1)}, leader_batches(1, 8));
+  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 8, 1));
+  all = joined(all, leader_batches(9, 20));
+  bool is_complete = false;
+  for (std::uint64_t operation = 0; !is_complete && !::testing::Test::HasFailure();
+       operation += weir::testing::apart(std::uint64_t{1})) {
+    SCOPED_TRACE(operation);
+    ReplicaOnDisk replica({{"segment.bytes", "1024"}}, operation + 1);
+    ASSERT_TRUE(replica.replicate(all).ok());
+    replica.log->advance_high_watermark(Offset(20));
+    const ReplicaStore::Range lost{replica.log->segments()[1]->base_offset(),
+                                   replica.log->segments()[2]->base_offset()};
+    const std::string index = replica.log->segments()[1]->path(kTransactionIndexSuffix);
+    replica.close();
+    weir::testing::MemoryFileSystem& disk = replica.directory.disk;
+    ASSERT_TRUE(disk.remove_file(ReplicatedLog::segment_file(lost.from.value())).ok());
+    ASSERT_TRUE(disk.remove_file(index).ok() && disk.sync_directory(kFolderOfLines).ok());
+    replica.open();
+    const auto repair = [&] {
+      return replica.store().repair(*replica.log, lost, {slice_of_batches(all)});
+    };
+    disk.cut_power_at(operation);
+    is_complete = repair().ok() && !disk.power_is_off();
+    replica.crash(true);
+    replica.open();
+    ASSERT_TRUE(replica.damaged().empty() || repair().ok());
+    EXPECT_EQ(replica.log->read(Offset(0), 100, FetchIsolation::kCommitted)->aborted.size(), 1U);
+  }
 }
 
 TEST(ReplicaRepair, IsAtomicAtEveryCrash) {
