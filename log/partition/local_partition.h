@@ -12,6 +12,7 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <array>
+#include <atomic>
 #include <deque>
 
 namespace weir::log {
@@ -67,6 +68,7 @@ class LocalPartition final : public ReplicaLog {
   void resign() override;
   void advance_high_watermark(Offset offset) override;
   Status append_replicated(const SharedSlice& batches) override;
+  bool is_installing_repair() const override { return is_installing_repair_; }
   LeaderEpoch last_epoch() const override;
   std::optional<EpochEnd> find_epoch_end(LeaderEpoch epoch) const override;
   LeaderEpoch epoch_at(Offset offset) const;
@@ -199,6 +201,7 @@ class LocalPartition final : public ReplicaLog {
   const Environment environment_;
   const OpenOptions options_;
   const RecoveryReport report_;
+  std::atomic<bool> is_installing_repair_ = false;
 
   ReaderGate files_gate_;  // shared by readers, exclusive while a LogEditor changes files
   Mutex checksum_mutex_;   // one writer of side-cars; behind append_mutex_, held during I/O

@@ -201,12 +201,14 @@ Status LogEditor::cut(Truncation truncation) {
 
 Status LogEditor::install(const Repaired& repaired) {
   Status done;
+  log_.is_installing_repair_ = true;
   {
     const ReaderGate::Writing no_readers(log_.files_gate_);
     const MutexLock names(log_.names_mutex_);
     const MutexLock appending(log_.append_mutex_);
     done = swap(repaired);
   }
+  log_.is_installing_repair_ = false;
   log_.notify_waiters();
   log_.environment_.durability->note_unflushed(log_.shared_from_this());
   return done;

@@ -27,6 +27,9 @@ class ReplicaLog : public Partition {
   // Errors: kCorrupt, kOffsetOutOfRange, kNoSpace (a prefix may have been appended); kClosed, kIo.
   virtual Status append_replicated(const SharedSlice& batches) = 0;
 
+  // Whether appends and reads would now wait for a repair, which may read the whole log.
+  virtual bool is_installing_repair() const = 0;
+
   // The newest entry of the leader epoch cache; kNoLeaderEpoch if it is empty.
   virtual LeaderEpoch last_epoch() const = 0;
   struct EpochEnd {

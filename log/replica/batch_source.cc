@@ -22,6 +22,9 @@ void add_slice(std::vector<SharedSlice>& slices, SharedSlice slice) {
 
 Result<CopiedBatches> read_for_replica(const Replica& replica, Offset from, Offset to,
                                        std::size_t bytes_max) {
+  if (replica.log().is_installing_repair()) {
+    return Error(Errc::kUnavailable, "the log is being repaired");
+  }
   WEIR_TRY_ASSIGN(FetchResult read, replica.view()->read(from, bytes_max, FetchIsolation::kLogEnd));
   CopiedBatches copied{.records = {}, .end = from};
   for (FetchedBatch& batch : read.batches) {

@@ -219,6 +219,9 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
 }
 
 Status Fetcher::append(Replica& replica, const protocol::Records& records) {
+  if (replica.log().is_installing_repair()) {
+    return Error(Errc::kUnavailable, "the log is being repaired");
+  }
   // An epoch in which this node led without records would hide the epochs of the new ones. It is
   // dropped only now, so that an election costs an idle partition no I/O.
   const EpochHistory history = EpochHistory::of(replica.log());
