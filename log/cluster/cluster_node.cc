@@ -25,10 +25,12 @@ ClusterNode::ClusterNode(LogDirectory& directory, Ports ports, NodeConfig config
                .control = TaskQueue(ports_.control),
                .replication = TaskQueue(ports_.replication),
                .coordination = TaskQueue(ports_.coordination),
+               .maintenance = TaskQueue(ports_.maintenance),
                .seed = directory.options().seed + 1,
                .fail = [this](const Error& cause) { fail(cause); }},
-      quorum_(context_, {.on_applied = [this](MetadataDelta delta) { on_applied(std::move(delta)); },
-                         .on_leadership = [this] { on_leadership(); }}),
+      quorum_(context_,
+              {.on_applied = [this](MetadataDelta delta) { on_applied(std::move(delta)); },
+               .on_leadership = [this] { on_leadership(); }}),
       controller_service_(context_, quorum_),
       controller_client_(context_, quorum_),
       lifecycle_(context_, quorum_),
@@ -40,12 +42,14 @@ ClusterNode::ClusterNode(LogDirectory& directory, Ports ports, NodeConfig config
   context_.replication.post([this] { replicas_.start(); });
   context_.coordination.post([this] { coordinators_.start(); });
   context_.control.post([this] { start_parts(); });
+  context_.maintenance.post([this] { delete_leftovers(); });
 }
 
 ClusterNode::~ClusterNode() {
   context_.control.stop();
   context_.replication.stop();
   context_.coordination.stop();
+  context_.maintenance.stop();
   ports_.transport.stop();
   replicas_.close();
 }
@@ -73,6 +77,16 @@ void ClusterNode::start_parts() {
       fail(writable.error());
     }
   });
+}
+
+// One per task, so that other maintenance has its turn.
+void ClusterNode::delete_leftovers() {
+  if (context_.directory.metadata_store().delete_next_leftover()) {
+    context_.maintenance.post([this] { delete_leftovers(); });
+  } else {
+    context_.maintenance.post_after(context_.config.heartbeat_interval,
+                                    [this] { delete_leftovers(); });
+  }
 }
 
 void ClusterNode::on_applied(MetadataDelta delta) {

@@ -25,6 +25,7 @@ class ClusterNode {
     Executor& control;
     Executor& replication;
     Executor& coordination;
+    Executor& maintenance;
     // Called once, on any thread, if the node cannot continue. Its owner must then destroy it.
     std::function<void(const Error&)> on_failure;
   };
@@ -51,6 +52,7 @@ class ClusterNode {
 
  private:
   void start_parts();
+  void delete_leftovers();
   void on_applied(MetadataDelta delta);
   void on_leadership();
   void distribute(MetadataDelta delta);

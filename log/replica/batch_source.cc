@@ -35,6 +35,9 @@ void correct_epoch(const EpochHistory& history, FetchedBatch& batch) {
 
 Result<CopiedBatches> read_for_replica(const Replica& replica, Offset from, Offset to,
                                        std::size_t bytes_max) {
+  if (replica.log().is_installing_repair()) {
+    return Error(Errc::kUnavailable, "the log is being repaired");
+  }
   WEIR_TRY_ASSIGN(FetchResult read, replica.view()->read(from, bytes_max, FetchIsolation::kLogEnd));
   CopiedBatches copied{.records = {}, .end = from};
   for (FetchedBatch& batch : read.batches) {

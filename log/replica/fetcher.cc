@@ -46,6 +46,7 @@ void Fetcher::remove(Replica& replica) {
     leader_of(replica).client.remove(replica.key());
   }
   late_starts_.erase(replica.key());
+  deferred_cuts_.erase(replica.key());
 }
 
 void Fetcher::on_change(Replica& replica) {
@@ -124,6 +125,7 @@ void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse
     return;
   }
   if (leader.client.accept(response)) {
+    bool has_cut = false;  // each one syncs files, so a task does only one
     for (const Data& data : response.partitions) {
       Replica* const replica = replicas_.find(ReplicaKey::of(data));
       // The role may have changed since the request (KAFKA-13207).
@@ -131,12 +133,44 @@ void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse
           replica->state().leader != from.id || replica->epoch().value() != data.leader_epoch) {
         continue;
       }
-      if (const Status applied = apply(*replica, data); !applied.ok()) {
+      const bool cuts =
+          data.diverging_end >= 0 || data.error_code == protocol::error::kOffsetOutOfRange;
+      if (cuts && std::exchange(has_cut, true)) {
+        defer_cut(*replica, data);
+      } else if (const Status applied = apply(*replica, data); !applied.ok()) {
         back_off(*replica, applied.error());
       }
     }
   }
   send(from.id, leader);
+}
+
+void Fetcher::defer_cut(Replica& replica, const Data& data) {
+  if (data.diverging_end >= 0) {
+    replica.follower()->is_validated = false;
+  }
+  leader_of(replica).client.pause(replica.key(), MonotonicTime::max());
+  deferred_cuts_.insert_or_assign(replica.key(), data);
+  if (!std::exchange(is_cut_posted_, true)) {
+    context_.replication.post([this] { apply_next_cut(); });
+  }
+}
+
+void Fetcher::apply_next_cut() {
+  if (!deferred_cuts_.empty()) {
+    const auto cut = deferred_cuts_.extract(deferred_cuts_.begin());
+    Replica& replica = *replicas_.find(cut.key());
+    Leader& leader = leader_of(replica);
+    leader.client.resume(cut.key());
+    if (const Status applied = apply(replica, cut.mapped()); !applied.ok()) {
+      back_off(replica, applied.error());
+    }
+    send(replica.state().leader, leader);
+  }
+  is_cut_posted_ = !deferred_cuts_.empty();
+  if (is_cut_posted_) {
+    context_.replication.post([this] { apply_next_cut(); });
+  }
 }
 
 Status Fetcher::apply(Replica& replica, const Data& data) {
@@ -185,6 +219,9 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
 }
 
 Status Fetcher::append(Replica& replica, const protocol::Records& records) {
+  if (replica.log().is_installing_repair()) {
+    return Error(Errc::kUnavailable, "the log is being repaired");
+  }
   // An epoch in which this node led without records would hide the epochs of the new ones. It is
   // dropped only now, so that an election costs an idle partition no I/O.
   const EpochHistory history = EpochHistory::of(replica.log());
@@ -201,6 +238,11 @@ Status Fetcher::append(Replica& replica, const protocol::Records& records) {
 
 void Fetcher::back_off(Replica& replica, const Error& cause) {
   replicas_.fail_if_fatal(cause);
+  if (!replicas_.check_unreserved(replica.log()).ok()) {
+    leader_of(replica).client.pause(replica.key(),
+                                    context_.clock.monotonic() + fetch_tick(context_.config));
+    return;
+  }
   // A closed log belongs to a topic that is being deleted.
   if (!std::exchange(replica.follower()->is_failing, true) && cause.code() != Errc::kClosed) {
     WEIR_WARN("replication is interrupted and will be retried partition={} leader={} error=\"{}\"",
@@ -211,23 +253,44 @@ void Fetcher::back_off(Replica& replica, const Error& cause) {
 }
 
 void Fetcher::advance_log_starts() {
-  constexpr std::size_t kPartitionsMax = 8;
-  for (std::size_t left = std::min(kPartitionsMax, late_starts_.size()); left > 0; --left) {
-    auto next = late_starts_.upper_bound(last_advanced_);
-    next = next == late_starts_.end() ? late_starts_.begin() : next;
-    last_advanced_ = *next;
-    Replica& replica = *replicas_.find(*next);
-    const PartitionOffsets offsets = replica.log().offsets();
+  if (is_saving_starts_) {
+    return;  // that task would remove the segments below a start that it has not saved
+  }
+  std::vector<ReplicaKey> keys;
+  std::vector<std::shared_ptr<ReplicaLog>> logs;
+  for (const ReplicaKey& key : late_starts_) {
+    Replica& replica = *replicas_.find(key);
     const Offset start = replica.follower()->leader_log_start;
-    if (start > offsets.high_watermark) {
-      continue;
+    if (start <= replica.log().offsets().high_watermark &&
+        replicas_.check_unreserved(replica.log()).ok() &&
+        replica.log().advance_log_start(start).ok()) {
+      keys.push_back(key);
+      logs.push_back(replica.shared_log());
     }
-    const Status advanced = replicas_.with_store(
-        [&](ReplicaStore& store) { return store.advance_log_start(replica.log(), start); });
-    if (advanced.ok()) {
-      late_starts_.erase(next);
-    } else {
-      replicas_.fail_if_fatal(advanced.error());
+  }
+  if (keys.empty()) {
+    return;
+  }
+  for (const ReplicaKey& key : keys) {
+    late_starts_.erase(key);
+  }
+  is_saving_starts_ = true;
+  context_.maintenance.post([this, keys, logs] {
+    const Status saved = context_.directory.replica_store().save_log_starts(logs);
+    context_.replication.post([this, keys, saved] { on_starts_saved(keys, saved); });
+  });
+}
+
+void Fetcher::on_starts_saved(const std::vector<ReplicaKey>& keys, const Status& saved) {
+  is_saving_starts_ = false;
+  if (saved.ok()) {
+    return;
+  }
+  replicas_.fail_if_fatal(saved.error());
+  for (const ReplicaKey& key : keys) {
+    Replica* const replica = replicas_.find(key);
+    if (replica != nullptr && replica->follower() != nullptr) {
+      late_starts_.insert(key);
     }
   }
 }

@@ -24,7 +24,7 @@ class Fetcher {
   void on_brokers();
   // Sends the requests and acknowledgements that are due. Also call it periodically.
   void flush();
-  // Adopts the leaders' log starts, for a few partitions per call, because each costs file syncs.
+  // Adopts the leaders' log starts, and saves them together on NodeContext::maintenance.
   void advance_log_starts();
 
   std::uint64_t bytes_in() const { return bytes_in_; }
@@ -41,15 +41,21 @@ class Fetcher {
   void send(NodeId node, Leader& leader);
   FetchPosition position_of(const ReplicaKey& key);
   void on_response(const Peer& from, const protocol::ReplicaFetchResponse& response);
+  // Pauses the partition until a later task has applied `data`, which removes records.
+  void defer_cut(Replica& replica, const Data& data);
+  void apply_next_cut();
   Status apply(Replica& replica, const Data& data);
   Status append(Replica& replica, const protocol::Records& records);
   void back_off(Replica& replica, const Error& cause);
+  void on_starts_saved(const std::vector<ReplicaKey>& keys, const Status& saved);
 
   NodeContext& context_;
   ReplicaSet& replicas_;
   std::map<NodeId, Leader> leaders_;  // never erased, so that session ids keep increasing
+  std::map<ReplicaKey, Data> deferred_cuts_;
+  bool is_cut_posted_ = false;
   std::set<ReplicaKey> late_starts_;
-  ReplicaKey last_advanced_;
+  bool is_saving_starts_ = false;
   std::uint64_t bytes_in_ = 0;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/partition/reader_gate.h"
 #include "log/partition/replica_log.h"
 #include "log/storage/cleaner_service.h"
 
@@ -33,11 +34,19 @@ class ReplicaStore {
   Status restart_at(ReplicaLog& log, Offset start);
   // Durably raises the log start offset, at most to the high watermark, and deletes old segments.
   Status advance_log_start(ReplicaLog& log, Offset start);
+  // Completes Partition::advance_log_start() for many logs at once, and skips closed ones. It may
+  // overlap a truncation.
+  Status save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs);
 
   struct Range {
     Offset from;
     Offset to;
   };
+  // False if damaged_ranges() is empty. It does no I/O, and may overlap other calls.
+  static bool may_be_damaged(const ReplicaLog& log);
+  // Hold it during a step of the cleaner or the scrubber. The next three calls keep these out with
+  // it, and not with their locks, so that they do not delay changes to other logs.
+  ReaderGate::Reading admit_background_step() { return ReaderGate::Reading(&background_gate_); }
   // The offsets of `log` that cannot be read: damaged bytes and lost files. In ascending order.
   std::vector<Range> damaged_ranges(const ReplicaLog& log) const;
   // Verifies the segment that holds `offset` now, so that damaged_ranges() lists what is wrong in
@@ -47,6 +56,8 @@ class ReplicaStore {
   // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
   // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
   Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+  // Removes these logs from the scrub checkpoint. Requires: they are closed.
+  Status forget_damage(const std::vector<PartitionKey>& logs);
 
  private:
   // Runs `change` between two steps of the cleaner and the scrubber.
@@ -55,6 +66,8 @@ class ReplicaStore {
   Status forget_tail(const ReplicaLog& log, Offset end, Offset kept_end);
   // Replaces the log's entries in the scrub checkpoint.
   Status save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage);
+  // Saves the rebuilt producer state and removes the rebuild marker.
+  Status finish_rebuild(Partition& log);
   Status replace_range(ReplicaLog& log, Range range, const std::vector<FetchedBatch>& batches);
 
   const DirectoryContext& context_;
@@ -63,6 +76,7 @@ class ReplicaStore {
   Checkpointer& checkpointer_;
   CleanerService& cleaning_;
   Mutex& step_mutex_;
+  mutable ReaderGate background_gate_;  // before the locks of the cleaner and the scrubber
 };
 
 }  // namespace weir::log

@@ -235,6 +235,29 @@ TEST_F(ReplicaManagerTest, FollowersAdoptTheLogStartOrRestartAtIt) {
   }
 }
 
+TEST_F(ReplicaManagerTest, ManyFollowersAdoptTheLogStartOrRestartAtIt) {
+  constexpr std::int32_t kPartitions = 40;
+  create_topic(kPartitions);
+  isolated = {3};
+  elect(1, {1, 2});
+  for (std::int32_t i = 0; i < kPartitions; ++i) {
+    ASSERT_TRUE(succeeds(view(1, i)->append(batch("a", 5)).status()));
+    ASSERT_TRUE(succeeds(view(1, i)->append(batch("b", 5)).status()));
+  }
+  pass(10);
+  for (std::int32_t i = 0; i < kPartitions; ++i) {
+    ASSERT_TRUE(succeeds(nodes[1]->replicas.delete_records({"orders", PartitionId(i)}, Offset(5))));
+  }
+  isolated = {};
+  pass(1500);
+  for (const NodeId id : {2, 3}) {
+    for (std::int32_t i = 0; i < kPartitions; ++i) {
+      EXPECT_EQ(view(id, i)->offsets().log_start, Offset(5));
+      EXPECT_EQ(view(id, i)->offsets().log_end, Offset(10));
+    }
+  }
+}
+
 // KIP-392, KAFKA-14372 and KAFKA-15390.
 TEST_F(ReplicaManagerTest, PrefersOnlyAnActiveInSyncFollowerThatHasTheOffset) {
   create_topic();
@@ -281,6 +304,29 @@ TEST_F(ReplicaManagerTest, AFollowerDoesNotCopyADamagedLeaderEpoch) {
   isolated = {};
   pass(3000);
   EXPECT_EQ(view(3)->offsets().high_watermark, Offset(2));
+  EXPECT_EQ(committed(3), committed(2));
+}
+
+TEST_F(ReplicaManagerTest, CommitsWhileARepairWaitsForTheDisk) {
+  create_topic();
+  isolated = {3};
+  elect(1, {1, 2});
+  append(1, "damaged");
+  append(1, "intact");
+  pass(10);
+  damage(1);
+  runs_maintenance = false;
+  isolated = {};
+  pass(6000);
+  append(1, "later");
+  pass(10);
+  EXPECT_EQ(high_watermark(1), 3);
+  EXPECT_EQ(metric(1, "repaired_ranges_total"), 0);
+  EXPECT_EQ(nodes[1]->replicas.delete_records(orders, Offset(1)).error().code(),
+            Errc::kUnavailable);
+  runs_maintenance = true;
+  pass(6000);
+  EXPECT_EQ(metric(1, "repaired_ranges_total"), 1);
   EXPECT_EQ(committed(3), committed(2));
 }
 

@@ -51,7 +51,7 @@ void SimNode::start() {
   cluster_ = std::make_unique<ClusterNode>(
       *directory_,
       ClusterNode::Ports{*transport_, *threads_[kControl], *threads_[kReplication],
-                         *threads_[kCoordination],
+                         *threads_[kCoordination], *threads_[kMaintenance],
                          [this](const Error& cause) { on_failure(cause); }},
       options_.config);
   broker_ = Broker::create(*directory_, {*threads_[kStorage], *threads_[kRequests]},

@@ -141,6 +141,23 @@ TEST_F(MemberDirectory, DescribesOnlyWhatChanged) {
   EXPECT_FALSE(path_exists(*files, "data/log/orders-0"));
 }
 
+TEST_F(MemberDirectory, OnlyRenamesTheFoldersOfRemovedReplicas) {
+  const auto renamed = [this] {
+    return std::ranges::count_if(files->list("data/log").value(), [](const DirectoryEntry& entry) {
+      return entry.name.ends_with("-delete");
+    });
+  };
+  for (int i = 0; i < 2; ++i) {
+    ASSERT_TRUE(succeeds(replicate(2)));
+    ASSERT_TRUE(succeeds(commit(move_to({3})).status()));
+    ASSERT_TRUE(succeeds(commit(move_to({3, 2})).status()));
+  }
+  EXPECT_EQ(renamed(), 2);
+  while (store().delete_next_leftover()) {
+  }
+  EXPECT_EQ(renamed(), 0);
+}
+
 TEST_F(MemberDirectory, FailsOnARecordThatContradictsTheImage) {  // KAFKA-14275
   EXPECT_EQ(commit({PartitionChangeMetadataRecord{PartitionId(7), id(1), 2}}).error().code(),
             Errc::kCorrupt);
@@ -299,14 +316,14 @@ TEST(GrowingDirectory, BecomesNode1WithAllItsData) {
   EXPECT_EQ(node.store().applied_offset().next(), node.store().durable_end());
 }
 
-TEST(GrowingDirectory, BecomesAnyNodeIfItHasNoTopics) {
+TEST(GrowingDirectory, IsRefusedAsAnotherNodeEvenWithoutTopics) {
   Member node;
   ASSERT_TRUE(succeeds(node.open(std::nullopt)));
+  const Uuid before = node.directory->directory_id();
   ASSERT_TRUE(succeeds(node.close()));
-  ASSERT_TRUE(succeeds(node.open()));
-  EXPECT_EQ(node.directory->node_id(), 2);
-  EXPECT_FALSE(node.store().is_founder());
-  EXPECT_EQ(node.store().durable_end(), Offset(0));
+  EXPECT_THAT(node.open().error().message(), HasSubstr("give node 2 an empty directory"));
+  ASSERT_TRUE(succeeds(node.open(std::nullopt)));
+  EXPECT_EQ(node.directory->directory_id(), before);
 }
 
 }  // namespace
