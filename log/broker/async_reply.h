@@ -20,7 +20,7 @@ class Continuations final : public Wait {
   // A callback, to be called once on any thread. `step` then runs on the connection with its
   // arguments, unless this object is gone.
   template <class... Args, class Step>
-  std::function<void(Args...)> expect(Step step) {
+  std::function<void(Args...)> expect(const Step& step) {
     ++expected_;
     return [inbox = inbox_, step](Args... args) {
       {

@@ -70,6 +70,7 @@ Status GroupService::delete_group(const std::string& group) {
       WEIR_TRY(await_append(group, record));
     }
     std::vector<TopicPartition> partitions;
+    partitions.reserve(stored.size());
     for (const GroupOffsets::Stored& offset : stored) {
       partitions.push_back(offset.partition);
     }

@@ -1,6 +1,7 @@
 #include "log/partition/local_partition.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 // The part of LocalPartition that keeps side-cars and knows what is damaged.
@@ -19,12 +20,12 @@ Status LocalPartition::write_checksums(Offset end) {
     if (durability_lost_) {  // or it is to be deleted
       return Status();
     }
-    for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
-      if (std::min((*segment)->next_offset(), offsets_.end()) <= recovery_point_) {
+    for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_)) {
+      if (std::min(segment->next_offset(), offsets_.end()) <= recovery_point_) {
         break;
       }
-      if ((*segment)->base_offset() < end) {
-        flushed.push_back(*segment);
+      if (segment->base_offset() < end) {
+        flushed.push_back(segment);
       }
     }
   }

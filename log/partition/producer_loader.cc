@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 namespace weir::log {
@@ -70,10 +71,10 @@ class ProducerLoader {
 
   Offset retry_window_start() const {
     std::uint64_t bytes = 0;
-    for (auto segment = load_.segments.rbegin(); segment != load_.segments.rend(); ++segment) {
-      bytes += (*segment)->size_bytes();
+    for (const std::shared_ptr<Segment>& segment : std::views::reverse(load_.segments)) {
+      bytes += segment->size_bytes();
       if (bytes >= kRetryWindowBytes) {
-        return (*segment)->base_offset();
+        return segment->base_offset();
       }
     }
     return first_base();

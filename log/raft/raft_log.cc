@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include <ranges>
 #include <utility>
 
 namespace weir::log {
@@ -87,11 +88,11 @@ LeaderEpoch RaftLog::epoch_before(Offset end) const {
 
 SnapshotId RaftLog::end_of_epoch(LeaderEpoch epoch) const {
   Offset end = end_;
-  for (auto at = epochs_.rbegin(); at != epochs_.rend(); ++at) {
-    if (at->second <= epoch) {
-      return {end, at->second};
+  for (const auto& [start, its_epoch] : std::views::reverse(epochs_)) {
+    if (its_epoch <= epoch) {
+      return {end, its_epoch};
     }
-    end = at->first;
+    end = start;
   }
   return {kNoOffset, epoch};
 }

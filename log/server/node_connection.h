@@ -66,7 +66,7 @@ class NodeConnection : public std::enable_shared_from_this<NodeConnection> {
   // Runs `work` on the authenticator, then passes its result to `done` on the loop. Neither runs
   // once the connection is gone.
   template <class Work, class Done>
-  void authenticate(Work work, Done done) {
+  void authenticate(const Work& work, const Done& done) {
     context_.authenticator.post([loop = &context_.loop, weak = weak_from_this(), work, done] {
       if (weak.expired()) {
         return;

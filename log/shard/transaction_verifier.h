@@ -22,7 +22,7 @@ class TransactionVerifier {
   struct Question {
     protocol::VerifyTransaction message;
     TopicPartition coordinator;
-    MonotonicTime asked_at;
+    MonotonicTime asked_at{};
     Done<> done;
   };
   void send(const Question& question) const;

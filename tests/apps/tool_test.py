@@ -158,10 +158,11 @@ class Help(ToolCase):
     def test_cluster_commands_have_examples_and_name_mistakes(self):
         for words in CLUSTER_COMMANDS:
             self.assertRegex(self.weir(*words, "--help").decode(), f"Examples?:\n  weir {' '.join(words)}")
-        for arguments, parts in ((("status", "--timeout", "5"), ("--wait",)), (("elect", "--partition", "0"), ("--topic",)),
-                                 (("reassign", "t", "--partition", "0"), ("--replicas", "--cancel")),
-                                 (("reassign", "t", "--partition", "0", "--replicas", "1,2", "--cancel"), ("--cancel",)),
-                                 (("rebalance", "--replication-factor", "0"), ("--replication-factor",))):
+        for arguments, parts in (
+                (("status", "--timeout", "5"), ("--wait",)), (("elect", "--partition", "0"), ("--topic",)),
+                (("reassign", "t", "--partition", "0"), ("--replicas", "--cancel")),
+                (("reassign", "t", "--partition", "0", "--replicas", "1,2", "--cancel"), ("--cancel",)),
+                (("rebalance", "--replication-factor", "0"), ("--replication-factor",))):
             with self.subTest(arguments):
                 self.assert_fails(USAGE, *parts, arguments=("cluster", *arguments))
 

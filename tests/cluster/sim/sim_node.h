@@ -62,7 +62,16 @@ class SimNode {
   bool has_started_quorum() const { return has_started_quorum_; }
 
  private:
-  enum Thread { kControl, kReplication, kCoordination, kMaintenance, kStorage, kRequests, kDisk, kBackground };
+  enum Thread {
+    kControl,
+    kReplication,
+    kCoordination,
+    kMaintenance,
+    kStorage,
+    kRequests,
+    kDisk,
+    kBackground
+  };
 
   bool open_directory();
   void start_threads();

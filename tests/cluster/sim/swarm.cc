@@ -84,6 +84,21 @@ void grow_standalone_topic(SimCluster& cluster, Workload& work) {
   cluster.simulation().count("grown directories");
 }
 
+void lose_copy(SimCluster& cluster, FaultInjector& faults) {
+  if (cluster.simulation().percent(50)) {
+    for (PartitionHistory& partition : cluster.history().partitions) {
+      faults.flip_bit(partition);
+    }
+  } else {
+    faults.replace_disk();
+  }
+}
+
+// Often, the next fault follows almost at once.
+void run_until_next_fault(Simulation& simulation, Duration calm) {
+  simulation.run_for(simulation.between(us(1), simulation.percent(30) ? ms(10) : calm));
+}
+
 void run_phases(SimCluster& cluster, Workload& work) {
   Simulation& simulation = cluster.simulation();
   FaultInjector faults(cluster);
@@ -107,11 +122,11 @@ void run_phases(SimCluster& cluster, Workload& work) {
       if (admin) {
         admin->act();
       }
-      simulation.run_for(simulation.between(us(1), simulation.percent(30) ? ms(10) : calm / 2));
+      run_until_next_fault(simulation, calm / 2);
       if (!simulation.has_failed()) {
         faults.inject();
       }
-      simulation.run_for(simulation.between(us(1), simulation.percent(30) ? ms(10) : calm));
+      run_until_next_fault(simulation, calm);
     }
   };
   simulation.run_for(ms(500));
@@ -119,13 +134,7 @@ void run_phases(SimCluster& cluster, Workload& work) {
   work.clients.loss_percent = 0;
   cluster.settle();
   if (!simulation.has_failed() && loses_copy) {
-    if (simulation.percent(50)) {
-      for (PartitionHistory& partition : cluster.history().partitions) {
-        faults.flip_bit(partition);
-      }
-    } else {
-      faults.replace_disk();
-    }
+    lose_copy(cluster, faults);
   }
   storm(ms(4000));
   work.finish();

@@ -7,9 +7,9 @@ namespace weir::log::node_settings_test {
 using ::testing::HasSubstr;
 
 const ClusterOptions& local_node() {
-  static const ClusterOptions kNode{
+  static const ClusterOptions node{
       .cluster_id = "c", .node_id = 1, .voters = "1@127.0.0.1:9191, 2@[::1]:9192"};
-  return kNode;
+  return node;
 }
 
 TEST(ClusterOptions, NamesTheMistake) {

@@ -114,7 +114,7 @@ struct NodeTransport : ::testing::Test {
                          .super_users = {"User:admin"}}};
   }
   // The identities are self-signed, and all in `trusted` are accepted as issuers.
-  TcpTransportOptions with_tls(const char* name, const std::vector<std::string>& trusted) {
+  TcpTransportOptions with_tls(const char* name, const std::vector<std::string>& trusted) const {
     std::string issuers;
     for (const std::string& other : trusted) {
       issuers += read_file(posix_file_system(), identity(other)).value();
