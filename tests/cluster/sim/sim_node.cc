@@ -60,8 +60,8 @@ void SimNode::start() {
 }
 
 void SimNode::start_threads() {
-  for (const Thread thread :
-       {kControl, kReplication, kCoordination, kStorage, kRequests, kDisk, kBackground}) {
+  for (const Thread thread : {kControl, kReplication, kCoordination, kMaintenance, kStorage,
+                              kRequests, kDisk, kBackground}) {
     threads_.push_back(std::make_shared<SimThread>(
         simulation_, clock_,
         [this, thread](Executor::Task task) { run(thread, std::move(task)); }));
