@@ -99,6 +99,11 @@ TEST(PlantedBug, AVoteRequestOverstatesTheCandidatesLog) {
 // KIP-101, KIP-279.
 TEST(PlantedBug, AFollowerIsNotToldThatItsLogDiverges) {
   expect_caught("a committed record never changes", [](Scenario& run, bool plants_bug) {
+    const SimProducer& hasty = run.work.add_producer({kOrders, 1, false});
+    run.isolate(1);
+    run.await_writes(hasty);
+    run.cluster.node(1).stop(SimNode::Stop::kCrash);
+    run.await_writes(run.work.producers.front(), 20);
     if (plants_bug) {
       falsify<protocol::ReplicaFetchResponse>(run, [](auto& response) {
         for (auto& partition : response.partitions) {
@@ -106,11 +111,6 @@ TEST(PlantedBug, AFollowerIsNotToldThatItsLogDiverges) {
         }
       });
     }
-    const SimProducer& hasty = run.work.add_producer({kOrders, 1, false});
-    run.isolate(1);
-    run.await_writes(hasty);
-    run.cluster.node(1).stop(SimNode::Stop::kCrash);
-    run.await_writes(run.work.producers.front(), 20);
   });
 }
 
