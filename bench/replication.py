@@ -118,15 +118,18 @@ class Load:
         return max(latencies) * 1e3
 
 
-def measure(cluster: Any, topics: dict[str, dict[str, str]],
-            options: argparse.Namespace) -> Iterator[tuple[str, float]]:
+def measure(cluster: Any, topics: dict[str, dict[str, str]], warm_up: float,
+            seconds: float) -> Iterator[tuple[str, float]]:
     load = Load(cluster)
+    load.create("warm-up", topics["memory"])
+    load.saturate("warm-up", warm_up, 16_384)  # the JIT compiler needs many requests
+    load.admin.delete_topics(["warm-up"])["warm-up"].result()
     for durability, config in topics.items():
         for name, batch_bytes in (("16k", 16_384), ("1m", 1_000_000)):
             topic = f"{durability}-{name}"
             load.create(topic, config)
-            load.saturate(topic, options.warm_up, batch_bytes)  # for the JIT compiler
-            for metric, value in load.saturate(topic, options.seconds, batch_bytes).items():
+            load.saturate(topic, seconds / 2, batch_bytes)
+            for metric, value in load.saturate(topic, seconds, batch_bytes).items():
                 yield f"{durability}.{name}.{metric}", value
             load.admin.delete_topics([topic])[topic].result()
     load.create("failover", topics["fsync"])
@@ -159,7 +162,7 @@ def handover(folder: Path, options: argparse.Namespace) -> float:
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench replication", description=__doc__)
     parser.add_argument("--seconds", type=float, default=4, help="duration of each throughput case")
-    parser.add_argument("--warm-up", type=float, default=10, help="seconds of load before each of them")
+    parser.add_argument("--warm-up", type=float, default=120, help="seconds of load on Kafka before them")
     parser.add_argument("--partitions", type=int, default=50_000, help="for the handover; a multiple of 1,000")
     parser.add_argument("--without-kafka", action="store_true", help="measure Weir alone")
     parser.add_argument("--folder", help="put the data on this disk")
@@ -182,11 +185,11 @@ def main() -> None:
             brokers = Cluster(folder, 3, KAFKA_DEFAULTS)
             brokers.command = server.broker_command
             with brokers:
-                baseline = dict(measure(brokers, server.KAFKA_TOPICS, options))
+                baseline = dict(measure(brokers, server.KAFKA_TOPICS, options.warm_up, options.seconds))
         for metric, value in baseline.items():
             report(f"kafka.{metric}", value, None)
         with Nodes(folder, options.program) as nodes:
-            for metric, value in measure(nodes, server.WEIR_TOPICS, options):
+            for metric, value in measure(nodes, server.WEIR_TOPICS, options.seconds, options.seconds):
                 report(metric, value, baseline.get(metric))
         report("handover", handover(Path(folder, "handover"), options), None)
 
