@@ -79,10 +79,21 @@ Status RunningNode::start_parts(const Membership& membership, ServerConfig confi
                                                            .maintenance = *maintenance_,
                                                            .on_failure = std::move(on_failure)},
                                         std::move(setup.config));
-  return server_->serve(node_.get(), [this] {
-    const std::string awaited = waits_for();
-    return awaited.empty() ? awaited : fmt::format("the node is waiting for {}\n", awaited);
-  });
+  return server_->serve(node_.get(), [this] { return health_problems(); });
+}
+
+std::string RunningNode::health_problems() const {
+  if (const std::string awaited = waits_for(); !awaited.empty()) {
+    return fmt::format("the node is waiting for {}\n", awaited);
+  }
+  const NodeContext& context = node_->context();
+  if (!context.lease->has_lapsed(context.clock.monotonic())) {
+    return {};
+  }
+  const std::string problems = transport_->problems();
+  return fmt::format(
+      "the node has lost contact with the controller, which needs a majority of the voters{}{}\n",
+      problems.empty() ? "" : "; ", problems);
 }
 
 std::string RunningNode::waits_for() const {

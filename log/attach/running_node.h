@@ -34,6 +34,8 @@ class RunningNode {
 
  private:
   RunningNode() = default;
+  // The lines that the node adds to /health.
+  std::string health_problems() const;
   Status start_parts(const Membership& membership, ServerConfig config,
                      std::function<void(const Error&)> on_failure);
 

@@ -153,6 +153,11 @@ std::size_t EpochView::count_reachable(std::size_t enough) const {
   return reachable;
 }
 
+std::size_t EpochView::reachable_isr_size() const {
+  const MutexLock lock(isr_mutex_);
+  return count_reachable(in_sync_followers_.size() + 1);
+}
+
 bool EpochView::is_cut_off() const {
   if (!has_other_replicas() || !node_.lease->has_lapsed(node_.clock.monotonic())) {
     return false;

@@ -44,6 +44,8 @@ class EpochView final : public ReplicaView {
   ReplicaLog& log() const { return *log_; }
   // Of the batches that were appended through this view.
   std::uint64_t bytes_in() const { return bytes_in_; }
+  // On a leader: the members of the ISR, including this node, that count for min.insync.replicas.
+  std::size_t reachable_isr_size() const;
 
   bool is_leader() const override { return role_ == Role::kLeader; }
   bool has_other_replicas() const override { return !is_leader() || has_followers_; }

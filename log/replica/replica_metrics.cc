@@ -10,9 +10,11 @@ void ReplicaMetrics::count(Replica& replica) {
   if (const LeaderState* const leader = replica.leader()) {
     const PartitionImage& state = replica.state();
     ++leaders_;
-    under_replicated_ += state.isr.size() + state.adding.size() < state.replicas.size() ? 1U : 0U;
-    under_min_isr_ += state.isr.size() < leader->min_isr() ? 1U : 0U;
-    at_min_isr_ += state.isr.size() == leader->min_isr() ? 1U : 0U;
+    // Without a controller, the ISR keeps the members that are down.
+    const std::size_t in_sync = replica.view()->reachable_isr_size();
+    under_replicated_ += in_sync + state.adding.size() < state.replicas.size() ? 1U : 0U;
+    under_min_isr_ += in_sync < leader->min_isr() ? 1U : 0U;
+    at_min_isr_ += in_sync == leader->min_isr() ? 1U : 0U;
     if (const std::uint64_t bytes = replica.view()->bytes_in(); bytes > 0) {
       led_bytes_in_.emplace_back(replica.name(), bytes);
     }

@@ -69,6 +69,17 @@ TEST_F(ReplicaManagerTest, ALeaderWithoutALeaseContinuesWhileItHearsFromMinIsr) 
   EXPECT_TRUE(view(1)->is_cut_off());
 }
 
+TEST_F(ReplicaManagerTest, TheGaugesDoNotCountIsrMembersThatCannotBeReached) {
+  create_topic();
+  pass(1100);
+  EXPECT_EQ(metric(1, "under_replicated_partitions"), 0);
+  isolated = {1};
+  pass(3500);
+  EXPECT_EQ(metric(1, "isr_shrinks_total"), 0);
+  EXPECT_EQ(metric(1, "under_replicated_partitions"), 1);
+  EXPECT_EQ(metric(1, "under_min_isr_partition_count"), 1);
+}
+
 TEST_F(ReplicaManagerTest, TheNextFetchReplacesALostAcknowledgement) {
   create_topic();
   lost_type = protocol::ReplicaAck::kInfo.key;
