@@ -6,6 +6,7 @@
 
 #include <map>
 #include <tuple>
+#include <utility>
 
 namespace weir::log::admin {
 namespace {
@@ -68,11 +69,7 @@ class RebalancePlanner {
     // A replica that is not copied yet moves for free.
     while (spread_replicas(false) || spread_replicas(true)) {
     }
-    for (const NodeIds& replicas : placements_) {
-      ++nodes_[replicas.front()].leaders;
-    }
-    while (spread_leaders()) {
-    }
+    balance_leaders();
     std::vector<ReplicaMove> moves;
     for (std::size_t i = 0; i < placements_.size(); ++i) {
       if (placements_[i] != settled_replicas(partitions_[i])) {
@@ -87,6 +84,10 @@ class RebalancePlanner {
     std::string rack;
     std::int64_t replicas = 0;
     std::int64_t leaders = 0;
+  };
+  struct Topic {
+    std::vector<NodeIds*> placements;
+    std::map<NodeId, std::int64_t> leaders;
   };
 
   // How many of the replicas, except `ignored`, are in the rack of `node`.
@@ -148,21 +149,85 @@ class RebalancePlanner {
     return has_changed;
   }
 
-  bool spread_leaders() {
+  void balance_leaders() {
+    std::map<std::string, Topic> topics;
+    for (std::size_t i = 0; i < placements_.size(); ++i) {
+      Topic& topic = topics[partitions_[i].name.topic];
+      topic.placements.push_back(&placements_[i]);
+      ++topic.leaders[placements_[i].front()];
+      ++nodes_[placements_[i].front()].leaders;
+    }
+    for (bool has_changed = true; has_changed;) {
+      has_changed = false;
+      for (auto& [name, topic] : topics) {
+        while (spread_leaders(topic) || pass_leaders_on(topic)) {
+          has_changed = true;
+        }
+      }
+    }
+  }
+
+  // Whether moving a leader makes the topic more even, or else the totals at no cost to the topic.
+  bool evens_leaders(Topic& topic, NodeId from, NodeId to) {
+    const std::int64_t excess = topic.leaders[from] - topic.leaders[to];
+    return excess > 1 || (excess == 1 && nodes_[from].leaders > nodes_[to].leaders + 1);
+  }
+
+  void prefer(Topic& topic, NodeIds& replicas, NodeId leader) {
+    --topic.leaders[replicas.front()];
+    --nodes_[replicas.front()].leaders;
+    ++topic.leaders[leader];
+    ++nodes_[leader].leaders;
+    std::iter_swap(replicas.begin(), std::ranges::find(replicas, leader));
+  }
+
+  bool spread_leaders(Topic& topic) {
     bool has_changed = false;
-    for (NodeIds& replicas : placements_) {
-      const auto best = std::ranges::min_element(replicas, {}, [&](NodeId id) {
-        return std::pair(!has_node(targets_, id), nodes_[id].leaders);
+    for (NodeIds* const replicas : topic.placements) {
+      const NodeId best = std::ranges::min(*replicas, {}, [&](NodeId id) {
+        return std::tuple(!has_node(targets_, id), topic.leaders[id], nodes_[id].leaders);
       });
-      if (has_node(targets_, *best) &&
-          nodes_[replicas.front()].leaders > nodes_[*best].leaders + 1) {
-        --nodes_[replicas.front()].leaders;
-        ++nodes_[*best].leaders;
-        std::iter_swap(replicas.begin(), best);
+      if (has_node(targets_, best) && evens_leaders(topic, replicas->front(), best)) {
+        prefer(topic, *replicas, best);
         has_changed = true;
       }
     }
     return has_changed;
+  }
+
+  // The nodes to which `from` can pass a leadership, directly or through nodes that each take one
+  // and give up another. Each has the partition that it would take.
+  std::map<NodeId, NodeIds*> leader_paths(const Topic& topic, NodeId from) const {
+    std::map<NodeId, NodeIds*> paths{{from, nullptr}};
+    for (std::size_t known = 0; known != paths.size();) {
+      known = paths.size();
+      for (NodeIds* const replicas : topic.placements) {
+        for (const NodeId id : *replicas) {
+          if (paths.contains(replicas->front()) && has_node(targets_, id)) {
+            paths.try_emplace(id, replicas);
+          }
+        }
+      }
+    }
+    return paths;
+  }
+
+  // Moves one leadership between nodes that need not share a partition.
+  bool pass_leaders_on(Topic& topic) {
+    for (const auto& [from, load] : nodes_) {
+      const std::map<NodeId, NodeIds*> paths = leader_paths(topic, from);
+      for (const auto& [to, last] : paths) {
+        if (!evens_leaders(topic, from, to)) {
+          continue;
+        }
+        for (NodeId taker = to; taker != from;) {
+          NodeIds& replicas = *paths.at(taker);
+          prefer(topic, replicas, std::exchange(taker, replicas.front()));
+        }
+        return true;
+      }
+    }
+    return false;
   }
 
   const std::span<const PartitionState> partitions_;

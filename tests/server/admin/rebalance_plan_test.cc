@@ -20,10 +20,10 @@ struct RebalancePlan : ::testing::Test {
                        std::string(rack == '-' ? 0 : 1, rack)});
     }
   }
-  void add_partitions(int count, const Nodes& on) {
+  void add_partitions(int count, const Nodes& on, const std::string& topic = "t") {
     for (int i = 0; i < count; ++i) {
       const PartitionId index(static_cast<std::int32_t>(states.size()));
-      states.push_back({.name = {"t", index}, .leader = on[0], .replicas = on, .isr = on});
+      states.push_back({.name = {topic, index}, .leader = on[0], .replicas = on, .isr = on});
     }
   }
   // Carries out the plan, and returns the number of replicas that it copies.
@@ -60,6 +60,26 @@ TEST_F(RebalancePlan, GivesAGrownDirectoryItsCopiesAndSpreadsTheLeaders) {
   add_partitions(6, {1});
   EXPECT_EQ(rebalance({.replication_factor = 3}), 12);
   EXPECT_THAT(load(1), ElementsAre(Pair(1, 2), Pair(2, 2), Pair(3, 2)));
+}
+
+TEST_F(RebalancePlan, SpreadsTheLeadersOfEachTopic) {
+  add_nodes("---");
+  add_partitions(50, {1}, "__consumer_offsets");
+  add_partitions(25, {1}, "__transaction_state");
+  add_partitions(24, {1});
+  rebalance({.replication_factor = 3});
+  EXPECT_THAT(load(1), ElementsAre(Pair(1, 33), Pair(2, 33), Pair(3, 33)));
+  states.erase(states.begin(), states.begin() + 75);
+  EXPECT_THAT(load(1), ElementsAre(Pair(1, 8), Pair(2, 8), Pair(3, 8)));
+}
+
+TEST_F(RebalancePlan, PassesALeadershipOnThroughAnotherNode) {
+  add_nodes("----");
+  for (const Nodes& on : {Nodes{1, 2}, Nodes{1, 4}, Nodes{2, 3}, Nodes{4, 3}}) {
+    add_partitions(1, on);
+  }
+  EXPECT_EQ(rebalance(), 0);
+  EXPECT_THAT(load(1), ElementsAre(Pair(1, 1), Pair(2, 1), Pair(3, 1), Pair(4, 1)));
 }
 
 TEST_F(RebalancePlan, FillsANewNodeAndDrainsItWithTheFewestCopies) {
