@@ -10,7 +10,9 @@
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <future>
+#include <map>
 
 namespace weir::cli {
 namespace {
@@ -62,14 +64,26 @@ PartitionFacts replication_facts(const log::PartitionState& state) {
   return facts;
 }
 
+// The leaders that did not answer, so that each is awaited only once.
+using SilentLeaders = std::map<std::int32_t, Error>;
+
 // `state` is null outside a cluster. Returns the exit code.
 int add_offset_facts(Admin& admin, const TopicPartition& name, const log::PartitionState* state,
-                     PartitionFacts& facts) {
-  const Result<PartitionOffsets> at = admin.offsets(name);
+                     SilentLeaders& silent, PartitionFacts& facts) {
+  const bool is_skipped = state != nullptr && silent.contains(state->leader);
+  const Result<PartitionOffsets> at =
+      is_skipped ? Error(silent.at(state->leader).code(),
+                         fmt::format("its leader, node {}, did not answer for another partition",
+                                     state->leader))
+                 : admin.offsets(name);
   if (!at.ok()) {
     facts.json += fmt::format(R"(,"error":{})", json_string(at.error().to_string()));
     facts.text += fmt::format("\tError: {}", errc_name(at.error().code()));
-    return report(kProgram, at.error());
+    const Errc code = at.error().code();
+    if (state != nullptr && (code == Errc::kTimedOut || code == Errc::kUnavailable)) {
+      silent.try_emplace(state->leader, at.error());
+    }
+    return is_skipped ? exit_code(at.error()) : report(kProgram, at.error());
   }
   const LeaderEpoch epoch = state != nullptr ? state->leader_epoch : at->leader_epoch;
   facts.json += fmt::format(
@@ -82,8 +96,9 @@ int add_offset_facts(Admin& admin, const TopicPartition& name, const log::Partit
 }
 
 // Reports unreadable partitions and describes the others. Returns the exit code.
-int describe_one(Admin& admin, const TopicDescription& topic,
-                 const std::vector<log::PartitionState>& states, Format format, Output& out) {
+int describe_one(Admin& admin, TopicDescription topic,
+                 const std::vector<log::PartitionState>& states, SilentLeaders& silent,
+                 Format format, Output& out) {
   int code = kOk;
   std::string partitions;
   std::string lines;
@@ -92,9 +107,12 @@ int describe_one(Admin& admin, const TopicDescription& topic,
     const auto found = std::ranges::lower_bound(states, name, {}, &log::PartitionState::name);
     const log::PartitionState* state =
         found != states.end() && found->name == name ? &*found : nullptr;
+    if (state != nullptr && topic.id.is_zero()) {
+      topic.id = state->topic_id;  // librdkafka does not report it
+    }
     PartitionFacts facts = state != nullptr ? replication_facts(*state) : PartitionFacts();
     if (state == nullptr || !state->is_offline()) {  // only a leader knows the offsets
-      code = std::max(code, add_offset_facts(admin, name, state, facts));
+      code = std::max(code, add_offset_facts(admin, name, state, silent, facts));
     }
     partitions += fmt::format(R"({}{{"partition":{}{}}})", i == 0 ? "" : ",", i, facts.json);
     lines += fmt::format("  Partition: {}{}\n", i, facts.text);
@@ -105,8 +123,8 @@ int describe_one(Admin& admin, const TopicDescription& topic,
     const std::string factor =
         states.empty() ? "" : fmt::format("\tReplicationFactor: {}", topic.replication_factor);
     out.write(fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}{}\tConfigs: {}\n{}",
-                          topic.name, topic.id.to_string(), topic.partitions, factor,
-                          config_text(topic.config), lines));
+                          topic.name, topic.id.is_zero() ? "-" : topic.id.to_string(),
+                          topic.partitions, factor, config_text(topic.config), lines));
   }
   return code;
 }
@@ -129,6 +147,16 @@ std::vector<log::PartitionState> replication_states(const LogHandle& handle,
 
 Result<int> describe_matching(log::ClusterAdmin& admin, const TopicDescribeOptions& options,
                               Format format) {
+  // This also selects a server that has a controller, if any has. It needs a further permission.
+  const Result<log::ClusterState> cluster = admin.cluster();
+  if (!cluster.ok() && exit_code(cluster.error()) == kTimedOut) {
+    return cluster.error();
+  }
+  if (cluster.ok() && cluster->controller < 0) {
+    say("{}: warning: no controller was found, so leaders and in-sync replicas may be stale; run "
+        "`weir cluster status`\n",
+        kProgram);
+  }
   WEIR_TRY_ASSIGN(const std::vector<log::PartitionState> states, admin.partitions(options.name));
   Output out;
   for (const log::PartitionState& state : states) {
@@ -148,6 +176,19 @@ Result<int> describe_matching(log::ClusterAdmin& admin, const TopicDescribeOptio
   return int{kOk};
 }
 
+void warn_of_capped_min_isr(const TopicDescription& topic) {
+  std::int32_t wanted = 0;
+  if (const auto set = topic.config.find("min.insync.replicas"); set != topic.config.end()) {
+    std::from_chars(set->second.data(), set->second.data() + set->second.size(), wanted);
+  }
+  if (wanted > topic.replication_factor) {
+    say("{}: warning: min.insync.replicas={} exceeds the replication factor of topic {}, so writes "
+        "are acknowledged with only {}; add replicas with `weir cluster rebalance`\n",
+        kProgram, wanted, topic.name,
+        count_with_noun(static_cast<std::uint64_t>(topic.replication_factor), "replica"));
+  }
+}
+
 }  // namespace
 
 int topic_create(const CommonOptions& common, const TopicCreateOptions& options) {
@@ -162,6 +203,9 @@ int topic_create(const CommonOptions& common, const TopicCreateOptions& options)
         options.if_not_exists && !created.ok() && created.error().code() == Errc::kTopicExists;
     WEIR_TRY_ASSIGN(const TopicDescription topic,
                     existed ? log.admin().describe_topic(options.name) : created);
+    if (!log.bootstrap_servers().empty()) {  // a directory logs its own warning
+      warn_of_capped_min_isr(topic);
+    }
     Output out;
     if (common.format == Format::kJson) {
       out.line(topic_json(topic, std::to_string(topic.partitions)));
@@ -205,8 +249,10 @@ int topic_describe(const CommonOptions& common, const TopicDescribeOptions& opti
     }
     const auto states = replication_states(log, name);
     Output out;
-    for (const TopicDescription& topic : topics) {
-      code = std::max(code, describe_one(admin, topic, states, common.format, out));
+    SilentLeaders silent;
+    for (TopicDescription& topic : topics) {
+      code =
+          std::max(code, describe_one(admin, std::move(topic), states, silent, common.format, out));
     }
     return {};
   });

@@ -11,9 +11,14 @@ namespace {
 
 using PartitionStates = std::map<TopicPartition, PartitionState>;
 
+// The controller keeps the last position of a node that is down, which says nothing about its lag.
+constexpr std::int64_t kSilenceMaxMs = 2000;
+
+// `now_ms` is the controller's time, or -1 if it reports none.
 template <class Members>
 void add_members(const Members& members, NodeState::Role role,
-                 std::optional<std::int64_t> committed, std::map<std::int32_t, NodeState>& nodes) {
+                 std::optional<std::int64_t> committed, std::int64_t now_ms,
+                 std::map<std::int32_t, NodeState>& nodes) {
   for (const auto& member : members) {
     // An observer that is not a broker has been removed, or is about to register.
     if (role == NodeState::Role::kObserver && !nodes.contains(member.replica_id)) {
@@ -22,7 +27,8 @@ void add_members(const Members& members, NodeState::Role role,
     NodeState& node = nodes[member.replica_id];
     node.id = member.replica_id;
     node.role = role;
-    if (committed && member.log_end_offset >= 0) {
+    const bool is_silent = node.is_broker() && member.last_fetch_timestamp < now_ms - kSilenceMaxMs;
+    if (committed && member.log_end_offset >= 0 && !is_silent) {
       node.metadata_lag = std::max(*committed, member.log_end_offset) - member.log_end_offset;
     }
   }
@@ -44,8 +50,12 @@ Status add_quorum(ServerSession& server, ClusterState& cluster,
     cluster.controller_epoch = quorum.leader_epoch;
     committed = quorum.high_watermark;
   }
-  add_members(quorum.observers, NodeState::Role::kObserver, committed, nodes);
-  add_members(quorum.current_voters, NodeState::Role::kVoter, committed, nodes);
+  std::int64_t now_ms = -1;  // the leader reports the current time as its own last fetch
+  for (const auto& voter : quorum.current_voters) {
+    now_ms = std::max(now_ms, voter.last_fetch_timestamp);
+  }
+  add_members(quorum.observers, NodeState::Role::kObserver, committed, now_ms, nodes);
+  add_members(quorum.current_voters, NodeState::Role::kVoter, committed, now_ms, nodes);
   return check_code(quorum.error_code, quorum.error_message, kAction);
 }
 
@@ -66,6 +76,7 @@ Status add_topics(const Topics& topics, bool asks_all, PartitionStates& states) 
                partition.replica_nodes, partition.isr_nodes};
       if constexpr (requires { partition.eligible_leader_replicas; }) {
         state.elr = partition.eligible_leader_replicas.value_or(std::vector<std::int32_t>());
+        state.topic_id = topic.topic_id;
       }
     }
   }

@@ -211,8 +211,19 @@ Result<KafkaAdmin::OffsetMap> KafkaAdmin::query_offsets(Client& client,
   const auto attempt = [&](Duration timeout) -> Status {
     const std::string action = "list offsets of topic " + partitions.front().topic;
     const ListPtr list = partition_list(partitions, time);
-    WEIR_TRY(
-        client.check(rd_kafka_offsets_for_times(client.get(), list.get(), to_ms(timeout)), action));
+    const Code code = rd_kafka_offsets_for_times(client.get(), list.get(), to_ms(timeout));
+    for (const auto& entry : entries_of(list.get())) {
+      // The partition exists, so librdkafka's "unknown partition" means that it found no leader.
+      const Code cause = entry.err != kNoError ? entry.err : code;
+      if (cause == RD_KAFKA_RESP_ERR__UNKNOWN_PARTITION ||
+          cause == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE) {
+        return Error(Errc::kUnavailable,
+                     fmt::format("cannot list offsets: partition {}-{} has no leader; run `weir "
+                                 "cluster status` to see which nodes are down",
+                                 entry.topic, entry.partition));
+      }
+    }
+    WEIR_TRY(client.check(code, action));
     WEIR_TRY(client.check(list.get(), "list offsets"));
     for (const auto& entry : entries_of(list.get())) {
       if (time < 0 && entry.offset < 0) {

@@ -4,6 +4,7 @@ import pathlib
 import shutil
 import subprocess
 import unittest
+import urllib.error
 import urllib.request
 
 from nodes import Nodes
@@ -65,6 +66,35 @@ class Failures(ClusterCase):
         self.nodes.weir("produce", "orders", stdin=numbers(200, 300))
         self.assert_has(numbers(0, 300))
         self.assert_identical_copies()
+
+    def test_the_tools_and_the_last_node_report_an_outage(self):
+        self.start()
+        http = self.nodes.address(20)
+        self.nodes.stop(3)
+        self.nodes.start(3, "--http", http)
+        self.nodes.await_healthy()
+        created = self.nodes.run("topic", "create", "u", "--partitions", "3", "--replication-factor", "1",
+                                 "--config", "min.insync.replicas=2")
+        self.assertIn("exceeds the replication factor", created.stderr)
+        self.nodes.await_healthy()
+        self.assertNotEqual(self.nodes.rows("topic", "describe", "u")[0]["id"], "A" * 22)
+
+        def lag_of_a_fenced_node_is_unknown():
+            nodes = self.nodes.rows("cluster", "status")[0]["nodes"]
+            return any(node["state"] == "fenced" and node["metadataLag"] is None for node in nodes)
+
+        def health():
+            try:
+                return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://{http}/health").read()
+            except urllib.error.HTTPError as error:
+                return b"%d %s" % (error.code, error.read())
+
+        self.nodes.kill(1)
+        self.nodes.wait_until(lag_of_a_fenced_node_is_unknown)
+        self.nodes.kill(2)
+        self.nodes.wait_until(lambda: health().startswith(b"503 the node "))
+        self.nodes.wait_until(
+            lambda: "may be stale" in self.nodes.run("topic", "describe", "--under-min-isr-partitions").stderr)
 
 
 class Disks(ClusterCase):

@@ -30,6 +30,7 @@ TEST_F(ClusterAdminClient, SeesAStandaloneServerAsAHealthyCluster) {
   ASSERT_EQ(states.size(), 1);
   EXPECT_EQ(states[0].isr, Nodes{1});
   EXPECT_EQ(states[0].min_isr, 1);
+  EXPECT_FALSE(states[0].topic_id.is_zero());
   EXPECT_THAT(assess_health(cluster, states).problems, ElementsAre());
   EXPECT_EQ(assess_health(cluster, states).unreplicated, 1);
 }

@@ -21,7 +21,7 @@ struct NodeState {
   std::string rack = {};
   bool is_fenced = false;
   Role role = Role::kUnknown;
-  // How many committed metadata records it lacks, if the controller knows.
+  // How many committed metadata records it lacks, if the controller has heard from it lately.
   std::optional<std::int64_t> metadata_lag = {};
   // Whether it accepts connections. It is tested only without a controller, since nobody updates
   // `is_fenced` then.
@@ -49,6 +49,7 @@ struct PartitionState {
   std::vector<std::int32_t> removing = {};
   // min.insync.replicas, at most the replication factor. 0 if the client may not read it.
   std::size_t min_isr = 0;
+  Uuid topic_id = {};  // zero if the server does not report it
 
   // The definitions of Kafka's kafka-topics tool.
   std::size_t replication_factor() const { return replicas.size() - adding.size(); }
@@ -116,8 +117,8 @@ struct RebalanceOptions {
   std::vector<std::int32_t> excluded_nodes = {};        // they lose all their replicas
 };
 // The moves that spread each partition over the racks, and then the replicas and preferred leaders
-// over the nodes. Replicas stay where they are if possible. A fenced node gets no new replica, but
-// keeps its own unless it is excluded.
+// over the nodes, the leaders also within each topic. Replicas stay where they are if possible. A
+// fenced node gets no new replica, but keeps its own unless it is excluded.
 // Errors: kInvalidArgument (too few nodes, or an excluded node that does not exist).
 Result<std::vector<ReplicaMove>> plan_rebalance(std::span<const NodeState> nodes,
                                                 std::span<const PartitionState> partitions,
