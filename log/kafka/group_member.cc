@@ -33,6 +33,10 @@ ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   // A member learns of a rebalance from a heartbeat, and of new partitions from a metadata refresh.
   spec.defaults = {{"heartbeat.interval.ms", std::to_string(std::clamp(session_ms / 4, 1, 450))},
                    {"topic.metadata.refresh.interval.ms", "5000"}};
+  // If the coordinator rejects a commit while its connection is the only one, librdkafka closes that
+  // connection and then queues FindCoordinator on it. The member sends no heartbeats until that
+  // request times out, and loses its session. Staying connected to all brokers avoids this.
+  spec.defaults.emplace("enable.sparse.connections", "false");
   spec.required = {{"group.id", group},
                    {"partition.assignment.strategy", strategy_of(options.assignors)}};
   const GroupOptions unset;
