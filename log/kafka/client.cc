@@ -54,7 +54,8 @@ void ClientContext::warn_of_outage(const std::string& cause) {
   const MonotonicTime now = system_clock().monotonic();
   MonotonicTime due = next_warning_;
   if (now >= due && next_warning_.compare_exchange_strong(due, now + std::chrono::seconds(30))) {
-    WEIR_WARN("no Kafka broker is reachable, retrying servers={} error=\"{}\"",
+    // Not "unreachable": librdkafka counts a broker as down until it next needs a connection to it.
+    WEIR_WARN("lost the connection to Kafka, reconnecting servers={} error=\"{}\"",
               config_.bootstrap_servers, cause);
   }
 }
