@@ -69,15 +69,31 @@ class ConsumeRun final : private GroupListener {
   }
 
   Status start() {
+    is_member_ =
+        options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
+    if (commits() && !is_member_ && log_.embedded() == nullptr) {
+      WEIR_TRY(check_group_is_empty());
+    }
     if (commits() && !plan_.initial_commit.empty()) {
       WEIR_TRY(consumer_->commit(plan_.initial_commit));
     }
-    is_member_ =
-        options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
     if (is_member_) {
       return consumer_->subscribe({options_.topic}, this);
     }
     return assign_planned();
+  }
+
+  // Fails before records are printed whose commit would be rejected. The commit reports other errors.
+  Status check_group_is_empty() {
+    const Result<GroupDescription> group = log_.admin().describe_group(settings_.group_id);
+    if (!group.ok() || group->members.empty()) {
+      return {};
+    }
+    return Error(Errc::kFenced,
+                 fmt::format("cannot commit the offsets of group {}: it has active members; stop "
+                             "them first (a member that crashed counts until its session times "
+                             "out), or join them with --follow",
+                             settings_.group_id));
   }
 
   Status assign_planned() {

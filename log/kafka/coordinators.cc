@@ -128,7 +128,10 @@ Status Coordinators::commit(const std::string& group, std::span<const PartitionO
         client, array_of(rd_kafka_AlterConsumerGroupOffsets_result_groups, event), action);
   });
   if (!status.ok() && status.error().code() == Errc::kFenced) {
-    return Error(Errc::kFenced, "cannot " + action + ": it has active members; stop them first");
+    return Error(Errc::kFenced,
+                 fmt::format("cannot {}: it has active members; stop them first (a member that "
+                             "crashed counts until its session times out)",
+                             action));
   }
   return status;
 }
