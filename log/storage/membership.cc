@@ -84,6 +84,26 @@ Result<MetaProperties> read_identity(FileSystem& files, const DirectoryLayout& l
   return MetaProperties::parse(text, layout.meta_properties);
 }
 
+// Whether a member has neither voted nor received metadata, as after a failed first start.
+bool is_unused(const DirectoryContext& context) {
+  const std::string folder = context.partition_folder(metadata_partition());
+  const Result<std::optional<Offset>> applied = read_applied_offset(context.files, context.layout);
+  const auto entries = context.files.list(folder);
+  if (!applied.ok() || applied->value_or(Offset(0)) > Offset(0)) {
+    return false;
+  }
+  if (!entries.ok()) {
+    return entries.error().code() == Errc::kNotFound;
+  }
+  return std::ranges::none_of(*entries, [&](const DirectoryEntry& entry) {
+    if (!entry.name.ends_with(".log")) {
+      return entry.name == "quorum-state" || entry.name.ends_with(".checkpoint");
+    }
+    const Result<FileInfo> info = context.files.info(join_path(folder, entry.name));
+    return !info.ok() || info->size > 0;
+  });
+}
+
 }  // namespace
 
 Status establish_identity(DirectoryContext& context, Rng& ids) {
@@ -96,6 +116,12 @@ Status establish_identity(DirectoryContext& context, Rng& ids) {
     identity = create_identity(context, ids);
   }
   WEIR_TRY(identity.status());
+  if (given && !context.options.read_only && identity->role == ClusterRole::kMember &&
+      (given->cluster_id != identity->cluster_id || given->node_id != identity->node_id) &&
+      is_unused(context)) {
+    *identity = {given->cluster_id, given->node_id, ids.uuid(), ClusterRole::kMember};
+    WEIR_TRY(write_identity(context, *identity));
+  }
   WEIR_TRY(check_identity(context, *identity));
   StartState& start = context.start;
   start.directory_id = identity->directory_id;
