@@ -27,13 +27,29 @@ void Messenger::add_route(std::int16_t type, TaskQueue queue, Decoder decoder) {
 
 void Messenger::send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) {
   if (to == self_.id) {
-    dispatch(self_, type, join_slices(body));
+    enqueue(self_, type, join_slices(body));
   } else {
     transport_.send(to, type, std::move(body));
   }
 }
 
+void Messenger::set_formation(const Uuid& formation) {
+  transport_.set_formation(formation);
+  const MutexLock lock(mutex_);
+  formation_ = formation;
+}
+
 void Messenger::dispatch(const Peer& from, std::int16_t type, SharedSlice body) const {
+  if (type >= kQuorumTypesEnd) {
+    const MutexLock lock(mutex_);
+    if (from.formation != formation_) {
+      return;
+    }
+  }
+  enqueue(from, type, std::move(body));
+}
+
+void Messenger::enqueue(const Peer& from, std::int16_t type, SharedSlice body) const {
   constexpr std::size_t kTaskBytes = 256;
   const auto found = routes_.find(type);
   if (found == routes_.end() || found->second->waiting_bytes > kNodeMessageBytesMax) {

@@ -25,6 +25,8 @@ class Messenger {
   void set_address(NodeId node, const std::string& address) {
     transport_.set_address(node, address);
   }
+  // Only the quorum gets messages from nodes of another formation, or of none.
+  void set_formation(const Uuid& formation);
 
   template <class Message>
   void send(NodeId to, const Message& message) {
@@ -60,10 +62,13 @@ class Messenger {
 
   void add_route(std::int16_t type, TaskQueue queue, Decoder decoder);
   void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body);
+  void enqueue(const Peer& from, std::int16_t type, SharedSlice body) const;
 
   Transport& transport_;
   const Peer self_;
   std::map<std::int16_t, std::unique_ptr<Route>> routes_;
+  mutable Mutex mutex_;
+  Uuid formation_ WEIR_GUARDED_BY(mutex_);
 };
 
 // The slices in one buffer.

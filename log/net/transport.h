@@ -18,8 +18,11 @@ struct Peer {
   Uuid directory;    // changes when the disk is replaced
   Uuid incarnation;  // changes at every start
   std::string address;
+  Uuid formation = {};  // of its cluster, when it sent the message; zero before it has joined one
 };
 
+// Message types below this one are the quorum's.
+inline constexpr std::int16_t kQuorumTypesEnd = 200;
 // Message types from this one on carry records. They travel on a connection of their own, so that
 // they do not delay elections and heartbeats.
 inline constexpr std::int16_t kFirstBulkType = 400;
@@ -46,6 +49,8 @@ class Transport {
   virtual void set_address(NodeId node, const std::string& address) = 0;
   // This node has registered. From now on it is never the one that is refused.
   virtual void set_established() = 0;
+  // Receivers see it as Peer::formation of the messages that are sent from now on.
+  virtual void set_formation(const Uuid& formation) = 0;
   // The message is dropped if the node is unreachable or its send queue is full.
   virtual void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) = 0;
 };

@@ -1,5 +1,6 @@
 #include "log/raft/quorum.h"
 
+#include "log/raft/formation.h"
 #include "log/raft/quorum_disk.h"
 #include "log/raft/raft_core.h"
 
@@ -43,16 +44,28 @@ Quorum::Quorum(NodeContext& context, Listener listener)
       listener_(std::move(listener)),
       store_(context.directory.metadata_store()),
       disk_(std::make_unique<QuorumDisk>(*context.directory.options().files, store_)),
+      census_(std::make_unique<FormationCensus>(context.config, context.id())),
       on_durable_(std::make_shared<Notifier>([this] { schedule_step(); })) {
   route_raft_messages(
       context_,
       [this](const Peer& from, const RaftMessage& message) {
-        if (begin_input()) {
-          core_->receive({from.id, from.directory}, message);
-          step();
+        if (!begin_input() || !admit(from, true)) {
+          return;
         }
+        if (!has_joined() && (std::holds_alternative<protocol::RaftAppend>(message) ||
+                              std::holds_alternative<protocol::RaftSnapshot>(message))) {
+          disk_->expect_first_write(from.formation);
+        }
+        core_->receive({from.id, from.directory}, message);
+        step();
       },
       static_cast<const RaftMessage*>(nullptr));
+  context_.messenger.on<protocol::RaftIdentify>(
+      context_.control, [this](const Peer& from, const protocol::RaftIdentify& message) {
+        if (begin_input() && admit(from, !message.is_reply) && !message.is_reply) {
+          context_.messenger.send(from.id, protocol::RaftIdentify{true});
+        }
+      });
 }
 
 Quorum::~Quorum() {
@@ -66,6 +79,7 @@ Status Quorum::start() {
   core_ = std::make_unique<RaftCore>(RaftState{raft_config_of(context_), *disk_, std::move(log),
                                                election, store_.applied_offset(), now});
   published_.epoch = core_->epoch();
+  publish_formation();
   next_wait_report_ = now + kWaitReportInterval;
   store_.log().add_waiter(on_durable_);
   context_.control.post([this] { tick(); });
@@ -77,7 +91,49 @@ bool Quorum::begin_input() {
     return false;
   }
   core_->set_time(context_.clock.monotonic(), context_.clock.now());
+  if (!has_joined()) {
+    disk_->expect_first_write(std::nullopt);
+  }
   return true;
+}
+
+bool Quorum::has_joined() const {
+  const RaftLog& log = core_->log();
+  return !log.voters().empty() || (log.end() > Offset(0) && !store_.is_founder());
+}
+
+void Quorum::publish_formation() {
+  const Uuid formation = has_joined() ? disk_->formation() : Uuid();
+  if (std::exchange(formation_, formation) != formation) {
+    context_.messenger.set_formation(formation);
+  }
+}
+
+bool Quorum::admit(const Peer& from, bool answers) {
+  const MonotonicTime now = context_.clock.monotonic();
+  const bool is_foreign = has_joined() && !from.formation.is_zero() && from.formation != formation_;
+  if (census_->note(from, is_foreign, now)) {
+    WEIR_WARN(
+        "node {} at {:?} belongs to another cluster with the same cluster id, and is ignored; "
+        "start "
+        "the node that has the wrong data on an empty directory formation={} its_formation={}",
+        from.id, from.address, formation_.to_string(), from.formation.to_string());
+  }
+  if (!is_foreign) {
+    return true;
+  }
+  if (answers) {
+    context_.messenger.send(from.id, protocol::RaftIdentify{true});
+  }
+  if (const NodeIds others = census_->foreign_majority(now); !others.empty()) {
+    fail(Error(Errc::kInvalidConfig,
+               fmt::format("{} belongs to another cluster than the voters {}: both are named {:?}, "
+                           "but they were formed separately; start this node on an empty "
+                           "directory, and it copies everything from the other nodes",
+                           context_.directory.layout().root, fmt::join(others, ","),
+                           context_.directory.cluster_id())));
+  }
+  return false;
 }
 
 void Quorum::tick() {
@@ -90,6 +146,9 @@ void Quorum::tick() {
     store_.maintain();
     core_->trim(store_.log().offsets().log_start);
     report_waiting();
+    for (const NodeId id : census_->take_due(core_->voters(), context_.clock.monotonic())) {
+      context_.messenger.send(id, protocol::RaftIdentify{false});
+    }
   }
 }
 
@@ -119,6 +178,7 @@ void Quorum::send_messages() {
     fail(*core_->failure());
     return;
   }
+  publish_formation();
   const auto note_address = [this](const Voter& voter) {
     context_.messenger.set_address(voter.key.id, Endpoint{"", voter.host, voter.port}.address());
   };
@@ -204,7 +264,7 @@ void Quorum::report_waiting() {
   const Voter* own = find_voter(recorded, context_.id());
   std::string_view need = "a majority of the voters must be running";
   if (recorded.empty()) {
-    need = "a new cluster forms when all voters are running with the same --voters";
+    need = "a new cluster forms when all nodes in this node's --voters are running";
   } else if (own != nullptr && own->key.directory != context_.directory.directory_id()) {
     need =
         "this node has a new directory id and cannot vote, so a majority of the voters must be "

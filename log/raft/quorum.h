@@ -11,6 +11,7 @@
 
 namespace weir::log {
 
+class FormationCensus;
 class QuorumDisk;
 class RaftCore;
 
@@ -84,6 +85,11 @@ class Quorum {
 
   // Gives the core the time. False if it is not running.
   bool begin_input();
+  // Whether the log has entries of a cluster. Until then, this node follows any leader.
+  bool has_joined() const;
+  void publish_formation();
+  // False for a node of another formation, which is told so if `answers`.
+  bool admit(const Peer& from, bool answers);
   // Ends an input that came from a caller, who must not get callbacks.
   void end_call();
   void tick();
@@ -100,9 +106,11 @@ class Quorum {
   const Listener listener_;
   MetadataStore& store_;
   const std::unique_ptr<QuorumDisk> disk_;
+  const std::unique_ptr<FormationCensus> census_;
   const std::shared_ptr<Notifier> on_durable_;
   std::unique_ptr<RaftCore> core_;  // null before start()
   Leadership published_;
+  Uuid formation_;      // zero unless has_joined()
   VoterSet addressed_;  // the transport knows their addresses
   std::optional<Voter> addressed_hint_;
   MonotonicTime next_wait_report_{};

@@ -1,5 +1,7 @@
 #include "log/raft/quorum_disk.h"
 
+#include "log/metadata/metadata_batch.h"
+#include "log/raft/formation.h"
 #include "log/raft/quorum_state_file.h"
 
 #include <weir/runtime/logger.h>
@@ -28,7 +30,7 @@ Result<RaftLog> QuorumDisk::load_log() const {
   return log;
 }
 
-Result<ElectionState> QuorumDisk::load_election(const RaftLog& log) const {
+Result<ElectionState> QuorumDisk::load_election(const RaftLog& log) {
   const Result<std::string> text = read_file(files_, state_path_);
   if (!text.ok() && text.error().code() != Errc::kNotFound) {
     return text.error();
@@ -37,7 +39,8 @@ Result<ElectionState> QuorumDisk::load_election(const RaftLog& log) const {
     return ElectionState();
   }
   Result<ElectionState> state = text.ok() ? parse_quorum_state(*text) : text.error();
-  if (!state.ok()) {
+  const Result<Uuid> formation = text.ok() ? parse_formation(*text) : text.error();
+  if (!state.ok() || !formation.ok()) {
     return Error(
         Errc::kCorrupt,
         fmt::format("{} is missing or damaged, so this node could vote twice; start it with "
@@ -46,11 +49,32 @@ Result<ElectionState> QuorumDisk::load_election(const RaftLog& log) const {
   }
   // A process that was killed may have renamed the file without syncing its folder.
   WEIR_TRY(files_.sync_directory(parent_path(state_path_)));
+  election_ = *state;
+  formation_ = *formation;
   return state;
 }
 
 Status QuorumDisk::save(const ElectionState& state) {
-  return replace_file(files_, state_path_, encode_quorum_state(state));
+  WEIR_TRY(replace_file(files_, state_path_, encode_quorum_state(state, formation_)));
+  election_ = state;
+  return {};
+}
+
+Status QuorumDisk::join(const Uuid& formation) {
+  WEIR_TRY(replace_file(files_, state_path_, encode_quorum_state(election_, formation)));
+  formation_ = formation;
+  is_first_write_ = false;
+  return {};
+}
+
+Status QuorumDisk::append(const SharedSlice& batch) {
+  if (is_first_write_ && offered_) {
+    WEIR_TRY(join(*offered_));
+  } else if (is_first_write_) {
+    WEIR_TRY_ASSIGN(const MetadataBatch first, decode_metadata_batch(batch.bytes));
+    WEIR_TRY(join(formation_of(first.voters)));
+  }
+  return store_.append(batch);
 }
 
 Result<RaftStorage::Chunk> QuorumDisk::read_snapshot(std::int64_t position, std::size_t bytes_max) {
@@ -69,6 +93,9 @@ Result<RaftStorage::Chunk> QuorumDisk::read_snapshot(std::int64_t position, std:
 }
 
 Result<VoterSet> QuorumDisk::install_snapshot(const SnapshotId& id, ByteView bytes) {
+  if (is_first_write_ && offered_) {
+    WEIR_TRY(join(*offered_));
+  }
   Result<MetadataDelta> delta = store_.install_snapshot(id, bytes);
   if (!delta.ok()) {
     WEIR_WARN("metadata snapshot not installed error=\"{}\"", delta.error().message());

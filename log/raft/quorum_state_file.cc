@@ -21,10 +21,18 @@ std::string_view json_scalar(std::string_view text, std::string_view name) {
 
 }  // namespace
 
-std::string encode_quorum_state(const ElectionState& state) {
+std::string encode_quorum_state(const ElectionState& state, const Uuid& formation) {
+  const std::string extension =
+      formation.is_zero() ? "" : fmt::format(R"(,"weirFormationId":"{}")", formation.to_string());
   return fmt::format(
-      R"({{"leaderId":{},"leaderEpoch":{},"votedId":{},"votedDirectoryId":"{}","data_version":1}})",
-      state.leader, state.epoch.value(), state.voted.id, state.voted.directory.to_string());
+      R"({{"leaderId":{},"leaderEpoch":{},"votedId":{},"votedDirectoryId":"{}","data_version":1{}}})",
+      state.leader, state.epoch.value(), state.voted.id, state.voted.directory.to_string(),
+      extension);
+}
+
+Result<Uuid> parse_formation(std::string_view text) {
+  const std::string_view id = json_scalar(text, "weirFormationId");
+  return id.empty() ? Uuid() : Uuid::parse(id);
 }
 
 Result<ElectionState> parse_quorum_state(std::string_view text) {

@@ -1,5 +1,6 @@
 #include "log/server/tcp_transport.h"
 
+#include "log/protocol/wire.h"
 #include "log/server/inbound_connection.h"
 #include "log/server/listener.h"
 #include "log/server/node_link.h"
@@ -21,11 +22,18 @@ namespace {
 constexpr std::size_t kControlQueueBytes = 32U << 20U;
 constexpr std::size_t kBulkQueueBytes = kNodeMessageBytesMax;
 constexpr std::size_t kPostedBytesMax = 4 * kNodeMessageBytesMax;
+constexpr std::size_t kFormationBytes = sizeof(Uuid::bytes);  // they end every message
 constexpr std::size_t kPostedMessageOverhead = 256;
 constexpr std::size_t kNodeHandshakesMax = 128;
 constexpr std::size_t kNodeConnectionsMax = 2048;
 constexpr std::size_t kNodeWarningsMax = 100;
 constexpr Duration kNodeWarningWindow = std::chrono::hours(1);
+
+SharedSlice encode_formation(const Uuid& formation) {
+  protocol::WireWriter out(0, false);
+  out.write(formation);
+  return out.slices().front();
+}
 
 // What this node knows about another one.
 struct Remote {
@@ -84,8 +92,12 @@ class LoopTransport final : public TcpTransport,
     post([this] { context_.self.is_established = true; });
   }
 
+  void set_formation(const Uuid& formation) override {
+    post([this, formation] { formation_ = encode_formation(formation); });
+  }
+
   void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) override {
-    const std::size_t size = bytes_in_slices(body);
+    const std::size_t size = bytes_in_slices(body) + kFormationBytes;
     const std::size_t charge = size + kPostedMessageOverhead;
     const bool is_bulk = type >= kFirstBulkType;
     std::atomic<std::size_t>* const posted = is_bulk ? &posted_bulk_ : &posted_control_;
@@ -97,6 +109,7 @@ class LoopTransport final : public TcpTransport,
       *posted -= charge;
       const auto found = remotes_.find(to);
       if (found != remotes_.end() && context_.self.peer.id != kNoNode) {
+        message.push_back(formation_);
         (is_bulk ? found->second.bulk : found->second.control).send(type, std::move(message));
       }
     });
@@ -227,7 +240,14 @@ class LoopTransport final : public TcpTransport,
   }
 
   void on_message(const Peer& from, std::int16_t type, SharedSlice body) override {
-    receiver_.on_message(from, type, std::move(body));
+    if (body.bytes.size() < kFormationBytes) {
+      return;
+    }
+    Peer sender = from;
+    std::ranges::copy(body.bytes.substr(body.bytes.size() - kFormationBytes),
+                      sender.formation.bytes.begin());
+    body.bytes.remove_suffix(kFormationBytes);
+    receiver_.on_message(sender, type, std::move(body));
   }
 
   void on_inbound_closed(const InboundConnection& closed) override {
@@ -292,6 +312,7 @@ class LoopTransport final : public TcpTransport,
   // These are confined to the loop's thread.
   LinkContext context_;
   Receiver receiver_;
+  SharedSlice formation_ = encode_formation({});
   std::unique_ptr<Listener> listener_;
   std::vector<std::shared_ptr<InboundConnection>> inbound_;  // oldest first
   std::map<NodeId, Remote> remotes_;

@@ -148,6 +148,66 @@ class Membership(ClusterCase):
         self.assert_identical_copies()
 
 
+class Formations(ClusterCase):
+    def assert_node_3_is_refused_until_it_is_empty(self):
+        self.nodes.start(3)
+        self.assertNotEqual(self.nodes.processes[3].wait(TIMEOUT), 0)
+        del self.nodes.processes[3]
+        message = (self.nodes.folder / "node-3.out").read_text().splitlines()[-1]
+        self.assertIn(f"{self.nodes.data(3)} belongs to another cluster", message)
+        self.assertIn("empty directory", message)
+        self.nodes.weir("produce", "orders", stdin=numbers(0, 10))
+        for node in (1, 2):
+            self.assertEqual((self.nodes.folder / f"node-{node}.out").read_text().count("another cluster"), 1)
+        shutil.rmtree(self.nodes.data(3))
+        self.nodes.start(3)
+        self.assert_has(numbers(0, 10))
+        self.assert_identical_copies()
+
+    def test_a_directory_of_an_earlier_cluster_with_the_same_name_is_refused(self):
+        self.start()
+        self.create()
+        for node in self.nodes.ids:
+            self.nodes.kill(node)
+        earlier = self.nodes.data(3).rename(self.nodes.folder / "earlier")
+        for node in self.nodes.ids:
+            shutil.rmtree(self.nodes.data(node), ignore_errors=True)
+            self.nodes.start(node)
+        self.nodes.await_healthy()
+        self.create()
+        self.nodes.stop(3)
+        shutil.rmtree(self.nodes.data(3))
+        earlier.rename(self.nodes.data(3))
+        self.assert_node_3_is_refused_until_it_is_empty()
+
+    def test_a_node_that_formed_a_cluster_alone_is_refused(self):
+        self.start()
+        self.create()
+        self.nodes.stop(3)
+        shutil.rmtree(self.nodes.data(3))
+        voters, self.nodes.voters = self.nodes.voters, f"3@{self.nodes.node_address(3)}"
+        self.nodes.start(3)
+        alone = [WEIR, "--bootstrap-server", self.nodes.address(3), "topic", "create", "stray"]
+        self.nodes.wait_until(lambda: subprocess.run(alone, capture_output=True, check=False).returncode == 0)
+        self.nodes.stop(3)
+        self.nodes.voters = voters
+        self.assert_node_3_is_refused_until_it_is_empty()
+
+    def test_a_refused_first_start_does_not_claim_the_directory(self):
+        self.start()
+        self.create()
+        self.nodes.stop(3)
+        shutil.rmtree(self.nodes.data(3))
+        self.data = str(self.nodes.data(3))
+        done = subprocess.run(
+            self.command("weir", "serve", "--cluster-id", "tset", "--node-id", "4", "--voters", self.nodes.voters,
+                         "--node-address", self.nodes.node_address(4)),
+            capture_output=True, text=True, timeout=TIMEOUT, check=False)
+        self.assertIn("cluster id", done.stderr.splitlines()[-1])
+        self.nodes.start(3)
+        self.nodes.await_healthy()
+
+
 class Demo(unittest.TestCase):
     def test_three_programs_count_exactly_while_one_is_killed(self):
         script = pathlib.Path(__file__).resolve().parents[2] / "scripts/demo-cluster"

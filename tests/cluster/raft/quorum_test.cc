@@ -56,15 +56,17 @@ struct Process final : Transport {
   void stop() override {}
   void set_address(NodeId /*node*/, const std::string& /*address*/) override {}
   void set_established() override {}
+  void set_formation(const Uuid& formation) override { sender.formation = formation; }
   void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) override {
     if (const auto found = machines.running.find(to); found != machines.running.end()) {
-      found->second->messenger.dispatch(messenger.self(), type, join_slices(body));
+      found->second->messenger.dispatch(sender, type, join_slices(body));
     }
   }
 
   Machines& machines;
   std::unique_ptr<LogDirectory> directory;
   Messenger messenger;
+  Peer sender = messenger.self();
   NodeContext context;
   Quorum quorum;
   Offset reported;

@@ -66,6 +66,7 @@ struct Node final : Transport {
   void stop() override {}
   void set_address(NodeId /*node*/, const std::string& /*address*/) override {}
   void set_established() override {}
+  void set_formation(const Uuid& /*formation*/) override {}
   void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) override {
     outbox.push_back({messenger.self().id, to, type, join_slices(body)});
   }

@@ -43,6 +43,7 @@ struct ShardWorld : ::testing::Test {
     void stop() override {}
     void set_address(NodeId /*node*/, const std::string& /*address*/) override {}
     void set_established() override {}
+    void set_formation(const Uuid& /*formation*/) override {}
     void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) override;
     Result<std::shared_ptr<ReplicaView>> view(const TopicPartition& name);
 

@@ -79,6 +79,7 @@ class SimTransport final : public Transport {
   void stop() override { network_.started_.erase(self_.id); }
   void set_address(NodeId node, const std::string& /*address*/) override { known_.insert(node); }
   void set_established() override {}
+  void set_formation(const Uuid& formation) override { self_.formation = formation; }
   void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body) override;
 
  private:
