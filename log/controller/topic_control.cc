@@ -107,7 +107,8 @@ ControllerResult assign_partitions(ControllerState& state, NewPartitions& wanted
                                    : check_assignment(state, wanted);
 }
 
-std::vector<PartitionImage> first_states(const ControllerState& state,
+// Below min ISR nothing can be committed, so the replicas that are down are eligible leaders.
+std::vector<PartitionImage> first_states(const ControllerState& state, const TopicConfig& config,
                                          const std::vector<NodeIds>& assignment) {
   std::vector<PartitionImage> partitions;
   for (const NodeIds& replicas : assignment) {
@@ -120,11 +121,14 @@ std::vector<PartitionImage> first_states(const ControllerState& state,
       }
     }
     partition.leader = partition.isr.front();
+    if (partition.isr.size() < min_isr_of(config, partition)) {
+      partition.elr = without(replicas, partition.isr);
+    }
   }
   return partitions;
 }
 
-// With a lower min ISR, the high watermark can pass the ELR's members. After a change to fsync, a
+// If the ISR meets a lowered min ISR, the high watermark can pass the ELR's members. After a change to fsync, a
 // member that has lost its page cache would no longer be noticed. A partition without a leader keeps
 // its ELR, because nothing else says where its records are; the election applies the new min ISR.
 void clear_outdated_elrs(ControllerState& state, const TopicImage& altered,
@@ -133,7 +137,7 @@ void clear_outdated_elrs(ControllerState& state, const TopicImage& altered,
   state.for_each_partition(
       altered, [&](const TopicImage& topic, PartitionId index, const PartitionImage& current) {
         if (current.leader != kNoNode && !current.elr.empty() &&
-            (becomes_fsync || min_isr_of(config, current) < min_isr_of(topic.config, current))) {
+            (becomes_fsync || current.isr.size() >= min_isr_of(config, current))) {
           PartitionChange(state, topic, index).remove_from_elr(current.elr).commit();
         }
       });
@@ -167,8 +171,8 @@ ControllerResult create_topic(ControllerState& state, TopicSpec spec, const Uuid
   if (ControllerResult assigned = assign_partitions(state, wanted); !assigned.ok()) {
     return assigned;
   }
-  return state.write_atomically(creation_records(spec, id, first_states(state, wanted.assignment)),
-                                flags);
+  return state.write_atomically(
+      creation_records(spec, id, first_states(state, spec.config, wanted.assignment)), flags);
 }
 
 ControllerResult create_internal_topic(ControllerState& state, const std::string& name,
@@ -209,8 +213,8 @@ ControllerResult grow_topic(ControllerState& state, const std::string& name,
   if (ControllerResult assigned = assign_partitions(state, wanted); !assigned.ok()) {
     return assigned;
   }
-  return state.write_atomically(growth_records(*topic, first_states(state, wanted.assignment)),
-                                flags);
+  return state.write_atomically(
+      growth_records(*topic, first_states(state, topic->config, wanted.assignment)), flags);
 }
 
 ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags flags) {

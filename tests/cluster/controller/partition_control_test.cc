@@ -79,11 +79,20 @@ TEST_F(ControllerPartitions, EnablingUncleanElectionsElectsAtOnce) {
   EXPECT_EQ(unclean_elections(), 1U);
 }
 
-TEST_F(ControllerPartitions, LoweringMinIsrClearsTheElr) {
+TEST_F(ControllerPartitions, ReplicasThatAreDownAtCreationAreEligibleBelowMinIsr) {
+  run({1}, std::chrono::seconds(5));
+  create({{1, 2, 3}});
+  EXPECT_EQ(partition().isr, NodeIds{1});
+  EXPECT_EQ(partition().elr, (NodeIds{2, 3}));
+}
+
+TEST_F(ControllerPartitions, LoweringMinIsrToTheSizeOfTheIsrClearsTheElr) {
   create({{1, 2, 3}}, {{"min.insync.replicas", "3"}});
   EXPECT_EQ(set_isr({1}), error::kNone);
   EXPECT_EQ(partition().elr, (NodeIds{2, 3}));
   EXPECT_TRUE(alter_topic(state(), "t", {}, {"min.insync.replicas"}).ok());
+  EXPECT_EQ(partition().elr, (NodeIds{2, 3}));
+  EXPECT_TRUE(alter_topic(state(), "t", {{"min.insync.replicas", "1"}}, {}).ok());
   EXPECT_EQ(partition().elr, NodeIds{});
 }
 
