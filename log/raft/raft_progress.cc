@@ -30,7 +30,9 @@ void RaftProgress::receive(const protocol::RaftReject& reject) {
     return;  // an answer to an earlier message
   }
   const Offset own_end = state_.log.end_of_epoch(LeaderEpoch(reject.hint_epoch)).end;
-  next_ = std::max(match_, std::min({own_end, Offset(reject.hint_end), rejected.plus(-1)}));
+  // An unknown end is negative, which would ask for a snapshot even if the log starts at 0.
+  next_ = std::max(
+      {Offset(0), match_, std::min({own_end, Offset(reject.hint_end), rejected.plus(-1)})});
   is_probing_ = true;
   in_flight_.clear();
   heartbeat();
