@@ -107,7 +107,7 @@ ControllerResult assign_partitions(ControllerState& state, NewPartitions& wanted
                                    : check_assignment(state, wanted);
 }
 
-// Below min ISR nothing can be committed, so the replicas that are down are eligible leaders.
+// Below min ISR, nothing can be committed, so the replicas that are down are eligible leaders.
 std::vector<PartitionImage> first_states(const ControllerState& state, const TopicConfig& config,
                                          const std::vector<NodeIds>& assignment) {
   std::vector<PartitionImage> partitions;

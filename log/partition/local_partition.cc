@@ -493,7 +493,7 @@ void LocalPartition::resign() {
 void LocalPartition::advance_high_watermark(Offset offset) {
   {
     const MutexLock lock(mutex_);
-    if (truncating_ || closed_ || !offsets_.advance_high_watermark(offset)) {
+    if (closed_ || truncating_ || !offsets_.advance_high_watermark(offset)) {
       return;
     }
   }

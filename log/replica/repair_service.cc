@@ -151,10 +151,11 @@ void RepairService::on_request(const Peer& from, const protocol::ReplicaRepairRe
   const Replica* const replica = replicas_.find(ReplicaKey::of(request));
   if (replica != nullptr && replica->view() != nullptr &&
       has_node(replica->state().replicas, from.id) && request.from_offset < request.to_offset) {
+    response.validated_epoch = replica->is_validated() ? replica->epoch().value() : -1;
+    response.log_start = replica->log().offsets().log_start.value();
     Result<CopiedBatches> read = read_for_replica(*replica, Offset(request.from_offset),
                                                   Offset(request.to_offset), kPieceBytes);
     if (read.ok()) {
-      response.validated_epoch = replica->is_validated() ? replica->epoch().value() : -1;
       response.end_offset = read->end.value();
       response.records = std::move(read->records);
     } else {
@@ -180,6 +181,12 @@ void RepairService::on_response(const Peer& from, const protocol::ReplicaRepairR
                replica->name().to_string(), from.id);
     ++job.failures;
     job.due = context_.clock.monotonic() + fetch_wait(context_.config);
+    // This replica can have become the leader before it learned of a deletion.
+    if (response.log_start > piece.request.from_offset && replica->is_validated() &&
+        response.validated_epoch == replica->epoch().value()) {
+      job.deleted_below = Offset(response.log_start);
+      enqueue(found->first, job);
+    }
   } else {
     job.pieces.push_back(std::move(piece));
     if (rest.from < rest.to && job.pieces.size() < kPiecesPerRewrite) {
@@ -238,6 +245,7 @@ void RepairService::start_disk_work() {
   work->key = queued_.front();
   Job& job = jobs_[work->key];
   work->suspect = std::exchange(job.suspect, std::nullopt);
+  work->deleted_below = std::exchange(job.deleted_below, Offset(0));
   const Replica* const replica = replicas_.find(work->key);
   if (replica == nullptr || replica->view() == nullptr) {
     job.pieces.clear();
@@ -258,6 +266,9 @@ void RepairService::start_disk_work() {
 void RepairService::DiskWork::run(ReplicaStore& store) {
   if (repairs) {
     status = store.repair(*log, *repairs, std::exchange(batches, {}));
+  }
+  if (status.ok()) {
+    status = store.advance_log_start(*log, deleted_below);
   }
   if (suspect && status.ok()) {
     status = store.inspect(*log, *suspect);

@@ -44,6 +44,7 @@ class RepairService {
     std::optional<protocol::ReplicaRepairRequest> request;  // in flight
     std::vector<Piece> pieces;                              // adjacent; complete without `request`
     std::optional<Offset> suspect;                          // to be inspected
+    Offset deleted_below;                                   // on another replica
     MonotonicTime due = kLongAgo;                           // of the next request
     MonotonicTime inspected = kLongAgo;
     std::size_t failures = 0;  // selects the range and the source
@@ -55,6 +56,7 @@ class RepairService {
     ReplicaKey key;
     std::shared_ptr<ReplicaLog> log;
     std::optional<Offset> suspect;
+    Offset deleted_below;
     std::optional<ReplicaStore::Range> repairs;
     std::vector<SharedSlice> batches;
     Status status;

@@ -341,6 +341,25 @@ TEST_F(ReplicaManagerTest, CommitsWhileARepairWaitsForTheDisk) {
   EXPECT_EQ(committed(3), committed(2));
 }
 
+TEST_F(ReplicaManagerTest, ALeaderDeletesDamagedRecordsThatTheOthersHaveDeleted) {
+  create_topic();
+  elect(1, {1, 2, 3});
+  append(1, "damaged");
+  append(1, "intact");
+  pass(10);
+  damage(3);
+  isolated = {3};
+  ASSERT_TRUE(succeeds(nodes[1]->replicas.delete_records(orders, Offset(1))));
+  pass(1500);
+  elect(3, {1, 2, 3});
+  isolated = {};
+  pass(10);
+  EXPECT_FALSE(view(3)->read(Offset(0), 1000).ok());
+  pass(10'000);
+  EXPECT_EQ(view(3)->offsets().log_start, Offset(1));
+  EXPECT_EQ(committed(3), committed(2));
+}
+
 TEST_F(ReplicaManagerTest, IdlePartitionsCostNoDiskOperationsAtAnElectionAndNoBytesAfterIt) {
   create_topic(200);
   pass(10);
