@@ -74,8 +74,8 @@ class AsyncReply {
 
   Response& response() { return *response_; }
   template <class... Args, class Step>
-  std::function<void(Args...)> expect(Step step) {
-    return steps_->expect<Args...>(std::move(step));
+  std::function<void(Args...)> expect(const Step& step) {
+    return steps_->expect<Args...>(step);
   }
   template <class Item>
   OutcomeCallback store_in(Item& item) {
