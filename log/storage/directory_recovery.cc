@@ -14,6 +14,18 @@
 #include <utility>
 
 namespace weir::log {
+namespace {
+
+// Abandoned partitions skip their flush, so the write-ahead log must keep their records.
+Status finish_wal_checkpoint(Checkpointer& checkpointer, const LogManager& logs) {
+  const Status open = logs.metadata() ? logs.metadata()->health() : Status();
+  if (!open.ok() && open.error().code() == Errc::kClosed) {
+    return Error(Errc::kExhausted, "the data directory is closed; its next start continues");
+  }
+  return checkpointer.write_recovery_points();
+}
+
+}  // namespace
 Result<std::unique_ptr<FileLock>> claim_directory(const DirectoryContext& context) {
   const DirectoryLayout& layout = context.layout;
   WEIR_TRY(check_owner(context.files, layout, context.options.read_only));
@@ -108,7 +120,9 @@ Status DirectoryRecovery::open_wal(Rng& ids) {
                   WriteAheadLog::open(context_.files, context_.layout.wal, wal_options(), contents,
                                       !has_wal_contents_, seed));
   // The callbacks outlive this object.
-  wal->attach({[&checkpointer = checkpointer_] { return checkpointer.write_recovery_points(); },
+  wal->attach({[&checkpointer = checkpointer_, &logs = logs_] {
+                 return finish_wal_checkpoint(checkpointer, logs);
+               },
                context_.options.checkpoint_due,
                [&reserve = logs_.reserve()] { return reserve.give_up(); }, context_.layout.log});
   logs_.set_wal(std::move(wal));

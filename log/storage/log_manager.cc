@@ -423,13 +423,13 @@ Status LogManager::close_all() {
 
 void LogManager::abandon_all() {
   const MutexLock lock(mutex_);
+  if (metadata_) {
+    metadata_->abandon();  // first: from now on, no checkpoint trims the write-ahead log
+  }
   for (auto& [name, opened] : opened_) {
     if (opened.partition) {
       opened.partition->abandon();
     }
-  }
-  if (metadata_) {
-    metadata_->abandon();
   }
 }
 

@@ -433,6 +433,31 @@ TEST(LogBugs, AFullDiskAndARestartLoseNoTopic) {
   directory.send(1);
 }
 
+TEST(LogBugs, DestroyingADirectoryWithAStalledWriteAheadLogDoesNotTrimIt) {
+  with_many_disks([](Directory& directory) {
+    directory.open();
+    directory.create();
+    directory.send(1);
+    directory.disk.set_fault([](Operation /*operation*/, const std::string& path) {
+      const bool is_refused = path.starts_with(kFolderOfLines) && path.ends_with(".tmp");
+      return is_refused ? Status(Error(Errc::kNoSpace, "disk full")) : Status();
+    });
+    bool is_stalled = false;
+    for (int i = 0; i < 1000 && !is_stalled; ++i) {
+      is_stalled = !directory.append(1, 1000).ok();
+    }
+    ASSERT_TRUE(is_stalled);
+    const Offset durable = directory.partition().offsets().high_watermark;
+    directory.log.reset();
+    directory.cut_power();
+    directory.disk.set_fault(nullptr);
+    directory.open();
+
+    EXPECT_TRUE(directory.recovered_without_damage());
+    EXPECT_GE(directory.partition().offsets().high_watermark, durable);
+  });
+}
+
 // Row 102, braft PR#371.
 TEST(LogBugs, WhatAClosePromisesSurvivesAPowerCut) {
   for (const char* durability : {"fsync", "memory"}) {
