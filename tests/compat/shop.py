@@ -14,7 +14,7 @@ import kafka
 
 BIN = pathlib.Path(os.environ["WEIR_BIN_DIR"])
 CATEGORIES = {f"p{number}": f"c{number % 5}" for number in range(20)}
-START_MS = 1_700_000_000_000
+START_MS = int(time.time()) * 1000 - 60_000  # recent, so that retention deletes nothing
 
 
 class Shop(unittest.TestCase):
