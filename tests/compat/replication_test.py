@@ -30,22 +30,20 @@ class Replication(Shop):
         except AssertionError as error:
             self.fail(f"{error}{self.logs()}")
 
-    def outage(self):
+    def kill(self, node):
         """Some outages end before the other nodes notice them."""
+        self.cluster.kill(node)
         if self.random.random() < 0.3:
             time.sleep(self.random.random())
         else:
             time.sleep(2.5)
             self.await_writes()
-
-    def kill(self, node):
-        self.cluster.kill(node)
-        self.outage()
         self.cluster.start(node)
 
     def pause(self, node):
+        """Clients may wait for the paused node until their requests time out, so progress is checked afterwards."""
         self.cluster.processes[node].send_signal(signal.SIGSTOP)
-        self.outage()
+        time.sleep(self.random.uniform(0.5, 4))
         self.cluster.processes[node].send_signal(signal.SIGCONT)
 
     def kill_all(self, _):
