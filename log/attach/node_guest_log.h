@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/attach/client_log.h"
 #include "log/storage/log_directory.h"
 
 #include <weir/log/shared_log.h>
@@ -12,7 +13,7 @@ namespace weir::log {
 
 // The SharedLog of a process that opened the directory of a running node: a client of its cluster.
 // Threading: thread-safe.
-class NodeGuestLog final : public SharedLog {
+class NodeGuestLog final : public ClientLog {
  public:
   // Errors: as KafkaBackend::open().
   static Result<std::unique_ptr<SharedLog>> connect(const std::string& path, NodeAccess access) {
@@ -25,33 +26,16 @@ class NodeGuestLog final : public SharedLog {
         new NodeGuestLog(path, std::move(access), std::move(*client)));
   }
 
-  Admin& admin() override { return client_->admin(); }
-  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
-    return client_->make_source(options);
-  }
-  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
-    return client_->make_sink(options);
-  }
-  Result<std::unique_ptr<Group>> make_group(const std::string& group_id) override {
-    return client_->make_group(group_id);
-  }
-  Result<std::unique_ptr<Group>> make_group_member(const std::string& group_id,
-                                                   const GroupOptions& options) override {
-    return client_->make_group_member(group_id, options);
-  }
-  bool is_shared() const override { return true; }
-
-  EmbeddedLog* embedded() override { return nullptr; }
   const std::string& state_directory() const override { return state_directory_; }
-  std::vector<std::string> addresses() const override { return {}; }
   Status close() override { return {}; }
   const NodeAccess* node_access() const override { return &access_; }
 
  private:
-  NodeGuestLog(const std::string& path, NodeAccess access, std::unique_ptr<KafkaBackend> client)
+  NodeGuestLog(const std::string& path, NodeAccess access, std::unique_ptr<KafkaBackend> backend)
       : state_directory_(DirectoryLayout(path).state),
         access_(std::move(access)),
-        client_(std::move(client)) {}
+        client_(std::move(backend)) {}
+  Backend& client() override { return *client_; }
 
   const std::string state_directory_;
   const NodeAccess access_;
