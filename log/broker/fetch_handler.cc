@@ -15,18 +15,6 @@ std::size_t byte_limit(std::int32_t value) {
   return static_cast<std::size_t>(std::max(value, 0));
 }
 
-// Batches that are adjacent in one buffer become one slice.
-void add_slice(std::vector<SharedSlice>& slices, SharedSlice next) {
-  if (!slices.empty() && slices.back().owner.data() == next.owner.data()) {
-    ByteView& last = slices.back().bytes;
-    if (last.data() + last.size() == next.bytes.data()) {
-      last = {last.data(), last.size() + next.bytes.size()};
-      return;
-    }
-  }
-  slices.push_back(std::move(next));
-}
-
 class FetchWait final : public Wait {
  public:
   FetchWait(const FetchRequest& request, Call& call, std::size_t bytes_max, FetchMemory& memory)
@@ -196,7 +184,7 @@ class FetchWait final : public Wait {
   void take(FetchResult& fetched, FetchResponse::Partition& result) {
     for (FetchedBatch& batch : fetched.batches) {
       bytes_ += batch.bytes.bytes.size();
-      add_slice(result.records.slices, std::move(batch.bytes));
+      result.records.add(std::move(batch.bytes));
     }
     result.high_watermark = fetched.high_watermark.value();
     result.last_stable_offset = fetched.last_stable_offset.value();

@@ -18,6 +18,17 @@ std::string concatenated(const std::vector<SharedSlice>& slices) {
 
 }  // namespace
 
+void Records::add(SharedSlice next) {
+  if (!slices.empty() && slices.back().owner.data() == next.owner.data()) {
+    ByteView& last = slices.back().bytes;
+    if (last.data() + last.size() == next.bytes.data()) {
+      last = {last.data(), last.size() + next.bytes.size()};
+      return;
+    }
+  }
+  slices.push_back(std::move(next));
+}
+
 std::size_t Records::size_bytes() const {
   std::size_t total = 0;
   for (const SharedSlice& slice : slices) {

@@ -46,6 +46,8 @@ struct Bytes {
 struct Records {
   std::vector<SharedSlice> slices;
   bool is_null = false;
+  // Batches that are adjacent in one buffer become one slice.
+  void add(SharedSlice next);
   std::size_t size_bytes() const;
   friend bool operator==(const Records& a, const Records& b);
 };

@@ -8,18 +8,6 @@
 namespace weir::log {
 namespace {
 
-// Batches from one disk read are adjacent in one buffer.
-void add_slice(std::vector<SharedSlice>& slices, SharedSlice slice) {
-  if (!slices.empty() && slices.back().owner.data() == slice.owner.data()) {
-    ByteView& last = slices.back().bytes;
-    if (last.data() + last.size() == slice.bytes.data()) {
-      last = ByteView(last.data(), last.size() + slice.bytes.size());
-      return;
-    }
-  }
-  slices.push_back(std::move(slice));
-}
-
 // The CRC does not cover the leader epoch, and a wrong one would enter the receiver's epoch cache.
 void correct_epoch(const EpochHistory& history, FetchedBatch& batch) {
   if (history.last_epoch < LeaderEpoch(0) || history.contains(batch.header)) {
@@ -56,7 +44,7 @@ Result<CopiedBatches> read_for_replica(const Replica& replica, Offset from, Offs
       correct_epoch(EpochHistory::of(replica.log()), batch);
     }
     copied.end = std::min(batch.header.next_offset(), to);
-    add_slice(copied.records.slices, std::move(batch.bytes));
+    copied.records.add(std::move(batch.bytes));
   }
   return copied;
 }
