@@ -110,10 +110,8 @@ std::string RunningNode::clients_wait_for() const {
   if (std::string awaited = waits_for(); !awaited.empty()) {
     return awaited;
   }
-  const NodeConfig& config = node_->context().config;
-  const std::size_t needed = config.replication_factor > 0
-                                 ? static_cast<std::size_t>(config.replication_factor)
-                                 : std::min<std::size_t>(config.voters.size(), 3);
+  const auto needed =
+      static_cast<std::size_t>(node_->context().config.default_replication_factor());
   const std::size_t registered = directory_->directory().metadata().read(
       [](const MetadataImage& image) { return image.brokers().size(); });
   return registered >= needed

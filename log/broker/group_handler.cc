@@ -14,7 +14,7 @@ std::optional<std::string> null_if_empty(const std::string& text) {
 }
 
 protocol::JoinGroupResponse join_response(const JoinGroupAnswer& answer) {
-  protocol::JoinGroupResponse response{.error_code = group_code(answer.error),
+  protocol::JoinGroupResponse response{.error_code = code_of(answer.error),
                                        .generation_id = answer.generation,
                                        .protocol_type = null_if_empty(answer.protocol_type),
                                        .protocol_name = null_if_empty(answer.protocol),
@@ -135,7 +135,7 @@ void GroupHandler::sync(const protocol::SyncGroupRequest& request, Call& call) c
     translated.assignments.emplace_back(given.member_id, given.assignment.data);
   }
   const auto respond = [](ErrorCode code, const SyncGroupAnswer& answer) {
-    return SyncGroupResponse{.error_code = code == error::kNone ? group_code(answer.error) : code,
+    return SyncGroupResponse{.error_code = code == error::kNone ? code_of(answer.error) : code,
                              .protocol_type = null_if_empty(answer.protocol_type),
                              .protocol_name = null_if_empty(answer.protocol),
                              .assignment = {answer.assignment}};
@@ -152,7 +152,7 @@ void GroupHandler::heartbeat(const protocol::HeartbeatRequest& request, Call& ca
   const GroupIdentity who{request.group_id, request.generation_id, request.member_id,
                           request.group_instance_id};
   const auto respond = [&members = call.session.members, who](ErrorCode code) {
-    if (!who.instance_id && code == group_code(GroupError::kUnknownMemberId)) {
+    if (!who.instance_id && code == code_of(GroupError::kUnknownMemberId)) {
       members.erase({who.group, who.member_id});
     }
     return HeartbeatResponse{.error_code = code};
@@ -180,10 +180,10 @@ void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call)
     for (std::size_t i = 0; i < answers.size(); ++i) {
       session.members.erase({group, members[i].member_id});
       if (is_single) {
-        response.error_code = group_code(answers[i]);
+        response.error_code = code_of(answers[i]);
       } else {
         response.members.push_back(
-            {members[i].member_id, members[i].instance_id, group_code(answers[i])});
+            {members[i].member_id, members[i].instance_id, code_of(answers[i])});
       }
     }
     return response;

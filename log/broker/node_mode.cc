@@ -131,10 +131,7 @@ class NodeMode final : public Mode {
   }
 
   std::int32_t default_replication_factor() const override {
-    const NodeConfig& config = node_.context().config;
-    return config.replication_factor > 0
-               ? config.replication_factor
-               : std::clamp(static_cast<std::int32_t>(config.voters.size()), 1, 3);
+    return node_.context().config.default_replication_factor();
   }
 
   std::vector<TopicDescription> topics() const override {

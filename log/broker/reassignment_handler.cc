@@ -14,9 +14,6 @@ bool lacks_preferred_leader(const PartitionImage& state) {
 bool lacks_leader(const PartitionImage& state) {
   return state.leader == kNoNode;
 }
-bool is_being_reassigned(const PartitionImage& state) {
-  return !state.adding.empty() || !state.removing.empty();
-}
 
 // Sorted. Without a list, those that need the election.
 std::vector<TopicPartition> election_candidates(const protocol::ElectLeadersRequest& request,

@@ -44,8 +44,4 @@ std::int16_t coordinator_code(const Error& failure);
 // Compares the leader epoch that a client knows with the partition's. -1 passes.
 std::int16_t check_leader_epoch(std::int32_t known, LeaderEpoch current);
 
-inline std::int16_t group_code(GroupError answer) {
-  return static_cast<std::int16_t>(answer);
-}
-
 }  // namespace weir::log::broker

@@ -16,13 +16,10 @@ control::ControllerSettings controller_settings(const NodeContext& context,
   control::ControllerSettings settings{
       .session_timeout = config.session_timeout,
       .leader_rebalance_interval = config.leader_rebalance_interval,
-      .replication_factor = config.replication_factor,
+      .replication_factor = config.default_replication_factor(),
       .offsets_partitions = context.directory.options().offsets_partitions,
       .transaction_partitions = context.directory.options().transaction_partitions,
       .seed = context.seed ^ (static_cast<std::uint64_t>(status.epoch.value()) << 32U)};
-  if (settings.replication_factor < 1) {
-    settings.replication_factor = std::clamp(static_cast<std::int32_t>(config.voters.size()), 1, 3);
-  }
   for (const QuorumStatus::Member& member : status.members) {
     if (member.is_voter) {
       settings.voters.push_back(member.id);

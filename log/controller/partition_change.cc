@@ -96,7 +96,7 @@ bool PartitionChange::write_step() {
 
 // KAFKA-15665: every target replica must be in sync, not only the added ones.
 void PartitionChange::complete_reassignment() {
-  if (next_.adding.empty() && next_.removing.empty()) {
+  if (!is_being_reassigned(next_)) {
     return;
   }
   NodeIds target = without(next_.replicas, next_.removing);

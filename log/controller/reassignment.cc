@@ -11,16 +11,12 @@
 namespace weir::log::control {
 namespace {
 
-bool is_moving(const PartitionImage& partition) {
-  return !partition.adding.empty() || !partition.removing.empty();
-}
-
 void replicate_topic(ControllerState& state, const TopicImage& topic,
                      const std::vector<PlacementNode>& nodes, std::size_t factor) {
   std::vector<TopicPartition> scarce;
   state.for_each_partition(
       topic, [&](const TopicImage& /*topic*/, PartitionId index, const PartitionImage& current) {
-        if (current.replicas.size() < factor && !is_moving(current)) {
+        if (current.replicas.size() < factor && !is_being_reassigned(current)) {
           scarce.push_back({topic.name, index});
         }
       });
@@ -66,7 +62,7 @@ ControllerResult reassign(ControllerState& state, const PartitionMove& move, Cal
     if (ControllerResult checked = check_replicas(state.image(), *move.replicas); !checked.ok()) {
       return checked;
     }
-  } else if (!is_moving(*current) && !flags.is_repeated) {
+  } else if (!is_being_reassigned(*current) && !flags.is_repeated) {
     return {error::kNoReassignmentInProgress,
             fmt::format("{} is not being reassigned", move.partition.to_string())};
   }

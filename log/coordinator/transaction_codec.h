@@ -27,6 +27,9 @@ enum class TransactionStatus : std::int8_t {
 };
 // Kafka's name: "PrepareCommit". Never empty.
 std::string_view transaction_status_name(TransactionStatus status);
+inline bool is_decided(TransactionStatus status) {
+  return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
+}
 
 // A record's value in `__transaction_state`: what is known of one transactional id
 // (TransactionLogValue.json, docs/formats/transaction_topic.md).

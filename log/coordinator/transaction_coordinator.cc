@@ -24,10 +24,6 @@ std::vector<TransactionValue::TopicPartitions> by_topic(
   return topics;
 }
 
-bool is_prepared(TransactionStatus status) {
-  return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
-}
-
 }  // namespace
 
 Errc errc_of(TransactionCode code) {
@@ -84,7 +80,7 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
   entry.value = *std::move(value);
   entry.value.partitions.reset();
   entry.last_epoch = last_epoch;
-  if (is_prepared(entry.value.status)) {
+  if (is_decided(entry.value.status)) {
     entry.markers.left = entry.partitions;
   }
   ids_.insert_or_assign(transactional_id, std::move(entry));
@@ -94,7 +90,7 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
 void TransactionCoordinator::finish_loading(Timestamp now, TransactionEffects& effects) {
   for (auto id = ids_.begin(); id != ids_.end(); ++id) {
     Entry& entry = id->second;
-    if (is_prepared(entry.value.status) && !entry.pending && entry.markers.token == 0) {
+    if (is_decided(entry.value.status) && !entry.pending && entry.markers.token == 0) {
       send_markers(id, effects);
       if (entry.partitions.empty()) {
         complete(id, now, effects);
@@ -310,7 +306,7 @@ void TransactionCoordinator::tick(Timestamp now, TransactionEffects& effects,
       if (now - value.start > value.timeout_ms) {
         fence(id, std::nullopt, now, effects);
       }
-    } else if (is_prepared(value.status)) {
+    } else if (is_decided(value.status)) {
       if (entry.markers.left.empty()) {
         complete(id, now, effects);  // its record could not be written
       } else {

@@ -73,9 +73,6 @@ bool is_commit(TransactionStatus status) {
   return status == TransactionStatus::kCompleteCommit ||
          status == TransactionStatus::kPrepareCommit;
 }
-bool is_decided(TransactionStatus status) {
-  return status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort;
-}
 
 std::string invalid_state_message(const EndTransaction& request, const TransactionValue& value) {
   return fmt::format(

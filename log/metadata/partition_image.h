@@ -32,4 +32,8 @@ struct PartitionImage {
   friend bool operator==(const PartitionImage&, const PartitionImage&) = default;
 };
 
+inline bool is_being_reassigned(const PartitionImage& state) {
+  return !state.adding.empty() || !state.removing.empty();
+}
+
 }  // namespace weir::log

@@ -5,6 +5,7 @@
 
 #include <weir/runtime/clock.h>
 
+#include <algorithm>
 #include <chrono>
 #include <map>
 #include <string>
@@ -32,6 +33,11 @@ struct NodeConfig {
   Duration leader_rebalance_interval = std::chrono::seconds(30);
   // default.replication.factor, also of the internal topics. -1: the number of voters, up to 3.
   std::int32_t replication_factor = -1;
+
+  std::int32_t default_replication_factor() const {
+    return replication_factor > 0 ? replication_factor
+                                  : std::clamp(static_cast<std::int32_t>(voters.size()), 1, 3);
+  }
 };
 
 }  // namespace weir::log
