@@ -35,12 +35,8 @@ class ControlBatchBuilder {
   }
 
   SharedBytes seal() {
-    constexpr std::int16_t kControlAttribute = 0x20;
     SharedBytes batch = builder_.seal();
-    BatchHeader header = read_batch_header(batch.view()).value();
-    header.attributes = kControlAttribute;
-    write_batch_header(batch.data(), header);
-    stamp_crc(batch.data(), batch.size());
+    mark_as_control(batch);
     return batch;
   }
 

@@ -329,6 +329,13 @@ std::size_t BatchBuilder::sealed_size_of(const RecordRef& record, const Compress
   return alone.seal().size();
 }
 
+void mark_as_control(SharedBytes& batch) {
+  // Attributes are one i16 at 21, whose low byte is at 22.
+  char& attributes = batch.data()[kBatchCrcStart + 1];
+  attributes = static_cast<char>(attributes | kControlBit);
+  stamp_crc(batch.data(), batch.size());
+}
+
 SharedBytes build_control_batch(ByteView key, ByteView value, Timestamp timestamp,
                                 const BatchBuilder::Producer& producer) {
   RecordRef record;
@@ -338,10 +345,7 @@ SharedBytes build_control_batch(ByteView key, ByteView value, Timestamp timestam
   BatchBuilder builder(BatchBuilder::batch_size_of(record));
   builder.append(record);
   SharedBytes batch = builder.seal(producer);
-  // Attributes are one i16 at 21, whose low byte is at 22.
-  char& attributes = batch.data()[kBatchCrcStart + 1];
-  attributes = static_cast<char>(attributes | kControlBit);
-  stamp_crc(batch.data(), batch.size());
+  mark_as_control(batch);
   return batch;
 }
 

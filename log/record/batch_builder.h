@@ -76,6 +76,9 @@ class BatchBuilder {
   Timestamp max_timestamp_ = 0;
 };
 
+// Sets the control attribute of a sealed batch and updates its CRC.
+void mark_as_control(SharedBytes& batch);
+
 // One control batch (markers, KRaft control records): attributes 0x20 (0x30 when transactional).
 SharedBytes build_control_batch(ByteView key, ByteView value, Timestamp timestamp,
                                 const BatchBuilder::Producer& producer);

@@ -1,10 +1,10 @@
 #include "log/storage/metadata_log.h"
 
 #include "log/metadata/metadata_snapshot.h"
+#include "log/metadata/voter_set.h"
 #include "log/partition/await.h"
 #include "log/partition/replay.h"
 #include "log/record/batch_builder.h"
-#include "log/record/wire.h"
 
 #include <weir/runtime/logger.h>
 
@@ -125,20 +125,9 @@ Status MetadataLog::replay() {
 }
 
 Status MetadataLog::append_leader_change() {
-  WireWriter key;
-  key.integer(std::int16_t{0});
-  key.integer(std::int16_t{2});  // LEADER_CHANGE
-  WireWriter value;
-  value.integer(std::int16_t{0});
-  value.integer(kNodeId);
-  for (int list = 0; list < 2; ++list) {  // voters, granting voters: this node
-    value.uvarint(2);
-    value.integer(kNodeId);
-    value.uvarint(0);
-  }
-  value.uvarint(0);
   return partition()
-      .append(build_control_batch(key.bytes(), value.bytes(), context_.clock.now(), {}),
+      .append(build_leader_change_batch(kNodeId, {Voter{{kNodeId}, "", 0}}, {kNodeId}, false,
+                                        context_.clock.now()),
               AppendOrigin::kCoordinator)
       .status();
 }
