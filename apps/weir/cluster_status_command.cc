@@ -1,3 +1,4 @@
+#include "apps/cli/bell.h"
 #include "apps/cli/columns.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
@@ -6,7 +7,6 @@
 #include "apps/weir/commands.h"
 
 #include <weir/runtime/clock.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -65,9 +65,7 @@ Result<ClusterReport> await_healthy_cluster(log::ClusterAdmin& admin, Duration t
     if (is_final || system_clock().monotonic() >= end) {
       return found;
     }
-    Mutex mutex;
-    const MutexLock lock(mutex);
-    CondVar().wait_for(mutex, std::chrono::milliseconds(250));
+    Bell().wait(std::chrono::milliseconds(250));
   }
 }
 

@@ -8,11 +8,9 @@
 namespace weir::log {
 namespace {
 
+// It times the waits, so the executors' timers must follow it.
 const Clock& clock_of(const LogDirectory& directory, const BrokerOptions& options) {
-  if (options.cluster != nullptr) {
-    return directory.clock();
-  }
-  return options.clock != nullptr ? *options.clock : system_clock();
+  return options.cluster != nullptr ? directory.clock() : system_clock();
 }
 
 class DirectoryBroker final : public Broker {

@@ -34,9 +34,6 @@ struct BrokerOptions {
   std::map<std::string, std::string> described_settings;
   MetricsRegistry* metrics = nullptr;  // optional; outlives the broker
   ClusterNode* cluster = nullptr;      // set if the directory is a node; outlives the broker
-  // Times the waits, so the executors' timers must follow it. Null: the system clock. A cluster node
-  // always uses the clock of its directory.
-  const Clock* clock = nullptr;
 };
 
 // The outcome of a request.

@@ -177,9 +177,9 @@ void ControllerClient::allocate_producer_ids(
                  });
 }
 
-// NOLINTNEXTLINE(performance-unnecessary-value-param): like the other calls
-void ControllerClient::alter_partitions(std::int64_t broker_epoch, std::vector<IsrChange> changes,
-                                        Options options, EachDone done) {
+void ControllerClient::alter_partitions(std::int64_t broker_epoch,
+                                        const std::vector<IsrChange>& changes, Options options,
+                                        EachDone done) {
   protocol::AlterPartitionsCall call{broker_epoch, {}};
   for (const IsrChange& change : changes) {
     call.changes.push_back({change.topic_id,

@@ -71,8 +71,8 @@ class ControllerClient {
       std::function<void(ControllerResult, ProducerId first, std::int32_t count)> done);
   // The new states arrive through the metadata log. If an item fails with INELIGIBLE_REPLICA, its
   // partition epoch was current, and neither this request nor a delayed copy of it takes effect.
-  void alter_partitions(std::int64_t broker_epoch, std::vector<IsrChange> changes, Options options,
-                        EachDone done);
+  void alter_partitions(std::int64_t broker_epoch, const std::vector<IsrChange>& changes,
+                        Options options, EachDone done);
 
  private:
   NodeContext& context_;

@@ -152,13 +152,12 @@ bool ReplicaStore::may_be_damaged(const ReplicaLog& log) {
   return log.health().ok() && may_have_unreadable(dynamic_cast<const LocalPartition&>(log));
 }
 
-std::vector<ReplicaStore::Range> ReplicaStore::damaged_ranges(const ReplicaLog& log) const {
+std::vector<ReplicaStore::Range> ReplicaStore::damaged_ranges(ReplicaLog& log) const {
   std::vector<Range> ranges;
   if (!may_be_damaged(log)) {
     return ranges;
   }
-  // The inspection records what it finds, but does not change the log's content.
-  LocalPartition& inspected = local_partition_of(const_cast<ReplicaLog&>(log));
+  LocalPartition& inspected = local_partition_of(log);
   const ReaderGate::Writing no_steps(background_gate_);
   for (const UnreadableRange& range : find_unreadable(context_.files, inspected)) {
     if (const Offset from = std::max(range.from, log.offsets().log_start); from < range.to) {

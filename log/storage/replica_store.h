@@ -48,7 +48,7 @@ class ReplicaStore {
   // it, and not with their locks, so that they do not delay changes to other logs.
   ReaderGate::Reading admit_background_step() { return ReaderGate::Reading(&background_gate_); }
   // The offsets of `log` that cannot be read: damaged bytes and lost files. In ascending order.
-  std::vector<Range> damaged_ranges(const ReplicaLog& log) const;
+  std::vector<Range> damaged_ranges(ReplicaLog& log) const;
   // Verifies the segment that holds `offset` now, so that damaged_ranges() lists what is wrong in
   // it. A failed read has the same effect. Errors: kClosed, kIo.
   Status inspect(ReplicaLog& log, Offset offset);
