@@ -37,8 +37,8 @@ std::string config_text(const TopicConfig& config) {
 std::string topic_json(const TopicDescription& topic, const std::string& partitions) {
   return fmt::format(
       R"({{"topic":{},"id":{},"partitions":{},"internal":{},"config":{},"replicationFactor":{}}})",
-      json_string(topic.name), json_string(topic.id.to_string()), partitions, topic.internal,
-      config_json(topic.config), topic.replication_factor);
+      json_string(topic.name), topic.id.is_zero() ? "null" : json_string(topic.id.to_string()),
+      partitions, topic.internal, config_json(topic.config), topic.replication_factor);
 }
 
 // What is known of a partition, as the rest of a line and as further JSON members.

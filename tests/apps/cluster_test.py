@@ -77,7 +77,7 @@ class Failures(ClusterCase):
                                  "--config", "min.insync.replicas=2")
         self.assertIn("exceeds the replication factor", created.stderr)
         self.nodes.await_healthy()
-        self.assertNotEqual(self.nodes.rows("topic", "describe", "u")[0]["id"], "A" * 22)
+        self.assertNotIn(self.nodes.rows("topic", "describe", "u")[0]["id"], (None, "A" * 22))
 
         def lag_of_a_fenced_node_is_unknown():
             nodes = self.nodes.rows("cluster", "status")[0]["nodes"]
