@@ -15,10 +15,10 @@ ClusterHealth assess_health(const ClusterState& cluster,
   for (const NodeState& node : cluster.nodes) {
     if (!node.is_reachable.value_or(true)) {
       health.problems.push_back(fmt::format("node {} is not reachable", node.id));
-    } else if (node.is_fenced) {
-      health.problems.push_back(fmt::format("node {} is fenced", node.id));
-    } else if (!node.is_broker() && !node.metadata_lag) {  // otherwise a dedicated Kafka controller
-      health.problems.push_back(fmt::format("node {} has not joined", node.id));
+    } else if (node.is_fenced || (!node.is_broker() && !node.metadata_lag)) {
+      // A dedicated Kafka controller is not a broker either, but it is never fenced.
+      health.problems.push_back(
+          fmt::format("node {} {}", node.id, node.is_broker() ? "is fenced" : "has not joined"));
     }
   }
   const auto count = [&](bool (PartitionState::*is_counted)() const, const char* what) {

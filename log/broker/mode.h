@@ -73,7 +73,7 @@ class Topology {
   // Whether the metadata has been current at some time since the start. Until then no topic is
   // found, and no client may be told that one does not exist.
   virtual bool has_caught_up() const = 0;
-  // By id, including the fenced ones.
+  // By id, including the fenced ones. A voter that has not registered is fenced and has no port.
   virtual std::vector<BrokerAddress> brokers(const ClientInfo& client) const = 0;
   // These two return kNoNode while there is none.
   virtual NodeId controller() const = 0;

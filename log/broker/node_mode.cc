@@ -108,6 +108,11 @@ class NodeMode final : public Mode {
     const NodeConfig& config = node_.context().config;
     all.push_back(client_address(node_id(), config.client_endpoints, config.rack, client));
     all.back().is_fenced = is_fenced || !has_caught_up();
+    for (const NodeId voter : node_.voter_ids()) {
+      if (std::ranges::find(all, voter, &BrokerAddress::id) == all.end()) {
+        all.push_back({.id = voter, .is_fenced = true});
+      }
+    }
     std::ranges::sort(all, {}, &BrokerAddress::id);
     return all;
   }

@@ -47,6 +47,7 @@ class ClusterNode {
   ControllerClient& controller() { return controller_client_; }
   ReplicaManager& replicas() { return replicas_; }
   Coordinators& coordinators() { return coordinators_; }
+  NodeIds voter_ids() const { return quorum_.voter_ids(); }
   // Only for tasks on NodeContext::control.
   const Quorum& quorum() const { return quorum_; }
 

@@ -185,6 +185,11 @@ void Quorum::send_messages() {
   if (core_->voters() != addressed_) {
     addressed_ = core_->voters();
     std::ranges::for_each(addressed_, note_address);
+    const MutexLock lock(voter_ids_mutex_);
+    voter_ids_.clear();
+    for (const Voter& voter : addressed_) {
+      voter_ids_.push_back(voter.key.id);
+    }
   }
   if (const std::optional<Voter>& hint = core_->leader_hint(); hint && hint != addressed_hint_) {
     addressed_hint_ = hint;
@@ -285,6 +290,11 @@ Offset Quorum::next_offset() const {
 bool Quorum::is_voter() const {
   return core_ && applied_offset() >= core_->log().voters_end() &&
          has_voter(core_->log().voters(), {context_.id(), context_.directory.directory_id()});
+}
+
+NodeIds Quorum::voter_ids() const {
+  const MutexLock lock(voter_ids_mutex_);
+  return voter_ids_;
 }
 
 QuorumStatus Quorum::status() const {

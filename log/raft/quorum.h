@@ -33,7 +33,8 @@ struct QuorumStatus {
 // Replicates `__cluster_metadata` with Raft, and applies what is committed and durable here to the
 // directory. Nodes that are not voters follow the log as observers.
 //
-// Threading: confined to NodeContext::control. Callbacks never run inside a call to this class.
+// Threading: confined to NodeContext::control, except voter_ids(). Callbacks never run inside a call
+//            to this class.
 class Quorum {
  public:
   struct Listener {
@@ -58,6 +59,8 @@ class Quorum {
   QuorumStatus status() const;
   // Whether the newest voter set is committed and has this node's directory.
   bool is_voter() const;
+  // Of the newest voter set, which may be uncommitted. Thread-safe.
+  NodeIds voter_ids() const;
 
   // The rest requires is_active().
 
@@ -113,6 +116,8 @@ class Quorum {
   Uuid formation_;      // zero unless has_joined()
   VoterSet addressed_;  // the transport knows their addresses
   std::optional<Voter> addressed_hint_;
+  mutable Mutex voter_ids_mutex_;
+  NodeIds voter_ids_ WEIR_GUARDED_BY(voter_ids_mutex_);
   MonotonicTime next_wait_report_{};
   std::atomic<bool> is_step_scheduled_ = false;
   bool has_failed_ = false;

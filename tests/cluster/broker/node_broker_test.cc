@@ -227,4 +227,21 @@ TEST_F(NodeBroker, ReassignsAndElects) {
   EXPECT_THAT(listed.removing_replicas, ElementsAre(1));
 }
 
+TEST(FormingCluster, DescribesVotersThatHaveNotRegisteredAsFenced) {
+  sim::Simulation simulation{1};
+  sim::SimCluster cluster{simulation, {}};
+  cluster.node(1).start();
+  simulation.run_for(ms(100));
+  const Client client{cluster.node(1).broker().connect({})};
+  auto pending = client.send(wire::DescribeClusterRequest{.include_fenced_brokers = true});
+  ASSERT_TRUE(simulation.run_until([&] { return pending.is_ready(); }, ms(2000)));
+  const wire::DescribeClusterResponse response = pending.get();
+  NodeIds fenced;
+  for (const auto& broker : response.brokers) {
+    fenced.push_back(broker.is_fenced ? broker.broker_id : kNoNode);
+  }
+  EXPECT_THAT(fenced, ElementsAre(1, 2, 3));
+  EXPECT_EQ(response.brokers.at(1).port, -1);
+}
+
 }  // namespace weir::log::node_broker_test

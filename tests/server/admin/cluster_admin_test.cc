@@ -87,4 +87,13 @@ TEST(ClusterHealthCounts, FollowKafkasDefinitions) {
                           "3 partitions are under-replicated", "1 partition is being reassigned"));
 }
 
+TEST(ClusterHealthCounts, TellAnUnregisteredVoterFromADedicatedController) {
+  const ClusterState cluster{.controller = 1,
+                             .nodes = {{.id = 1, .metadata_lag = 0},
+                                       {.id = 2, .is_fenced = true, .metadata_lag = 0},
+                                       {.id = 3}}};
+  EXPECT_THAT(assess_health(cluster, {}).problems,
+              ElementsAre("node 2 has not joined", "node 3 has not joined"));
+}
+
 }  // namespace weir::log::cluster_admin_test
