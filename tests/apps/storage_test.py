@@ -17,12 +17,16 @@ def rewrite(change):
     return lambda path: path.write_bytes(change(path.read_bytes()))
 
 
+def first_batch_size(data):
+    return 12 + struct.unpack_from(">i", data, 8)[0]
+
+
 def add(batch, position, layout, delta):
-    """Adds to a field of the first or second of a segment's two equally long batches."""
+    """Adds to a field of the first or second batch of a segment."""
 
     def change(old):
         data = bytearray(old)
-        at = batch * len(data) // 2 + position
+        at = batch * first_batch_size(data) + position
         struct.pack_into(layout, data, at, struct.unpack_from(layout, data, at)[0] + delta)
         return data
 
@@ -34,7 +38,7 @@ DAMAGES = [
     ("removed", Path.unlink, (0, 10)),
     ("emptied", rewrite(lambda data: b""), (0, 10)),
     ("zeroed", rewrite(lambda data: bytes(len(data))), (0, 10)),
-    ("truncated between batches", rewrite(lambda data: data[: len(data) // 2]), (5, 10)),
+    ("truncated between batches", rewrite(lambda data: data[: first_batch_size(data)]), (5, 10)),
     ("truncated inside a batch", rewrite(lambda data: data[:-7]), (5, 10)),
     ("record byte", add(0, 68, "B", 1), (0, 5)),
     ("length", add(0, 8, ">i", 3), (0, 5)),
