@@ -15,7 +15,8 @@ constexpr std::uint64_t kPieceBytes = 256U << 10U;
 std::shared_ptr<WalFileMaking> WalFileMaking::start(FileSystem& files, const std::string& folder,
                                                     const std::string& path, std::uint64_t bytes) {
   const std::shared_ptr<WalFileMaking> making(new WalFileMaking(files, folder, path, bytes));
-  Result<std::shared_ptr<File>> file = files.open(path, OpenMode::kCreateNew);
+  Result<std::shared_ptr<File>> file =
+      files.open(unfinished_path(folder), OpenMode::kCreateTruncate);
   if (!file.ok()) {
     making->finish(std::move(file).error());
     return making;
@@ -52,6 +53,9 @@ void WalFileMaking::run() {
       file_.reset();
       Status status = is_given_up ? Status(Error(Errc::kClosed, path_ + " is not needed any more"))
                                   : std::move(failure_);
+      if (status.ok()) {
+        status = files_.rename(unfinished_path(folder_), path_);
+      }
       finish(status.ok() ? files_.sync_directory(folder_) : std::move(status));
       return;
     }
@@ -70,6 +74,7 @@ void WalFileMaking::run() {
 
 void WalFileMaking::finish(Status status) {
   if (!status.ok()) {
+    files_.remove_file(unfinished_path(folder_)).ignore("the next attempt truncates it");
     files_.remove_file(path_).ignore("the failure is told; the name is not used again");
   }
   std::function<void()> next;

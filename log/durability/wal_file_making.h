@@ -21,6 +21,12 @@ class WalFileMaking : public std::enable_shared_from_this<WalFileMaking> {
   static std::shared_ptr<WalFileMaking> start(FileSystem& files, const std::string& folder,
                                               const std::string& path, std::uint64_t bytes);
 
+  // The file's name until it is complete. A power cut can leave holes in it, and a frame could not
+  // be written there on a full disk.
+  static std::string unfinished_path(const std::string& folder) {
+    return join_path(folder, "unfinished");
+  }
+
   bool is_done() const WEIR_EXCLUDES(mutex_);
   // `next` runs once, when it is done; at once when it is. Requires: one at a time.
   void then(std::function<void()> next) WEIR_EXCLUDES(mutex_);

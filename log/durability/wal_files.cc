@@ -33,6 +33,9 @@ Result<WalFiles::Slot> WalFiles::open_slot(const std::string& path) {
 Status WalFiles::adopt(const WalContents& contents) {
   generation_ = contents.generation;
   wal_id_ = contents.wal_id;
+  if (const std::string left = WalFileMaking::unfinished_path(folder_); path_exists(files_, left)) {
+    WEIR_TRY(files_.remove_file(left));
+  }
   // A process that was killed may have left files whose names or sizes are not durable, and a frame
   // that was read without being so.
   if (!contents.files.empty() || !contents.spare.empty()) {

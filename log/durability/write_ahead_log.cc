@@ -95,7 +95,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   bool take_frame();
   void finish_write(const Status& status);
   std::size_t tell_durable(const std::vector<WalQueued>& whole);
-  void stop_driving(bool stalled);
+  Step stall();
 
   void tell_late_losers();
   bool begin_driving();
@@ -137,6 +137,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;  // of the next frame
   // The first frame of the group of which only a part is written: it must stay.
   std::optional<std::uint64_t> group_sequence_ WEIR_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> stalled_sequence_ WEIR_GUARDED_BY(mutex_);  // of the last stall
   std::uint64_t trim_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t bytes_since_checkpoint_ WEIR_GUARDED_BY(mutex_) = 0;
   bool checkpoint_asked_ WEIR_GUARDED_BY(mutex_) = false;
@@ -330,8 +331,7 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handov
     return Step::kStarted;
   }
   if (!place.ok() || place->file == nullptr) {
-    stop_driving(true);
-    return Step::kStalled;
+    return stall();
   }
   previous_crc_ = framer_.encode(header, buffer_.reserve(frame_bytes));
   IoRequest request;
@@ -442,14 +442,16 @@ std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whol
   return bytes;
 }
 
-void WriteAheadLog::Core::stop_driving(bool stalled) {
+// Stops the driver. If a checkpoint has already failed to free a file for this frame, the next one
+// is left to the next append or checkpoint.
+WriteAheadLog::Core::Step WriteAheadLog::Core::stall() {
   const MutexLock lock(mutex_);
   running_ = false;
-  stalled_ = stalled;
-  if (stalled) {
-    trouble_.store(true, std::memory_order_release);
-  }
+  stalled_ = true;
+  trouble_.store(true, std::memory_order_release);
   changed_.notify_all();
+  const bool is_repeated = std::exchange(stalled_sequence_, sequence_) == sequence_;
+  return is_repeated && trim_ == 0 ? Step::kIdle : Step::kStalled;
 }
 
 // Called by the driver, or by a checkpoint while the driver may be at work: the driver then finds

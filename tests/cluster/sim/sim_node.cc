@@ -100,11 +100,7 @@ void SimNode::run(Thread thread, Executor::Task task) {
 
 void SimNode::on_failure(const Error& cause) {
   simulation_.note(fmt::format("node {} fails: {}", id(), cause.to_string()));
-  // A full disk is retried, except when it refuses a write to the write-ahead log.
-  const bool lost_wal =
-      disk_->is_full() && cause.message().find(".wal: No space") != std::string::npos;
-  WEIR_SIM_CHECK(simulation_,
-                 is_ending_ || disk_->power_is_off() || disk_->has_failed() || lost_wal,
+  WEIR_SIM_CHECK(simulation_, is_ending_ || disk_->power_is_off() || disk_->has_failed(),
                  "a node stops only for a disk error", "node {}: {}", id(), cause.to_string());
   has_failed_ = true;
 }
