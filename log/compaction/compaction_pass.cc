@@ -122,6 +122,13 @@ Result<std::optional<BatchHeader>> CompactionPass::peek() {
   if (fault) {
     return damaged(Error(Errc::kCorrupt, fault->what));
   }
+  // An aborted record that is taken as committed would replace a committed one for good.
+  if (plan_.may_lack_aborted && (*header)->is_transactional()) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("the outcome of the transaction at offset {} is unknown while the log "
+                             "lacks offsets; `weir log verify` lists them",
+                             (*header)->base_offset.value()));
+  }
   return header;
 }
 

@@ -22,6 +22,7 @@ struct CompactionPlan {
   std::uint64_t seed = 0;                   // of the map's hashes
   AbortedTransactions aborted;              // all with a batch in the log
   LastOfProducers producers;                // that may go on
+  bool may_lack_aborted = false;            // then the pass fails at a transactional batch
 };
 
 // One pass over a partition (Kafka's Cleaner.doClean): notes the last offset of each key of the

@@ -141,7 +141,7 @@ bool may_have_unreadable(const LocalPartition& log) {
     }
     stored = std::max(at.log_start, *end);
   }
-  return stored < at.log_end || log.has_suspects();
+  return stored < at.log_end || log.has_suspects() || log.awaits_rebuild();
 }
 
 std::vector<UnreadableRange> find_unreadable(FileSystem& files, LocalPartition& log) {

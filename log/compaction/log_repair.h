@@ -17,7 +17,8 @@ struct UnreadableRange {
   std::shared_ptr<Segment> segment;  // with the damaged bytes; null if no file has the offsets
 };
 
-// False if find_unreadable() would read no file and find nothing. Needs no pause.
+// False if find_unreadable() would read no file and find nothing, and no repair is unfinished.
+// Needs no pause.
 bool may_have_unreadable(const LocalPartition& log);
 
 // In ascending order. Inspects the segments in which reads have failed since the last call.

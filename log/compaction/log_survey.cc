@@ -1,11 +1,14 @@
 #include "log/compaction/log_survey.h"
 
+#include "log/partition/local_partition.h"
 #include "log/segment/segment.h"
 
 namespace weir::log {
 
 Result<LogSurvey> survey_log(Partition& partition, Timestamp now) {
   LogSurvey survey;
+  survey.may_lack_aborted =
+      !dynamic_cast<LocalPartition&>(partition).has_complete_transaction_indexes();
   for (const std::shared_ptr<Segment>& segment : partition.segments()) {
     WEIR_TRY_ASSIGN(const AbortedTransactions aborted, segment->aborted_transactions());
     survey.aborted.insert(survey.aborted.end(), aborted.begin(), aborted.end());

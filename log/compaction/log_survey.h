@@ -9,6 +9,7 @@ namespace weir::log {
 struct LogSurvey {
   AbortedTransactions aborted;
   LastOfProducers producers;  // that are not expired
+  bool may_lack_aborted = false;
 };
 
 // Errors: kNotFound (a segment was removed meanwhile), kCorrupt, kIo.

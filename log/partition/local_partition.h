@@ -75,6 +75,10 @@ class LocalPartition final : public ReplicaLog {
   // The offsets at which reads of a replicated log have failed since the last call.
   std::vector<Offset> take_suspects();
   bool has_suspects() const;
+  // Whether a repair has added batches that the transaction indexes and the producers lack.
+  bool awaits_rebuild() const { return awaits_rebuild_; }
+  // False if an ABORT marker may be missing from the transaction indexes.
+  bool has_complete_transaction_indexes() WEIR_EXCLUDES(mutex_);
 
   Identity identity() const override { return {options_.topic_id, options_.name.partition}; }
   std::size_t unflushed_count() const override;
@@ -146,7 +150,8 @@ class LocalPartition final : public ReplicaLog {
   void write_snapshot(Offset at, bool durable) WEIR_REQUIRES(append_mutex_);
   // For wal/producers, once everything below `at`, the log's end, is flushed.
   void capture_producers(Offset at) WEIR_REQUIRES(append_mutex_);
-  Status collect_aborted(FetchResult& result) const WEIR_EXCLUDES(mutex_);
+  Status collect_aborted(FetchResult& result) WEIR_EXCLUDES(mutex_);
+  Status collect_indexed(FetchResult& result) const WEIR_EXCLUDES(mutex_);
   Status find_last_stable(Offset high_watermark, const Segments& segments, Offset* last_stable)
       WEIR_REQUIRES(append_mutex_);
 
@@ -191,6 +196,9 @@ class LocalPartition final : public ReplicaLog {
   // `seen`: counts removals and replacements of segments up to the look.
   Result<FetchResult> read_batches_from(Offset from, std::size_t bytes_max,
                                         FetchIsolation isolation, std::uint64_t& seen);
+  // The same; a failure is noted for take_suspects().
+  Result<FetchResult> read_or_suspect(Offset from, std::size_t bytes_max, FetchIsolation isolation,
+                                      std::uint64_t& seen);
   Result<FetchResult> read_files(FetchResult result, Place place, Offset limit,
                                  std::size_t bytes_max);
   void remember(const std::shared_ptr<Segment>& segment, Offset next, std::uint64_t position);
@@ -202,6 +210,7 @@ class LocalPartition final : public ReplicaLog {
   const OpenOptions options_;
   const RecoveryReport report_;
   std::atomic<bool> is_installing_repair_ = false;
+  std::atomic<bool> awaits_rebuild_ = options_.awaits_rebuild;
 
   ReaderGate files_gate_;  // shared by readers, exclusive while a LogEditor changes files
   Mutex checksum_mutex_;   // one writer of side-cars; behind append_mutex_, held during I/O
@@ -223,6 +232,7 @@ class LocalPartition final : public ReplicaLog {
   PartitionSettings settings_ WEIR_GUARDED_BY(mutex_);
   Segments segments_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t segment_changes_ WEIR_GUARDED_BY(mutex_) = 0;  // removals and replacements
+  std::optional<std::uint64_t> indexes_complete_at_ WEIR_GUARDED_BY(mutex_);  // segment_changes_
   LeaderEpochCache epochs_ WEIR_GUARDED_BY(mutex_);
   LeaderEpoch leader_epoch_ WEIR_GUARDED_BY(mutex_);
   bool is_leader_ WEIR_GUARDED_BY(mutex_) = false;  // of a replicated log

@@ -1,4 +1,5 @@
 #include "log/partition/local_partition.h"
+#include "log/partition/marker_search.h"
 #include "log/partition/producer_loader.h"
 #include "log/record/control_record.h"
 
@@ -162,7 +163,49 @@ void LocalPartition::capture_producers(Offset at) {
 
 // --- Readers
 
-Status LocalPartition::collect_aborted(FetchResult& result) const {
+Status LocalPartition::collect_aborted(FetchResult& result) {
+  WEIR_TRY(collect_indexed(result));
+  if (!has_transactions(result) || has_complete_transaction_indexes()) {
+    return Status();
+  }
+  return decide_by_markers(result, [this](Offset from) {
+    constexpr std::size_t kSearchBytes = 256U << 10U;
+    std::uint64_t seen = 0;
+    return read_or_suspect(from, kSearchBytes, FetchIsolation::kLogEnd, seen);
+  });
+}
+
+// A file that is lost after this check makes the lookup in its index fail.
+bool LocalPartition::has_complete_transaction_indexes() {
+  if (!options_.contiguous_segments) {
+    return true;  // a gap cannot be told from compaction
+  }
+  if (awaits_rebuild_) {
+    return false;
+  }
+  Segments segments;
+  Offset start;
+  Offset end;
+  std::uint64_t changes = 0;
+  {
+    const MutexLock lock(mutex_);
+    if (indexes_complete_at_ == segment_changes_) {
+      return true;
+    }
+    segments = segments_;
+    start = offsets_.start();
+    end = offsets_.end();
+    changes = segment_changes_;
+  }
+  if (may_lack_offsets(environment_.files, segments, start, end)) {
+    return false;
+  }
+  const MutexLock lock(mutex_);
+  indexes_complete_at_ = changes;
+  return true;
+}
+
+Status LocalPartition::collect_indexed(FetchResult& result) const {
   const Offset from = result.batches.front().header.base_offset;
   Segments segments;
   {

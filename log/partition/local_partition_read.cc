@@ -77,7 +77,7 @@ Result<FetchResult> LocalPartition::read(Offset from, std::size_t bytes_max,
   const ReaderGate::Reading held = hold_files();
   for (int look = 1;; ++look) {
     std::uint64_t seen = 0;
-    Result<FetchResult> result = read_batches_from(from, bytes_max, isolation, seen);
+    Result<FetchResult> result = read_or_suspect(from, bytes_max, isolation, seen);
     if (result.ok() && isolation == FetchIsolation::kCommitted && !result->batches.empty()) {
       if (Status collected = collect_aborted(*result); !collected.ok()) {
         result = std::move(collected).error();
@@ -86,12 +86,19 @@ Result<FetchResult> LocalPartition::read(Offset from, std::size_t bytes_max,
       }
     }
     if (result.ok() || look == kLooksMax || !segments_changed(result.error(), seen)) {
-      if (!result.ok() && options_.replicated && result.error().code() != Errc::kOffsetOutOfRange) {
-        suspect(from);
-      }
       return result;
     }
   }
+}
+
+Result<FetchResult> LocalPartition::read_or_suspect(Offset from, std::size_t bytes_max,
+                                                    FetchIsolation isolation, std::uint64_t& seen) {
+  Result<FetchResult> result = read_batches_from(from, bytes_max, isolation, seen);
+  if (!result.ok() && options_.replicated && result.error().code() != Errc::kOffsetOutOfRange &&
+      !has_changed(seen)) {
+    suspect(from);
+  }
+  return result;
 }
 
 bool LocalPartition::has_changed(std::uint64_t seen) const {
@@ -332,6 +339,7 @@ Status LocalPartition::refresh(Offset log_start, Offset high_watermark,
     }
     const MutexLock lock(mutex_);
     segments_ = std::move(segments);
+    indexes_complete_at_.reset();
     offsets_.follow(log_start, high_watermark, high_watermark, stable);
     newest_abort_ = high_watermark;  // unknown: the files are asked
     if (!epochs.empty()) {

@@ -231,9 +231,13 @@ Status LogEditor::swap(const Repaired& repaired) {
     options.rebuild_producer_files = true;
     options.producers.reset();
   }
-  WEIR_TRY(log_.commit_cleaned(repaired.segment));
+  const bool has_segment = repaired.segment != kNoOffset;
+  if (has_segment) {
+    WEIR_TRY(log_.commit_cleaned(repaired.segment));
+  }
+  log_.awaits_rebuild_ = !repaired.is_last;
   retire_segments();
-  if (!options.checksum_folder.empty()) {
+  if (has_segment && !options.checksum_folder.empty()) {
     files
         .remove_file(join_path(options.checksum_folder,
                                segment_file_name(repaired.segment, kChecksumSuffix)))
@@ -247,7 +251,7 @@ Status LogEditor::swap(const Repaired& repaired) {
     }
     log_.leader_epoch_ = std::max(log_.leader_epoch_, log_.epochs_.latest());
   }
-  Status done = finish_swap(files, options.path, repaired.segment, {});
+  Status done = has_segment ? finish_swap(files, options.path, repaired.segment, {}) : Status();
   if (done.ok()) {
     done = reload(options);
   }

@@ -28,7 +28,7 @@ class LogEditor {
   Status restart_at(Offset start, const ForgetTail& forget_tail);
 
   struct Repaired {
-    Offset segment;              // the base offset of the ".cleaned" files
+    Offset segment;              // of the ".cleaned" files; kNoOffset: only rebuild the producers
     std::vector<Damage> damage;  // what remains in that segment
     ReplicatedBatches batches;   // what was added
     bool is_last = false;        // the log has no other damage

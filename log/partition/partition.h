@@ -159,6 +159,8 @@ class Partition : public DurableLog, public std::enable_shared_from_this<Partiti
     bool contiguous_segments = false;
     // Rebuilds the transaction indexes from the batches and removes damaged producer snapshots.
     bool rebuild_producer_files = false;
+    // They lack repaired batches, and are rebuilt when no damage remains.
+    bool awaits_rebuild = false;
     // The log is one replica in a cluster (see ReplicaLog). It opens as a follower, and
     // `leader_epoch` is ignored.
     bool replicated = false;

@@ -139,6 +139,10 @@ std::string rebuild_marker_path(const Partition::OpenOptions& log) {
   return log.truncation_file + ".rebuild";
 }
 
+std::string partial_repair_marker_path(const Partition::OpenOptions& log) {
+  return log.truncation_file + ".repairing";
+}
+
 Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions& log) {
   if (log.truncation_file.empty() || log.read_only) {
     return Truncation();
@@ -159,6 +163,8 @@ Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions&
     log.rebuild_producer_files = true;
     log.producers.reset();
     log.clean = false;
+  } else {
+    log.awaits_rebuild = path_exists(files, partial_repair_marker_path(log));
   }
   Truncation last = pending.value_or(finished.value_or(Truncation()));
   log.log_start = std::max(log.log_start, last.restarted_at);

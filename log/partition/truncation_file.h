@@ -34,6 +34,8 @@ Status finish_truncation(FileSystem& files, const Partition::OpenOptions& log,
 // While this file exists, the saved producer state and the transaction indexes of the log may lack
 // repaired batches, and opening the log rebuilds them.
 std::string rebuild_marker_path(const Partition::OpenOptions& log);
+// The same, but other damage remained, so the rebuild has to wait.
+std::string partial_repair_marker_path(const Partition::OpenOptions& log);
 
 // Before a log is loaded: finishes a pending truncation, and removes from `log` what the last
 // truncation made void. Errors: kCorrupt, kIo.

@@ -274,6 +274,9 @@ void RepairService::DiskWork::run(ReplicaStore& store) {
     status = store.inspect(*log, *suspect);
   }
   ranges = store.damaged_ranges(*log);
+  if (status.ok() && ranges.empty()) {
+    status = store.finish_repairs(*log);
+  }
 }
 
 void RepairService::on_disk_work(DiskWork& work) {

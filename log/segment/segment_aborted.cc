@@ -89,9 +89,11 @@ Result<AbortedTransactions> Segment::aborted_transactions() {
   }
   if (!file.ok()) {
     // Beside its holder a segment without aborted transactions has no file.
-    return file.error().code() == Errc::kNotFound && !writable_
-               ? Result<AbortedTransactions>(AbortedTransactions())
-               : std::move(file).error();
+    if (file.error().code() != Errc::kNotFound || writable_) {
+      return std::move(file).error();
+    }
+    WEIR_TRY(files_.info(path(kLogSuffix)).status());  // unless both are gone
+    return AbortedTransactions();
   }
   Offset end;
   {

@@ -87,15 +87,19 @@ Status inspect_segment(Segment& segment) {
   return Status();
 }
 
+bool has_last_offset(FileSystem& files, Segment& segment) {
+  if (!segment.sealed()) {
+    return true;
+  }
+  if (!segment.stored_end() && reaches_next_segment(files, segment)) {
+    segment.set_stored_end(segment.next_offset());
+  }
+  return segment.stored_end() == segment.next_offset();
+}
+
 Status find_stored_end(FileSystem& files, Segment& segment) {
-  if (segment.stored_end()) {
-    return Status();
-  }
-  if (!reaches_next_segment(files, segment)) {
-    return inspect_segment(segment);
-  }
-  segment.set_stored_end(segment.next_offset());
-  return Status();
+  return has_last_offset(files, segment) || segment.stored_end() ? Status()
+                                                                 : inspect_segment(segment);
 }
 
 }  // namespace weir::log

@@ -354,6 +354,7 @@ Status Cleaner::begin_pass(Candidate candidate) {
   plan.map_bytes_max = options_.dedupe_buffer_bytes;
   plan.seed = std::hash<Uuid>{}(candidate.target.topic_id) + ++passes_begun_;
   plan.aborted = std::move(survey.aborted);
+  plan.may_lack_aborted = survey.may_lack_aborted;
   plan.producers = std::move(survey.producers);
   const PartitionKey key = key_of(candidate.target);
   running_ = Running{std::move(candidate.target),

@@ -187,7 +187,38 @@ Status ReplicaStore::finish_rebuild(Partition& log) {
   WEIR_TRY(log.flush());
   WEIR_TRY(checkpointer_.write_recovery_points());
   WEIR_TRY(checkpointer_.write_producers());
+  if (const std::string partial = partial_repair_marker_path(log.options());
+      path_exists(context_.files, partial)) {
+    WEIR_TRY(context_.files.remove_file(partial));
+  }
   return context_.files.remove_file(rebuild_marker_path(log.options()));
+}
+
+Status ReplicaStore::finish_repairs(ReplicaLog& log) {
+  LocalPartition& local = local_partition_of(log);
+  if (!local.awaits_rebuild() || !log.health().ok()) {
+    return Status();
+  }
+  const ReaderGate::Writing no_steps(background_gate_);
+  WEIR_TRY(while_paused(log, [] { return Status(); }));  // drops a compaction of this log
+  const auto rebuild = [&, this]() -> Status {
+    WEIR_TRY(log.flush());
+    WEIR_TRY(checkpointer_.write_recovery_points());
+    WEIR_TRY(write_repair_marker(rebuild_marker_path(log.options())));
+    return LogEditor(local).install(
+        {.segment = kNoOffset, .damage = {}, .batches = {}, .is_last = true});
+  };
+  if (Status rebuilt = rebuild(); !rebuilt.ok()) {
+    WEIR_TRY(log.health());  // it may have been removed
+    return rebuilt;
+  }
+  finish_rebuild(log).ignore("the next start rebuilds them again");
+  return Status();
+}
+
+Status ReplicaStore::write_repair_marker(const std::string& path) const {
+  WEIR_TRY(create_directories_durably(context_.files, context_.layout.truncations));
+  return replace_file(context_.files, path, "");
 }
 
 Status ReplicaStore::replace_range(ReplicaLog& log, Range range,
@@ -208,11 +239,9 @@ Status ReplicaStore::replace_range(ReplicaLog& log, Range range,
     return save_damage(log, std::move(damage));
   };
   Status done = save(std::move(elsewhere));
-  if (done.ok() && repaired.is_last) {
-    done = create_directories_durably(context_.files, context_.layout.truncations);
-  }
-  if (done.ok() && repaired.is_last) {
-    done = replace_file(context_.files, rebuild_marker_path(log.options()), "");
+  if (done.ok()) {
+    done = write_repair_marker(repaired.is_last ? rebuild_marker_path(log.options())
+                                                : partial_repair_marker_path(log.options()));
   }
   if (done.ok()) {
     done = LogEditor(local).install(repaired);

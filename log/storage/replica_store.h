@@ -56,6 +56,9 @@ class ReplicaStore {
   // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
   // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
   Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+  // Rebuilds the producers and the transaction indexes after a repair whose remaining damage has
+  // since been truncated or deleted. Requires: damaged_ranges() is empty. Errors: kNoSpace, kIo.
+  Status finish_repairs(ReplicaLog& log);
   // Removes these logs from the scrub checkpoint. Requires: they are closed.
   Status forget_damage(const std::vector<PartitionKey>& logs);
 
@@ -68,6 +71,7 @@ class ReplicaStore {
   Status save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage);
   // Saves the rebuilt producer state and removes the rebuild marker.
   Status finish_rebuild(Partition& log);
+  Status write_repair_marker(const std::string& path) const;
   Status replace_range(ReplicaLog& log, Range range, const std::vector<FetchedBatch>& batches);
 
   const DirectoryContext& context_;

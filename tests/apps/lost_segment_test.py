@@ -18,7 +18,7 @@ class LostSegments(StorageCase):
         for output in (self.weir("consume", "t", *options), self.replay("-o", "json")):
             self.assertEqual([json.loads(line)["offset"] for line in output.splitlines()], offsets)
 
-    def test_records_stay_aborted_when_their_marker_is_lost(self):
+    def fill_with_transactions(self):
         self.create("t", "retention.ms=-1", f"segment.ms={2**60}")
         self.partition.mkdir(exist_ok=True)
         for path in Path(DATA, "log/dump/txn-segments-0").glob("0*"):
@@ -26,6 +26,25 @@ class LostSegments(StorageCase):
         self.weir("log", "recover")
         self.produce([26])
         shutil.copytree(self.data, self.backup)
+
+    def test_a_consumer_stops_at_a_transaction_whose_marker_may_be_lost(self):
+        self.fill_with_transactions()
+        # The lost segment, the first offset to read, the records before the error, and the undecided transaction.
+        for lost, start, offsets, undecided in ((11, 0, [], 0), (11, 1, [1, 2, 3, 7], 9), (5, 0, [1, 2, 3], None),
+                                                (24, 0, [1, 2, 3, 7, 9, 10, 11, 15, 18, 19, 20], 22)):
+            with self.subTest(lost=lost, start=start):
+                self.reset()
+                self.segment(lost).unlink()
+                for _ in ("without a writer", "after a writer has opened the partition"):
+                    output = self.weir("consume", "t", "--partition", "0", "--offset", str(start), "-o", "json",
+                                       "--isolation-level", "read_committed", code=6)
+                    self.assertEqual([json.loads(line)["offset"] for line in output.splitlines()], offsets)
+                    self.assertIn(f"offsets {lost} to ", self.stderr)
+                    self.assertEqual(f"transaction at offset {undecided} is" in self.stderr, undecided is not None)
+                    self.produce([27])
+
+    def test_records_stay_aborted_when_their_marker_is_lost(self):
+        self.fill_with_transactions()
         segments = VISIBLE | {24: [24, 26]}
         for lost in ([11], [5, 11], [24]):
             with self.subTest(lost):

@@ -351,6 +351,74 @@ TEST_F(ReplicatedLog, ARepairRestoresAnAbortMarker) {
   expect_intact(all);
 }
 
+TEST_F(ReplicatedLog, AbortedRecordsStayHiddenBeforeAndBetweenRepairs) {
+  StoredBatches all =
+      joined(leader_batches(0, 1), {stamped(producer_batch({1, 0, 0, true}, 1), 1, 1)});
+  all = joined(all, leader_batches(2, 8));
+  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 8, 1));
+  all = joined(all, leader_batches(9, 30));
+  fill(all);
+  const Offset lost = log->segments()[1]->base_offset();
+  const Offset lost_end = log->segments()[2]->base_offset();
+  const std::vector<std::string> paths{log->segments()[1]->path(kLogSuffix),
+                                       log->segments()[1]->path(kTransactionIndexSuffix),
+                                       log->segments()[3]->path(kLogSuffix)};
+  close();
+  for (const std::string& path : paths) {
+    ASSERT_TRUE(directory.disk.remove_file(path).ok());
+  }
+  open();
+  log->advance_high_watermark(Offset(30));
+  const auto read = [this](std::int64_t from) {
+    return log->read(Offset(from), 1000, FetchIsolation::kCommitted);
+  };
+  EXPECT_EQ(read(0)->next_offset, Offset(1));
+  EXPECT_EQ(read(1).error().code(), Errc::kCorrupt);
+
+  ASSERT_TRUE(repair(lost.value(), lost_end.value(), all).ok());
+  const AbortedTransactions aborted = read(0)->aborted;
+  ASSERT_EQ(aborted.size(), 1U);
+  EXPECT_EQ(aborted[0].first_offset, Offset(1));
+  EXPECT_EQ(aborted[0].last_offset, Offset(8));
+
+  ASSERT_TRUE(store().truncate_to(*log, lost_end.plus(1)).ok());  // removes the other loss
+  crash(true);
+  open();
+  log->advance_high_watermark(lost_end);
+  EXPECT_EQ(read(0)->aborted.size(), 1U);
+  EXPECT_EQ(damaged(), Ranges());
+  EXPECT_TRUE(ReplicaStore::may_be_damaged(*log));
+  ASSERT_TRUE(store().finish_repairs(*log).ok());
+  EXPECT_EQ(log->segments()[1]->aborted_transactions()->size(), 1U);
+  crash(true);
+  open();
+  EXPECT_EQ(damaged(), Ranges());
+  EXPECT_FALSE(ReplicaStore::may_be_damaged(*log));
+}
+
+TEST_F(CompactedReplica, AnAbortedRecordWhoseMarkerIsLostReplacesNothing) {
+  StoredBatches all =
+      joined(leader_batches(0, 1), {stamped(producer_batch({1, 0, 0, true}, 1), 1, 1)});
+  all = joined(all, leader_batches(2, 22));
+  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 22, 1));
+  all = joined(all, leader_batches(23, 40));
+  fill(all);
+  const std::vector<std::shared_ptr<Segment>> segments = log->segments();
+  const auto after = std::ranges::upper_bound(segments, Offset(22), {}, &Segment::base_offset);
+  const ReplicaStore::Range lost{(*std::prev(after))->base_offset(), (*after)->base_offset()};
+  close();
+  ASSERT_TRUE(directory.disk.remove_file(segment_file(lost.from.value())).ok());
+  open();
+  const auto refused = directory.log->compact_topic(kLines.topic);
+  ASSERT_FALSE(refused.ok());
+  EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("transaction at offset 1"));
+
+  ASSERT_TRUE(repair(lost.from.value(), lost.to.value(), all).ok());
+  EXPECT_TRUE(batches() == all);
+  EXPECT_TRUE(directory.log->compact_topic(kLines.topic).ok());
+  EXPECT_LT(batches().size(), all.size());
+}
+
 TEST_F(ReplicatedLog, ATruncationForgetsTheDamageThatItRemoves) {
   fill(leader_batches(0, 13));
   rot(7);
