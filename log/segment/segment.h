@@ -189,7 +189,6 @@ class Segment {
   Result<Located> locate_batch(Offset target);
   Result<std::uint64_t> time_start(Timestamp time);
   Status write_index_file(std::string_view suffix, ByteView bytes, bool durable);
-  Status write_index_files(ByteView offsets, ByteView times, bool durable);
   Error replaced() const;
   Status check_opened(File& opened) const;
   Status reserve_for(std::uint64_t needed, std::int64_t segment_bytes);

@@ -180,8 +180,12 @@ Status Segment::rebuild_indexes(std::string_view reason) {
     indexes_ = std::make_unique<SegmentIndexes>(std::move(indexes));
   }
   if (writable_ && !is_retired()) {
-    // Durably: below a recovery point nobody would look at it again.
-    if (Status written = write_index_files(offsets, times, true); !written.ok()) {
+    // Atomically: recovery does not check the files below its recovery point.
+    Status written = replace_file(files_, path(kTimeIndexSuffix), times);
+    if (written.ok()) {
+      written = replace_file(files_, path(kOffsetIndexSuffix), offsets);
+    }
+    if (!written.ok()) {
       WEIR_WARN("index kept in memory only file={} error={}", path(kLogSuffix),
                 written.error().message());
     }

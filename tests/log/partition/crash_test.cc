@@ -239,5 +239,34 @@ TEST(CrashRepair, NamesFilePositionAndTheWayOnWhenAReadMeetsDamage) {
   EXPECT_NE(read.error().message().find("resume at offset 108"), std::string::npos);
 }
 
+TEST(IndexRebuild, LeavesNoTornFileAtAPowerCut) {
+  const std::string index = join_path(test::kFolder, "00000000000000000000.index");
+  const std::string times = join_path(test::kFolder, "00000000000000000000.timeindex");
+  for (std::uint64_t seed = 0; seed < 60; ++seed) {
+    SCOPED_TRACE(seed);
+    weir::testing::MemoryFileSystem disk({.seed = seed + 1});
+    LogOnDisk log(disk);
+    log.options.settings.index_interval_bytes = 1;
+    log.open();
+    for (int i = 0; i < 5; ++i) {
+      ASSERT_TRUE(log.shared()->append(test::make_batch(1, 10, test::kStart + i)).ok());
+    }
+    ASSERT_TRUE(log.shared()->roll_active().ok() && log.shared()->close().ok());
+    const std::string whole_index = test::file_text(disk, index);
+    const std::string whole_times = test::file_text(disk, times);
+    LocalPartition& partition = log.reopen(true);
+    ASSERT_TRUE(disk.remove_file(index).ok() &&
+                disk.sync_directory(std::string(test::kFolder)).ok());
+
+    disk.cut_power_at(seed % 10);
+    partition.read(Offset(3), 1).status().ignore("the power may be off");
+    ASSERT_EQ(partition.segments().front()->indexes_rebuilt(), 1U);
+    log.close_all();
+    disk.power_cut();
+    EXPECT_EQ(test::file_text(disk, times), whole_times);
+    EXPECT_TRUE(!path_exists(disk, index) || test::file_text(disk, index) == whole_index);
+  }
+}
+
 }  // namespace
 }  // namespace weir::log::crash_test
