@@ -13,7 +13,7 @@ import unittest
 from decimal import ROUND_HALF_EVEN, Context, Decimal
 from fractions import Fraction
 
-from support import FULL, Case
+from support import FULL, SEED, Case
 
 
 def average_text(prices):
@@ -68,15 +68,14 @@ class Numbers(AveragesCase):
                          [("A", "0.3333333333333333", 3), ("B", "0.1", 10_000), ("Q", "0", 5)])
 
     def test_any_decimals_average_as_fractions_do(self):
-        seed = random.randrange(1 << 32)
-        generator = random.Random(seed)
+        generator = random.Random(SEED)
         rows = []
         for _ in range(20_000 if FULL else 3_000):
             whole = generator.randrange(10 ** generator.randrange(0, 19))
             decimals = generator.randrange(0, 19)
             price = f"{whole}.{generator.randrange(10**decimals):0{decimals}}" if decimals else str(whole)
             rows.append((f"S{generator.randrange(200)}", "2024-01-02", generator.choice(("", "-", "+")) + price))
-        self.assertEqual(self.average(csv_text(rows)), expected(rows), f"seed {seed}")
+        self.assertEqual(self.average(csv_text(rows)), expected(rows), f"seed {SEED}")
 
     def test_rounding_by_hand(self):
         groups = {
@@ -109,8 +108,7 @@ class Lines(AveragesCase):
                          sorted(((s, int(p), 1) for s, _, p in rows), key=lambda row: row[0].encode()))
 
     def test_random_fields_are_read_as_python_writes_them(self):
-        seed = random.randrange(1 << 32)
-        generator = random.Random(seed)
+        generator = random.Random(SEED)
         rows = []
         for _ in range(2000):
             symbol = "x" + "".join(generator.choices('abc,"\n\r é', k=generator.randrange(6))) + "x"
@@ -118,7 +116,7 @@ class Lines(AveragesCase):
         output = self.averages("--quiet", "--quotes", "-", "-o", "json", stdin=csv_text(rows))
         got = {row["symbol"]: (row["average"], row["count"]) for row in map(json.loads, output.splitlines())}
         self.assertEqual({symbol: count for symbol, (_, count) in got.items()},
-                         {symbol: count for symbol, _, count in expected(rows)}, f"seed {seed}")
+                         {symbol: count for symbol, _, count in expected(rows)}, f"seed {SEED}")
 
     def test_a_header_may_name_other_columns_in_another_order(self):
         text = b"date, volume , price, SYMBOL\n2024-01-02, 100, 2.5, A\n\n2024-01-02,1,3.5,A\n"

@@ -10,9 +10,8 @@ import signal
 import subprocess
 import time
 
-from support import FULL, TIMEOUT, Case, log_bytes, wait_until
+from support import FULL, SEED, TIMEOUT, Case, log_bytes, wait_until
 
-SEED = int(os.environ.get("WEIR_TEST_SEED", "1"))
 KEYS = int(os.environ.get("WEIR_TEST_KEYS", "1000000"))
 KILLS = 200 if FULL else 20
 KILLS_PER_APPLICATION = 20

@@ -3,6 +3,7 @@ import collections
 import contextlib
 import os
 import pathlib
+import random
 import shutil
 import subprocess
 import tempfile
@@ -13,6 +14,7 @@ import unittest
 BIN = os.environ["WEIR_BIN_DIR"]
 DATA = os.environ["WEIR_TEST_DATA"]
 FULL = os.environ.get("WEIR_TEST_FULL") == "1"
+SEED = int(os.environ.get("WEIR_TEST_SEED") or (random.randrange(10**9) if FULL else 1))
 GPL = "/usr/share/common-licenses/GPL-3"
 TIMEOUT = 600 if FULL else 120
 

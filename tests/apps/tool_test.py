@@ -10,7 +10,7 @@ import subprocess
 import time
 import unittest
 
-from support import BIN, DATA, GPL, Case, table
+from support import BIN, DATA, GPL, SEED, Case, table
 
 USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
@@ -356,8 +356,7 @@ class Damaged(ToolCase):
 
     def test_no_damage_makes_a_command_crash(self):
         """One file at a time, with random damage: each command works, or says what is wrong."""
-        seed = random.randrange(1 << 32)
-        generator = random.Random(seed)
+        generator = random.Random(SEED)
         self.prepare()
         whole = os.path.join(self.folder, "whole")
         shutil.copytree(self.data, whole)
@@ -368,7 +367,7 @@ class Damaged(ToolCase):
             shutil.copytree(whole, self.data)
             self.damage(path, generator)
             for verb in generator.sample(verbs, 3):
-                with self.subTest(f"seed {seed}: {verb} with {path} damaged"):
+                with self.subTest(f"seed {SEED}: {verb} with {path} damaged"):
                     code, output, errors = self.tool(verb, *verb.good)
                     self.assertIn(code, (0, 1, 3, 6), errors)
                     reports_findings = verb.words[0] == "log" and code == 6 and b"damage" in output

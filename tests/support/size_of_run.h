@@ -51,9 +51,9 @@ inline std::optional<std::uint64_t> given_seed() {
   return given != nullptr ? std::optional(std::strtoull(given, nullptr, 10)) : std::nullopt;
 }
 
-// Another one in each run; short enough to be typed again.
+// Fixed, so that a change decides whether CI passes. A full run draws a new one, short enough to type.
 inline std::uint64_t seed_of_run() {
-  return given_seed().value_or(entropy_seed() % 1'000'000'000);
+  return given_seed().value_or(is_full_run() ? entropy_seed() % 1'000'000'000 : 1);
 }
 
 }  // namespace weir::testing

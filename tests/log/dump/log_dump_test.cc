@@ -1,4 +1,5 @@
 #include "tests/log/dump/dump_support.h"
+#include "tests/support/size_of_run.h"
 
 #include <weir/log/log_dump.h>
 #include <weir/runtime/rng.h>
@@ -439,7 +440,7 @@ TEST(DumpLog, NamesSmallFilesThatCannotBeRead) {
 }
 
 TEST(DumpLog, TakesAnyBytesInAnyFile) {
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   Rng rng(seed);
   for (const char* name : {"txn-interleaved-0", "__consumer_offsets-0"}) {

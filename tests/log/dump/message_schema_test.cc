@@ -2,6 +2,7 @@
 
 #include "log/dump/message_schemas.h"
 #include "tests/support/hex.h"
+#include "tests/support/size_of_run.h"
 
 #include <weir/runtime/rng.h>
 
@@ -108,7 +109,7 @@ TEST(MessageSchema, RefusesBytesBehindTheEnd) {
 }
 
 TEST(MessageSchema, TakesAnyBytesWithoutHarm) {
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   Rng rng(seed);
   for (const RecordedMessage& message : recorded_messages()) {

@@ -1,6 +1,7 @@
 #include "log/record/batch_builder.h"
 
 #include "tests/log/record/fixtures.h"
+#include "tests/support/size_of_run.h"
 
 #include <random>
 
@@ -245,7 +246,7 @@ OwnedRecord random_record(std::mt19937_64& random) {
 }
 
 TEST(BatchBuilder, ReadsBackRandomBatches) {
-  const auto seed = std::random_device{}();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   std::size_t total = 0;

@@ -70,8 +70,8 @@ TEST(BatchDecoderFuzz, HoldsOnEveryFixture) {
 }
 
 TEST(BatchDecoderFuzz, HoldsOnRandomMutations) {
-  const auto seed = std::random_device{}();
-  std::printf("seed %u\n", seed);
+  const std::uint64_t seed = weir::testing::seed_of_run();
+  SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   const std::vector<std::string> batches = corpus(4096);
   for (int i = 0; i < weir::testing::rounds(20'000, 200'000); ++i) {

@@ -1,6 +1,7 @@
 #include "log/record/batch_builder.h"
 #include "log/record/compression.h"
 #include "tests/log/record/fixtures.h"
+#include "tests/support/size_of_run.h"
 
 #include <fmt/format.h>
 
@@ -356,7 +357,7 @@ auto lasting(const BatchHeader& header) {
 }
 
 TEST(ConvertBatch, KeepsEveryFieldOfRandomBatchesBetweenAllCodecs) {
-  const std::uint64_t seed = std::random_device{}();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   for (int round = 0; round < 40; ++round) {

@@ -1,6 +1,7 @@
 #include "log/record/record_reader.h"
 
 #include "tests/log/record/fixtures.h"
+#include "tests/support/size_of_run.h"
 
 #include <cstring>
 #include <random>
@@ -107,7 +108,7 @@ void expect_equal(const RawRecord& a, const RawRecord& b) {
 }
 
 TEST(ReadPlainRecord, GivesWhatTheCarefulReaderGivesOrNothing) {
-  const auto seed = std::random_device{}();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   SCOPED_TRACE(::testing::Message() << "seed " << seed);
   std::mt19937_64 random(seed);
   int plain_count = 0;

@@ -63,7 +63,7 @@ void flip(FileSystem& files, const Batch& batch, Rng& rng) {
 
 TEST(StoredDamage, GivesEveryBatchThatWasLeftAloneAndReportsTheOthers) {
   const Json expected = test::stored_json("crash-small/kafka.json")["records"];
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   Rng rng(seed);
   for (int round = 0; round < weir::testing::rounds(150, 1500); ++round) {
     SCOPED_TRACE("seed " + std::to_string(seed) + " round " + std::to_string(round));
@@ -107,7 +107,7 @@ TEST(StoredDamage, GivesEveryBatchThatWasLeftAloneAndReportsTheOthers) {
 }
 
 TEST(StoredDamage, SurvivesAnyBytes) {
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   Rng rng(seed);
   for (int round = 0; round < weir::testing::rounds(150, 1500); ++round) {
     SCOPED_TRACE("seed " + std::to_string(seed) + " round " + std::to_string(round));
@@ -243,7 +243,7 @@ class LargePartition : public ::testing::Test {
 };
 
 TEST_F(LargePartition, IsReadFromAnyOffsetByManySources) {
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   SCOPED_TRACE("seed " + std::to_string(seed));
   Rng rng(seed);
   std::vector<std::unique_ptr<RecordSource>> sources;

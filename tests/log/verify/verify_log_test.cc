@@ -3,6 +3,7 @@
 #include "log/verify/partition_check.h"
 #include "tests/log/dump/dump_support.h"
 #include "tests/support/log_fixture.h"
+#include "tests/support/size_of_run.h"
 
 #include <weir/log/log_verify.h>
 #include <weir/runtime/crc32c.h>
@@ -488,7 +489,7 @@ TEST(PartitionCheck, KeepsFindingsBoundedAndCountsTheRest) {
 }
 
 TEST(PartitionCheck, TakesAnyBytesWithoutHarm) {
-  const std::uint64_t seed = entropy_seed();
+  const std::uint64_t seed = weir::testing::seed_of_run();
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   Rng rng(seed);
   CopiedFolder folder("txn-interleaved-0");
@@ -593,7 +594,7 @@ TEST(VerifyLog, ReadsBesideTheHolder) {
 // What a power cut leaves of topics that sync is normal, before a start and behind it; and a clean
 // close leaves nothing to say.
 TEST(VerifyLog, FindsNoDamageAfterPowerCuts) {
-  const std::uint64_t seed = entropy_seed() % 1'000'000;
+  const std::uint64_t seed = weir::testing::seed_of_run();
   std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   for (std::uint64_t i = 0; i < 20; ++i) {
     SCOPED_TRACE(seed + i);
