@@ -25,6 +25,13 @@ StoredBatches joined(StoredBatches first, const StoredBatches& second) {
   return first;
 }
 
+// Replaces two batches of a log that starts at offset 0 with a transaction and its ABORT marker.
+StoredBatches with_aborted_record(StoredBatches all, std::int64_t record, std::int64_t end) {
+  all.at(static_cast<std::size_t>(record)) = stamped(producer_batch({1, 0, 0, true}, 1), record, 1);
+  all.at(static_cast<std::size_t>(end)) = stamped(marker(ControlType::kAbort, 1, 0), end, 1);
+  return all;
+}
+
 struct ReplicatedLog : ::testing::Test, ReplicaOnDisk {
   explicit ReplicatedLog(TopicConfig config = {{"segment.bytes", "1024"}})
       : ReplicaOnDisk(std::move(config)) {}
@@ -333,10 +340,7 @@ TEST_F(ReplicatedLog, RepairsLostFilesAndALostTail) {
 }
 
 TEST_F(ReplicatedLog, ARepairRestoresAnAbortMarker) {
-  StoredBatches all =
-      joined({stamped(producer_batch({1, 0, 0, true}, 1), 0, 1)}, leader_batches(1, 8));
-  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 8, 1));
-  all = joined(all, leader_batches(9, 20));
+  const StoredBatches all = with_aborted_record(leader_batches(0, 20), 0, 8);
   fill(all);
   const Offset lost = log->segments()[1]->base_offset();
   const Offset lost_end = log->segments()[2]->base_offset();
@@ -352,11 +356,7 @@ TEST_F(ReplicatedLog, ARepairRestoresAnAbortMarker) {
 }
 
 TEST_F(ReplicatedLog, AbortedRecordsStayHiddenBeforeAndBetweenRepairs) {
-  StoredBatches all =
-      joined(leader_batches(0, 1), {stamped(producer_batch({1, 0, 0, true}, 1), 1, 1)});
-  all = joined(all, leader_batches(2, 8));
-  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 8, 1));
-  all = joined(all, leader_batches(9, 30));
+  const StoredBatches all = with_aborted_record(leader_batches(0, 30), 1, 8);
   fill(all);
   const Offset lost = log->segments()[1]->base_offset();
   const Offset lost_end = log->segments()[2]->base_offset();
@@ -397,11 +397,7 @@ TEST_F(ReplicatedLog, AbortedRecordsStayHiddenBeforeAndBetweenRepairs) {
 }
 
 TEST_F(CompactedReplica, AnAbortedRecordWhoseMarkerIsLostReplacesNothing) {
-  StoredBatches all =
-      joined(leader_batches(0, 1), {stamped(producer_batch({1, 0, 0, true}, 1), 1, 1)});
-  all = joined(all, leader_batches(2, 22));
-  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 22, 1));
-  all = joined(all, leader_batches(23, 40));
+  const StoredBatches all = with_aborted_record(leader_batches(0, 40), 1, 22);
   fill(all);
   const std::vector<std::shared_ptr<Segment>> segments = log->segments();
   const auto after = std::ranges::upper_bound(segments, Offset(22), {}, &Segment::base_offset);
@@ -431,10 +427,7 @@ TEST_F(ReplicatedLog, ATruncationForgetsTheDamageThatItRemoves) {
 }
 
 TEST(ReplicaRepair, RestoresAnAbortMarkerDespiteACrash) {
-  StoredBatches all =
-      joined({stamped(producer_batch({1, 0, 0, true}, 1), 0, 1)}, leader_batches(1, 8));
-  all.push_back(stamped(marker(ControlType::kAbort, 1, 0), 8, 1));
-  all = joined(all, leader_batches(9, 20));
+  const StoredBatches all = with_aborted_record(leader_batches(0, 20), 0, 8);
   bool is_complete = false;
   for (std::uint64_t operation = 0; !is_complete && !::testing::Test::HasFailure();
        operation += weir::testing::apart(std::uint64_t{1})) {
