@@ -71,7 +71,7 @@ TEST(BatchDecoderFuzz, HoldsOnEveryFixture) {
 
 TEST(BatchDecoderFuzz, HoldsOnRandomMutations) {
   const std::uint64_t seed = weir::testing::seed_of_run();
-  SCOPED_TRACE(::testing::Message() << "seed " << seed);
+  std::printf("seed %llu\n", static_cast<unsigned long long>(seed));
   std::mt19937_64 random(seed);
   const std::vector<std::string> batches = corpus(4096);
   for (int i = 0; i < weir::testing::rounds(20'000, 200'000); ++i) {
