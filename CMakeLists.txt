@@ -39,25 +39,23 @@ if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
 endif()
 
 weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers)
-set(server_parts "net|raft|controller|replica|shard|cluster|broker|security|server|admin|attach")
 weir_library(log DEPENDS runtime
-  EXCLUDE "/log/(kafka|${server_parts})/[^/]*$|/(kafka_backend|server|shared_log|cluster_admin|cluster_options)\\.h$"
+  EXCLUDE "/log/(client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|cluster_admin|cluster_options)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
-weir_messages(log log/protocol/requests.schema)
-weir_messages(log log/protocol/records.schema)
-file(GLOB kafka_sources CONFIGURE_DEPENDS log/kafka/*.cc)
+weir_messages(log log/format/protocol/requests.schema)
+weir_messages(log log/format/protocol/records.schema)
+file(GLOB kafka_sources CONFIGURE_DEPENDS log/client/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
-file(GLOB server_sources CONFIGURE_DEPENDS log/*/*.cc)
-list(FILTER server_sources INCLUDE REGEX "/log/(${server_parts})/[^/]*$")
+file(GLOB_RECURSE server_sources CONFIGURE_DEPENDS log/cluster/*.cc log/server/*.cc)
 weir_library(server DEPENDS log kafka SOURCES ${server_sources}
   HEADERS log/include/weir/log/server.h log/include/weir/log/shared_log.h
           log/include/weir/log/cluster_admin.h log/include/weir/log/cluster_options.h
   BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto)
 foreach(part raft controller replica shard)
-  weir_messages(server log/protocol/${part}_messages.schema)
+  weir_messages(server log/format/protocol/${part}_messages.schema)
 endforeach()
 weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)

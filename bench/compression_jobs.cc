@@ -1,8 +1,8 @@
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
-#include "log/record/batch_builder.h"
-#include "log/record/compression.h"
+#include "log/format/record/batch_builder.h"
+#include "log/format/record/compression.h"
 
 #include <weir/runtime/clock.h>
 #include <weir/runtime/file_system.h>

@@ -1,9 +1,9 @@
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
 #include "bench/plain_file.h"
-#include "log/partition/notifier.h"
-#include "log/record/batch_builder.h"
-#include "log/storage/log_directory.h"
+#include "log/directory/log_directory.h"
+#include "log/format/record/batch_builder.h"
+#include "log/storage/partition/notifier.h"
 
 #include <weir/runtime/executor.h>
 

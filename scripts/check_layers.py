@@ -7,7 +7,7 @@ What is refused:
   - in a public header: anything but the standard library, <fmt/core.h> and public headers;
   - a third-party library in a folder that must not know it;
   - production code that includes what is for tests;
-  - inside log/, an include against the order of its parts.
+  - inside log/ and operators/, an include against the order of their parts.
 
 Usage: check_layers.py [ROOT]      Prints "file:line: message", exits 1 when there was any.
 """
@@ -29,10 +29,23 @@ LAYERS = {
 LIBRARIES = ("runtime", "log", "state", "operators")
 SEES_INTERNALS = ("bench", "tests")
 
-# Parts of log/, lowest first: each may include itself and what stands before it.
-LOG_ORDER = ["record", "protocol", "segment", "durability", "partition", "compaction", "dump", "verify", "metadata",
-             "coordinator", "storage", "client", "embedded", "stored", "kafka", "net", "raft", "controller", "replica",
-             "shard", "cluster", "broker", "security", "server", "admin", "attach"]
+# The parts of a library, lowest first. Each may include itself and the parts before it.
+ORDERS = {
+    "log": [
+        "format/record", "format/protocol", "format/metadata",
+        "storage/segment", "storage/wal", "storage/partition", "storage/compaction",
+        "coordinator/group", "coordinator/transaction", "coordinator/api",
+        "directory",
+        "inspect/dump", "inspect/verify", "inspect/stored",
+        "client/common", "client/embedded", "client/kafka",
+        "cluster/net", "cluster/raft", "cluster/controller", "cluster/replica", "cluster/node",
+        "server/broker", "server/security", "server/socket", "server/admin", "server/shared",
+    ],
+    "operators": ["plan", "task", "window", "commit", "join", "instances", "upgrade", "query", "session", "app",
+                  "testing"],
+}
+# Folders of log/ that do not include each other in either direction.
+INDEPENDENT = {"inspect", "client", "cluster"}
 
 # first part of a third-party path -> (name, the library folders that may include it);
 # apps, bench and tests may include all of them.
@@ -118,8 +131,8 @@ def check_quoted(relative, included):
         return f'"{included}" is internal to {parts[0]}: use its public headers'
     if "testing" in parts and not is_for_tests(relative.parts):
         return f'"{included}" is for tests, not for production code'
-    if folder == "log" and parts[0] == "log" and len(parts) > 2 and len(relative.parts) > 2:
-        return check_log_order(relative.parts[1], parts[1])
+    if folder in ORDERS and parts[0] == folder and len(parts) > 2 and len(relative.parts) > 2:
+        return check_order(folder, "/".join(relative.parts[1:-1]), "/".join(parts[1:-1]))
     return None
 
 
@@ -130,12 +143,16 @@ def check_generated(relative, included):
     return check_third_party(relative, f"google/protobuf/{included}")
 
 
-def check_log_order(part, target):
-    unknown = [name for name in (part, target) if name not in LOG_ORDER]
+def check_order(library: str, part: str, target: str) -> str | None:
+    order = ORDERS[library]
+    unknown = [name for name in (part, target) if name not in order]
     if unknown:
-        return f"log/{unknown[0]} has no place in the order of log/: add it to LOG_ORDER in scripts/check_layers.py"
-    if LOG_ORDER.index(target) > LOG_ORDER.index(part):
-        return f"log/{part} stands below log/{target} and must not include it ({' <- '.join(LOG_ORDER)})"
+        return f"{library}/{unknown[0]} has no place in the order: add it to ORDERS in scripts/check_layers.py"
+    if order.index(target) > order.index(part):
+        return f"{library}/{part} stands below {library}/{target} and must not include it ({' <- '.join(order)})"
+    folders = {part.split("/")[0], target.split("/")[0]}
+    if len(folders) == 2 and folders <= INDEPENDENT:
+        return f"{library}/{part} and {library}/{target} are independent and must not include each other"
     return None
 
 

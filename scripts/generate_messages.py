@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Generates C++ structs and their codecs from a schema file in log/protocol.
+"""Generates C++ structs and their codecs from a schema file in log/format/protocol.
 
     generate_messages.py SCHEMA FOLDER      writes NAME.h and NAME.cc for NAME.schema
 
@@ -13,7 +13,7 @@ TYPE is a primitive, the name of a new struct, or either in brackets for an arra
 field can be null. `like` takes the fields of an earlier message or struct.
 
 KIND is request, response, message (between nodes), or a kind of record. A record gets a struct and a codec only if it
-is marked `codec`. All records go into the dump's tables (log/dump/message_schemas.h): KIND_schemas(), or
+is marked `codec`. All records go into the dump's tables (log/inspect/dump/message_schemas.h): KIND_schemas(), or
 KIND_schema() for one without a key. `label` is the name that the dump prints; the default for OffsetCommitKey and
 OffsetCommitValue is OFFSET_COMMIT.
 """
@@ -181,16 +181,16 @@ def dump_tables(records: list[Node]) -> list[str]:
     for kind, rows in kinds.items():
         lines += [f"std::span<const MessageSchema> {kind}_schemas() {{",
                   "  static constexpr MessageSchema kSchemas[] = {", *rows, "  };\n  return kSchemas;\n}"]
-    return ['#include "log/dump/message_schemas.h"', "namespace weir::log {", *lines, "}  // namespace weir::log\n"]
+    return ['#include "log/inspect/dump/message_schemas.h"', "namespace weir::log {", *lines, "}  // namespace weir::log\n"]
 
 
 def main() -> None:
     schema, folder = Path(sys.argv[1]), Path(sys.argv[2])
     messages = parse(schema)
-    notice = f"// Generated from log/protocol/{schema.name}. Do not edit."
+    notice = f"// Generated from log/format/protocol/{schema.name}. Do not edit."
     begin, end = "namespace weir::log::protocol {\n", "}  // namespace weir::log::protocol\n"
-    header = [notice, "#pragma once", '#include "log/protocol/wire.h"', begin]
-    source = [notice, f'#include "log/protocol/{schema.stem}.h"', begin]
+    header = [notice, "#pragma once", '#include "log/format/protocol/wire.h"', begin]
+    source = [notice, f'#include "log/format/protocol/{schema.stem}.h"', begin]
     for message in messages:
         if message.is_record and "codec" not in message.rules:
             continue

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "operators/app/end_of_input.h"
-#include "operators/app/state_directory.h"
 #include "operators/app/topic_plan.h"
+#include "operators/commit/state_directory.h"
 #include "operators/instances/peers.h"
 #include "operators/instances/store_pool.h"
 #include "operators/task/task_id.h"

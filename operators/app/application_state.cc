@@ -1,4 +1,4 @@
-#include "operators/app/state_directory.h"
+#include "operators/commit/state_directory.h"
 #include "operators/plan/recorded_plan.h"
 #include "operators/upgrade/plan_registry.h"
 #include "operators/upgrade/state_migrator.h"

@@ -1,6 +1,6 @@
 #include "operators/app/drain_watch.h"
 
-#include "operators/app/guarantee.h"
+#include "operators/commit/guarantee.h"
 
 #include <algorithm>
 #include <utility>

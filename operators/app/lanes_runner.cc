@@ -1,7 +1,7 @@
 #include "operators/app/lanes_runner.h"
 
 #include "operators/app/lanes_setup.h"
-#include "operators/app/state_directory.h"
+#include "operators/commit/state_directory.h"
 #include "operators/query/store_registry.h"
 
 #include <weir/operators/session_status.h>

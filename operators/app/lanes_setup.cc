@@ -1,6 +1,6 @@
 #include "operators/app/lanes_setup.h"
 
-#include "operators/app/guarantee.h"
+#include "operators/commit/guarantee.h"
 #include "operators/query/store_registry.h"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 #include "operators/app/task_inputs.h"
 
-#include "operators/app/guarantee.h"
+#include "operators/commit/guarantee.h"
 #include "operators/commit/start_offset.h"
 
 #include <weir/runtime/commit_metadata.h>

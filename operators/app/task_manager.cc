@@ -1,6 +1,6 @@
 #include "operators/app/task_manager.h"
 
-#include "operators/app/guarantee.h"
+#include "operators/commit/guarantee.h"
 
 #include <weir/runtime/logger.h>
 

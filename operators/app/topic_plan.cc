@@ -1,6 +1,6 @@
 #include "operators/app/topic_plan.h"
 
-#include "operators/session/state_topics.h"
+#include "operators/commit/state_topics.h"
 
 #include <fmt/core.h>
 

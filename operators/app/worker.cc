@@ -1,6 +1,6 @@
 #include "operators/app/worker.h"
 
-#include "operators/app/guarantee.h"
+#include "operators/commit/guarantee.h"
 #include "operators/task/refused_timestamp.h"
 
 #include <weir/runtime/logger.h>

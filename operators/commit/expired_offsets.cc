@@ -1,6 +1,6 @@
 #include "operators/commit/expired_offsets.h"
 
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
 
 #include <fmt/core.h>
 

@@ -1,6 +1,6 @@
 #include "operators/commit/store_lifecycle.h"
 
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>

@@ -1,7 +1,7 @@
 #include "operators/join/global_replica.h"
 
-#include "operators/app/guarantee.h"
-#include "operators/app/state_directory.h"
+#include "operators/commit/guarantee.h"
+#include "operators/commit/state_directory.h"
 #include "operators/join/join_bytes.h"
 
 #include <weir/runtime/logger.h>

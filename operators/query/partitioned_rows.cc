@@ -1,6 +1,6 @@
 #include "operators/query/partitioned_rows.h"
 
-#include "operators/session/session_keys.h"
+#include "operators/commit/session_keys.h"
 
 #include <weir/runtime/murmur2.h>
 

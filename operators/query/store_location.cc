@@ -1,8 +1,8 @@
 #include "operators/query/store_location.h"
 
-#include "operators/app/state_directory.h"
-#include "operators/session/session_keys.h"
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
+#include "operators/commit/session_keys.h"
+#include "operators/commit/state_directory.h"
 #include "operators/upgrade/plan_registry.h"
 
 #include <weir/operators/application_state.h>

@@ -1,6 +1,6 @@
+#include "operators/commit/log_scan.h"
 #include "operators/query/store_location.h"
 #include "operators/query/store_registry.h"
-#include "operators/upgrade/log_scan.h"
 
 #include <weir/operators/store_reader.h>
 #include <weir/state/checkpoint_validity.h>

@@ -1,6 +1,6 @@
 #include "operators/session/checked_group.h"
 
-#include "operators/session/lane_map_topic.h"
+#include "operators/commit/lane_map_topic.h"
 
 #include <weir/runtime/logger.h>
 

@@ -1,5 +1,5 @@
+#include "operators/commit/redriven_letters.h"
 #include "operators/session/dead_letter_headers.h"
-#include "operators/session/redriven_letters.h"
 
 #include <weir/operators/dead_letters.h>
 

@@ -1,6 +1,6 @@
 #include "operators/session/session_directory.h"
 
-#include "operators/session/session_keys.h"
+#include "operators/commit/session_keys.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>

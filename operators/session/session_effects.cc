@@ -1,6 +1,6 @@
 #include "operators/session/session_effects.h"
 
-#include "operators/session/session_keys.h"
+#include "operators/commit/session_keys.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/murmur2.h>

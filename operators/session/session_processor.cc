@@ -1,5 +1,5 @@
+#include "operators/commit/lane_map_topic.h"
 #include "operators/session/checked_group.h"
-#include "operators/session/lane_map_topic.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_rows.h"
 #include "operators/session/session_setup.h"

@@ -1,10 +1,10 @@
 #include "operators/session/session_setup.h"
 
 #include "operators/commit/expired_offsets.h"
+#include "operators/commit/state_topics.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/dead_letter_writer.h"
-#include "operators/session/state_topics.h"
-#include "operators/upgrade/session_changelog.h"
+#include "operators/session/session_changelog.h"
 
 #include <weir/runtime/session_settings.h>
 

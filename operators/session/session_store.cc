@@ -1,8 +1,8 @@
 #include "operators/session/session_store.h"
 
 #include "operators/commit/restorer.h"
+#include "operators/commit/session_keys.h"
 #include "operators/query/store_registry.h"
-#include "operators/session/session_keys.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>

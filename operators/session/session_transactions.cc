@@ -1,7 +1,7 @@
 #include "operators/session/session_transactions.h"
 
-#include "operators/session/lane_map_topic.h"
-#include "operators/session/state_topics.h"
+#include "operators/commit/lane_map_topic.h"
+#include "operators/commit/state_topics.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "operators/session/state_topics.h"
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
+#include "operators/commit/state_topics.h"
 #include "operators/upgrade/plan_registry.h"
 
 #include <weir/operators/internal/plan_builder.h>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
 
 #include <string>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/app/state_directory.h"
+#include "operators/commit/state_directory.h"
 #include "operators/plan/plan.h"
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"

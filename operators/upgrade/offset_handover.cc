@@ -1,6 +1,6 @@
 #include "operators/upgrade/offset_handover.h"
 
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>

@@ -1,7 +1,7 @@
 #include "operators/upgrade/plan_registry.h"
 
-#include "operators/session/state_topics.h"
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
+#include "operators/commit/state_topics.h"
 
 #include <fmt/core.h>
 

@@ -1,8 +1,8 @@
 #include "operators/upgrade/state_migrator.h"
 
 #include "operators/commit/committer.h"
+#include "operators/commit/lane_map_topic.h"
 #include "operators/instances/peers.h"
-#include "operators/session/lane_map_topic.h"
 
 #include <weir/runtime/logger.h>
 

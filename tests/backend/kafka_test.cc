@@ -1,4 +1,4 @@
-#include "log/kafka/client_config.h"
+#include "log/client/kafka/client_config.h"
 #include "tests/backend/backend_fixture.h"
 #include "tests/support/captured_log.h"
 

@@ -1,10 +1,10 @@
 #pragma once
 
-#include "log/record/append_validation.h"
-#include "log/record/batch_builder.h"
-#include "log/record/batch_decoder.h"
-#include "log/record/batch_json.h"
-#include "log/record/control_record.h"
+#include "log/format/record/append_validation.h"
+#include "log/format/record/batch_builder.h"
+#include "log/format/record/batch_decoder.h"
+#include "log/format/record/batch_json.h"
+#include "log/format/record/control_record.h"
 
 #include <weir/runtime/assert.h>
 

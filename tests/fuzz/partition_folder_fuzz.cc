@@ -1,7 +1,7 @@
-#include "log/partition/partition.h"
-#include "log/partition/replay.h"
-#include "log/record/batch_builder.h"
-#include "log/segment/segment_scan.h"
+#include "log/format/record/batch_builder.h"
+#include "log/storage/partition/partition.h"
+#include "log/storage/partition/replay.h"
+#include "log/storage/segment/segment_scan.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/log/log_dump.h>

@@ -1,4 +1,4 @@
-#include "log/record/record_reader.h"
+#include "log/format/record/record_reader.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/runtime/assert.h>

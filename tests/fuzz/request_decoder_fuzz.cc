@@ -1,5 +1,5 @@
-#include "log/protocol/frame.h"
-#include "log/protocol/requests.h"
+#include "log/format/protocol/frame.h"
+#include "log/format/protocol/requests.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/runtime/assert.h>

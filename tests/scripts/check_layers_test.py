@@ -62,15 +62,15 @@ class CheckLayers(unittest.TestCase):
 
     def test_refuses_another_folders_internal_header(self):
         self.assert_refused("operators/x.cc", '#include "state/store/table.h"', "internal to state")
-        self.assert_refused("apps/x.cc", '#include "log/segment/segment.h"', "internal to log")
+        self.assert_refused("apps/x.cc", '#include "log/storage/segment/segment.h"', "internal to log")
 
     def test_tests_and_benchmarks_see_internal_headers(self):
-        self.assert_allowed("tests/log/x_test.cc", '#include "log/segment/segment.h"')
-        self.assert_allowed("bench/micro/x.cc", '#include "log/segment/segment.h"')
+        self.assert_allowed("tests/log/x_test.cc", '#include "log/storage/segment/segment.h"')
+        self.assert_allowed("bench/micro/x.cc", '#include "log/storage/segment/segment.h"')
 
     def test_refuses_quoted_paths_that_do_not_start_at_the_root(self):
-        self.assert_refused("log/segment/x.cc", '#include "segment.h"', "from the project's root")
-        self.assert_refused("log/segment/x.cc", '#include "../record/x.h"', "from the project's root")
+        self.assert_refused("log/storage/segment/x.cc", '#include "segment.h"', "from the project's root")
+        self.assert_refused("log/storage/segment/x.cc", '#include "../record/x.h"', "from the project's root")
 
     def test_refuses_a_public_header_in_quotes(self):
         self.assert_refused("apps/x.cc", '#include "log/include/weir/log/producer.h"', "<weir/log/producer.h>")
@@ -85,41 +85,52 @@ class CheckLayers(unittest.TestCase):
             self.assert_allowed(public, f"#include <{header}>")
 
     def test_public_headers_include_no_internal_ones(self):
-        self.assert_refused("log/include/weir/log/x.h", '#include "log/segment/segment.h"', "public headers only")
+        self.assert_refused("log/include/weir/log/x.h", '#include "log/storage/segment/segment.h"', "public headers only")
 
     def test_libraries_know_only_their_third_parties(self):
-        self.assert_refused("log/segment/x.cc", "#include <rocksdb/db.h>", "must not know RocksDB")
+        self.assert_refused("log/storage/segment/x.cc", "#include <rocksdb/db.h>", "must not know RocksDB")
         self.assert_refused("runtime/base/x.cc", "#include <google/protobuf/message.h>", "Protocol Buffers")
         self.assert_refused("runtime/base/x.cc", "#include <rocksdb/db.h>", "must not know RocksDB")
         self.assert_refused("operators/task/x.cc", "#include <rocksdb/db.h>", "must not know RocksDB")
         self.assert_refused("operators/task/x.cc", "#include <nlohmann/json.hpp>", "nlohmann-json")
-        self.assert_refused("log/segment/x.cc", "#include <CLI/CLI.hpp>", "CLI11")
+        self.assert_refused("log/storage/segment/x.cc", "#include <CLI/CLI.hpp>", "CLI11")
         self.assert_allowed("state/rocksdb/x.cc", "#include <rocksdb/db.h>")
         self.assert_allowed("apps/ctl/x.cc", "#include <CLI/CLI.hpp>")
-        self.assert_allowed("log/segment/x.cc", "#include <tbb/parallel_for.h>")
+        self.assert_allowed("log/storage/segment/x.cc", "#include <tbb/parallel_for.h>")
 
     def test_generated_headers_are_protocol_buffers(self):
         self.assert_allowed("operators/plan/x.cc", '#include "recorded_plan.pb.h"')
-        self.assert_refused("log/record/x.cc", '#include "recorded_plan.pb.h"', "Protocol Buffers")
+        self.assert_refused("log/format/record/x.cc", '#include "recorded_plan.pb.h"', "Protocol Buffers")
         self.assert_refused("state/include/weir/state/x.h", '#include "recorded_plan.pb.h"', "Protocol Buffers")
 
-    def test_orders_the_parts_of_the_log(self):
-        order = ["record", "segment", "durability", "partition", "dump", "verify", "metadata", "coordinator",
-                 "storage", "client", "embedded", "stored"]
+    def assert_ordered(self, library, order):
         for i, part in enumerate(order):
             for j, target in enumerate(order):
-                line = f'#include "log/{target}/x.h"'
+                path, line = f"{library}/{part}/x.cc", f'#include "{library}/{target}/x.h"'
                 if j <= i:
-                    self.assert_allowed(f"log/{part}/x.cc", line)
+                    self.assert_allowed(path, line)
                 else:
-                    self.assert_refused(f"log/{part}/x.cc", line, f"log/{part} stands below log/{target}")
+                    self.assert_refused(path, line, f"{library}/{part} stands below {library}/{target}")
+
+    def test_orders_the_parts_of_the_log(self):
+        self.assert_ordered("log", ["format/record", "format/metadata", "storage/segment", "storage/wal",
+                                    "storage/partition", "coordinator/group", "directory", "client/common",
+                                    "client/embedded", "server/broker"])
+
+    def test_orders_the_parts_of_the_operators(self):
+        self.assert_ordered("operators", ["plan", "task", "commit", "join", "upgrade", "query", "session", "app"])
+
+    def test_keeps_inspection_clients_and_the_cluster_apart(self):
+        self.assert_refused("log/client/common/x.cc", '#include "log/inspect/dump/x.h"', "independent")
+        self.assert_refused("log/cluster/node/x.cc", '#include "log/client/kafka/x.h"', "independent")
+        self.assert_allowed("log/server/shared/x.cc", '#include "log/client/kafka/x.h"')
 
     def test_asks_for_a_place_of_a_new_part_of_the_log(self):
-        self.assert_refused("log/tiered/x.cc", '#include "log/record/x.h"', "no place in the order")
+        self.assert_refused("log/tiered/x.cc", '#include "log/format/record/x.h"', "no place in the order")
 
     def test_production_code_includes_nothing_for_tests(self):
         header = "#include <weir/runtime/testing/manual_clock.h>"
-        self.assert_refused("log/client/x.cc", header, "for tests")
+        self.assert_refused("log/client/common/x.cc", header, "for tests")
         self.assert_refused("apps/x.cc", header, "for tests")
         self.assert_allowed("operators/testing/x.cc", header)
         self.assert_allowed("operators/include/weir/operators/testing/x.h", header)

@@ -55,7 +55,7 @@ class CheckStyle(unittest.TestCase):
             ("using namespace std;", "name what you use"),
             ("#include <iostream>", "slow to compile"),
         ]:
-            self.assert_refused("log/segment/x.cc", f"int a;\n{code}\n", 2, reason)
+            self.assert_refused("log/storage/segment/x.cc", f"int a;\n{code}\n", 2, reason)
 
     def test_the_real_side_of_the_ports_may(self):
         self.assert_allowed("runtime/io/x.cc", "auto t = std::chrono::steady_clock::now();\n")

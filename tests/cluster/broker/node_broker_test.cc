@@ -1,4 +1,4 @@
-#include "log/segment/segment.h"
+#include "log/storage/segment/segment.h"
 #include "tests/cluster/sim/sim_cluster.h"
 #include "tests/server/broker/broker_fixture.h"
 

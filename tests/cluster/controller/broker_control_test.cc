@@ -1,5 +1,5 @@
-#include "log/storage/kafka_files.h"
-#include "log/storage/topic_rules.h"
+#include "log/directory/kafka_files.h"
+#include "log/directory/topic_rules.h"
 #include "tests/cluster/controller/controller_rig.h"
 
 #include <gmock/gmock.h>

@@ -1,10 +1,10 @@
 #pragma once
 
-#include "log/controller/cluster_controller.h"
-#include "log/controller/partition_control.h"
-#include "log/controller/reassignment.h"
-#include "log/controller/topic_control.h"
-#include "log/metadata/min_isr.h"
+#include "log/cluster/controller/cluster_controller.h"
+#include "log/cluster/controller/partition_control.h"
+#include "log/cluster/controller/reassignment.h"
+#include "log/cluster/controller/topic_control.h"
+#include "log/format/metadata/min_isr.h"
 
 #include <gtest/gtest.h>
 

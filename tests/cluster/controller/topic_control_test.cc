@@ -1,5 +1,5 @@
-#include "log/controller/call_history.h"
-#include "log/controller/replica_placement.h"
+#include "log/cluster/controller/call_history.h"
+#include "log/cluster/controller/replica_placement.h"
 #include "tests/cluster/controller/controller_rig.h"
 
 #include <gmock/gmock.h>

@@ -1,4 +1,4 @@
-#include "log/raft/quorum.h"
+#include "log/cluster/raft/quorum.h"
 
 #include "tests/runtime/observe/capture.h"
 

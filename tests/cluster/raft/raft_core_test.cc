@@ -1,4 +1,4 @@
-#include "log/raft/quorum_state_file.h"
+#include "log/cluster/raft/quorum_state_file.h"
 #include "tests/cluster/raft/raft_world.h"
 
 #include <gmock/gmock.h>

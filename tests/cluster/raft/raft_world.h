@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/metadata/metadata_batch.h"
-#include "log/raft/raft_core.h"
+#include "log/cluster/raft/raft_core.h"
+#include "log/format/metadata/metadata_batch.h"
 
 #include <fmt/core.h>
 #include <gtest/gtest.h>

@@ -1,7 +1,7 @@
-#include "log/replica/fetch_session.h"
+#include "log/cluster/replica/fetch_session.h"
 
-#include "log/protocol/error_codes.h"
-#include "log/replica/fetch_client.h"
+#include "log/cluster/replica/fetch_client.h"
+#include "log/format/protocol/error_codes.h"
 
 #include <gtest/gtest.h>
 

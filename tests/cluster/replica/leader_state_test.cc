@@ -1,4 +1,4 @@
-#include "log/replica/leader_state.h"
+#include "log/cluster/replica/leader_state.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "log/replica/log_matching.h"
+#include "log/cluster/replica/log_matching.h"
 
 #include <weir/runtime/rng.h>
 

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/record/batch_builder.h"
-#include "log/replica/replica_manager.h"
+#include "log/cluster/replica/replica_manager.h"
+#include "log/format/record/batch_builder.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/runtime/rng.h>

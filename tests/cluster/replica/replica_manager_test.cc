@@ -1,6 +1,6 @@
-#include "log/protocol/replica_messages.h"
-#include "log/segment/segment.h"
-#include "log/segment/segment_names.h"
+#include "log/format/protocol/replica_messages.h"
+#include "log/format/record/segment_names.h"
+#include "log/storage/segment/segment.h"
 #include "tests/cluster/replica/replica_fixture.h"
 #include "tests/support/captured_log.h"
 

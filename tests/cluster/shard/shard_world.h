@@ -1,8 +1,8 @@
 #pragma once
 
-#include "log/coordinator/transactions.h"
-#include "log/replica/epoch_view.h"
-#include "log/shard/shards.h"
+#include "log/cluster/node/shards.h"
+#include "log/cluster/replica/epoch_view.h"
+#include "log/coordinator/transaction/transactions.h"
 
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/manual_executor.h>

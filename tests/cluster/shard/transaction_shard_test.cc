@@ -1,5 +1,5 @@
-#include "log/partition/replay.h"
-#include "log/record/control_record.h"
+#include "log/format/record/control_record.h"
+#include "log/storage/partition/replay.h"
 #include "tests/cluster/shard/shard_world.h"
 
 namespace weir::log::shard_test {

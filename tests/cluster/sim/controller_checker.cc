@@ -1,6 +1,6 @@
 #include "tests/cluster/sim/controller_checker.h"
 
-#include "log/metadata/min_isr.h"
+#include "log/format/metadata/min_isr.h"
 #include "tests/cluster/sim/replica_checker.h"
 
 #include <algorithm>

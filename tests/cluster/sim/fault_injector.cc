@@ -1,6 +1,6 @@
 #include "tests/cluster/sim/fault_injector.h"
 
-#include "log/segment/segment.h"
+#include "log/storage/segment/segment.h"
 
 namespace weir::log::sim {
 namespace {

@@ -1,7 +1,7 @@
 #include "tests/cluster/sim/history.h"
 
-#include "log/record/batch_decoder.h"
-#include "log/record/control_record.h"
+#include "log/format/record/batch_decoder.h"
+#include "log/format/record/control_record.h"
 
 #include <algorithm>
 

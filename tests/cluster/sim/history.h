@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/metadata/metadata_image.h"
-#include "log/record/batch_header.h"
+#include "log/format/metadata/metadata_image.h"
+#include "log/format/record/batch_header.h"
 #include "tests/cluster/sim/simulation.h"
 
 #include <set>

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/protocol/requests.h"
+#include "log/format/protocol/requests.h"
 #include "tests/cluster/sim/sim_cluster.h"
 
 namespace weir::log::sim {

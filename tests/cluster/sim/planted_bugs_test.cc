@@ -1,5 +1,5 @@
-#include "log/protocol/raft_messages.h"
-#include "log/protocol/replica_messages.h"
+#include "log/format/protocol/raft_messages.h"
+#include "log/format/protocol/replica_messages.h"
 #include "tests/cluster/sim/scenario.h"
 
 #include <gmock/gmock.h>

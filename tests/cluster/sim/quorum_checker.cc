@@ -1,7 +1,7 @@
 #include "tests/cluster/sim/quorum_checker.h"
 
-#include "log/metadata/metadata_batch.h"
-#include "log/protocol/raft_messages.h"
+#include "log/format/metadata/metadata_batch.h"
+#include "log/format/protocol/raft_messages.h"
 
 #include <weir/runtime/crc32c.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/net/messenger.h"
+#include "log/cluster/net/messenger.h"
 #include "tests/cluster/sim/simulation.h"
 
 #include <set>

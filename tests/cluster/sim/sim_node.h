@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/broker/broker.h"
-#include "log/cluster/cluster_node.h"
+#include "log/cluster/node/cluster_node.h"
+#include "log/server/broker/broker.h"
 #include "tests/cluster/sim/sim_disk.h"
 #include "tests/cluster/sim/sim_network.h"
 #include "tests/cluster/sim/sim_thread.h"

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/record/batch_builder.h"
+#include "log/format/record/batch_builder.h"
 #include "tests/cluster/sim/kafka_client.h"
 
 namespace weir::log::sim {

@@ -1,8 +1,8 @@
 #include "tests/crash/support/log_ledger.h"
 
-#include "log/record/batch_decoder.h"
-#include "log/record/batch_header.h"
-#include "log/segment/segment_scan.h"
+#include "log/format/record/batch_decoder.h"
+#include "log/format/record/batch_header.h"
+#include "log/storage/segment/segment_scan.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>

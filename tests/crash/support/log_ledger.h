@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/storage/log_directory.h"
+#include "log/directory/log_directory.h"
 
 #include <weir/runtime/file_system.h>
 

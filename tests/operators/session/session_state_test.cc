@@ -1,5 +1,5 @@
 // Session state in RocksDB: checkpoints, eviction, expiry, queries and several processors.
-#include "operators/session/session_keys.h"
+#include "operators/commit/session_keys.h"
 #include "tests/operators/session/exactly_once_fixture.h"
 #include "tests/operators/session/session_world.h"
 

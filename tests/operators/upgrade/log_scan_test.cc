@@ -1,4 +1,4 @@
-#include "operators/upgrade/log_scan.h"
+#include "operators/commit/log_scan.h"
 
 #include "tests/operators/session/exactly_once_world.h"
 

@@ -1,4 +1,4 @@
-#include "operators/app/state_directory.h"
+#include "operators/commit/state_directory.h"
 #include "operators/upgrade/key_placement.h"
 #include "operators/upgrade/plan_registry.h"
 #include "tests/operators/upgrade/upgrade_world.h"

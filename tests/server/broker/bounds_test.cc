@@ -1,4 +1,4 @@
-#include "log/broker/scheduler.h"
+#include "log/server/broker/scheduler.h"
 #include "tests/server/broker/broker_fixture.h"
 
 #include <new>

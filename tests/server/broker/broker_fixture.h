@@ -1,9 +1,9 @@
 #pragma once
 
-#include "log/broker/broker.h"
-#include "log/protocol/requests.h"
-#include "log/record/batch_builder.h"
-#include "log/storage/log_directory.h"
+#include "log/directory/log_directory.h"
+#include "log/format/protocol/requests.h"
+#include "log/format/record/batch_builder.h"
+#include "log/server/broker/broker.h"
 
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/memory_file_system.h>

@@ -1,4 +1,4 @@
-#include "log/coordinator/consumer_protocol.h"
+#include "log/coordinator/group/consumer_protocol.h"
 #include "tests/server/broker/broker_fixture.h"
 
 namespace weir::log::broker_test {

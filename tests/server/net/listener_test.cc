@@ -1,4 +1,4 @@
-#include "log/server/server_config.h"
+#include "log/server/socket/server_config.h"
 #include "tests/server/net/served_log.h"
 #include "tests/support/captured_log.h"
 

@@ -1,8 +1,8 @@
 #pragma once
 
-#include "log/protocol/requests.h"
-#include "log/security/descriptor.h"
-#include "log/server/socket_address.h"
+#include "log/format/protocol/requests.h"
+#include "log/server/security/descriptor.h"
+#include "log/server/socket/socket_address.h"
 
 #include <weir/log/server.h>
 #include <weir/runtime/http_endpoint.h>

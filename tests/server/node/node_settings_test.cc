@@ -1,4 +1,4 @@
-#include "log/server/server_config.h"
+#include "log/server/socket/server_config.h"
 
 #include <gmock/gmock.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/partition/notifier.h"
+#include "log/storage/partition/notifier.h"
 
 #include <weir/runtime/clock.h>
 

@@ -1,4 +1,4 @@
-#include "log/security/sasl_client.h"
+#include "log/server/security/sasl_client.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "log/security/sasl_mechanism.h"
+#include "log/server/security/sasl_mechanism.h"
 
 #include "tests/server/net/served_log.h"
 

@@ -1,0 +1,60 @@
+#pragma once
+
+#include "log/client/common/record_router.h"
+
+#include <memory_resource>
+
+namespace weir::log {
+
+// Records of any partitions that are sent to a sink and then flushed together.
+struct WriteRound {
+  struct Entry {
+    RecordRouter::Route route;
+    RecordRef record;
+    Producer::Callback done;
+    SinkTopic handle = 0;
+    Offset offset = kNoOffset;
+    std::optional<Status> outcome = {};
+  };
+
+  // Copies the record.
+  void add(const RecordRouter::Route& route, const RecordRef& record, Producer::Callback done);
+  // Gives this outcome to every record that has none.
+  void fail(const Status& status);
+
+  std::pmr::monotonic_buffer_resource storage;
+  std::vector<Entry> entries;
+  std::size_t bytes = 0;
+  MonotonicTime opened_at{};
+};
+
+// Writes rounds to a sink and determines the outcome of each record.
+// Threading: confined to one thread at a time.
+class RoundWriter {
+ public:
+  // `gives_up` is asked regularly while a remote backend is unavailable.
+  RoundWriter(Backend& backend, const ProducerOptions& options, std::function<bool()> gives_up)
+      : backend_(backend), options_(options), gives_up_(std::move(gives_up)) {}
+
+  Status open();
+  // Requires: open() succeeded.
+  RecordSink& sink() { return *sink_; }
+  void close() { sink_.reset(); }
+  void write(WriteRound& round);
+
+ private:
+  bool may_retry(const Status& status, MonotonicTime deadline) const;
+  Status send(WriteRound::Entry& entry, MonotonicTime deadline);
+  void on_delivery(const DeliveryReport& report);
+  void derive_offsets(const std::vector<FlushedPartition>& flushed);
+
+  Backend& backend_;
+  const ProducerOptions& options_;
+  const std::function<bool()> gives_up_;
+  std::unordered_map<const std::string*, SinkTopicInfo> topics_;
+  std::vector<WriteRound::Entry*> in_flight_;
+  std::uint64_t first_sequence_ = 0;  // of in_flight_
+  std::unique_ptr<RecordSink> sink_;
+};
+
+}  // namespace weir::log

@@ -1,0 +1,271 @@
+#include "log/client/embedded/embedded_source.h"
+
+#include "log/storage/partition/record_block.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace weir::log {
+namespace {
+
+// How often a read-only process looks at what the holder published: no wake-up crosses processes.
+constexpr auto kReadOnlyInterval = std::chrono::milliseconds(10);
+
+}  // namespace
+
+EmbeddedSource::EmbeddedSource(LogDirectory& directory, SourceOptions options)
+    : directory_(directory), options_(std::move(options)), notifier_(std::make_shared<Notifier>()) {
+  directory_.add_topic_waiter(notifier_);
+}
+
+EmbeddedSource::~EmbeddedSource() {
+  directory_.remove_topic_waiter(notifier_);
+}
+
+Status EmbeddedSource::assign(std::vector<TopicPartition> partitions) {
+  assigned_.clear();
+  for (TopicPartition& name : partitions) {
+    Assigned assigned;
+    assigned.read_committed = options_.read_committed ||
+                              std::ranges::count(options_.read_committed_topics, name.topic) != 0;
+    assigned.name = std::move(name);
+    assigned_.push_back(std::move(assigned));
+  }
+  topics_seen_ = 0;
+  next_ = 0;
+  return {};
+}
+
+Status EmbeddedSource::seek(std::uint32_t assignment, Offset offset) {
+  if (assignment >= assigned_.size() || offset < Offset(0)) {
+    return Error(Errc::kInvalidArgument, fmt::format("cannot seek assignment {} of {} to offset {}",
+                                                     assignment, assigned_.size(), offset.value()));
+  }
+  Assigned& assigned = assigned_[assignment];
+  assigned.position = offset;
+  assigned.at_end = false;
+  if (assigned.failed) {
+    assigned.failed = false;
+    assigned.waiter.reset();
+    assigned.log.reset();
+    topics_seen_ = 0;
+  }
+  return {};
+}
+
+Offset EmbeddedSource::position(std::uint32_t assignment) const {
+  return assignment < assigned_.size() ? assigned_[assignment].position : kNoOffset;
+}
+
+void EmbeddedSource::pause(std::uint32_t assignment) {
+  if (assignment < assigned_.size()) {
+    assigned_[assignment].paused = true;
+  }
+}
+
+void EmbeddedSource::resume(std::uint32_t assignment) {
+  if (assignment < assigned_.size()) {
+    assigned_[assignment].paused = false;
+  }
+}
+
+bool EmbeddedSource::at_end(std::uint32_t assignment) const {
+  return assignment < assigned_.size() && assigned_[assignment].at_end;
+}
+
+void EmbeddedSource::wakeup() {
+  woken_.store(true, std::memory_order_release);
+  notifier_->notify();
+}
+
+bool EmbeddedSource::wants_records(const Assigned& assigned) const {
+  return !assigned.paused && !assigned.failed && assigned.position >= Offset(0);
+}
+
+void EmbeddedSource::fail(std::uint32_t index, Error error, std::vector<RecordBlock>& blocks) {
+  Assigned& assigned = assigned_[index];
+  assigned.failed = true;
+  RecordBlock block;
+  block.assignment = index;
+  block.topic_id = assigned.log ? assigned.log->options().topic_id : Uuid{};
+  block.next_offset = assigned.position;
+  block.status = std::move(error);
+  blocks.push_back(std::move(block));
+}
+
+// Follows what happened to the topic since the last look.
+void EmbeddedSource::resolve(Assigned& assigned, std::vector<RecordBlock>& blocks) {
+  const auto index = static_cast<std::uint32_t>(&assigned - assigned_.data());
+  Result<std::shared_ptr<Partition>> now = directory_.partition(assigned.name);
+  const bool missing = !now.ok() && now.error().code() == Errc::kUnknownTopic;
+  if (assigned.log && (missing || (now.ok() && *now != assigned.log))) {
+    fail(index,
+         Error(Errc::kUnknownTopic, fmt::format("topic {} was deleted while {} was being read",
+                                                assigned.name.topic, assigned.name.to_string())),
+         blocks);
+    assigned.waiter.reset();
+    assigned.log.reset();
+    return;
+  }
+  if (assigned.log || missing) {
+    return;
+  }
+  if (!now.ok()) {
+    fail(index, std::move(now).error(), blocks);
+    return;
+  }
+  assigned.log = *now;
+  assigned.waiter = std::make_unique<WatermarkWaiter>(assigned.log, notifier_);
+}
+
+void EmbeddedSource::resolve_all(std::vector<RecordBlock>& blocks) {
+  const std::uint64_t topics = directory_.topic_generation();
+  if (topics == topics_seen_) {
+    return;
+  }
+  topics_seen_ = topics;
+  for (Assigned& assigned : assigned_) {
+    if (!assigned.failed) {
+      resolve(assigned, blocks);
+    }
+  }
+}
+
+Result<RecordBlock> EmbeddedSource::open_batch(const Assigned& assigned, FetchedBatch& batch,
+                                               const AbortedTransactions& aborted) const {
+  if (options_.check_crcs && !batch.verified) {
+    WEIR_TRY(verify_batch(batch.bytes.bytes).status());
+  }
+  const bool is_aborted =
+      std::any_of(aborted.begin(), aborted.end(),
+                  [&batch](const AbortedTransaction& one) { return one.covers(batch.header); });
+  return is_aborted ? block_without_records(batch) : decode_block(batch, assigned.position);
+}
+
+// Says where reading can go on, too. The header of a damaged batch may lie about that: the log is
+// asked what is behind its first offset.
+Error EmbeddedSource::unreadable(const Assigned& assigned, const BatchHeader& batch,
+                                 const Error& why) const {
+  const std::string place =
+      fmt::format("{} offset {}", assigned.name.to_string(), batch.base_offset.value());
+  const Result<FetchResult> behind =
+      assigned.log->read(batch.base_offset.next(), 1, assigned.isolation());
+  if (!behind.ok()) {
+    return Error(why.code(),
+                 fmt::format("{}: {}; {}", place, why.message(), behind.error().message()));
+  }
+  Offset next = behind->next_offset;
+  if (!behind->batches.empty()) {
+    const Offset found = behind->batches.front().header.base_offset;
+    next = found > batch.base_offset ? found : batch.next_offset();
+  }
+  return Error(why.code(), fmt::format("{}: {}; reading can resume at offset {}", place,
+                                       why.message(), next.value()));
+}
+
+Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
+                            std::vector<RecordBlock>& blocks, std::size_t* bytes) {
+  Assigned& assigned = assigned_[index];
+  WEIR_TRY_ASSIGN(FetchResult fetched,
+                  assigned.log->read(assigned.position, bytes_max, assigned.isolation()));
+  const auto hand_out = [&](RecordBlock block) {
+    block.assignment = index;
+    block.topic_id = assigned.log->options().topic_id;
+    block.high_watermark = fetched.high_watermark;
+    block.last_stable_offset = fetched.last_stable_offset;
+    assigned.position = block.next_offset;
+    blocks.push_back(std::move(block));
+  };
+  for (std::size_t i = 0; i < fetched.batches.size(); ++i) {
+    FetchedBatch& batch = fetched.batches[i];
+    Result<RecordBlock> block = open_batch(assigned, batch, fetched.aborted);
+    if (!block.ok() && i > 0) {
+      return {};  // the next read begins with it, and says so
+    }
+    if (!block.ok()) {
+      return unreadable(assigned, batch.header, block.error());
+    }
+    *bytes += batch.bytes.bytes.size();
+    hand_out(*std::move(block));
+  }
+  const Offset end = assigned.read_committed ? fetched.last_stable_offset : fetched.high_watermark;
+  assigned.at_end = fetched.batches.empty() || assigned.position >= end;
+  return {};
+}
+
+// In a read-only process, files also vanish because the writer has just deleted the topic or its
+// oldest records. The next poll then reports that instead of damage.
+Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
+                                         std::vector<RecordBlock>& blocks) {
+  Assigned& assigned = assigned_[index];
+  if (directory_.read_only() && error.code() != Errc::kOffsetOutOfRange) {
+    WEIR_TRY(directory_.refresh());
+    WEIR_TRY(directory_.refresh_partition(*assigned.log));
+    if (directory_.topic_generation() != topics_seen_ ||
+        assigned.position < assigned.log->offsets().log_start) {
+      assigned.at_end = false;
+      return {};
+    }
+  }
+  fail(index, std::move(error), blocks);
+  return {};
+}
+
+Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
+  std::size_t bytes = 0;
+  std::size_t tried = 0;
+  for (; tried < assigned_.size() && bytes < options_.poll_bytes_max; ++tried) {
+    const auto index = static_cast<std::uint32_t>(next_);
+    next_ = (next_ + 1) % assigned_.size();
+    Assigned& assigned = assigned_[index];
+    if (assigned.paused) {
+      continue;
+    }
+    assigned.at_end = true;
+    if (!assigned.log || !wants_records(assigned)) {
+      continue;
+    }
+    WEIR_TRY(directory_.refresh_partition(*assigned.log));
+    const PartitionOffsets at = assigned.log->offsets();
+    if ((assigned.read_committed ? at.last_stable : at.high_watermark) == assigned.position) {
+      if (Status health = assigned.log->health(); !health.ok() && !directory_.read_only()) {
+        fail(index, std::move(health).error(), blocks);
+      }
+      continue;
+    }
+    const std::size_t bytes_max =
+        std::min(options_.partition_bytes_max, options_.poll_bytes_max - bytes);
+    if (Status done = read(index, bytes_max, blocks, &bytes); !done.ok()) {
+      WEIR_TRY(handle_read_error(index, std::move(done).error(), blocks));
+    }
+  }
+  for (std::size_t i = next_; tried < assigned_.size(); ++tried, i = (i + 1) % assigned_.size()) {
+    assigned_[i].at_end = assigned_[i].at_end && assigned_[i].paused;
+  }
+  return {};
+}
+
+Result<std::vector<RecordBlock>> EmbeddedSource::poll(Duration timeout) {
+  const Clock& clock = system_clock();  // a wait is real time, whatever the records' clock says
+  const MonotonicTime deadline = clock.monotonic() + timeout;
+  std::vector<RecordBlock> blocks;
+  for (;;) {
+    const std::uint64_t seen = notifier_->generation();
+    WEIR_TRY(directory_.refresh());
+    resolve_all(blocks);
+    WEIR_TRY(collect(blocks));
+    if (!blocks.empty() || woken_.exchange(false, std::memory_order_acq_rel)) {
+      return blocks;
+    }
+    const Duration left = deadline - clock.monotonic();
+    if (left <= Duration::zero()) {
+      return blocks;
+    }
+    notifier_->wait(seen,
+                    directory_.read_only() ? std::min<Duration>(left, kReadOnlyInterval) : left);
+  }
+}
+
+}  // namespace weir::log

@@ -1,0 +1,225 @@
+#include "log/directory/directory_owner.h"
+#include "log/directory/log_directory.h"
+#include "log/format/record/segment_names.h"
+#include "log/storage/partition/leader_epoch_cache.h"
+#include "log/storage/partition/partition_folder.h"
+#include "log/storage/partition/partition_metadata.h"
+#include "log/storage/partition/placeholder_segment.h"
+
+#include <weir/log/log_repair.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <set>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+bool is_damage_finding(const VerifyFinding& finding) {
+  return finding.severity == VerifySeverity::kDamage;
+}
+
+// Each step takes the directory's lock and leaves a state that any other writer can open.
+class DirectoryRepair {
+ public:
+  DirectoryRepair(const std::string& path, const RepairOptions& options)
+      : files_(options.files != nullptr ? *options.files : posix_file_system()),
+        layout_(path),
+        accept_loss_(options.accept_loss) {}
+
+  Result<RepairResult> run() {
+    WEIR_TRY(check_owner(files_, layout_, /*read_only=*/true));
+    // First, because a quarantined range of the metadata log prevents opening.
+    WEIR_TRY(release_restored_ranges());
+    WEIR_TRY(recover());
+    WEIR_TRY(repair_files());
+    if (!discarded_.empty()) {
+      WEIR_TRY(rebuild());
+      WEIR_TRY_ASSIGN(findings_, verify(layout_.log));
+    }
+    for (const std::string& file : discarded_) {
+      if (std::ranges::find(findings_, file, &VerifyFinding::file) == findings_.end()) {
+        result_.repairs.push_back({file, path_exists(files_, file) ? "rebuilt" : "removed"});
+      }
+    }
+    std::ranges::copy_if(findings_, std::back_inserter(result_.damage), is_damage_finding);
+    return std::move(result_);
+  }
+
+ private:
+  Result<std::vector<VerifyFinding>> verify(const std::string& path) {
+    std::vector<VerifyFinding> found;
+    WEIR_TRY(verify_log(files_, path, [&found](const VerifyFinding& one) {
+               found.push_back(one);
+             }).status());
+    return found;
+  }
+
+  // The partition whose folder is, or contains, `path`. Folders of unknown topics have none.
+  std::optional<TopicPartition> partition_of(std::string_view path) const {
+    if (!path.starts_with(layout_.log + "/")) {
+      return std::nullopt;
+    }
+    path.remove_prefix(layout_.log.size() + 1);
+    const auto name = parse_partition_folder(path.substr(0, path.find('/')));
+    const auto count = name ? partition_counts_.find(name->topic) : partition_counts_.end();
+    return count != partition_counts_.end() && name->partition.value() < count->second
+               ? name
+               : std::nullopt;
+  }
+
+  Status release_restored_ranges() {
+    WEIR_TRY_ASSIGN(const auto lock, files_.lock(layout_.lock, lock_holder()));
+    Result<ScrubMemory> memory = read_scrub_memory(files_, layout_.scrub_memory);
+    if (!memory.ok() || memory->damage.empty()) {
+      return {};  // an unreadable list quarantines nothing
+    }
+    WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, files_.list(layout_.log));
+    for (const DirectoryEntry& entry : entries) {
+      const std::string folder = join_path(layout_.log, entry.name);
+      const std::optional<TopicPartition> name = parse_partition_folder(entry.name);
+      const Result<std::string> text = read_file(files_, join_path(folder, kPartitionMetadataName));
+      const Result<Uuid> id = parse_partition_metadata(text.ok() ? *text : "");
+      if (name && id.ok() && memory->damage.contains({*id, name->partition})) {
+        WEIR_TRY(release_in(folder, memory->damage[{*id, name->partition}]));
+      }
+    }
+    return replace_file(files_, layout_.scrub_memory, encode_scrub_memory(*memory));
+  }
+
+  Status release_in(const std::string& folder, std::vector<SegmentDamage>& quarantined) {
+    WEIR_TRY_ASSIGN(const std::vector<VerifyFinding> found, verify(folder));
+    std::erase_if(quarantined, [&](const SegmentDamage& known) {
+      const std::string file = join_path(folder, segment_file_name(known.segment, kLogSuffix));
+      const bool persists = std::ranges::any_of(found, [&](const VerifyFinding& one) {
+        return one.file == file && one.position < known.range.end_position &&
+               one.end_position > known.range.position;
+      });
+      if (!persists && path_exists(files_, file)) {
+        result_.repairs.push_back(
+            {file, fmt::format("offsets {} to {} released from quarantine",
+                               known.range.from.value(), known.range.to.value() - 1)});
+      }
+      return !persists;
+    });
+    return {};
+  }
+
+  Status recover() {
+    EmbeddedLogOptions options;
+    options.files = &files_;
+    options.background = false;
+    WEIR_TRY_ASSIGN(const auto log, EmbeddedLog::open(layout_.root, options));
+    result_.recovery = log->recovery();
+    WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, log->admin().list_topics());
+    for (const TopicDescription& topic : topics) {
+      partition_counts_[topic.name] = topic.partitions;
+    }
+    return log->close();
+  }
+
+  Status repair_files() {
+    WEIR_TRY_ASSIGN(const auto lock, files_.lock(layout_.lock, lock_holder()));
+    WEIR_TRY_ASSIGN(findings_, verify(layout_.log));
+    for (const VerifyFinding& finding : findings_) {
+      const std::optional<TopicPartition> name = partition_of(finding.file);
+      if (name && is_damage_finding(finding) &&
+          (finding.offsets_missing || finding.file.ends_with(kLogSuffix))) {
+        incomplete_.insert(*name);
+      }
+    }
+    if (accept_loss_ && !incomplete_.empty()) {
+      WEIR_TRY(cover_missing_offsets());
+      WEIR_TRY_ASSIGN(findings_, verify(layout_.log));
+    }
+    for (const VerifyFinding& finding : findings_) {
+      WEIR_TRY(discard_if_derived(finding.file));
+    }
+    return {};
+  }
+
+  Status cover_missing_offsets() {
+    for (const VerifyFinding& finding : findings_) {
+      const std::optional<TopicPartition> name = partition_of(finding.file);
+      if (!finding.offsets_missing || !is_damage_finding(finding) || !name) {
+        continue;
+      }
+      const std::string folder = join_path(layout_.log, name->to_string());
+      WEIR_TRY(
+          write_placeholder_segments(files_, folder, *finding.first_offset, *finding.next_offset));
+      result_.repairs.push_back(
+          {folder, fmt::format("offsets {} to {} marked as lost", finding.first_offset->value(),
+                               finding.next_offset->value() - 1)});
+    }
+    return {};
+  }
+
+  // Opening a partition rebuilds the derived files that it lacks.
+  Status discard_if_derived(const std::string& file) {
+    const std::optional<TopicPartition> name = partition_of(file);
+    if (name && (file.ends_with(kTransactionIndexSuffix) || file.ends_with(kSnapshotSuffix))) {
+      // Where batches are lost, the index may be the only record that a transaction was aborted.
+      if (!incomplete_.contains(*name)) {
+        stale_producer_files_.insert(*name);
+        discarded_.insert(file);
+      }
+      return {};
+    }
+    const bool is_derived =
+        name ? file.ends_with(kOffsetIndexSuffix) || file.ends_with(kTimeIndexSuffix) ||
+                   file.ends_with(LeaderEpochCache::kFileName) ||
+                   file.ends_with(kPartitionMetadataName)
+             : file.starts_with(layout_.checksums) || file == layout_.clean_ends;
+    if (!is_derived) {
+      return {};
+    }
+    discarded_.insert(file);
+    return path_exists(files_, file) ? files_.remove_file(file) : Status();
+  }
+
+  Status rebuild() {
+    LogDirectoryOptions options;
+    options.files = &files_;
+    options.clock = &system_clock();
+    options.seed = entropy_seed();
+    options.rebuild_producer_files = stale_producer_files_;
+    WEIR_TRY_ASSIGN(const auto directory, LogDirectory::open(layout_.root, options));
+    for (const std::string& file : discarded_) {
+      const std::optional<TopicPartition> name = partition_of(file);
+      if (!name) {
+        continue;
+      }
+      const Result<std::shared_ptr<Partition>> opened = directory->partition(*name);
+      if (!opened.ok()) {
+        result_.damage.push_back(
+            {.severity = VerifySeverity::kDamage, .file = file, .what = opened.error().message()});
+      } else if (file.ends_with(kPartitionMetadataName)) {
+        WEIR_TRY(
+            replace_file(files_, file, encode_partition_metadata((*opened)->options().topic_id)));
+      }
+    }
+    return directory->close();
+  }
+
+  FileSystem& files_;
+  const DirectoryLayout layout_;
+  const bool accept_loss_;
+  std::vector<VerifyFinding> findings_;  // of the latest verification
+  std::set<TopicPartition> incomplete_;  // with damaged or missing batches
+  std::set<TopicPartition> stale_producer_files_;
+  std::set<std::string> discarded_;
+  std::map<std::string, std::int32_t> partition_counts_{{std::string(kMetadataTopic), 1}};
+  RepairResult result_;
+};
+
+}  // namespace
+
+Result<RepairResult> repair_log(const std::string& path, const RepairOptions& options) {
+  return DirectoryRepair(path, options).run();
+}
+
+}  // namespace weir::log

@@ -1,0 +1,91 @@
+#pragma once
+
+#include "log/client/kafka/client_config.h"
+#include "log/client/kafka/deadline.h"
+#include "log/client/kafka/handles.h"
+
+#include <atomic>
+
+namespace weir::log::kafka {
+
+// What the clients of one backend share. Threading: thread-safe.
+class ClientContext {
+ public:
+  explicit ClientContext(ClientConfig config) : config_(std::move(config)) {}
+
+  const ClientConfig& config() const { return config_; }
+  // Until this is called, an outage is reported only by the error of KafkaBackend::open().
+  void enable_outage_warnings() { next_warning_ = MonotonicTime::zero(); }
+  // Logs at most one warning every 30 seconds.
+  void warn_of_outage(const std::string& cause);
+
+ private:
+  const ClientConfig config_;
+  std::atomic<MonotonicTime> next_warning_{MonotonicTime::max()};
+};
+
+struct ClientSpec {
+  rd_kafka_type_t type = RD_KAFKA_CONSUMER;
+  Properties defaults = {};  // the user's properties override these
+  Properties required = {};  // these override the user's properties
+  std::function<void(const rd_kafka_message_t&)> on_delivery = {};
+};
+
+// One librdkafka handle. Turns its error codes into errors that name the underlying cause.
+// Threading: thread-safe.
+class Client {
+ public:
+  // Errors: kInvalidConfig.
+  static Result<std::unique_ptr<Client>> create(std::shared_ptr<ClientContext> context,
+                                                const ClientSpec& spec);
+  ~Client();
+
+  rd_kafka_t* get() const { return handle_; }
+  const ClientConfig& config() const { return context_->config(); }
+  std::string property(const char* name) const;
+  Result<TopicPtr> topic(const std::string& name);
+  // Requests the metadata of one topic, which also updates the handle's own view of it.
+  Result<MetadataPtr> fetch_metadata(const std::string& name, Duration timeout);
+  // Waits until a broker responds.
+  Status connect(Duration timeout);
+
+  // Sends an admin request and waits for its result event.
+  using Request = std::function<void(rd_kafka_AdminOptions_t*, rd_kafka_queue_t*)>;
+  Result<EventPtr> request(std::string_view action, Duration timeout, const Request& send);
+
+  // Runs pending error and delivery callbacks.
+  void serve(Duration timeout = Duration::zero()) const { rd_kafka_poll(handle_, to_ms(timeout)); }
+  // Whether a topic was reported missing or forbidden since the last call.
+  bool take_topic_alert() { return topic_alert_.exchange(false); }
+  // kUnauthorized while brokers reject this client's login.
+  Status check_login();
+  // The error that made the handle unusable, if any.
+  Status check_fatal(std::string_view action);
+
+  // "cannot <action>: <cause>". Must not be called from a callback, unlike describe().
+  Status check(Code code, std::string_view action, const char* detail = nullptr);
+  Status check(const rd_kafka_error_t* error, std::string_view action);
+  Status check(const rd_kafka_topic_partition_list_t* results, std::string_view action);
+  Error describe(Code code, std::string_view action, const char* detail = nullptr);
+
+ private:
+  struct ConnectionFailure {
+    std::string cause;
+    bool is_login = false;
+    Deadline relevant{Duration::zero()};
+  };
+
+  explicit Client(std::shared_ptr<ClientContext> context) : context_(std::move(context)) {}
+  void install_callbacks(rd_kafka_conf_t* conf);
+  void on_error(Code code, const char* reason);
+  ConnectionFailure recent_failure();
+
+  const std::shared_ptr<ClientContext> context_;  // shared: see ~GroupMember
+  std::function<void(const rd_kafka_message_t&)> on_delivery_;
+  rd_kafka_t* handle_ = nullptr;
+  std::atomic<bool> topic_alert_{false};
+  Mutex mutex_;
+  ConnectionFailure failure_ WEIR_GUARDED_BY(mutex_);
+};
+
+}  // namespace weir::log::kafka

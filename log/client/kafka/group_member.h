@@ -1,0 +1,49 @@
+#pragma once
+
+#include "log/client/kafka/client.h"
+
+namespace weir::log::kafka {
+
+struct Rebalance {
+  enum class Kind { kAssigned, kRevoked, kLost };
+  Kind kind = Kind::kAssigned;
+  std::vector<TopicPartition> partitions;
+};
+
+// One membership of a consumer group; the destructor leaves the group. It never fetches records.
+// Threading: confined to one thread at a time.
+class GroupMember {
+ public:
+  // `waker` may be null. Errors: kInvalidConfig.
+  static Result<std::unique_ptr<GroupMember>> create(std::shared_ptr<ClientContext> context,
+                                                     const std::string& group,
+                                                     const GroupOptions& options,
+                                                     std::function<void()> waker);
+  ~GroupMember();
+
+  Status subscribe(const std::vector<std::string>& topics);
+  // Completes the rebalance step that the previous call returned, and returns the next one.
+  Result<std::optional<Rebalance>> next_rebalance(Duration timeout = Duration::zero());
+  Status commit(std::span<const PartitionOffset> offsets);
+  // Outside a generation, the generation is -1 and the member id is still not empty, which
+  // distinguishes it from a client that never joined.
+  GroupMetadata metadata() const;
+
+ private:
+  GroupMember() = default;
+  GroupMetadata library_metadata() const;
+  void acknowledge();
+  Status check_event(rd_kafka_event_t* event);
+  bool destroy_may_crash() const;
+
+  std::string group_;
+  std::string instance_id_;
+  std::function<void()> waker_;
+  std::unique_ptr<Client> client_;
+  QueuePtr queue_;
+  std::optional<Rebalance::Kind> unacknowledged_;
+  bool is_cooperative_ = false;
+  bool was_assigned_ = false;
+};
+
+}  // namespace weir::log::kafka

@@ -1,0 +1,73 @@
+#include "log/client/kafka/kafka_group.h"
+
+namespace weir::log::kafka {
+
+Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
+                        GroupListener& listener) {
+  if (!user_data.empty()) {
+    return Error(Errc::kUnsupported, "cannot join group " + id_ +
+                                         ": librdkafka cannot send user data with a subscription");
+  }
+  if (member_) {
+    WEIR_TRY(member_->subscribe(topics));
+  } else {
+    WEIR_TRY_ASSIGN(auto member, GroupMember::create(context_, id_, options_, waker_));
+    WEIR_TRY(member->subscribe(topics));
+    member_ = std::move(member);
+  }
+  listener_ = &listener;
+  return {};
+}
+
+Status KafkaGroup::poll() {
+  while (member_) {
+    WEIR_TRY_ASSIGN(const std::optional<Rebalance> rebalance, member_->next_rebalance());
+    if (!rebalance) {
+      break;
+    }
+    if (rebalance->kind == Rebalance::Kind::kAssigned) {
+      listener_->on_assigned(rebalance->partitions);
+    } else if (rebalance->partitions.empty()) {
+      continue;
+    } else if (rebalance->kind == Rebalance::Kind::kRevoked) {
+      listener_->on_revoked(rebalance->partitions);
+    } else {
+      listener_->on_lost(rebalance->partitions);
+    }
+  }
+  return {};
+}
+
+Status KafkaGroup::leave() {
+  member_.reset();
+  return {};
+}
+
+Status KafkaGroup::commit(std::span<const PartitionOffset> offsets) {
+  if (offsets.empty()) {
+    return {};
+  }
+  WEIR_TRY(topics_.check_commit(offsets));
+  return member_ ? member_->commit(offsets) : coordinators_.commit(id_, offsets);
+}
+
+// Not through the member, whose connection to the coordinator is blocked while it rejoins.
+Result<std::vector<std::optional<CommittedOffset>>> KafkaGroup::read_offsets(
+    std::span<const TopicPartition> partitions, PendingOffsets pending) {
+  std::vector<std::optional<CommittedOffset>> offsets;
+  if (partitions.empty()) {
+    return offsets;
+  }
+  WEIR_TRY_ASSIGN(const auto stored, coordinators_.offsets(id_, partitions, pending));
+  for (const TopicPartition& partition : partitions) {
+    const auto found = stored.find(partition);
+    offsets.push_back(found == stored.end() ? std::nullopt : std::optional(found->second));
+  }
+  return offsets;
+}
+
+GroupMetadata KafkaGroup::metadata() const {
+  return member_ ? member_->metadata() : GroupMetadata{id_, -1, ""};
+}
+
+}  // namespace weir::log::kafka

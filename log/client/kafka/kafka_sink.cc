@@ -1,0 +1,399 @@
+#include "log/client/kafka/kafka_sink.h"
+
+#include <weir/runtime/logger.h>
+
+#include <bit>
+
+namespace weir::log::kafka {
+namespace {
+
+constexpr std::size_t kBufferedRecordsMax = 32'768;
+constexpr std::uint64_t kRecordsPerServe = 1024;
+// The opaque value of a message is: sequence * kSinkTopicsMax + topic handle.
+constexpr std::uint64_t kSinkTopicsMax = 1U << 16U;
+// Upper bounds of the encoding's overhead.
+constexpr std::size_t kRecordOverhead = 36;
+constexpr std::size_t kHeaderOverhead = 10;
+constexpr std::size_t kBatchOverhead = 128;
+
+using HeadersPtr = Owned<rd_kafka_headers_t, rd_kafka_headers_destroy>;
+
+ClientSpec producer_spec(const SinkOptions& options) {
+  ClientSpec spec;
+  spec.type = RD_KAFKA_PRODUCER;
+  spec.defaults = {{"batch.size", std::to_string(std::max<std::size_t>(options.batch_bytes, 1))},
+                   {"linger.ms", "20"},
+                   {"message.max.bytes", "100000000"},
+                   {"retry.backoff.ms", "50"},
+                   {"topic.metadata.propagation.max.ms", "5000"}};
+  // The sink enforces its own bounds, which include keys and headers.
+  spec.required = {{"queue.buffering.max.kbytes", "2097151"},
+                   {"queue.buffering.max.messages", std::to_string(2 * kBufferedRecordsMax)}};
+  if (!options.client_id.empty()) {
+    spec.defaults["client.id"] = options.client_id;
+  }
+  if (options.compression.codec != Codec::kNone) {
+    spec.required["compression.type"] = codec_name(options.compression.codec);
+  }
+  // Kafka's default level for lz4 means the fast compressor, which is librdkafka's default too.
+  if (const int level = options.compression.level_in_force();
+      level != Compression{options.compression.codec, {}}.level_in_force()) {
+    spec.required["compression.level"] = std::to_string(std::clamp(level, 1, 12));
+  }
+  if (!options.transactional_id.empty()) {
+    spec.required["transactional.id"] = options.transactional_id;
+    spec.required["transaction.timeout.ms"] = std::to_string(to_ms(options.transaction_timeout));
+    return spec;
+  }
+  const int delivery_ms = to_ms(options.delivery_timeout);
+  spec.required["message.timeout.ms"] =
+      std::to_string(delivery_ms == 0 ? 0 : std::max(delivery_ms, 100));
+  if (options.acks_all) {
+    spec.required["enable.idempotence"] = "true";
+  } else {
+    spec.required.insert({{"acks", "1"}, {"max.in.flight.requests.per.connection", "1"}});
+  }
+  return spec;
+}
+
+const char* data_or_null(const NullableBytes& bytes) {
+  return bytes.is_null() ? nullptr : bytes.view().data();
+}
+
+HeadersPtr library_headers(const HeadersView& headers) {
+  if (headers.empty()) {
+    return nullptr;
+  }
+  HeadersPtr list(rd_kafka_headers_new(headers.count()));
+  for (const HeaderView& header : headers) {
+    rd_kafka_header_add(list.get(), header.name.data(), std::ssize(header.name),
+                        data_or_null(header.value), std::ssize(header.value));
+  }
+  return list;
+}
+
+std::size_t buffered_size(std::size_t key_and_value, const rd_kafka_headers_t* headers) {
+  std::size_t bytes = key_and_value + kRecordOverhead;
+  const char* name = nullptr;
+  const void* value = nullptr;
+  std::size_t size = 0;
+  for (std::size_t i = 0;
+       headers != nullptr && rd_kafka_header_get_all(headers, i, &name, &value, &size) == kNoError;
+       ++i) {
+    bytes += ByteView(name).size() + size + kHeaderOverhead;
+  }
+  return bytes;
+}
+
+// To librdkafka, 0 means "now". The closest time that it can write is 1.
+std::int64_t library_timestamp(Timestamp time, const std::string& topic) {
+  if (time != 0) [[likely]] {
+    return time == kNoTimestamp ? 0 : time;
+  }
+  static std::atomic<bool> has_warned{false};
+  if (!has_warned.exchange(true)) {
+    WEIR_WARN("librdkafka cannot write timestamp 0, so such records get timestamp 1 topic={}",
+              topic);
+  }
+  return 1;
+}
+
+}  // namespace
+
+Result<std::unique_ptr<RecordSink>> KafkaSink::create(std::shared_ptr<ClientContext> context,
+                                                      TopicCatalog& catalog,
+                                                      const SinkOptions& options) {
+  std::unique_ptr<KafkaSink> sink(new KafkaSink(std::move(context), catalog, options));
+  if (!options.transactional_id.empty()) {
+    WEIR_TRY(sink->connect());
+    WEIR_TRY(
+        sink->transaction_
+            .emplace(*sink->client_, options.transactional_id, sink->client_->config().api_timeout)
+            .init());
+  }
+  return std::unique_ptr<RecordSink>(std::move(sink));
+}
+
+KafkaSink::~KafkaSink() {
+  options_.on_delivery = nullptr;
+  transaction_.reset();
+  disconnect();
+}
+
+Duration KafkaSink::request_timeout() const {
+  return std::max(options_.block_max, context_->config().api_timeout);
+}
+
+Status KafkaSink::connect() {
+  ClientSpec spec = producer_spec(options_);
+  spec.on_delivery = [this](const rd_kafka_message_t& message) { on_delivery(message); };
+  WEIR_TRY_ASSIGN(client_, Client::create(context_, spec));
+  batch_bytes_ = std::stoul(client_->property("batch.size"));
+  return {};
+}
+
+void KafkaSink::disconnect() {
+  if (!client_) {
+    return;
+  }
+  if (buffered_records_ > 0) {
+    rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    client_->serve();
+  }
+  for (Topic& topic : topics_) {
+    topic.handle.reset();
+  }
+  client_.reset();
+}
+
+Result<SinkTopicInfo> KafkaSink::open_topic(const std::string& name) {
+  WEIR_TRY_ASSIGN(const TopicInfo info, catalog_.find(name));
+  const auto partitions = static_cast<std::size_t>(info.description.partitions);
+  auto found = std::ranges::find_if(topics_, [&](const Topic& topic) {
+    return topic.name == name && topic.ends.size() == partitions;
+  });
+  if (found != topics_.end()) {
+    found->limits = RecordLimits(info);
+    found->handle.reset();  // the topic may have been deleted and created again
+  } else if (topics_.size() < kSinkTopicsMax) {
+    found =
+        topics_.insert(found, Topic{name, RecordLimits(info), std::vector(partitions, kNoOffset)});
+  } else {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("cannot open topic {}: a sink can write to at most {} topics", name,
+                             kSinkTopicsMax));
+  }
+  return SinkTopicInfo{
+      static_cast<SinkTopic>(found - topics_.begin()), info.description.partitions, {}};
+}
+
+Status KafkaSink::attach(Topic& topic) {
+  if (!client_) {
+    WEIR_TRY(connect());
+  }
+  WEIR_TRY_ASSIGN(topic.handle, client_->topic(topic.name));
+  // librdkafka would look up a new topic after a second, and new partitions after minutes.
+  client_->fetch_metadata(topic.name, std::chrono::seconds(1))
+      .status()
+      .ignore("the delivery reports tell");
+  return {};
+}
+
+Status KafkaSink::check(SinkTopic topic, PartitionId /*partition*/, const RecordRef& record) {
+  if (topic >= topics_.size()) {
+    return {};
+  }
+  WEIR_TRY(topics_[topic].limits.check_timestamp(record.timestamp));
+  return topics_[topic].limits.check_content(record, options_.compression);
+}
+
+Status KafkaSink::send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) {
+  if (!transaction_) {
+    return send_all(topic, partition, records);
+  }
+  WEIR_TRY(transaction_->check_open());
+  const Status sent = send_all(topic, partition, records);
+  return sent.ok() ? Status() : transaction_->fail(sent.error());
+}
+
+Status KafkaSink::send_all(SinkTopic topic, PartitionId partition,
+                           std::span<const RecordRef> records) {
+  WEIR_TRY(failure_);
+  if (topic >= topics_.size() || partition.value() < 0 ||
+      partition.value() >= std::ssize(topics_[topic].ends)) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format(
+            "sink has no partition {} of topic handle {}; a topic that grew must be opened again",
+            partition.value(), topic));
+  }
+  Topic& to = topics_[topic];
+  if (!to.handle) {
+    WEIR_TRY(attach(to));
+  }
+  for (const RecordRef& record : records) {
+    if (options_.checks_timestamps) {
+      WEIR_TRY(to.limits.check_timestamp(record.timestamp));
+    }
+    WEIR_TRY(to.limits.check_content(record, options_.compression));
+    WEIR_TRY(produce(topic, partition, record));
+  }
+  return {};
+}
+
+Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
+  // batch.size applies to all topics, and librdkafka does not split a batch that is too large.
+  const std::size_t limit = topic.limits.batch_bytes_max();
+  if (limit < batch_bytes_ + kBatchOverhead &&
+      topic.buffered_bytes + bytes + kBatchOverhead > limit) {
+    return await_deliveries(request_timeout());
+  }
+  const auto is_full = [&] {
+    return buffered_records_ >= kBufferedRecordsMax ||
+           (buffered_records_ > 0 && buffered_bytes_ + bytes > options_.buffer_bytes_max);
+  };
+  if (!is_full()) [[likely]] {
+    return {};
+  }
+  const Deadline deadline(options_.block_max);
+  do {
+    client_->serve(deadline.left());
+    WEIR_TRY(client_->check_login());
+  } while (is_full() && !deadline.expired());
+  return is_full()
+             ? client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
+                                 fmt::format("write to topic {} within max.block.ms", topic.name))
+             : failure_;
+}
+
+Status KafkaSink::produce(SinkTopic topic, PartitionId partition, const RecordRef& record) {
+  Topic& to = topics_[topic];
+  HeadersPtr headers = library_headers(record.headers);
+  const std::size_t bytes = buffered_size(record.key.size() + record.value.size(), headers.get());
+  WEIR_TRY(wait_for_room(to, bytes));
+  // The RD_KAFKA_V_* macros are not standard C++.
+  // clang-format off
+  const Code code = rd_kafka_producev(
+      client_->get(),
+      RD_KAFKA_VTYPE_RKT, to.handle.get(),
+      RD_KAFKA_VTYPE_PARTITION, partition.value(),
+      RD_KAFKA_VTYPE_MSGFLAGS, RD_KAFKA_MSG_F_COPY,
+      RD_KAFKA_VTYPE_KEY, data_or_null(record.key), record.key.size(),
+      RD_KAFKA_VTYPE_VALUE, data_or_null(record.value), record.value.size(),
+      RD_KAFKA_VTYPE_TIMESTAMP, library_timestamp(record.timestamp, to.name),
+      RD_KAFKA_VTYPE_HEADERS, headers.get(),
+      RD_KAFKA_VTYPE_OPAQUE, std::bit_cast<void*>(accepted_ * kSinkTopicsMax + topic),
+      RD_KAFKA_VTYPE_END);
+  // clang-format on
+  if (code != kNoError) {
+    to.handle.reset();  // refresh its metadata before the next attempt
+    return client_->check(code, fmt::format("write to {}-{}", to.name, partition.value()));
+  }
+  [[maybe_unused]] const auto* owned_by_message = headers.release();
+  ++buffered_records_;
+  buffered_bytes_ += bytes;
+  to.buffered_bytes += bytes;
+  if (++accepted_ % kRecordsPerServe == 0) {
+    client_->serve();  // frees delivered records
+  }
+  return {};
+}
+
+void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
+  const auto tag = reinterpret_cast<std::uintptr_t>(message._private);
+  Topic& topic = topics_[tag % kSinkTopicsMax];
+  rd_kafka_headers_t* headers = nullptr;
+  rd_kafka_message_headers(&message, &headers);
+  const std::size_t bytes = buffered_size(message.key_len + message.len, headers);
+  --buffered_records_;
+  buffered_bytes_ -= bytes;
+  topic.buffered_bytes -= bytes;
+
+  Status status;
+  if (message.err == kNoError) [[likely]] {
+    Offset& end = topic.ends[static_cast<std::size_t>(message.partition)];
+    end = std::max(end, Offset(message.offset + 1));
+  } else if (failure_.ok()) {
+    status = client_->describe(message.err,
+                               fmt::format("write to {}-{}", topic.name, message.partition));
+  }
+  if (options_.on_delivery) {
+    options_.on_delivery({tag / kSinkTopicsMax, std::max(Offset(message.offset), kNoOffset),
+                          rd_kafka_message_timestamp(&message, nullptr), std::move(status)});
+  } else if (!status.ok()) {
+    failure_ = std::move(status);
+  }
+}
+
+Status KafkaSink::await_deliveries(Duration timeout) {
+  for (const Deadline deadline(timeout); buffered_records_ > 0;) {
+    rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, 250));
+    if (buffered_records_ == 0) {
+      break;
+    }
+    WEIR_TRY(client_->check_login());
+    if (!client_->check_fatal("").ok()) {
+      rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+    }
+    if (deadline.expired()) {
+      return client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
+                               fmt::format("deliver {} records in time", buffered_records_));
+    }
+  }
+  return {};
+}
+
+// Requires: nothing is buffered.
+Status KafkaSink::take_failure() {
+  Status failure = std::exchange(failure_, Status());
+  if (transaction_) {
+    return failure.ok() ? Status() : transaction_->fail(failure.error());
+  }
+  if (Status fatal = client_ ? client_->check_fatal("write to Kafka") : Status(); !fatal.ok()) {
+    disconnect();  // the next send() starts with a new producer id
+    return failure.ok() ? Status() : std::move(fatal);
+  }
+  return failure;
+}
+
+std::vector<FlushedPartition> KafkaSink::take_written() {
+  std::vector<FlushedPartition> written;
+  for (SinkTopic topic = 0; topic < topics_.size(); ++topic) {
+    PartitionId partition(0);
+    for (Offset& end : topics_[topic].ends) {
+      if (end != kNoOffset) {
+        written.push_back({topic, partition, std::exchange(end, kNoOffset)});
+      }
+      partition = partition.next();
+    }
+  }
+  return written;
+}
+
+Result<std::vector<FlushedPartition>> KafkaSink::flush() {
+  WEIR_TRY(await_deliveries(options_.block_max));
+  std::vector<FlushedPartition> written = take_written();
+  WEIR_TRY(take_failure());
+  return written;
+}
+
+Status KafkaSink::require_transactional() const {
+  if (!transaction_) {
+    return Error(Errc::kInvalidArgument,
+                 "this sink has no transactional id; set SinkOptions::transactional_id");
+  }
+  return {};
+}
+
+Status KafkaSink::begin() {
+  WEIR_TRY(require_transactional());
+  WEIR_TRY(transaction_->begin());
+  failure_ = Status();
+  take_written();
+  return {};
+}
+
+Status KafkaSink::send_offsets(std::span<const PartitionOffset> offsets,
+                               const GroupMetadata& group) {
+  WEIR_TRY(require_transactional());
+  WEIR_TRY(transaction_->check_open());
+  if (const Status valid = catalog_.check_commit(offsets); !valid.ok()) {
+    return transaction_->fail(valid.error());
+  }
+  return offsets.empty() ? Status() : transaction_->send_offsets(offsets, group);
+}
+
+Result<TransactionOutcome> KafkaSink::end(bool commit) {
+  WEIR_TRY(require_transactional());
+  if (commit && transaction_->check_open().ok()) {
+    // Until the commit starts, the caller can still choose to abort.
+    WEIR_TRY(await_deliveries(request_timeout()));
+    take_failure().ignore("the transaction keeps it");
+  }
+  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, transaction_->end(commit));
+  failure_ = Status();
+  take_written();
+  return outcome;
+}
+
+}  // namespace weir::log::kafka

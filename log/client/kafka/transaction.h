@@ -1,0 +1,45 @@
+#pragma once
+
+#include "log/client/kafka/client.h"
+
+namespace weir::log::kafka {
+
+// The transactions of one producer, with librdkafka's three error classes mapped to RecordSink's
+// outcomes: retriable (repeat the call), abortable (end(false)) and fatal (kFenced).
+// Threading: confined to its sink.
+class Transaction {
+ public:
+  Transaction(Client& client, std::string id, Duration timeout)
+      : client_(client), id_(std::move(id)), timeout_(timeout) {}
+  // Tries briefly to abort an open transaction, which would block read_committed readers.
+  ~Transaction();
+  Transaction(const Transaction&) = delete;
+  Transaction& operator=(const Transaction&) = delete;
+
+  // Fences earlier producers with the same id.
+  Status init();
+  Status begin();
+  Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
+  Result<TransactionOutcome> end(bool commit);
+
+  Status check_open() const;
+  // Records that the open transaction is incomplete and can only be aborted. Returns the root
+  // cause, of which `error` may be only a consequence.
+  Error fail(Error error);
+
+ private:
+  enum class State { kIdle, kOpen, kCommitting, kAborting };
+
+  Status check(const ErrorPtr& error, std::string_view verb);
+  Status check_alive();
+  Status check_can_end(bool commit) const;
+
+  Client& client_;
+  const std::string id_;
+  const Duration timeout_;
+  State state_ = State::kIdle;
+  Status failure_;
+  Status unsent_offsets_;  // until send_offsets() is repeated successfully
+};
+
+}  // namespace weir::log::kafka

@@ -1,0 +1,133 @@
+#include "log/cluster/node/shard_offsets.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+constexpr std::size_t kOffsetsBatchBytesMax = 64U << 20U;
+
+}  // namespace
+
+void ShardOffsets::commit(const std::string& group, const std::vector<PartitionOffset>& offsets,
+                          const BatchBuilder::Producer& producer, Done<> done) {
+  BatchBuilder builder(kOffsetsBatchBytesMax);
+  std::vector<TopicPartition> partitions;
+  for (const auto& [partition, committed] : offsets) {
+    const Uuid topic_id = context_.topic_id(partition.topic);
+    if (topic_id.is_zero()) {
+      done(protocol::error::kUnknownTopicOrPartition);
+      return;
+    }
+    const std::string key = encode_offset_key({group, partition});
+    const std::string value = encode_offset_value({committed, log_.now(), topic_id});
+    if (!builder.append({ByteView(key), ByteView(value), context_.clock.now(), {}})) {
+      done(protocol::error::kInvalidCommitOffsetSize);
+      return;
+    }
+    partitions.push_back(partition);
+  }
+  if (builder.empty()) {
+    done(protocol::error::kNone);
+    return;
+  }
+  while (!appended_.empty() && appended_.front().end <= log_.position()) {
+    appended_.pop_front();
+  }
+  const Offset end = log_.append(builder.seal(producer), kShardWriteTimeout, std::move(done));
+  if (end != kNoOffset) {
+    appended_.push_back({end, group, std::move(partitions)});
+  }
+}
+
+void ShardOffsets::forget(const std::string& group, const std::vector<TopicPartition>& partitions,
+                          Done<> done) {
+  BatchBuilder builder(kOffsetsBatchBytesMax);
+  for (const TopicPartition& partition : partitions) {
+    const std::string key = encode_offset_key({group, partition});
+    if (!builder.append({ByteView(key), {}, context_.clock.now(), {}})) {
+      done(protocol::error::kInvalidCommitOffsetSize);
+      return;
+    }
+  }
+  if (builder.empty()) {
+    log_.catch_up(std::move(done));
+  } else {
+    log_.append(builder.seal(), kShardWriteTimeout, std::move(done));
+  }
+}
+
+void ShardOffsets::forget_deleted_topics(const std::vector<MetadataDelta::Removed>& removed) {
+  for (const auto& [group, entries] : table_.groups) {
+    std::vector<TopicPartition> stale;
+    for (const auto& [partition, entry] : entries) {
+      const bool is_gone =
+          entry.value.topic_id.is_zero()
+              ? std::ranges::count(removed, partition.topic, &MetadataDelta::Removed::name) > 0
+              : !counts(partition, entry);
+      // A tombstone would also delete a newer offset, which can be of a new topic of that name.
+      if (is_gone && !table_.is_pending(group, partition) &&
+          !in_flight(group).contains(partition)) {
+        stale.push_back(partition);
+      }
+    }
+    if (!stale.empty()) {
+      forget(group, stale, [](ErrorCode /*the next check tries again*/) {});
+    }
+  }
+}
+
+bool ShardOffsets::counts(const TopicPartition& partition, const OffsetTable::Entry& entry) const {
+  const Uuid& committed_under = entry.value.topic_id;
+  return committed_under.is_zero() || committed_under == context_.topic_id(partition.topic);
+}
+
+FetchedOffsets ShardOffsets::fetch(const OffsetQuery& query) const {
+  FetchedOffsets fetched;
+  if (query.partitions) {
+    for (const TopicPartition& partition : *query.partitions) {
+      fetched.try_emplace(partition);
+    }
+  }
+  if (const auto found = table_.groups.find(query.group); found != table_.groups.end()) {
+    for (const auto& [partition, entry] : found->second) {
+      if ((!query.partitions || fetched.contains(partition)) && counts(partition, entry)) {
+        fetched[partition].committed = entry.value.committed;
+      }
+    }
+  }
+  for (auto& [partition, offset] : fetched) {
+    offset.is_unstable = query.require_stable && table_.is_pending(query.group, partition);
+  }
+  return fetched;
+}
+
+bool ShardOffsets::has_offsets(const std::string& group) const {
+  const auto found = table_.groups.find(group);
+  return found != table_.groups.end() &&
+         std::ranges::any_of(found->second, [this](const auto& entry) {
+           return counts(entry.first, entry.second);
+         });
+}
+
+std::vector<std::string> ShardOffsets::groups() const {
+  std::vector<std::string> names;
+  names.reserve(table_.groups.size());
+  for (const auto& [group, entries] : table_.groups) {
+    names.push_back(group);
+  }
+  return names;
+}
+
+std::set<TopicPartition> ShardOffsets::in_flight(const std::string& group) const {
+  std::set<TopicPartition> partitions;
+  for (const Appended& batch : appended_) {
+    if (batch.end > log_.position() && batch.group == group) {
+      partitions.insert(batch.partitions.begin(), batch.partitions.end());
+    }
+  }
+  return partitions;
+}
+
+}  // namespace weir::log

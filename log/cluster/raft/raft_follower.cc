@@ -1,0 +1,98 @@
+#include "log/cluster/raft/raft_follower.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+
+// Every leader has what is committed, so that part needs no comparison.
+bool RaftFollower::has(Offset end, LeaderEpoch epoch) const {
+  return end <= state_.commit || (end <= state_.log.end() && state_.log.epoch_before(end) == epoch);
+}
+
+bool RaftFollower::receive(const protocol::RaftAppend& append) {
+  const Offset previous_end(append.previous_end);
+  const LeaderEpoch previous_epoch(append.previous_epoch);
+  if (!has(previous_end, previous_epoch)) {
+    const SnapshotId hint = state_.log.end_of_epoch(previous_epoch);
+    state_.send(leader_, protocol::RaftReject{state_.epoch(), append.previous_end,
+                                              hint.epoch.value(), hint.end.value()});
+    return false;
+  }
+  const auto entries = parse_raft_entries(append.batches.slices, previous_end);
+  if (!entries.ok()) {
+    return false;
+  }
+  matched_ = std::max(matched_, previous_end);
+  for (const RaftEntry& entry : *entries) {
+    if (!has(entry.end, entry.epoch) && !store(entry)) {
+      break;
+    }
+    matched_ = std::max(matched_, entry.end);
+  }
+  state_.commit = std::max(state_.commit, std::min(Offset(append.commit), matched_));
+  return true;
+}
+
+// Only a conflicting entry truncates the log; a short or delayed message never does.
+bool RaftFollower::store(const RaftEntry& entry) {
+  RaftLog& log = state_.log;
+  if (entry.base != matched_ || entry.epoch > state_.election.epoch ||
+      entry.epoch < log.epoch_before(entry.base)) {
+    return false;  // no correct leader sends this
+  }
+  if (entry.base < log.end()) {
+    if (!state_.succeeded(state_.storage.truncate(entry.base))) {
+      return false;
+    }
+    log.truncate(entry.base);
+  }
+  return state_.append(entry);
+}
+
+bool RaftFollower::receive(const protocol::RaftSnapshot& snapshot) {
+  const SnapshotId id{Offset(snapshot.end), LeaderEpoch(snapshot.last_epoch)};
+  if (!has(id.end, id.epoch)) {
+    if (id < incoming_id_ || std::cmp_greater(snapshot.size, kSnapshotBytesMax)) {
+      return false;
+    }
+    if (std::exchange(incoming_id_, id) != id) {
+      incoming_.clear();
+    }
+    if (snapshot.position == std::ssize(incoming_) && snapshot.position < snapshot.size) {
+      incoming_ += snapshot.chunk.data;
+    }
+    if (std::ssize(incoming_) < snapshot.size || !install(id)) {
+      state_.send(leader_,
+                  protocol::RaftSnapshotReply{state_.epoch(), snapshot.end, std::ssize(incoming_)});
+      return false;
+    }
+  }
+  matched_ = std::max(matched_, id.end);
+  state_.commit = std::max(state_.commit, id.end);
+  return true;
+}
+
+// After a shortage the bytes stay, and the leader's next heartbeat retries.
+bool RaftFollower::install(const SnapshotId& id) {
+  Result<VoterSet> voters = state_.storage.install_snapshot(id, incoming_);
+  if (voters.ok()) {
+    state_.log.reset(id, *std::move(voters));
+  } else if (voters.error().code() != Errc::kInvalidRecord) {
+    return state_.succeeded(voters.status());
+  }
+  std::string().swap(incoming_);
+  return state_.log.start() == id.end;
+}
+
+void RaftFollower::acknowledge(bool is_retired) {
+  acknowledged_ = durable();
+  protocol::RaftAck ack{state_.epoch(), matched_.value(), acknowledged_.value(), is_retired};
+  if (const Voter* listed = find_voter(state_.config.initial_voters, state_.config.self.id)) {
+    ack.host = listed->host;
+    ack.port = listed->port;
+  }
+  state_.send(leader_, std::move(ack));
+}
+
+}  // namespace weir::log

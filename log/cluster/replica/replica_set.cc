@@ -1,0 +1,135 @@
+#include "log/cluster/replica/replica_set.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace weir::log {
+
+ReplicaSet::ReplicaSet(NodeContext& context, ChangeQueue::Handler on_changes)
+    : context_(context),
+      node_{.id = context.id(),
+            .clock = context.clock,
+            .session_timeout = context.config.session_timeout,
+            .peers = peers_,
+            .changes = std::make_shared<ChangeQueue>(context.replication, std::move(on_changes)),
+            .lease = context.lease} {}
+
+void ReplicaSet::set_brokers(const std::map<NodeId, BrokerImage>& brokers) {
+  peers_->set_brokers(brokers);
+  broker_epoch_ = peers_->epoch_of(context_.messenger.self());
+}
+
+Replica* ReplicaSet::find(const ReplicaKey& key) {
+  const auto found = replicas_.find(key);
+  return found == replicas_.end() ? nullptr : &found->second;
+}
+
+Replica* ReplicaSet::find_leader(const ReplicaKey& key, LeaderEpoch epoch) {
+  Replica* const replica = find(key);
+  const bool leads =
+      replica != nullptr && replica->leader() != nullptr && replica->epoch() == epoch;
+  return leads ? replica : nullptr;
+}
+
+Status ReplicaSet::take_role(Replica& replica) {
+  WEIR_TRY_ASSIGN(std::shared_ptr<ReplicaLog> log,
+                  context_.directory.replica_store().open(replica.name(), replica.key().topic_id));
+  const NodeConfig& config = context_.config;
+  WEIR_TRY(replica.take_role(std::move(log), node_,
+                             {.self = context_.id(),
+                              .lag_max = config.replica_lag_max,
+                              .session_timeout = config.session_timeout,
+                              .retry_backoff = config.heartbeat_interval}));
+  publish(replica);
+  return {};
+}
+
+void ReplicaSet::end_role(Replica& replica) {
+  if (replica.view() == nullptr) {
+    return;
+  }
+  {
+    const MutexLock lock(views_mutex_);
+    views_.erase(replica.name());
+  }
+  replica.end_role();
+}
+
+void ReplicaSet::publish(const Replica& replica) {
+  const MutexLock lock(views_mutex_);
+  views_[replica.name()] = replica.view();
+}
+
+Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
+  WEIR_TRY(check_unreserved(replica.log()));
+  const auto truncate = [&](ReplicaStore& store) { return store.truncate_to(replica.log(), end); };
+  const PartitionOffsets offsets = replica.log().offsets();
+  if (end < offsets.high_watermark) {
+    WEIR_WARN(
+        "removing committed records after an unclean leader election partition={} leader={} "
+        "leader_epoch={} from_offset={} high_watermark={}",
+        replica.name().to_string(), replica.state().leader, replica.epoch().value(), end.value(),
+        offsets.high_watermark.value());
+    return renew_view(replica, truncate);
+  }
+  if (end < offsets.log_end) {
+    WEIR_INFO("truncating to the leader's log partition={} leader_epoch={} offset={} log_end={}",
+              replica.name().to_string(), replica.epoch().value(), end.value(),
+              offsets.log_end.value());
+  }
+  return with_store(truncate);
+}
+
+Status ReplicaSet::restart_at(Replica& replica, Offset start) {
+  WEIR_TRY(check_unreserved(replica.log()));
+  WEIR_INFO("restarting at the leader's log start partition={} offset={} log_end={}",
+            replica.name().to_string(), start.value(), replica.log().offsets().log_end.value());
+  return renew_view(replica,
+                    [&](ReplicaStore& store) { return store.restart_at(replica.log(), start); });
+}
+
+// A reader may be inside the records that `change` removes, so its view must end first.
+Status ReplicaSet::renew_view(Replica& replica,
+                              const std::function<Status(ReplicaStore&)>& change) {
+  Status changed = replica.renew_view(node_, [&] { return with_store(change); });
+  publish(replica);
+  return changed;
+}
+
+void ReplicaSet::set_reserved(std::optional<ReplicaKey> key) {
+  const MutexLock no_call(store_mutex_);
+  const MutexLock lock(views_mutex_);
+  reserved_ = key;
+}
+
+Status ReplicaSet::check_unreserved(const Partition& log) const {
+  const Partition::OpenOptions& options = log.options();
+  const MutexLock lock(views_mutex_);
+  if (reserved_ != ReplicaKey{options.topic_id, options.name.partition.value()}) {
+    return {};
+  }
+  return Error(Errc::kUnavailable, fmt::format("node {} is checking or repairing {}; retry",
+                                               context_.id(), options.name.to_string()));
+}
+
+Status ReplicaSet::with_store(const std::function<Status(ReplicaStore&)>& call) {
+  const MutexLock lock(store_mutex_);
+  return call(context_.directory.replica_store());
+}
+
+void ReplicaSet::fail_if_fatal(const Error& error) const {
+  if (error.code() == Errc::kIo) {
+    context_.fail(error);
+  }
+}
+
+std::shared_ptr<EpochView> ReplicaSet::view(const TopicPartition& name) const {
+  const MutexLock lock(views_mutex_);
+  const auto found = views_.find(name);
+  return found == views_.end() ? nullptr : found->second;
+}
+
+}  // namespace weir::log

@@ -1,0 +1,32 @@
+#pragma once
+
+#include "log/storage/partition/partition.h"
+
+namespace weir::log {
+
+// A replica for the duration of one leader epoch. When the epoch ends, the view's offsets stop
+// changing, its waiters are notified, and health(), append() and read() fail with kClosed. A record
+// is therefore committed if the high watermark of the view that appended it passes it.
+//
+// append() also fails with kClosed on a follower, and with kUnavailable if
+// AppendOptions::requires_min_isr and too few in-sync replicas are reachable. Waiters are notified
+// when the high watermark or the durable end moves. Maintenance methods fail with kUnsupported.
+//
+// Threading: thread-safe.
+class ReplicaView : public Partition {
+ public:
+  virtual bool is_leader() const = 0;
+  virtual bool has_other_replicas() const = 0;
+  // Whether clients should look for the leader elsewhere: the node's QuorumLease has lapsed, the
+  // partition has other replicas, and this is not a leader that hears from enough of them. It can
+  // become false again within the epoch, and the other methods ignore it.
+  virtual bool is_cut_off() const = 0;
+  // On a leader: whether the high watermark has reached the start of its epoch. Until then, an
+  // earlier leader may have committed more.
+  virtual bool has_current_high_watermark() const = 0;
+  // KIP-392, on a leader: an active in-sync follower in `rack` that can serve `offset`. kNoNode if
+  // there is none, or if the leader is in that rack.
+  virtual std::int32_t preferred_read_replica(const std::string& rack, Offset offset) const = 0;
+};
+
+}  // namespace weir::log

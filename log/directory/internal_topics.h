@@ -1,0 +1,44 @@
+#pragma once
+
+#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/transaction/transactions.h"
+#include "log/directory/local_controller.h"
+
+#include <string>
+#include <string_view>
+
+namespace weir::log {
+
+// Gives the coordinators their topics, `__consumer_offsets` and `__transaction_state`, which are
+// created on first use.
+//
+// Threading: thread-safe; it has no state of its own.
+class InternalTopics final : public OffsetsTopic, public TransactionTopics {
+ public:
+  InternalTopics(const DirectoryContext& context, const MetadataCache& cache, LogManager& logs,
+                 LocalController& controller)
+      : context_(context), cache_(cache), logs_(logs), controller_(controller) {}
+
+  // OffsetsTopic
+  std::int32_t partition_count() override;
+  Status ensure_exists() override;
+  Result<std::shared_ptr<Partition>> open(PartitionId index) override;
+  Uuid topic_id(const std::string& topic) override;
+  // TransactionTopics
+  std::int32_t state_partitions() override;
+  Status ensure_state_topic() override;
+  Result<std::shared_ptr<Partition>> open_to_append(const TopicPartition& name) override;
+  Result<ProducerId> next_producer_id() override { return controller_.next_producer_id(); }
+
+ private:
+  // 0 if the topic does not exist.
+  std::int32_t partitions_of(std::string_view name) const;
+  Status ensure_topic(std::string_view name, std::int32_t partitions);
+
+  const DirectoryContext& context_;
+  const MetadataCache& cache_;
+  LogManager& logs_;
+  LocalController& controller_;
+};
+
+}  // namespace weir::log

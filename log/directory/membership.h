@@ -1,0 +1,25 @@
+#pragma once
+
+#include "log/directory/directory_context.h"
+
+#include <optional>
+
+// The files that tie a data directory to a cluster (docs/formats/metadata_quorum.md).
+
+namespace weir::log {
+
+// Reads meta.properties into `context.start`, or creates it with ids from `ids`.
+// Errors: kInvalidConfig (it contradicts the options), kCorrupt, kNotFound, kIo, kNoSpace.
+Status establish_identity(DirectoryContext& context, Rng& ids);
+// The node may have lost what it acknowledged, so it must return as a new replica.
+Status renew_directory_id(DirectoryContext& context, Rng& ids);
+// Makes a directory that was used without a cluster a member, for good. `end` is that of its
+// metadata log.
+Status found_cluster(const DirectoryContext& context, Offset end);
+
+// The metadata log is committed below this offset, and the partition folders correspond to it.
+// nullopt if there is no such file. Errors: kCorrupt, kIo.
+Result<std::optional<Offset>> read_applied_offset(FileSystem& files, const DirectoryLayout& layout);
+Status write_applied_offset(const DirectoryContext& context, Offset applied);
+
+}  // namespace weir::log

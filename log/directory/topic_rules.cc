@@ -1,0 +1,218 @@
+#include "log/directory/topic_rules.h"
+
+#include "log/coordinator/group/group_offsets.h"
+#include "log/directory/directory_layout.h"
+#include "log/format/metadata/config_records.h"
+#include "log/storage/partition/topic_settings.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+constexpr std::int32_t kPartitionsMax = 100'000;
+
+// Metric names do not distinguish '.' from '_' (Kafka's Topic.hasCollision).
+bool share_metrics(std::string_view a, std::string_view b) {
+  const auto metric = [](char c) { return c == '.' ? '_' : c; };
+  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
+                    [metric](char x, char y) { return metric(x) == metric(y); });
+}
+
+bool is_topic_property(const std::string& key) {
+  const auto properties = topic_properties();
+  return std::any_of(properties.begin(), properties.end(),
+                     [&key](const auto& property) { return property.name == key; });
+}
+
+std::vector<PartitionImage> standalone_partitions(std::int32_t count, const Uuid& directory) {
+  const PartitionImage partition{
+      .replicas = {kNodeId}, .directories = {directory}, .isr = {kNodeId}, .leader = kNodeId};
+  return std::vector<PartitionImage>(static_cast<std::size_t>(std::max(count, 0)), partition);
+}
+
+void add_partition_records(const Uuid& topic_id, PartitionId index,
+                           const std::vector<PartitionImage>& partitions,
+                           std::vector<MetadataRecord>& records) {
+  for (const PartitionImage& partition : partitions) {
+    records.emplace_back(PartitionMetadataRecord{index, topic_id, partition});
+    index = index.next();
+  }
+}
+
+}  // namespace
+
+TopicDescription description_of(const TopicImage& topic) {
+  TopicDescription description;
+  description.name = topic.name;
+  description.id = topic.id;
+  description.partitions = topic.partitions;
+  description.internal = is_internal_topic(topic.name);
+  description.config = topic.config;
+  return description;
+}
+
+PartitionSettings partition_settings_of(const TopicImage& topic) {
+  PartitionSettings result;
+  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.config);
+  if (settings.ok()) {
+    result = partition_settings(*settings);
+  } else {
+    // Another version wrote them. Use the defaults, but keep all data.
+    result.cleanup.deletes = false;
+    WEIR_WARN("topic settings ignored topic={} error=\"{}\"", topic.name,
+              settings.error().message());
+  }
+  if (is_internal_topic(topic.name)) {
+    result.durability = DurabilityMode::kFsync;
+  }
+  return result;
+}
+
+TopicSpec internal_topic_spec(std::string_view name, std::int32_t partitions) {
+  return {.name = std::string(name),
+          .partitions = partitions,
+          .config = {{"cleanup.policy", "compact"},
+                     {"compression.type", name == kOffsetsTopic ? "producer" : "uncompressed"},
+                     {"segment.bytes", "104857600"}}};
+}
+
+Status check_topic_spec(const TopicSpec& spec) {
+  WEIR_TRY(validate_topic_name(spec.name));
+  if (spec.partitions < 1 || spec.partitions > kPartitionsMax) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} cannot have {} partitions; give 1 to {}", spec.name,
+                             spec.partitions, kPartitionsMax));
+  }
+  return parse_topic_settings(spec.name, spec.config).status();
+}
+
+Status check_name_is_free(const MetadataImage& image, const std::string& name) {
+  if (image.find(name) != nullptr || name == kMetadataTopic) {
+    return Error(
+        Errc::kTopicExists,
+        fmt::format("topic {} exists already; choose another name, or alter that one", name));
+  }
+  for (const auto& [other, topic] : image.topics()) {
+    if (share_metrics(other, name)) {
+      return Error(
+          Errc::kInvalidTopic,
+          fmt::format(
+              "topic {} collides with the existing topic {}: names that differ only in '.' and "
+              "'_' share their metrics; choose another name",
+              name, other));
+    }
+  }
+  return {};
+}
+
+Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGrowth ordered) {
+  const std::int32_t present = topic.partitions;
+  if (partitions <= present || partitions > kPartitionsMax) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} has {} partitions and cannot have {}: they are only added; "
+                             "give {} to {}",
+                             topic.name, present, partitions, present + 1, kPartitionsMax));
+  }
+  if (ordered == OrderedGrowth::kRefuse && is_ordered_topic(topic.config)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} has weir.ordered=true: with more partitions a key's next "
+                             "records would go to another partition than its former ones; copy the "
+                             "records to a new topic, or force it",
+                             topic.name));
+  }
+  return {};
+}
+
+Status check_config_change(const TopicImage& topic, const TopicConfig& set,
+                           const std::vector<std::string>& remove) {
+  std::vector<std::string> problems;
+  TopicConfig judged = set;
+  for (const std::string& key : remove) {
+    if (set.contains(key)) {
+      problems.push_back(fmt::format("{} is to be set and to be removed; choose one", key));
+    } else if (!is_topic_property(key) && !topic.config.contains(key)) {
+      judged[key];  // reported below, with the most similar setting
+    }
+  }
+  const auto durability = set.find("weir.durability");
+  if (is_internal_topic(topic.name) && durability != set.end() && durability->second != "fsync") {
+    problems.emplace_back("weir.durability of internal topics must be fsync");
+  }
+  return parse_topic_settings(topic.name, judged, std::move(problems)).status();
+}
+
+Status check_policy_deletes(const TopicImage& topic) {
+  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.config);
+  if (settings.ok() && settings->cleanup_policy == "compact") {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("records of {} cannot be deleted: its cleanup.policy is compact, which "
+                    "keeps the last value of every key; set it to compact,delete",
+                    topic.name));
+  }
+  return {};
+}
+
+std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
+                                             const std::vector<PartitionImage>& partitions) {
+  std::vector<MetadataRecord> records{TopicMetadataRecord{spec.name, id}};
+  for (const auto& [key, value] : spec.config) {
+    const auto settings = config_records(spec.name, {}, key, value);
+    records.insert(records.end(), settings.begin(), settings.end());
+  }
+  add_partition_records(id, PartitionId(0), partitions, records);
+  return records;
+}
+
+std::vector<MetadataRecord> growth_records(const TopicImage& topic,
+                                           const std::vector<PartitionImage>& added) {
+  std::vector<MetadataRecord> records;
+  add_partition_records(topic.id, PartitionId(topic.partitions), added, records);
+  return records;
+}
+
+std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
+                                             const Uuid& directory) {
+  return creation_records(spec, id, standalone_partitions(spec.partitions, directory));
+}
+
+std::vector<MetadataRecord> growth_records(const TopicImage& topic, std::int32_t partitions,
+                                           const Uuid& directory) {
+  return growth_records(topic, standalone_partitions(partitions - topic.partitions, directory));
+}
+
+std::vector<MetadataRecord> config_change_records(const TopicImage& topic, const TopicConfig& set,
+                                                  const std::vector<std::string>& remove) {
+  std::vector<MetadataRecord> records;
+  const auto add = [&](const std::string& key, const std::optional<std::string>& value) {
+    const auto changes = config_records(topic.name, topic.config, key, value);
+    records.insert(records.end(), changes.begin(), changes.end());
+  };
+  for (const auto& [key, value] : set) {
+    add(key, value);
+  }
+  for (const std::string& key : remove) {
+    add(key, std::nullopt);
+  }
+  return records;
+}
+
+// The settings are removed first. A Kafka broker that loads the whole metadata log at once would
+// otherwise keep them and apply them to a later topic of the same name.
+std::vector<MetadataRecord> removal_records(const TopicImage& topic) {
+  std::vector<MetadataRecord> records;
+  for (const auto& [key, value] : topic.config) {
+    const auto settings = config_records(topic.name, topic.config, key, std::nullopt);
+    records.insert(records.end(), settings.begin(), settings.end());
+  }
+  records.emplace_back(RemoveTopicMetadataRecord{topic.id});
+  return records;
+}
+
+}  // namespace weir::log

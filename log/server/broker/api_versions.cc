@@ -1,0 +1,50 @@
+#include "log/format/protocol/error_codes.h"
+#include "log/format/protocol/requests.h"
+#include "log/server/broker/broker.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace weir::log {
+namespace {
+
+// KIP-511: letters and digits, with '.' and '-' between them.
+bool is_software_label(std::string_view text) {
+  const auto is_alphanumeric = [](char c) {
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+  };
+  return !text.empty() && is_alphanumeric(text.front()) && is_alphanumeric(text.back()) &&
+         std::ranges::all_of(text,
+                             [&](char c) { return is_alphanumeric(c) || c == '.' || c == '-'; });
+}
+
+}  // namespace
+
+Reply reply_api_versions(const protocol::RequestFrame& request) {
+  constexpr protocol::MessageInfo kSelf = protocol::ApiVersionsRequest::kInfo;
+  protocol::ApiVersionsResponse response;
+  if (!kSelf.has(request.version)) {
+    response.error_code = protocol::error::kUnsupportedVersion;
+    response.api_keys.push_back({kSelf.key, kSelf.version_min, kSelf.version_max});
+    return {protocol::encode_response(response, 0, request.correlation_id), {}};
+  }
+  const auto body = protocol::decode<protocol::ApiVersionsRequest>(request.body, request.version);
+  if (!body.ok()) {
+    return {{}, fmt::format("malformed ApiVersionsRequest: {}", body.error().message())};
+  }
+  if (request.version >= 3 && (!is_software_label(body->client_software_name) ||
+                               !is_software_label(body->client_software_version))) {
+    response.error_code = protocol::error::kInvalidRequest;
+  } else {
+    for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
+      // Older librdkafka compresses only if Produce version 0 is listed (KAFKA-18659).
+      const bool is_produce = api.key == protocol::ProduceRequest::kInfo.key;
+      response.api_keys.push_back(
+          {api.key, is_produce ? std::int16_t{0} : api.version_min, api.version_max});
+    }
+  }
+  return {protocol::encode_response(response, request.version, request.correlation_id), {}};
+}
+
+}  // namespace weir::log

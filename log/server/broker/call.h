@@ -1,0 +1,79 @@
+#pragma once
+
+#include "log/format/protocol/requests.h"
+#include "log/server/broker/authorizer.h"
+#include "log/server/broker/broker.h"
+#include "log/server/broker/partition_cache.h"
+#include "log/server/broker/request_metrics.h"
+#include "log/server/broker/wait_list.h"
+#include "log/server/broker/wire_errors.h"
+
+#include <set>
+#include <string>
+#include <utility>
+
+// What a request handler works with.
+
+namespace weir::log::broker {
+
+// The state of one connection. Threading: confined to the connection.
+struct Session {
+  Session(LogDirectory& directory, const BrokerOptions& options, Mode& mode, ClientInfo peer,
+          const Clock& clock, std::function<void()> wake)
+      : client(std::move(peer)),
+        access(directory, options, client),
+        partitions(directory, mode),
+        waits(clock, std::move(wake)) {}
+
+  const ClientInfo client;
+  const Authorizer access;
+  PartitionCache partitions;
+  // Group and member ID of the members that leave when the connection closes.
+  std::set<std::pair<std::string, std::string>> members;
+  WaitList waits;
+};
+
+// Sends the reply to one request. Exactly one of the copies sends, once.
+class Responder {
+ public:
+  Responder(const protocol::RequestFrame& request, BrokerConnection::Done done,
+            RequestMetrics& metrics)
+      : version_(request.version),
+        correlation_id_(request.correlation_id),
+        done_(std::move(done)),
+        metrics_(&metrics) {}
+
+  template <class Response>
+  Reply encode(const Response& response) const {
+    Reply reply{protocol::encode_response(response, version_, correlation_id_), {}};
+    std::size_t bytes = 0;
+    for (const SharedSlice& slice : reply.frame) {
+      bytes += slice.bytes.size();
+    }
+    metrics_->count_response(Response::kInfo.key, bytes);
+    metrics_->count_errors(Response::kInfo.key, response);
+    return reply;
+  }
+  template <class Response>
+  void send(const Response& response) const {
+    done_(encode(response));
+  }
+  void send(Reply reply) const { done_(std::move(reply)); }
+
+ private:
+  std::int16_t version_;
+  std::int32_t correlation_id_;
+  BrokerConnection::Done done_;
+  RequestMetrics* metrics_;
+};
+
+// One request. A handler either returns its response, or returns void and uses `responder`.
+struct Call {
+  Session& session;
+  const Authorizer& access;
+  const protocol::RequestFrame& frame;
+  std::int16_t version;
+  Responder responder;
+};
+
+}  // namespace weir::log::broker

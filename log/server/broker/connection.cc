@@ -1,0 +1,160 @@
+#include "log/server/broker/connection.h"
+
+#include <utility>
+
+namespace weir::log::broker {
+
+void Connection::start(LogDirectory& directory, const BrokerOptions& options, Mode& mode,
+                       ClientInfo client) {
+  session_.emplace(directory, options, mode, std::move(client), scheduler_->clock(),
+                   [weak = weak_from_this()] {
+                     if (const std::shared_ptr<Connection> self = weak.lock()) {
+                       self->wake();
+                     }
+                   });
+}
+
+void Connection::abandon() {
+  std::deque<Pending> dropped;
+  {
+    const MutexLock lock(mutex_);
+    is_closed_ = true;
+    dropped.swap(queue_);
+  }
+  session_.reset();
+}
+
+void Connection::submit(protocol::RequestFrame request, Done done) {
+  scheduler_->run([&] {
+    const Pool pool = router_.pool_of(request);
+    std::optional<MonotonicTime> parks_until;
+    if (router_.awaits_catch_up(request)) {
+      parks_until = scheduler_->clock().monotonic() + std::chrono::seconds(1);
+    }
+    {
+      const MutexLock lock(mutex_);
+      if (is_closed_) {
+        return;
+      }
+      queue_.push_back({std::move(request), std::move(done), pool, parks_until});
+      if (std::exchange(is_running_, true)) {
+        return;
+      }
+    }
+    resume(pool);
+  });
+}
+
+void Connection::close() {
+  {
+    const MutexLock lock(mutex_);
+    is_closed_ = true;
+  }
+  wake();
+}
+
+void Connection::wake() {
+  {
+    const MutexLock lock(mutex_);
+    is_woken_ = true;
+    if (std::exchange(is_running_, true)) {
+      return;
+    }
+  }
+  resume(Pool::kStorage);
+}
+
+void Connection::resume(Pool pool) {
+  scheduler_->post(pool, [self = shared_from_this(), pool] { self->drain(pool); });
+}
+
+Connection::Turn Connection::take_turn(Pool pool) {
+  const MutexLock lock(mutex_);
+  Turn turn;
+  turn.polls = std::exchange(is_woken_, false);
+  const bool is_held = session_->waits.is_held();
+  const bool has_request = !is_held && !queue_.empty();
+  if (has_request && queue_.front().pool == pool) {
+    turn.pending = std::move(queue_.front());
+    queue_.pop_front();
+  } else if (has_request) {
+    turn.next = Turn::Next::kChangePool;
+  } else if (is_closed_ && !is_held) {
+    turn.next = Turn::Next::kFinish;
+  } else if (!turn.polls) {
+    turn.next = Turn::Next::kIdle;
+    is_running_ = false;
+  }
+  return turn;
+}
+
+void Connection::drain(Pool pool) {
+  constexpr int kTurnsMax = 16;  // then other connections get the thread
+  for (int count = 0; count < kTurnsMax; ++count) {
+    Turn turn = take_turn(pool);
+    if (turn.next == Turn::Next::kIdle) {
+      return;
+    }
+    if (turn.polls) {
+      session_->waits.poll();
+    }
+    if (turn.pending) {
+      start_request(*std::move(turn.pending));
+    }
+    if (turn.next == Turn::Next::kFinish) {
+      finish(pool);
+      return;
+    }
+    arm_timer();
+    if (turn.next == Turn::Next::kChangePool) {
+      resume(pool == Pool::kStorage ? Pool::kCoordination : Pool::kStorage);
+      return;
+    }
+  }
+  resume(pool);
+}
+
+void Connection::start_request(Pending pending) {
+  if (pending.parks_until && router_.awaits_catch_up(pending.request) &&
+      scheduler_->clock().monotonic() < *pending.parks_until) {
+    session_->waits.pause(std::chrono::milliseconds(20));
+    const MutexLock lock(mutex_);
+    queue_.push_front(std::move(pending));
+    return;
+  }
+  router_.handle(*session_, pending.request, std::move(pending.done));
+}
+
+// A timer that is early enough stays armed, so a busy connection sets one per timeout and not one
+// per request.
+void Connection::arm_timer() {
+  const MonotonicTime due = session_->waits.next_deadline();
+  if (due == MonotonicTime::max()) {
+    return;
+  }
+  const MonotonicTime now = scheduler_->clock().monotonic();
+  if (timer_ && now < timer_due_ && timer_due_ <= due) {
+    return;
+  }
+  if (timer_) {
+    scheduler_->timers().cancel(*timer_);
+  }
+  timer_due_ = due;
+  timer_ = scheduler_->timers().post_after(due - now, session_->waits.waker());
+}
+
+// `is_running_` stays set, so nothing is posted afterwards.
+void Connection::finish(Pool pool) {
+  if (!session_->members.empty() && pool != Pool::kCoordination) {
+    resume(Pool::kCoordination);
+    return;
+  }
+  router_.end_session(*session_);
+  session_.reset();
+  if (timer_) {
+    scheduler_->timers().cancel(*timer_);
+  }
+  on_finished_();
+}
+
+}  // namespace weir::log::broker

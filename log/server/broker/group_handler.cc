@@ -1,0 +1,274 @@
+#include "log/server/broker/group_handler.h"
+
+#include "log/server/broker/local_groups.h"
+#include "log/server/broker/pending_reply.h"
+
+#include <algorithm>
+#include <cctype>
+
+namespace weir::log::broker {
+namespace {
+
+std::optional<std::string> null_if_empty(const std::string& text) {
+  return text.empty() ? std::nullopt : std::optional(text);
+}
+
+protocol::JoinGroupResponse join_response(const JoinGroupAnswer& answer) {
+  protocol::JoinGroupResponse response{.error_code = code_of(answer.error),
+                                       .generation_id = answer.generation,
+                                       .protocol_type = null_if_empty(answer.protocol_type),
+                                       .protocol_name = null_if_empty(answer.protocol),
+                                       .leader = answer.leader,
+                                       .member_id = answer.member_id};
+  for (const JoinedMember& member : answer.members) {
+    response.members.push_back({member.member_id, member.instance_id, {member.metadata}});
+  }
+  return response;
+}
+
+JoinGroupRequest join_request(const protocol::JoinGroupRequest& request, const Call& call) {
+  const ClientInfo& client = call.session.client;
+  JoinGroupRequest result{
+      .group = request.group_id,
+      .member_id = request.member_id,
+      .instance_id = request.group_instance_id,
+      .client_id = call.frame.client_id,
+      .client_host = client.is_attached ? std::string(kAttachedHost) : '/' + client.host,
+      .session_timeout_ms = request.session_timeout_ms,
+      .rebalance_timeout_ms = request.rebalance_timeout_ms,
+      .protocol_type = request.protocol_type,
+      .requires_known_id = call.version >= 4,
+      .can_skip_assignment = false};
+  for (const auto& offered : request.protocols) {
+    result.protocols.push_back({offered.name, offered.metadata.data});
+  }
+  return result;
+}
+
+// The coordinator keeps a member's protocols, and compares them pairwise under its lock.
+bool has_too_many_protocols(const protocol::JoinGroupRequest& request) {
+  constexpr std::size_t kProtocolsMax = 32;
+  constexpr std::size_t kProtocolBytesMax = 4U << 20U;
+  std::size_t bytes = 0;
+  for (const auto& offered : request.protocols) {
+    bytes += offered.name.size() + offered.metadata.data.size();
+  }
+  return request.protocols.size() > kProtocolsMax || bytes > kProtocolBytesMax;
+}
+
+bool state_is_listed(const std::vector<std::string>& filter, std::string_view state) {
+  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
+  return filter.empty() || std::ranges::any_of(filter, [&](const std::string& wanted) {
+           return std::ranges::equal(wanted, state, {}, lower, lower);
+         });
+}
+
+void describe_group(const GroupSnapshot& snapshot,
+                    protocol::DescribeGroupsResponse::Group& result) {
+  const bool is_stable = snapshot.state == GroupState::kStable;
+  result.group_state = group_state_name(snapshot.state);
+  result.protocol_type = snapshot.protocol_type;
+  result.protocol_data = is_stable ? snapshot.protocol : "";
+  for (const GroupMemberValue& member : snapshot.members) {
+    result.members.push_back({member.member_id,
+                              member.instance_id,
+                              member.client_id,
+                              member.client_host,
+                              {is_stable ? member.subscription : ""},
+                              {member.assignment}});
+  }
+}
+
+}  // namespace
+
+GroupHandler::GroupHandler(LogDirectory& directory, const BrokerOptions& options)
+    : groups_(group_api(directory, options)) {}
+
+void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) const {
+  const auto refuse = [&](std::int16_t code) {
+    call.responder.send(
+        protocol::JoinGroupResponse{.error_code = code, .member_id = request.member_id});
+  };
+  if (!call.access.allows_group(Operation::kRead, request.group_id)) {
+    refuse(error::kGroupAuthorizationFailed);
+    return;
+  }
+  if (has_too_many_protocols(request)) {
+    refuse(error::kInvalidRequest);
+    return;
+  }
+  // A static member stays: its successor takes its place without a rebalance.
+  const bool leaves_on_close = call.session.client.is_attached && !request.group_instance_id;
+  if (leaves_on_close && !request.member_id.empty()) {
+    call.session.members.emplace(request.group_id, request.member_id);
+  }
+  const auto respond = [&members = call.session.members, group = request.group_id,
+                        asked_as = request.member_id,
+                        leaves_on_close](ErrorCode code, const JoinGroupAnswer& answer) {
+    if (code != error::kNone) {
+      return protocol::JoinGroupResponse{.error_code = code, .member_id = asked_as};
+    }
+    if (answer.error == GroupError::kUnknownMemberId) {
+      members.erase({group, answer.member_id});
+    } else if (leaves_on_close && !answer.member_id.empty()) {
+      members.emplace(group, answer.member_id);
+    }
+    return join_response(answer);
+  };
+  groups_->join(join_request(request, call), reply_with<JoinGroupAnswer>(call, respond));
+}
+
+void GroupHandler::sync(const protocol::SyncGroupRequest& request, Call& call) const {
+  using protocol::SyncGroupResponse;
+  if (!call.access.allows_group(Operation::kRead, request.group_id)) {
+    call.responder.send(SyncGroupResponse{.error_code = error::kGroupAuthorizationFailed});
+    return;
+  }
+  SyncGroupRequest translated{request.group_id,
+                              request.generation_id,
+                              request.member_id,
+                              request.group_instance_id,
+                              request.protocol_type,
+                              request.protocol_name,
+                              {}};
+  for (const auto& given : request.assignments) {
+    translated.assignments.emplace_back(given.member_id, given.assignment.data);
+  }
+  const auto respond = [](ErrorCode code, const SyncGroupAnswer& answer) {
+    return SyncGroupResponse{.error_code = code == error::kNone ? code_of(answer.error) : code,
+                             .protocol_type = null_if_empty(answer.protocol_type),
+                             .protocol_name = null_if_empty(answer.protocol),
+                             .assignment = {answer.assignment}};
+  };
+  groups_->sync(std::move(translated), reply_with<SyncGroupAnswer>(call, respond));
+}
+
+void GroupHandler::heartbeat(const protocol::HeartbeatRequest& request, Call& call) const {
+  using protocol::HeartbeatResponse;
+  if (!call.access.allows_group(Operation::kRead, request.group_id)) {
+    call.responder.send(HeartbeatResponse{.error_code = error::kGroupAuthorizationFailed});
+    return;
+  }
+  const GroupIdentity who{request.group_id, request.generation_id, request.member_id,
+                          request.group_instance_id};
+  const auto respond = [&members = call.session.members, who](ErrorCode code) {
+    if (!who.instance_id && code == code_of(GroupError::kUnknownMemberId)) {
+      members.erase({who.group, who.member_id});
+    }
+    return HeartbeatResponse{.error_code = code};
+  };
+  groups_->heartbeat(who, reply_with<>(call, respond));
+}
+
+void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call) const {
+  using protocol::LeaveGroupResponse;
+  if (!call.access.allows_group(Operation::kRead, request.group_id)) {
+    call.responder.send(LeaveGroupResponse{.error_code = error::kGroupAuthorizationFailed});
+    return;
+  }
+  const bool is_single = call.version < 3;
+  std::vector<LeavingMember> members;
+  if (is_single) {
+    members.push_back({request.member_id, std::nullopt});
+  }
+  for (const auto& member : request.members) {
+    members.push_back({member.member_id, member.group_instance_id});
+  }
+  const auto respond = [&session = call.session, group = request.group_id, members, is_single](
+                           ErrorCode code, const std::vector<GroupError>& answers) {
+    LeaveGroupResponse response{.error_code = code};
+    for (std::size_t i = 0; i < answers.size(); ++i) {
+      session.members.erase({group, members[i].member_id});
+      if (is_single) {
+        response.error_code = code_of(answers[i]);
+      } else {
+        response.members.push_back(
+            {members[i].member_id, members[i].instance_id, code_of(answers[i])});
+      }
+    }
+    return response;
+  };
+  groups_->leave(request.group_id, std::move(members),
+                 reply_with<std::vector<GroupError>>(call, respond));
+}
+
+void GroupHandler::remove_members(const Session& session) const {
+  for (const auto& [group, member_id] : session.members) {
+    // If this fails, the member's session times out.
+    groups_->leave(group, {{member_id, std::nullopt}},
+                   [](ErrorCode /*code*/, const std::vector<GroupError>& /*answers*/) {});
+  }
+}
+
+void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call& call) const {
+  std::vector<std::string> groups;
+  std::set<std::string_view> seen;
+  for (const std::string& group : request.groups) {
+    if (seen.insert(group).second) {
+      groups.push_back(group);
+    }
+  }
+  const auto respond = [&access = call.access, groups,
+                        with_operations = request.include_authorized_operations](
+                           const Answers<GroupSnapshot>& answers) {
+    protocol::DescribeGroupsResponse response;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      const auto& [code, snapshot] = answers[i];
+      auto& result = response.groups.emplace_back();
+      result.group_id = groups[i];
+      result.error_code = code;
+      if (code == error::kNone) {
+        describe_group(snapshot, result);
+      }
+      if (code == error::kNone && with_operations) {
+        result.authorized_operations = access.allowed_operations(ResourceType::kGroup, groups[i]);
+      }
+    }
+    return response;
+  };
+  const PendingReply<GroupSnapshot> reply(call, groups.size(), respond);
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (call.access.allows_group(Operation::kDescribe, groups[i])) {
+      groups_->describe(groups[i], reply.part(i));
+    } else {
+      reply.part(i)(error::kGroupAuthorizationFailed, {});
+    }
+  }
+}
+
+void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) const {
+  const auto respond = [&access = call.access, filter = request.states_filter](
+                           ErrorCode code, const std::vector<ListedGroup>& groups) {
+    protocol::ListGroupsResponse response{.error_code = code};
+    const bool sees_all = access.allows_cluster(Operation::kDescribe);
+    for (const ListedGroup& listed : groups) {
+      const std::string state(group_state_name(listed.state));
+      if (state_is_listed(filter, state) &&
+          (sees_all || access.allows_group(Operation::kDescribe, listed.group))) {
+        response.groups.push_back({listed.group, listed.protocol_type, state});
+      }
+    }
+    return response;
+  };
+  groups_->list(reply_with<std::vector<ListedGroup>>(call, respond));
+}
+
+void GroupHandler::remove(const protocol::DeleteGroupsRequest& request, Call& call) const {
+  const std::vector<std::string>& groups = request.groups_names;
+  const PendingReply<> reply(call, groups.size(), [groups](const Answers<>& answers) {
+    protocol::DeleteGroupsResponse response;
+    for (std::size_t i = 0; i < groups.size(); ++i) {
+      response.results.push_back({groups[i], std::get<0>(answers[i])});
+    }
+    return response;
+  });
+  for (std::size_t i = 0; i < groups.size(); ++i) {
+    if (call.access.allows_group(Operation::kDelete, groups[i])) {
+      groups_->remove(groups[i], reply.part(i));
+    } else {
+      reply.part(i)(error::kGroupAuthorizationFailed);
+    }
+  }
+}
+
+}  // namespace weir::log::broker

@@ -1,0 +1,203 @@
+#include "log/server/broker/metadata_handler.h"
+
+#include "log/server/broker/broker_list.h"
+#include "log/storage/partition/topic_settings.h"
+
+#include <set>
+
+namespace weir::log::broker {
+namespace {
+
+using protocol::DescribeTopicPartitionsResponse;
+using protocol::MetadataResponse;
+
+template <class Entry>
+Entry partition_entry(std::int32_t index, const PartitionImage& state, const BrokerList& brokers) {
+  const bool has_leader = brokers.find(state.leader) != nullptr;
+  Entry entry{.error_code = has_leader ? error::kNone : error::kLeaderNotAvailable,
+              .partition_index = index,
+              .leader_id = has_leader ? state.leader : kNoNode,
+              .leader_epoch = state.leader_epoch.value(),
+              .replica_nodes = state.replicas,
+              .isr_nodes = state.isr};
+  for (const NodeId replica : state.replicas) {
+    if (brokers.find(replica) == nullptr) {
+      entry.offline_replicas.push_back(replica);
+    }
+  }
+  return entry;
+}
+
+// Finds the topic, or sets `code` to the reason why the client cannot see it.
+std::optional<TopicDescription> visible_topic(const Topology& topology, const Authorizer& access,
+                                              const std::string& name, std::int16_t& code) {
+  const bool has_caught_up = topology.has_caught_up();  // before the lookup, since it can change
+  std::optional<TopicDescription> topic;
+  if (!access.allows_topic(Operation::kDescribe, name)) {
+    code = error::kTopicAuthorizationFailed;
+  } else if (!validate_topic_name(name).ok()) {
+    code = error::kInvalidTopic;
+  } else if (!has_caught_up) {
+    code = error::kLeaderNotAvailable;
+  } else {
+    topic = topology.topic(name);
+    code = topic ? error::kNone : error::kUnknownTopicOrPartition;
+  }
+  return topic;
+}
+
+std::set<std::string> visible_topic_names(const Topology& topology, const Authorizer& access) {
+  std::set<std::string> names;
+  for (TopicDescription& topic : topology.topics()) {
+    if (access.allows_topic(Operation::kDescribe, topic.name)) {
+      names.insert(std::move(topic.name));
+    }
+  }
+  return names;
+}
+
+// Fills the topics of one Metadata response.
+struct TopicDescriber {
+  const Topology& topology;
+  const Authorizer& access;
+  BrokerList brokers;
+  bool includes_operations = false;
+
+  void describe(MetadataResponse::Topic& result) const {
+    const auto topic = visible_topic(topology, access, result.name, result.error_code);
+    if (!topic) {
+      return;
+    }
+    result.is_internal = topic->internal;
+    std::int32_t index = 0;
+    for (const PartitionImage& state : topology.partitions(*topic, 0, topic->partitions)) {
+      result.partitions.push_back(
+          partition_entry<MetadataResponse::Partition>(index++, state, brokers));
+    }
+    if (result.partitions.empty()) {
+      result.error_code = error::kLeaderNotAvailable;  // it was deleted meanwhile
+    } else if (includes_operations) {
+      result.topic_authorized_operations =
+          access.allowed_operations(ResourceType::kTopic, result.name);
+    }
+  }
+
+  // Another client may have created the topic first.
+  void describe_created(const Outcome& created, MetadataResponse::Topic& result) const {
+    describe(result);
+    if (created.code == error::kInvalidTopic || created.code == error::kInvalidReplicationFactor) {
+      result.error_code = created.code;
+    } else if (created.code == error::kRequestTimedOut && result.partitions.empty()) {
+      result.error_code = error::kLeaderNotAvailable;
+    }
+  }
+};
+
+std::vector<MetadataResponse::Topic> requested_topics(const protocol::MetadataRequest& request) {
+  std::vector<MetadataResponse::Topic> topics;
+  std::set<std::string_view> seen;
+  for (const auto& topic : *request.topics) {
+    if (seen.insert(topic.name).second) {
+      topics.push_back({.name = topic.name});
+    }
+  }
+  return topics;
+}
+
+}  // namespace
+
+void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& call) const {
+  const bool asks_all = !request.topics || (call.version == 0 && request.topics->empty());
+  if (asks_all && !mode_.has_caught_up()) {
+    call.responder.send(MetadataResponse());  // clients retry if there are no brokers
+    return;
+  }
+  const TopicDescriber describer{mode_, call.access, BrokerList(mode_, call.session.client),
+                                 request.include_topic_authorized_operations};
+  AsyncReply<MetadataResponse> reply(call);
+  MetadataResponse& response = reply.response();
+  for (const BrokerAddress& broker : describer.brokers.all()) {
+    response.brokers.push_back({broker.id, broker.host, broker.port, broker.rack});
+  }
+  response.cluster_id = mode_.cluster_id();
+  response.controller_id = describer.brokers.controller();
+  if (request.include_cluster_authorized_operations) {
+    response.cluster_authorized_operations = call.access.allowed_cluster_operations();
+  }
+  if (asks_all) {
+    for (const std::string& name : visible_topic_names(mode_, call.access)) {
+      response.topics.push_back({.name = name});
+    }
+  } else {
+    response.topics = requested_topics(request);
+  }
+  const bool may_create =
+      !asks_all && options_.auto_create_topics && request.allow_auto_topic_creation;
+  for (MetadataResponse::Topic& topic : response.topics) {
+    describer.describe(topic);
+    if (!may_create || topic.error_code != error::kUnknownTopicOrPartition ||
+        is_internal_topic(topic.name)) {
+      continue;
+    }
+    if (!call.access.allows_creating_topic(topic.name)) {
+      topic.error_code = error::kTopicAuthorizationFailed;
+      continue;
+    }
+    mode_.create_topic({.name = topic.name, .partitions = options_.default_partitions}, {},
+                       {.timeout = std::chrono::seconds(1)},
+                       reply.expect<Outcome>([describer, &topic](const Outcome& created) {
+                         describer.describe_created(created, topic);
+                       }));
+  }
+  reply.send();
+}
+
+// KIP-966. The topics are sorted by name, and a cursor names the first partition of the next page.
+DescribeTopicPartitionsResponse MetadataHandler::describe_partitions(
+    const protocol::DescribeTopicPartitionsRequest& request, Call& call) const {
+  constexpr std::int32_t kPageMax = 2000;  // max.request.partition.size.limit
+  if (request.topics.empty() && !mode_.has_caught_up()) {
+    return {.topics = {{.error_code = error::kLeaderNotAvailable}}};
+  }
+  std::set<std::string> names =
+      request.topics.empty() ? visible_topic_names(mode_, call.access) : std::set<std::string>();
+  for (const auto& topic : request.topics) {
+    names.insert(topic.name);
+  }
+  const auto cursor = request.cursor.value_or(protocol::DescribeTopicPartitionsRequest::Cursor());
+  const BrokerList brokers(mode_, call.session.client);
+  DescribeTopicPartitionsResponse response;
+  std::int32_t room = std::clamp(request.response_partition_limit, 1, kPageMax);
+  for (auto name = names.lower_bound(cursor.topic_name); name != names.end(); ++name) {
+    std::int32_t index = *name == cursor.topic_name ? std::max(cursor.partition_index, 0) : 0;
+    if (room == 0) {
+      response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, index};
+      break;
+    }
+    auto& result = response.topics.emplace_back();
+    result.name = *name;
+    const auto topic = visible_topic(mode_, call.access, *name, result.error_code);
+    if (!topic) {
+      continue;
+    }
+    result.topic_id = topic->id;
+    result.is_internal = topic->internal;
+    result.topic_authorized_operations =
+        call.access.allowed_operations(ResourceType::kTopic, *name);
+    for (const PartitionImage& state : mode_.partitions(*topic, index, room)) {
+      auto entry =
+          partition_entry<DescribeTopicPartitionsResponse::Partition>(index++, state, brokers);
+      entry.eligible_leader_replicas = state.elr;
+      entry.last_known_elr = state.last_known_elr;
+      result.partitions.push_back(std::move(entry));
+      --room;
+    }
+    if (index < topic->partitions) {
+      response.next_cursor = DescribeTopicPartitionsResponse::Cursor{*name, index};
+      break;
+    }
+  }
+  return response;
+}
+
+}  // namespace weir::log::broker

@@ -1,0 +1,52 @@
+#include "log/server/broker/partition_cache.h"
+
+namespace weir::log::broker {
+
+Result<Replica> PartitionCache::open(const std::string& topic, std::int32_t index,
+                                     PartitionUse use) {
+  Result<Replica> replica = find(topic, index, use);
+  if (replica.ok() && use != PartitionUse::kAnyReplica && !replica->is_leader()) {
+    return Error(Errc::kClosed, "this node is not the partition's leader; refresh the metadata");
+  }
+  if (replica.ok() && use == PartitionUse::kLeader && replica->is_cut_off()) {
+    return Error(Errc::kClosed, "this node has lost contact with the cluster; ask another node");
+  }
+  return replica;
+}
+
+Result<Replica> PartitionCache::find(const std::string& topic, std::int32_t index,
+                                     PartitionUse use) {
+  if (const std::uint64_t generation = directory_.topic_generation(); generation != generation_) {
+    generation_ = generation;
+    topics_.clear();
+  }
+  const bool appends = use == PartitionUse::kAppend;
+  if (const auto slots = topics_.find(topic); slots != topics_.end()) {
+    const auto slot = slots->second.find(index);
+    if (slot != slots->second.end() && (slot->second.can_append || !appends)) {
+      Replica cached{slot->second.log.lock(), slot->second.view};
+      // A view ends with its leader epoch.
+      if (cached.log != nullptr && (cached.view == nullptr || cached.view->health().ok())) {
+        return cached;
+      }
+    }
+  }
+  // The directory's error for an unknown topic is expensive, because it suggests a similar name.
+  if (!exists(topic, index)) {
+    return Error(Errc::kUnknownTopic, "the partition does not exist");
+  }
+  Result<Replica> opened = mode_.open({topic, PartitionId(index)}, use);
+  if (opened.ok()) {
+    topics_[topic][index] = {opened->log, opened->view, appends};
+  }
+  return opened;
+}
+
+bool PartitionCache::exists(const std::string& topic, std::int32_t index) const {
+  return !mode_.has_caught_up() || directory_.metadata().read([&](const MetadataImage& image) {
+    const TopicImage* found = image.find(topic);
+    return found != nullptr && index >= 0 && index < found->partitions;
+  });
+}
+
+}  // namespace weir::log::broker

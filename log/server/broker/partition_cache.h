@@ -1,0 +1,41 @@
+#pragma once
+
+#include "log/directory/log_directory.h"
+#include "log/server/broker/mode.h"
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+
+namespace weir::log::broker {
+
+// The partitions that one connection uses, so that a request takes no lock of the directory.
+// The metadata log is not visible through it.
+// Threading: confined to the connection.
+class PartitionCache {
+ public:
+  PartitionCache(LogDirectory& directory, Mode& mode) : directory_(directory), mode_(mode) {}
+
+  // Errors: those of Replicas::open(); kClosed if `use` needs the leader and this is a follower,
+  // or if it is kLeader and the replica is cut off.
+  Result<Replica> open(const std::string& topic, std::int32_t index,
+                       PartitionUse use = PartitionUse::kLeader);
+  // On any node. It is true if this node cannot tell yet.
+  bool exists(const std::string& topic, std::int32_t index) const;
+
+ private:
+  struct Slot {
+    std::weak_ptr<Partition> log;  // an idle connection must not keep deleted files open
+    const ReplicaView* view = nullptr;
+    bool can_append = false;
+  };
+  Result<Replica> find(const std::string& topic, std::int32_t index, PartitionUse use);
+
+  LogDirectory& directory_;
+  Mode& mode_;
+  std::uint64_t generation_ = 0;
+  std::map<std::string, std::map<std::int32_t, Slot>> topics_;
+};
+
+}  // namespace weir::log::broker

@@ -1,0 +1,305 @@
+#include "log/server/broker/produce_handler.h"
+
+#include "log/format/record/batch_decoder.h"
+#include "log/server/broker/async_reply.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <chrono>
+
+namespace weir::log::broker {
+namespace {
+
+using protocol::ProduceRequest;
+using protocol::ProduceResponse;
+
+// Collects the results of a request and replies when all its batches are acknowledged.
+class ProduceWait final : public Wait {
+ public:
+  struct Unacknowledged {
+    std::shared_ptr<Partition> partition;
+    Offset end;
+    ProduceResponse::PartitionResponse* result = nullptr;  // in `response`
+  };
+
+  ProduceWait(Responder responder, std::int16_t acks)
+      : responder_(std::move(responder)), acks_(acks) {}
+
+  // A duplicate waits like the original, which may not be acknowledged yet.
+  void await(Unacknowledged batch) {
+    if (acks_ != 0 && !is_acknowledged(batch)) {
+      batches.push_back(std::move(batch));
+    }
+  }
+
+  bool try_complete(bool is_expired) override {
+    std::erase_if(batches, [&](const Unacknowledged& batch) { return settle(batch, is_expired); });
+    if (batches.empty()) {
+      responder_.send(response);
+    }
+    return batches.empty();
+  }
+
+  // For acks=0. Closing the connection is the only way to report an error.
+  void complete_without_response() {
+    Reply reply;
+    for (const ProduceResponse::Entry& topic : response.responses) {
+      for (const ProduceResponse::PartitionResponse& result : topic.partition_responses) {
+        if (result.error_code != error::kNone) {
+          reply.close_reason = fmt::format(
+              "a Produce request with acks=0 failed with error code {}; use acks=1 to see why",
+              result.error_code);
+        }
+      }
+    }
+    responder_.send(std::move(reply));
+  }
+
+  ProduceResponse response;
+  std::vector<Unacknowledged> batches;
+
+ private:
+  bool is_acknowledged(const Unacknowledged& batch) const {
+    const Partition& partition = *batch.partition;
+    return (acks_ == 1 ? partition.durable_end() : partition.offsets().high_watermark) >= batch.end;
+  }
+
+  bool settle(const Unacknowledged& batch, bool is_expired) const {
+    if (is_acknowledged(batch)) {
+      return true;
+    }
+    const Status health = batch.partition->health();
+    if (health.ok() && !is_expired) {
+      return false;
+    }
+    batch.result->base_offset = -1;
+    (health.ok() ? Outcome{error::kRequestTimedOut} : outcome_of(health)).store_in(*batch.result);
+    return true;
+  }
+
+  Responder responder_;
+  const std::int16_t acks_;
+};
+
+Result<BatchHeader> single_batch_header(ByteView bytes) {
+  constexpr std::size_t kMagicAt = 16;
+  if (bytes.size() <= kMagicAt || bytes[kMagicAt] != 2) {
+    return Error(Errc::kInvalidRecord, "each partition needs one record batch of format version 2");
+  }
+  if (bytes.size() < kBatchHeaderBytes) {
+    return Error(Errc::kCorrupt, "the record batch is shorter than its header");
+  }
+  WEIR_TRY_ASSIGN(const BatchHeader header, read_batch_header(bytes));
+  if (header.size_bytes() < bytes.size()) {
+    return Error(Errc::kInvalidRecord, "each partition may have only one record batch");
+  }
+  return header;
+}
+
+// KIP-467: tells the client which records a compacted topic refused.
+std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader& header,
+                                                              ByteView batch) {
+  constexpr std::size_t kListedMax = 1000;
+  constexpr std::int32_t kDecodedMax = 100'000;
+  std::vector<ProduceResponse::RecordError> errors;
+  RecordViews records;
+  SharedBytes decompressed;
+  if (header.records_count <= kDecodedMax && verify_batch(batch).ok() &&
+      decode_records(header, batch, {}, records, decompressed).ok()) {
+    for (std::size_t i = 0; i < records.size() && errors.size() < kListedMax; ++i) {
+      if (records[i].key.is_null()) {
+        errors.push_back({static_cast<std::int32_t>(i), "a compacted topic requires a key"});
+      }
+    }
+  }
+  return errors;
+}
+
+Outcome check_topic(const ProduceRequest& request, const std::string& topic,
+                    const Authorizer& access) {
+  if (request.acks < -1 || request.acks > 1) {
+    return {error::kInvalidRequiredAcks};
+  }
+  if (request.transactional_id &&
+      !access.allows_transaction(Operation::kWrite, *request.transactional_id)) {
+    return {error::kTransactionalIdAuthorizationFailed};
+  }
+  if (!access.allows_topic(Operation::kWrite, topic)) {
+    return {error::kTopicAuthorizationFailed};
+  }
+  if (is_internal_topic(topic)) {
+    return {error::kInvalidTopic, fmt::format("topic {} is internal; write to another", topic)};
+  }
+  return {};
+}
+
+struct IncomingBatch {
+  std::shared_ptr<Partition> partition = {};
+  SharedSlice bytes = {};
+  BatchHeader header = {};
+  ProduceResponse::PartitionResponse* result = nullptr;
+  std::uint64_t verification = 0;  // not 0: the coordinator must confirm the transaction first
+};
+
+// Checks what can be checked before the append, and fills `batch`.
+Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
+                    const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch) {
+  Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
+  if (!opened.ok()) {
+    return outcome_of(opened.status());
+  }
+  // With acks=all, the append reports the missing replicas.
+  if (request.acks != -1 && opened->is_cut_off()) {
+    return {error::kNotLeaderOrFollower,
+            "this node has lost contact with the cluster; ask another node"};
+  }
+  batch.partition = std::move(opened->log);
+  if (!data.records.slices.empty()) {
+    batch.bytes = data.records.slices[0];
+  }
+  const Result<BatchHeader> header = single_batch_header(batch.bytes.bytes);
+  if (!header.ok()) {
+    return outcome_of(header.status());
+  }
+  batch.header = *header;
+  if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
+    return {error::kUnsupportedCompressionType};
+  }
+  if (!header->is_transactional() || header->is_control()) {
+    return {};
+  }
+  if (!request.transactional_id) {
+    return {error::kTransactionalIdAuthorizationFailed};
+  }
+  // KIP-890: the first batch of a transaction is accepted only if the coordinator knows the
+  // partition. Otherwise no marker would ever end it.
+  const auto guard = batch.partition->start_verification(
+      header->producer_id, header->producer_epoch, header->base_sequence);
+  batch.verification = guard.ok() ? guard->value_or(0) : 0;
+  return outcome_of(guard.status());
+}
+
+// Appends the batches of one request.
+class BatchAppender {
+ public:
+  BatchAppender(const ProduceRequest& request, Call& call)
+      : acks_(request.acks),
+        timeout_ms_(request.timeout_ms),
+        wait_(std::make_unique<ProduceWait>(std::move(call.responder), request.acks)) {}
+
+  ProduceResponse& response() { return wait_->response; }
+
+  Outcome append(const IncomingBatch& batch) {
+    AppendOptions options;
+    options.verification = batch.verification;
+    options.requires_min_isr = acks_ == -1;
+    SharedBytes bytes = SharedBytes::copy_of(batch.bytes.bytes);
+    stamp_offset(bytes.data(), Offset(0), kNoLeaderEpoch);
+    const Result<Partition::Appended> appended = batch.partition->append(std::move(bytes), options);
+    batch.result->log_start_offset = batch.partition->offsets().log_start.value();
+    if (!appended.ok()) {
+      return explain(appended.error(), batch);
+    }
+    batch.result->base_offset = appended->base_offset.value();
+    batch.result->log_append_time_ms = appended->log_append_time;
+    wait_->await({batch.partition, appended->next_offset, batch.result});
+    return {};
+  }
+
+  // After the last append.
+  void reply(WaitList& waits) {
+    if (acks_ == 0) {
+      wait_->complete_without_response();
+      return;
+    }
+    std::vector<std::shared_ptr<Partition>> partitions;
+    partitions.reserve(wait_->batches.size());
+    for (const ProduceWait::Unacknowledged& batch : wait_->batches) {
+      partitions.push_back(batch.partition);
+    }
+    // Kafka ignores the timeout for acks=1, so a client may send any value with it.
+    constexpr std::int32_t kLeaderTimeoutMs = 30'000;
+    const std::chrono::milliseconds timeout(acks_ == 1 ? std::max(timeout_ms_, kLeaderTimeoutMs)
+                                                       : timeout_ms_);
+    waits.add(std::move(wait_), std::move(partitions), timeout);
+  }
+
+ private:
+  // Per request. They take far more memory than the compressed records that cause them.
+  static constexpr std::size_t kRecordErrorsMax = 10'000;
+
+  Outcome explain(const Error& failure, const IncomingBatch& batch) {
+    const PartitionSettings settings = batch.partition->settings();
+    Outcome outcome = outcome_of(failure);
+    const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
+    if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
+        size <= settings.max_message_bytes) {
+      outcome.code = error::kRecordListTooLarge;
+    } else if (failure.code() == Errc::kInvalidRecord && settings.cleanup.compacts &&
+               record_errors_ < kRecordErrorsMax) {
+      batch.result->record_errors = records_without_key(batch.header, batch.bytes.bytes);
+      record_errors_ += batch.result->record_errors.size();
+    }
+    return outcome;
+  }
+
+  std::int16_t acks_;
+  std::int32_t timeout_ms_;
+  std::unique_ptr<ProduceWait> wait_;
+  std::size_t record_errors_ = 0;
+};
+
+// The connection is held meanwhile, so that the producer's next batch cannot overtake these.
+void verify_and_append(Replicas& replicas, const std::string& transactional_id,
+                       const std::vector<IncomingBatch>& batches,
+                       const std::shared_ptr<BatchAppender>& appender, WaitList& waits) {
+  auto steps = std::make_unique<Continuations>(waits.waker(),
+                                               [appender, &waits] { appender->reply(waits); });
+  for (const IncomingBatch& batch : batches) {
+    replicas.verify(
+        transactional_id, {batch.header.producer_id, batch.header.producer_epoch},
+        batch.partition->options().name,
+        steps->expect<Outcome>([target = appender.get(), batch](Outcome verified) {
+          (verified.ok() ? target->append(batch) : std::move(verified)).store_in(*batch.result);
+        }));
+  }
+  waits.hold(std::move(steps));
+}
+
+}  // namespace
+
+void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
+  BatchAppender appender(request, call);
+  std::vector<IncomingBatch> unverified;
+  appender.response().responses.reserve(request.topic_data.size());
+  for (const ProduceRequest::TopicData& topic : request.topic_data) {
+    ProduceResponse::Entry& entry = appender.response().responses.emplace_back();
+    entry.name = topic.name;
+    entry.partition_responses.reserve(topic.partition_data.size());  // the wait points into it
+    const Outcome checked = check_topic(request, topic.name, call.access);
+    for (const ProduceRequest::PartitionData& data : topic.partition_data) {
+      ProduceResponse::PartitionResponse& result = entry.partition_responses.emplace_back();
+      result.index = data.index;
+      result.base_offset = -1;
+      IncomingBatch batch{.result = &result};
+      Outcome admitted =
+          checked.ok() ? admit_batch(request, topic.name, data, call, batch) : checked;
+      if (!admitted.ok()) {
+        std::move(admitted).store_in(result);
+      } else if (batch.verification != 0) {
+        unverified.push_back(std::move(batch));
+      } else {
+        appender.append(batch).store_in(result);
+      }
+    }
+  }
+  if (unverified.empty()) {
+    appender.reply(call.session.waits);
+  } else {
+    verify_and_append(replicas_, *request.transactional_id, unverified,
+                      std::make_shared<BatchAppender>(std::move(appender)), call.session.waits);
+  }
+}
+
+}  // namespace weir::log::broker

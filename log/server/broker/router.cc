@@ -1,0 +1,134 @@
+#include "log/server/broker/router.h"
+
+#include <fmt/format.h>
+
+#include <type_traits>
+#include <utility>
+
+namespace weir::log::broker {
+
+template <class Handler, class Request, class Response>
+void Router::add(Pool pool, const Handler& handler,
+                 Response (Handler::*method)(const Request&, Call&) const) {
+  const auto serve = [&handler, method](Call& call) {
+    const Result<Request> request = protocol::decode<Request>(call.frame.body, call.version);
+    if (!request.ok()) {
+      call.responder.send(Reply{{},
+                                fmt::format("malformed {} version {}: {}", Request::kInfo.name,
+                                            call.version, request.error().message())});
+    } else if constexpr (std::is_void_v<Response>) {
+      (handler.*method)(*request, call);
+    } else {
+      call.responder.send((handler.*method)(*request, call));
+    }
+  };
+  std::get<std::size_t{Request::kInfo.key}>(routes_) = {pool, serve};
+}
+
+template <class Response>
+void Router::refuse_sasl() {
+  std::get<std::size_t{Response::kInfo.key}>(routes_).serve = [](Call& call) {
+    call.responder.send(Response{.error_code = error::kIllegalSaslState});
+  };
+}
+
+Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode)
+    : topology_(mode),
+      metrics_(options.metrics),
+      produce_(mode),
+      fetch_(options),
+      offsets_(mode),
+      metadata_(options, mode),
+      cluster_(directory, mode),
+      reassignments_(mode),
+      groups_(directory, options),
+      commits_(directory, options),
+      transactions_(directory, options),
+      topics_(options, mode),
+      configs_(options, mode),
+      acls_(directory, options, mode) {
+  using enum Pool;
+  add(kStorage, produce_, &ProduceHandler::produce);
+  add(kStorage, fetch_, &FetchHandler::fetch);
+  add(kStorage, offsets_, &OffsetHandler::list_offsets);
+  add(kStorage, offsets_, &OffsetHandler::offset_for_leader_epoch);
+  add(kCoordination, offsets_, &OffsetHandler::delete_records);
+  add(options.auto_create_topics ? kCoordination : kStorage, metadata_, &MetadataHandler::metadata);
+  add(kStorage, metadata_, &MetadataHandler::describe_partitions);
+  add(kStorage, cluster_, &ClusterHandler::find_coordinator);
+  add(kStorage, cluster_, &ClusterHandler::describe_cluster);
+  add(kStorage, cluster_, &ClusterHandler::describe_quorum);
+  add(kStorage, cluster_, &ClusterHandler::describe_log_dirs);
+  add(kStorage, cluster_, &ClusterHandler::unregister);
+  add(kStorage, reassignments_, &ReassignmentHandler::elect);
+  add(kStorage, reassignments_, &ReassignmentHandler::alter);
+  add(kStorage, reassignments_, &ReassignmentHandler::list);
+  add(kCoordination, groups_, &GroupHandler::join);
+  add(kCoordination, groups_, &GroupHandler::sync);
+  add(kCoordination, groups_, &GroupHandler::heartbeat);
+  add(kCoordination, groups_, &GroupHandler::leave);
+  add(kCoordination, groups_, &GroupHandler::describe);
+  add(kCoordination, groups_, &GroupHandler::list);
+  add(kCoordination, groups_, &GroupHandler::remove);
+  add(kCoordination, commits_, &CommitHandler::commit);
+  add(kCoordination, commits_, &CommitHandler::fetch);
+  add(kCoordination, commits_, &CommitHandler::remove);
+  add(kCoordination, transactions_, &TransactionHandler::init_producer_id);
+  add(kCoordination, transactions_, &TransactionHandler::add_partitions);
+  add(kCoordination, transactions_, &TransactionHandler::add_offsets);
+  add(kCoordination, transactions_, &TransactionHandler::commit_offsets);
+  add(kCoordination, transactions_, &TransactionHandler::end);
+  add(kCoordination, transactions_, &TransactionHandler::list);
+  add(kCoordination, topics_, &TopicHandler::create);
+  add(kCoordination, topics_, &TopicHandler::remove);
+  add(kCoordination, topics_, &TopicHandler::create_partitions);
+  add(kStorage, configs_, &ConfigHandler::describe);
+  add(kCoordination, configs_, &ConfigHandler::replace);
+  add(kCoordination, configs_, &ConfigHandler::alter);
+  add(kStorage, acls_, &AclHandler::describe);
+  add(kCoordination, acls_, &AclHandler::create);
+  add(kCoordination, acls_, &AclHandler::remove);
+  refuse_sasl<protocol::SaslHandshakeResponse>();
+  refuse_sasl<protocol::SaslAuthenticateResponse>();
+  routes_[protocol::ApiVersionsRequest::kInfo.key].serve = [](Call& call) {
+    call.responder.send(reply_api_versions(call.frame));
+  };
+  for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
+    WEIR_ASSERT(routes_.at(static_cast<std::size_t>(api.key)).serve != nullptr);
+  }
+}
+
+Pool Router::pool_of(const protocol::RequestFrame& request) const {
+  return request.api == nullptr ? Pool::kStorage
+                                : routes_[static_cast<std::size_t>(request.api_key)].pool;
+}
+
+bool Router::awaits_catch_up(const protocol::RequestFrame& request) const {
+  return !topology_.has_caught_up() && request.api != nullptr &&
+         request.api_key != protocol::ApiVersionsRequest::kInfo.key &&
+         request.api_key != protocol::DescribeClusterRequest::kInfo.key &&
+         request.api_key != protocol::DescribeQuorumRequest::kInfo.key;
+}
+
+void Router::handle(Session& session, const protocol::RequestFrame& request,
+                    BrokerConnection::Done done) {
+  if (request.api == nullptr && request.api_key != protocol::ApiVersionsRequest::kInfo.key) {
+    done({{},
+          fmt::format("API key {} version {} is not supported; the client must use a version that "
+                      "ApiVersions lists",
+                      request.api_key, request.version)});
+    return;
+  }
+  // Outdated ACLs would admit the wrong clients, or refuse others with an error that is fatal.
+  if (!session.access.is_exempt() && !topology_.has_caught_up() &&
+      request.api_key != protocol::ApiVersionsRequest::kInfo.key) {
+    done({{}, "this node does not have the cluster's current ACLs yet; the client should retry"});
+    return;
+  }
+  metrics_.count_request(request.api_key, request.body.bytes.size());
+  Call call{session, session.access, request, request.version,
+            Responder(request, std::move(done), metrics_)};
+  routes_[static_cast<std::size_t>(request.api_key)].serve(call);
+}
+
+}  // namespace weir::log::broker

@@ -1,0 +1,193 @@
+#include "log/directory/topic_rules.h"
+#include "log/server/broker/mode.h"
+#include "log/storage/partition/topic_settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace weir::log::broker {
+namespace {
+
+// One broker that leads every partition and is the controller and every coordinator.
+class StandaloneMode final : public Mode {
+ public:
+  explicit StandaloneMode(LogDirectory& directory) : directory_(directory) {}
+
+  Result<Replica> open(const TopicPartition& name, PartitionUse use) override {
+    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> partition,
+                    use == PartitionUse::kAppend ? directory_.partition_for_append(name)
+                                                 : directory_.partition(name));
+    return Replica{std::move(partition)};
+  }
+
+  Status delete_records(const TopicPartition& name, Offset before) override {
+    return directory_.delete_records(name, before);
+  }
+
+  void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
+              const TopicPartition& name, OutcomeCallback done) override {
+    TransactionCode code = TransactionCode::kNone;
+    Outcome outcome =
+        outcome_of(directory_.transactions().verify(transactional_id, producer, {name}, 0, &code));
+    if (code == TransactionCode::kConcurrentTransactions) {
+      outcome.code = error::kNotEnoughReplicas;  // every producer retries this one
+    } else if (code == TransactionCode::kInvalidProducerIdMapping) {
+      outcome.code = static_cast<std::int16_t>(code);
+    }
+    done(std::move(outcome));
+  }
+
+  NodeId node_id() const override { return kNodeId; }
+  std::string cluster_id() const override { return directory_.cluster_id(); }
+  bool has_caught_up() const override { return true; }
+  std::vector<BrokerAddress> brokers(const ClientInfo& client) const override {
+    return {{kNodeId, client.advertised_host, client.advertised_port}};
+  }
+  NodeId controller() const override { return kNodeId; }
+  NodeId coordinator(KeyType /*type*/, const std::string& /*key*/) const override {
+    return kNodeId;
+  }
+  std::int32_t default_replication_factor() const override { return 1; }
+
+  void describe_quorum(std::function<void(Outcome, QuorumStatus)> done) const override {
+    const auto log = directory_.partition({std::string(kMetadataTopic), PartitionId(0)});
+    const PartitionOffsets at = log.ok() ? (*log)->offsets() : PartitionOffsets();
+    done({}, {kNodeId,
+              at.leader_epoch,
+              at.high_watermark,
+              {{kNodeId, directory_.directory_id(), true, at.high_watermark,
+                directory_.clock().monotonic()}}});
+  }
+
+  std::vector<TopicDescription> topics() const override { return directory_.list_topics(); }
+
+  std::optional<TopicDescription> topic(const std::string& name) const override {
+    return directory_.metadata().read([&](const MetadataImage& image) {
+      const TopicImage* found = image.find(name);
+      return found == nullptr ? std::nullopt : std::optional(description_of(*found));
+    });
+  }
+
+  std::vector<PartitionImage> partitions(const TopicDescription& of, std::int32_t first,
+                                         std::int32_t count) const override {
+    std::vector<PartitionImage> states;
+    for (std::int32_t index = first; index < of.partitions && index - first < count; ++index) {
+      // A partition that does not open keeps its leader, so that a client gets the real error.
+      const auto log = directory_.partition({of.name, PartitionId(index)});
+      states.push_back(
+          {.replicas = {kNodeId},
+           .isr = {kNodeId},
+           .leader = kNodeId,
+           .leader_epoch = log.ok() ? (*log)->offsets().leader_epoch : kNoLeaderEpoch});
+    }
+    return states;
+  }
+
+  Partitions find_partitions(bool (* /*matches*/)(const PartitionImage&)) const override {
+    return {};
+  }
+
+  void create_topic(const TopicSpec& spec, const std::vector<NodeIds>& assignment, Options options,
+                    OutcomeCallback done) override {
+    if (spec.replication_factor != -1 && spec.replication_factor != 1) {
+      done({error::kInvalidReplicationFactor,
+            fmt::format("replication factor {} is not possible with one broker; use 1 or -1",
+                        spec.replication_factor)});
+    } else if (!std::ranges::all_of(assignment, is_this_broker)) {
+      done(invalid_assignment());
+    } else if (!options.validate_only) {
+      done(outcome_of(directory_.create_topic(spec).status()));
+    } else if (topic(spec.name)) {
+      done({error::kTopicAlreadyExists, fmt::format("topic {} exists already", spec.name)});
+    } else {
+      done({});
+    }
+  }
+
+  void grow_topic(const std::string& name, std::int32_t count,
+                  const std::vector<NodeIds>& assignment, Options options,
+                  OutcomeCallback done) override {
+    if (!std::ranges::all_of(assignment, is_this_broker)) {
+      done(invalid_assignment());
+    } else if (options.validate_only) {
+      done({is_internal_topic(name) ? error::kInvalidTopic : error::kNone});
+    } else {
+      Outcome grown = outcome_of(directory_.grow_topic(name, count, OrderedGrowth::kRefuse));
+      grown.code = grown.code == error::kInvalidRequest ? error::kInvalidPartitions : grown.code;
+      done(std::move(grown));
+    }
+  }
+
+  void delete_topic(const TopicDescription& deleted, Options /*options*/,
+                    OutcomeCallback done) override {
+    done(outcome_of(directory_.delete_topic(deleted.name)));
+  }
+
+  void alter_topic(const std::string& name, const ConfigChanges& changes, Options options,
+                   OutcomeCallback done) override {
+    done(outcome_of(options.validate_only
+                        ? parse_topic_settings(name, changes.set).status()
+                        : directory_.alter_topic(name, changes.set, changes.remove)));
+  }
+
+  void create_acls(const std::vector<Acl>& acls, OutcomeCallback done) override {
+    done(outcome_of(directory_.create_acls(acls)));
+  }
+  void delete_acls(const std::vector<Acl>& acls, OutcomeCallback done) override {
+    done(outcome_of(directory_.delete_acls(acls)));
+  }
+
+  void elect(Election /*kind*/, const std::vector<TopicPartition>& names, Options /*options*/,
+             EachCallback done) override {
+    std::vector<Outcome> each;
+    each.reserve(names.size());
+    for (const TopicPartition& name : names) {
+      each.push_back({exists(name) ? error::kElectionNotNeeded : error::kUnknownTopicOrPartition});
+    }
+    done(std::move(each));
+  }
+
+  void reassign(const std::vector<Reassignment>& moves, Options /*options*/,
+                EachCallback done) override {
+    std::vector<Outcome> each;
+    for (const Reassignment& move : moves) {
+      if (!exists(move.partition)) {
+        each.push_back({error::kUnknownTopicOrPartition});
+      } else if (!move.replicas) {
+        each.push_back({error::kNoReassignmentInProgress});
+      } else {
+        each.push_back(is_this_broker(*move.replicas) ? Outcome() : invalid_assignment());
+      }
+    }
+    done(std::move(each));
+  }
+
+  void unregister(NodeId node, OutcomeCallback done) override {
+    done({node == kNodeId ? error::kInvalidRequest : error::kBrokerIdNotRegistered,
+          fmt::format("cannot remove node {}: this server is not part of a cluster", node)});
+  }
+
+ private:
+  static bool is_this_broker(const NodeIds& nodes) { return nodes == NodeIds{kNodeId}; }
+  static Outcome invalid_assignment() {
+    return {error::kInvalidReplicaAssignment,
+            fmt::format(
+                "this server is not part of a cluster; assign each partition to broker {} alone",
+                kNodeId)};
+  }
+  bool exists(const TopicPartition& name) const {
+    return directory_.metadata().read(
+        [&](const MetadataImage& image) { return image.partition(name) != nullptr; });
+  }
+
+  LogDirectory& directory_;
+};
+
+}  // namespace
+
+std::unique_ptr<Mode> make_standalone_mode(LogDirectory& directory) {
+  return std::make_unique<StandaloneMode>(directory);
+}
+
+}  // namespace weir::log::broker

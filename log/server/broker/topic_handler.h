@@ -1,0 +1,27 @@
+#pragma once
+
+#include "log/server/broker/async_reply.h"
+
+namespace weir::log::broker {
+
+// Creates, grows and deletes topics.
+class TopicHandler {
+ public:
+  TopicHandler(const BrokerOptions& options, Mode& mode) : options_(options), mode_(mode) {}
+
+  void create(const protocol::CreateTopicsRequest& request, Call& call) const;
+  void remove(const protocol::DeleteTopicsRequest& request, Call& call) const;
+  void create_partitions(const protocol::CreatePartitionsRequest& request, Call& call) const;
+
+ private:
+  void describe_created(const TopicSpec& spec, const Authorizer& access,
+                        protocol::CreateTopicsResponse::Topic& result) const;
+  Outcome find_deleted(protocol::DeleteTopicsResponse::Entry& entry, const Authorizer& access,
+                       std::optional<TopicDescription>& topic) const;
+  Outcome check_new_partitions(const protocol::CreatePartitionsRequest::Topic& topic) const;
+
+  const BrokerOptions& options_;
+  Mode& mode_;
+};
+
+}  // namespace weir::log::broker

@@ -1,0 +1,24 @@
+#pragma once
+
+#include "log/coordinator/api/coordinator_api.h"
+#include "log/server/broker/call.h"
+
+namespace weir::log::broker {
+
+// Producer IDs and transactions, in transaction versions 0 and 1.
+class TransactionHandler {
+ public:
+  TransactionHandler(LogDirectory& directory, const BrokerOptions& options);
+
+  void init_producer_id(const protocol::InitProducerIdRequest& request, Call& call) const;
+  void add_partitions(const protocol::AddPartitionsToTxnRequest& request, Call& call) const;
+  void add_offsets(const protocol::AddOffsetsToTxnRequest& request, Call& call) const;
+  void commit_offsets(const protocol::TxnOffsetCommitRequest& request, Call& call) const;
+  void end(const protocol::EndTxnRequest& request, Call& call) const;
+  void list(const protocol::ListTransactionsRequest& request, Call& call) const;
+
+ private:
+  const std::shared_ptr<TransactionApi> transactions_;
+};
+
+}  // namespace weir::log::broker

@@ -1,0 +1,29 @@
+#include "log/server/shared/attached_log.h"
+
+#include "log/directory/log_directory.h"
+#include "log/server/socket/attach_socket.h"
+
+#include <fmt/format.h>
+
+#include <filesystem>
+
+namespace weir::log {
+
+Result<std::unique_ptr<AttachedLog>> AttachedLog::attach(const std::string& path,
+                                                         const SharedLogOptions& options) {
+  // Reconnections and the takeover must not depend on the working directory at that time.
+  std::error_code failure;
+  const std::string root = std::filesystem::absolute(path, failure);
+  if (failure) {
+    return Error(Errc::kNotFound, fmt::format("cannot resolve {}: {}", path, failure.message()));
+  }
+  std::unique_ptr<AttachedLog> log(new AttachedLog());
+  log->state_directory_ = DirectoryLayout(path).state;
+  WEIR_TRY_ASSIGN(log->successor_, Successor::watch(root, options));
+  WEIR_TRY_ASSIGN(
+      log->client_,
+      KafkaBackend::open("127.0.0.1:1", {.unix_socket = join_path(root, kAttachSocket)}));
+  return log;
+}
+
+}  // namespace weir::log

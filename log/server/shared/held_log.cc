@@ -1,0 +1,22 @@
+#include "log/server/shared/held_log.h"
+
+namespace weir::log {
+
+Result<std::unique_ptr<HeldLog>> HeldLog::hold(const std::string& path,
+                                               const SharedLogOptions& options) {
+  WEIR_TRY_ASSIGN(auto log, EmbeddedLog::open(path, options.log));
+  Result<std::unique_ptr<Server>> server = Server::start(*log, options.server);
+  if (!server.ok()) {
+    log->close().ignore("the server's error is the cause");
+    return std::move(server).error();
+  }
+  return std::unique_ptr<HeldLog>(new HeldLog(std::move(log), std::move(server).value()));
+}
+
+Status HeldLog::close() {
+  const MutexLock lock(mutex_);
+  server_.reset();
+  return log_->close();
+}
+
+}  // namespace weir::log

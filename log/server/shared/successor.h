@@ -1,0 +1,36 @@
+#pragma once
+
+#include "log/server/shared/held_log.h"
+
+#include <weir/runtime/executor.h>
+
+namespace weir::log {
+
+// Takes over a data directory when its holder exits. The directory lock decides between several.
+// Threading: thread-safe.
+class Successor {
+ public:
+  // Errors: kNotFound, kIo.
+  static Result<std::unique_ptr<Successor>> watch(const std::string& path,
+                                                  const SharedLogOptions& options);
+  ~Successor();
+
+  // Stops watching, and closes the directory if it was taken over.
+  Status close();
+
+ private:
+  Successor(std::string path, SharedLogOptions options, std::string identity)
+      : path_(std::move(path)), options_(std::move(options)), identity_(std::move(identity)) {}
+  void schedule();
+  void attempt();
+
+  const std::string path_;
+  const SharedLogOptions options_;
+  const std::string identity_;  // the text of meta.properties
+  Mutex mutex_;                 // held during a takeover, so that close() waits for it
+  bool is_closed_ WEIR_GUARDED_BY(mutex_) = false;
+  std::unique_ptr<HeldLog> held_ WEIR_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> executor_ = make_asio_executor(1);
+};
+
+}  // namespace weir::log

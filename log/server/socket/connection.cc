@@ -1,0 +1,269 @@
+#include "log/server/socket/connection.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+constexpr std::int16_t kProduceApiKey = 0;
+// At this many unanswered requests, the connection is paused.
+constexpr std::size_t kPipelinedRequestsMax = 256;
+// After this many reads or writes, the other connections get a turn.
+constexpr int kTransfersPerTurn = 64;
+
+// Counts a request in `total` until it is answered or dropped.
+class RequestCharge {
+ public:
+  RequestCharge(std::atomic<std::size_t>& total, std::size_t bytes) : total_(total), bytes_(bytes) {
+    total_ += bytes_;
+  }
+  RequestCharge(const RequestCharge&) = delete;
+  RequestCharge& operator=(const RequestCharge&) = delete;
+  ~RequestCharge() { release(); }
+
+  void release() { total_ -= std::exchange(bytes_, 0); }
+
+ private:
+  std::atomic<std::size_t>& total_;
+  std::size_t bytes_;
+};
+
+}  // namespace
+
+void Connection::start(AcceptedClient client) {
+  client_ = std::move(client.info);
+  peer_ = std::move(client.peer);
+  started_ = last_received_ = last_sent_ = context_.clock.monotonic();
+  if (client.uses_sasl) {
+    sasl_ = context_.services.new_sasl_session();
+  }
+  if (const Status opened = open_stream(std::move(client.socket), client.tls); !opened.ok()) {
+    close(opened.error().message());
+  }
+  advance();
+}
+
+Status Connection::open_stream(Descriptor socket, const TlsContext* tls) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<WatchedSocket> watched, context_.loop.watch(std::move(socket)));
+  std::unique_ptr<TlsSession> session;
+  if (tls != nullptr) {
+    WEIR_TRY_ASSIGN(session, tls->accept(watched->descriptor()));
+  }
+  stream_.emplace(std::move(watched), std::move(session),
+                  [this] { shared_from_this()->advance(); });
+  return {};
+}
+
+void Connection::close(std::string_view reason) {
+  context_.owner.on_closed(*this, reason);
+  stream_.reset();
+  sasl_.reset();
+  if (broker_ != nullptr) {
+    std::exchange(broker_, nullptr)->close();
+  }
+}
+
+void Connection::close_if_expired(MonotonicTime now) {
+  const ConnectionLimits& limits = context_.limits;
+  const bool is_receiving = request_.received_bytes() > 0 && !request_.is_complete();
+  // A paused connection is not read, so the end of its input would go unnoticed.
+  const bool may_expire = responses_.is_empty() || request_.is_complete();
+  if (broker_ == nullptr && now - started_ > limits.authentication_timeout) {
+    close("not authenticated within weir.authentication.timeout.ms");
+  } else if (is_receiving && now - last_received_ > limits.stall_timeout) {
+    close("request stalled for weir.connection.stall.timeout.ms");
+  } else if (!responses_.output().empty() && now - last_sent_ > limits.stall_timeout) {
+    close("response not read for weir.connection.stall.timeout.ms");
+  } else if (!is_attached() && may_expire &&
+             now - std::max(last_received_, last_sent_) > limits.idle_timeout) {
+    close("");
+  }
+}
+
+void Connection::finish() {
+  is_finishing_ = true;
+  advance();
+}
+
+void Connection::advance() {
+  if (!stream_) {
+    return;
+  }
+  if (const Status done = transfer(); !done.ok()) {
+    close(done.error().code() == Errc::kClosed ? responses_.close_reason()
+                                               : done.error().message());
+    return;
+  }
+  // Writes stay charged to the connection until they finish. A waiting request is cancelled.
+  const bool is_ending = has_input_ended_ || is_finishing_ || !responses_.close_reason().empty();
+  if ((is_ending && responses_.is_empty()) || (has_input_ended_ && barrier_)) {
+    close(responses_.close_reason());
+    return;
+  }
+  const std::size_t bytes = request_.received_bytes() + responses_.bytes();
+  context_.owner.on_resized(std::exchange(buffered_bytes_, bytes), bytes);
+}
+
+void Connection::advance_later() {
+  if (std::exchange(is_scheduled_, true)) {
+    return;
+  }
+  context_.loop.post([weak = weak_from_this()] {
+    if (const std::shared_ptr<Connection> self = weak.lock()) {
+      self->is_scheduled_ = false;
+      self->advance();
+    }
+  });
+}
+
+Status Connection::transfer() {
+  if (!has_shaken_hands_) {
+    WEIR_TRY_ASSIGN(has_shaken_hands_, stream_->handshake());
+    if (!has_shaken_hands_) {
+      return {};
+    }
+    if (const auto name = stream_->tls() != nullptr ? stream_->tls()->peer_name() : std::nullopt) {
+      client_.principal = fmt::format("User:{}", *name);
+    }
+  }
+  if (broker_ == nullptr && sasl_ == nullptr) {
+    broker_ = context_.services.broker().connect(client_);
+  }
+  WEIR_TRY(send());
+  return receive();
+}
+
+Status Connection::send() {
+  for (int turn = 0; turn < kTransfersPerTurn; ++turn) {
+    if (responses_.output().empty()) {
+      return {};
+    }
+    WEIR_TRY_ASSIGN(const std::size_t sent, stream_->write(responses_.output()));
+    if (sent == 0) {
+      return {};
+    }
+    responses_.consume(sent);
+    last_sent_ = context_.clock.monotonic();
+  }
+  advance_later();
+  return {};
+}
+
+Status Connection::receive() {
+  for (int turn = 0; turn < kTransfersPerTurn; ++turn) {
+    if (request_.is_complete() && may_dispatch()) {
+      WEIR_TRY(dispatch(request_.take()));
+    }
+    if (request_.is_complete() || has_input_ended_) {
+      return {};
+    }
+    const Result<std::size_t> count = stream_->read(request_.space());
+    if (!count.ok()) {
+      has_input_ended_ = true;
+      return count.error().code() == Errc::kClosed ? Status() : count.status();
+    }
+    if (*count == 0) {
+      return {};
+    }
+    last_received_ = context_.clock.monotonic();
+    const ConnectionLimits& limits = context_.limits;
+    WEIR_TRY(
+        sasl_ != nullptr
+            ? request_.commit(*count, limits.sasl_request_bytes_max, "sasl.server.max.receive.size")
+            : request_.commit(*count, limits.request_bytes_max, "socket.request.max.bytes"));
+  }
+  advance_later();
+  return {};
+}
+
+// A connection pauses only while it has a reply or a write outstanding, which will resume it.
+bool Connection::may_dispatch() const {
+  if (is_finishing_ || !responses_.close_reason().empty()) {
+    return false;
+  }
+  return responses_.is_empty() ||
+         (sasl_ == nullptr && !barrier_ && responses_.pending() < kPipelinedRequestsMax &&
+          responses_.bytes() < context_.limits.connection_bytes_max &&
+          !context_.owner.is_short_of_memory());
+}
+
+Status Connection::dispatch(const SharedSlice& frame) {
+  if (sasl_ != nullptr) {
+    dispatch_to_sasl(responses_.reserve(frame.bytes.size()), frame);
+    return {};
+  }
+  Result<protocol::RequestFrame> request = protocol::parse_request(frame);
+  if (!request.ok()) {
+    return std::move(request).error().with_context("malformed request header");
+  }
+  // Closing a connection does not free the requests that the broker still has to run.
+  std::atomic<std::size_t>& submitted = context_.services.submitted_bytes();
+  if (submitted + frame.bytes.size() > context_.limits.total_bytes_max) {
+    return Error(
+        Errc::kExhausted,
+        "unfinished requests exceed weir.server.buffer.bytes; check the speed of the disk");
+  }
+  const auto charge = std::make_shared<RequestCharge>(submitted, frame.bytes.size());
+  const ResponseQueue::Ticket ticket = responses_.reserve(frame.bytes.size());
+  if (request->api_key != kProduceApiKey) {
+    barrier_ = ticket;
+  }
+  broker_->submit(std::move(*request),
+                  [loop = &context_.loop, weak = weak_from_this(), ticket, charge](Reply reply) {
+                    charge->release();
+                    loop->post([weak, ticket, arrived = std::move(reply)]() mutable {
+                      if (const std::shared_ptr<Connection> self = weak.lock()) {
+                        self->on_reply(ticket, std::move(arrived));
+                      }
+                    });
+                  });
+  return {};
+}
+
+void Connection::dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlice& frame) {
+  // The session is held weakly, so that no key is derived for a connection that was closed.
+  context_.services.sasl_executor().post([loop = &context_.loop, weak = weak_from_this(),
+                                          weak_session = std::weak_ptr(sasl_), ticket, frame,
+                                          delay = context_.limits.failed_authentication_delay] {
+    const std::shared_ptr<SaslSession> session = weak_session.lock();
+    if (session == nullptr) {
+      return;
+    }
+    const SaslSession::Outcome outcome = session->handle(frame);
+    loop->post_after(outcome.reply.close_reason.empty() ? Duration(0) : delay,
+                     [weak, ticket, outcome] {
+                       if (const std::shared_ptr<Connection> self = weak.lock()) {
+                         self->on_sasl_outcome(ticket, outcome);
+                       }
+                     });
+  });
+}
+
+void Connection::on_sasl_outcome(ResponseQueue::Ticket ticket, SaslSession::Outcome outcome) {
+  if (!outcome.principal.empty()) {
+    client_.principal = std::move(outcome.principal);
+    sasl_.reset();
+  }
+  on_reply(ticket, std::move(outcome.reply));
+}
+
+void Connection::on_reply(ResponseQueue::Ticket ticket, Reply reply) {
+  if (barrier_ == ticket) {
+    barrier_.reset();
+  }
+  if (responses_.output().empty()) {
+    last_sent_ = context_.clock.monotonic();
+  }
+  responses_.complete(ticket, std::move(reply));
+  // One sync acknowledges many requests, and their responses can share a write.
+  if (responses_.pending() > 0) {
+    advance_later();
+  } else {
+    advance();
+  }
+}
+
+}  // namespace weir::log

@@ -1,0 +1,93 @@
+#pragma once
+
+#include "log/server/socket/frame_buffer.h"
+#include "log/server/socket/request_services.h"
+#include "log/server/socket/response_queue.h"
+#include "log/server/socket/socket_stream.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace weir::log {
+
+// A socket that a listener has accepted.
+struct AcceptedClient {
+  Descriptor socket;
+  ClientInfo info;
+  std::string peer;                 // for log messages
+  const TlsContext* tls = nullptr;  // null: no TLS
+  bool uses_sasl = false;
+};
+
+// One client: authenticates it, passes its requests to the broker and sends the responses in order.
+// Threading: confined to the loop's thread. Callbacks from other threads hold it weakly.
+// Bounds: only Produce requests are pipelined, because the size of any other response is unknown
+// until it exists. A paused connection reads at most one more request.
+class Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    // The connection's buffered_bytes() changed. The owner may close any connection in response.
+    virtual void on_resized(std::size_t before, std::size_t after) = 0;
+    // `reason` is empty for an ordinary end.
+    virtual void on_closed(Connection& connection, std::string_view reason) = 0;
+    virtual bool is_short_of_memory() const = 0;
+  };
+  struct Context {
+    EventLoop& loop;
+    const Clock& clock;
+    const ConnectionLimits& limits;
+    RequestServices& services;
+    Owner& owner;
+  };
+
+  // `context` outlives the connection.
+  explicit Connection(const Context& context) : context_(context) {}
+
+  // The callers of these four keep the connection alive until they return.
+  void start(AcceptedClient client);
+  void close(std::string_view reason);
+  void close_if_expired(MonotonicTime now);
+  // Starts no more requests, and closes when those in progress are answered.
+  void finish();
+
+  const std::string& peer() const { return peer_; }
+  bool is_attached() const { return client_.is_attached; }
+  std::size_t buffered_bytes() const { return buffered_bytes_; }
+
+ private:
+  Status open_stream(Descriptor socket, const TlsContext* tls);
+  void advance();
+  void advance_later();
+  Status transfer();
+  Status send();
+  Status receive();
+  bool may_dispatch() const;
+  Status dispatch(const SharedSlice& frame);
+  void dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlice& frame);
+  void on_sasl_outcome(ResponseQueue::Ticket ticket, SaslSession::Outcome outcome);
+  void on_reply(ResponseQueue::Ticket ticket, Reply reply);
+
+  const Context& context_;
+  ClientInfo client_;
+  std::string peer_;
+  std::optional<SocketStream> stream_;        // empty once closed
+  std::shared_ptr<SaslSession> sasl_;         // set until SASL succeeds
+  std::shared_ptr<BrokerConnection> broker_;  // set once authenticated
+  FrameBuffer request_;
+  ResponseQueue responses_;
+  // The unanswered request, other than Produce, that later ones wait for.
+  std::optional<ResponseQueue::Ticket> barrier_;
+  std::size_t buffered_bytes_ = 0;  // as last reported to the owner
+  MonotonicTime started_{};
+  MonotonicTime last_received_{};
+  MonotonicTime last_sent_{};  // or when the output became non-empty
+  bool has_shaken_hands_ = false;
+  bool has_input_ended_ = false;
+  bool is_finishing_ = false;
+  bool is_scheduled_ = false;
+};
+
+}  // namespace weir::log

@@ -1,0 +1,156 @@
+#include "log/server/socket/connection_set.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <sys/resource.h>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+constexpr std::size_t kWarningsPerWindow = 10;
+constexpr Duration kWarningWindow = std::chrono::seconds(10);
+
+// Leaves a quarter of the process's descriptors for the log's files.
+std::size_t descriptors_for_connections() {
+  rlimit limit{};
+  return ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / 4 * 3 : SIZE_MAX;
+}
+
+}  // namespace
+
+ConnectionSet::ConnectionSet(EventLoop& loop, const Clock& clock, const ConnectionLimits& limits,
+                             RequestServices& services)
+    : context_{.loop = loop,
+               .clock = clock,
+               .limits = limits,
+               .services = services,
+               .owner = *this},
+      connections_max_(std::min(limits.connections_max, descriptors_for_connections())) {}
+
+void ConnectionSet::add(AcceptedClient client) {
+  if (is_draining_) {
+    return;
+  }
+  ++accepted_;
+  std::atomic<std::size_t>& count = client.info.is_attached ? attached_count_ : network_count_;
+  if (count >= connections_max_) {
+    report_drop(client.peer, fmt::format("{} connections are open; raise max.connections or the "
+                                         "limit on open files",
+                                         connections_max_));
+    return;
+  }
+  ++count;
+  const auto connection = std::make_shared<Connection>(context_);
+  open_.emplace(connection.get(), connection);
+  schedule_sweep();
+  connection->start(std::move(client));
+}
+
+void ConnectionSet::close_all() {
+  for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    connection->close("");
+  }
+}
+
+void ConnectionSet::drain() {
+  is_draining_ = true;
+  for (const std::shared_ptr<Connection>& connection : snapshot()) {
+    connection->finish();
+  }
+}
+
+void ConnectionSet::on_resized(std::size_t before, std::size_t after) {
+  buffered_bytes_ += after - before;  // modular, so it also subtracts
+  // Pausing everyone instead would let a few stalled clients stop the server.
+  while (buffered_bytes_ > context_.limits.total_bytes_max) {
+    const std::shared_ptr<Connection> largest =
+        std::ranges::max_element(open_, {}, [](const auto& entry) {
+          return entry.second->buffered_bytes();
+        })->second;
+    largest->close("it holds the most memory and weir.server.buffer.bytes is exceeded");
+  }
+}
+
+void ConnectionSet::on_closed(Connection& connection, std::string_view reason) {
+  if (open_.erase(&connection) == 0) {
+    return;
+  }
+  --(connection.is_attached() ? attached_count_ : network_count_);
+  buffered_bytes_ -= connection.buffered_bytes();
+  if (!reason.empty()) {
+    report_drop(connection.peer(), reason);
+  }
+}
+
+bool ConnectionSet::is_short_of_memory() const {
+  return buffered_bytes_ > context_.limits.total_bytes_max / 2;
+}
+
+void ConnectionSet::report_drop(std::string_view peer, std::string_view reason) {
+  ++dropped_;
+  warn(fmt::format("closed the connection from {}: {}", peer, reason));
+}
+
+void ConnectionSet::warn(std::string_view message) {
+  if (const MonotonicTime now = context_.clock.monotonic(); now >= warning_window_end_) {
+    if (warnings_ > kWarningsPerWindow) {
+      WEIR_WARN("warnings about connections were suppressed count={}",
+                warnings_ - kWarningsPerWindow);
+    }
+    warnings_ = 0;
+    warning_window_end_ = now + kWarningWindow;
+  }
+  if (++warnings_ <= kWarningsPerWindow) {
+    WEIR_WARN("{}", message);
+  }
+}
+
+// One periodic pass costs less than resetting a timer for every request.
+void ConnectionSet::schedule_sweep() {
+  if (open_.empty() || std::exchange(is_sweep_scheduled_, true)) {
+    return;
+  }
+  const ConnectionLimits& limits = context_.limits;
+  const Duration shortest =
+      std::min({limits.idle_timeout, limits.stall_timeout, limits.authentication_timeout});
+  const Duration period =
+      std::clamp<Duration>(shortest / 4, std::chrono::milliseconds(10), std::chrono::seconds(1));
+  context_.loop.post_after(period, [this] {
+    is_sweep_scheduled_ = false;
+    const MonotonicTime now = context_.clock.monotonic();
+    for (const std::shared_ptr<Connection>& connection : snapshot()) {
+      connection->close_if_expired(now);
+    }
+    schedule_sweep();
+  });
+}
+
+std::vector<std::shared_ptr<Connection>> ConnectionSet::snapshot() const {
+  std::vector<std::shared_ptr<Connection>> connections;
+  connections.reserve(open_.size());
+  for (const auto& [key, connection] : open_) {
+    connections.push_back(connection);
+  }
+  return connections;
+}
+
+void ConnectionSet::collect(std::vector<MetricSample>& samples) const {
+  const auto sample = [&](const char* name, std::size_t value, MetricKind kind, const char* help) {
+    samples.push_back({name, "", static_cast<double>(value), kind, help});
+  };
+  sample("weir_server_connections", network_count_, MetricKind::kGauge, "Open TCP connections.");
+  sample("weir_server_attached_connections", attached_count_, MetricKind::kGauge,
+         "Open connections through the data directory.");
+  sample("weir_server_buffered_bytes", buffered_bytes_, MetricKind::kGauge,
+         "Bytes of unanswered requests and unsent responses.");
+  sample("weir_server_connections_accepted_total", accepted_, MetricKind::kCounter,
+         "Accepted connections.");
+  sample("weir_server_connections_dropped_total", dropped_, MetricKind::kCounter,
+         "Connections closed because of a limit, a malformed request or failed authentication.");
+}
+
+}  // namespace weir::log

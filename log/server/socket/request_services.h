@@ -1,0 +1,38 @@
+#pragma once
+
+#include "log/server/broker/broker.h"
+#include "log/server/security/sasl_session.h"
+#include "log/server/socket/server_config.h"
+
+#include <atomic>
+#include <memory>
+
+namespace weir::log {
+
+// What connections hand their requests to, with the threads that may block. The broker and its
+// threads start on first use, because most processes that hold a directory never get a client.
+// Threading: confined to the loop's thread while that runs.
+class RequestServices {
+ public:
+  // Both arguments outlive the object.
+  RequestServices(LogDirectory& directory, const ServerConfig& config);
+
+  Broker& broker();
+  // Bytes of the requests that the broker has neither answered nor dropped. Thread-safe.
+  std::atomic<std::size_t>& submitted_bytes() { return submitted_bytes_; }
+  // These two require a SASL listener. Sessions may be used only on the executor.
+  std::shared_ptr<SaslSession> new_sasl_session();
+  Executor& sasl_executor() { return *sasl_executor_; }
+
+ private:
+  LogDirectory& directory_;
+  const ServerConfig& config_;
+  std::atomic<std::size_t> submitted_bytes_{0};  // outlives the broker and its threads
+  std::unique_ptr<UserStore> users_;
+  std::unique_ptr<Executor> sasl_executor_;
+  std::unique_ptr<Executor> storage_;
+  std::unique_ptr<Executor> coordination_;
+  std::unique_ptr<Broker> broker_;
+};
+
+}  // namespace weir::log

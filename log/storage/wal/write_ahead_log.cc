@@ -1,0 +1,629 @@
+#include "log/storage/wal/write_ahead_log.h"
+
+#include "log/storage/wal/handover.h"
+#include "log/storage/wal/wal_files.h"
+#include "log/storage/wal/wal_framer.h"
+
+#include <weir/runtime/assert.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/rng.h>
+#include <weir/runtime/thread_annotations.h>
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <deque>
+#include <iterator>
+#include <optional>
+#include <set>
+#include <unordered_set>
+#include <utility>
+#include <vector>
+
+namespace weir::log {
+namespace {
+
+constexpr std::size_t kFrameBytes = 1U << 20U;
+constexpr std::size_t kLargeFrameBytes = 4U << 20U;
+constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
+
+// By name rather than by address, so that a seeded simulation repeats.
+std::vector<std::shared_ptr<DurableLog>> in_name_order(
+    const std::unordered_set<std::shared_ptr<DurableLog>>& logs) {
+  std::vector<std::shared_ptr<DurableLog>> sorted(logs.begin(), logs.end());
+  std::ranges::sort(sorted, {}, [](const std::shared_ptr<DurableLog>& log) {
+    const DurableLog::Identity name = log->identity();
+    return std::pair(name.topic_id, name.partition);
+  });
+  return sorted;
+}
+
+}  // namespace
+
+// One thread at a time drives the log: whoever finds it idle, then whoever completes the write.
+// What is marked as the driver's is touched by that thread alone; running_ hands it on.
+class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
+ public:
+  Core(FileSystem& files, const std::string& folder, const WalOptions& options)
+      : disk_(files),
+        options_(options),
+        files_(files, folder, options),
+        framer_(std::min(kLargeFrameBytes, options.file_bytes_min / 2) - kWalFrameHeaderBytes) {}
+
+  Status open(const WalContents& contents, bool fresh, std::uint64_t seed) {
+    if (fresh || contents.files.empty()) {
+      Rng rng(seed + contents.generation);
+      return files_.begin(contents, rng.next());
+    }
+    const MutexLock lock(mutex_);
+    sequence_ = contents.next_sequence;
+    previous_crc_ = contents.previous_crc;
+    bytes_since_checkpoint_ = contents.bytes;
+    return files_.adopt(contents);
+  }
+
+  void attach(WalHost host) { host_ = std::move(host); }
+
+  Status admit();
+  void add(std::span<Entry> entries, bool is_group);
+  void start();
+  void note_unflushed(std::shared_ptr<DurableLog> log) {
+    const MutexLock lock(mutex_);
+    unflushed_.insert(std::move(log));
+  }
+  void drain();
+  void stop();
+  Status checkpoint();
+  Metrics metrics() const {
+    const MutexLock lock(mutex_);
+    return metrics_;
+  }
+
+ private:
+  // What is durable and not told yet: the rest of its group is not.
+  struct Held {
+    std::shared_ptr<DurableLog> log;
+    Offset end;
+    std::uint32_t generation = 0;
+  };
+  enum class Step { kStarted, kIdle, kStalled, kLost };
+
+  // --- The driver
+  void run();
+  Step write_next(const Handover& handover);
+  bool take_frame();
+  void finish_write(const Status& status);
+  std::size_t tell_durable(const std::vector<WalQueued>& whole);
+  Step stall();
+
+  void tell_late_losers();
+  bool begin_driving();
+  // Frees files by a checkpoint. Whether the driver can go on.
+  bool relieve();
+  Status flush(const std::vector<std::shared_ptr<DurableLog>>& logs);
+  enum class Loser { kDriver, kCheckpoint };
+  void lose(const Error& error, Loser who = Loser::kDriver);
+  void ask_for_checkpoint();
+
+  FileSystem& disk_;
+  const WalOptions options_;
+  WalHost host_;
+
+  // The driver's.
+  WalFiles files_;
+  WalBuffer buffer_;
+  WalFramer framer_;
+  std::uint32_t previous_crc_ = 0;
+  bool begins_ = true;  // nothing was written since the start
+  std::vector<Held> held_;
+
+  Mutex checkpoint_mutex_;  // one checkpoint at a time; taken before mutex_
+
+  mutable Mutex mutex_;
+  CondVar changed_;
+  std::deque<WalQueued> queue_ WEIR_GUARDED_BY(mutex_);
+  std::size_t waiting_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::uint64_t added_ WEIR_GUARDED_BY(mutex_) = 0;    // entries
+  std::uint64_t settled_ WEIR_GUARDED_BY(mutex_) = 0;  // durable or lost, and told
+  bool running_ WEIR_GUARDED_BY(mutex_) = false;
+  bool stalled_ WEIR_GUARDED_BY(mutex_) = false;        // no file for the next frame
+  std::optional<Error> stall_ WEIR_GUARDED_BY(mutex_);  // why the last checkpoint made no room
+  std::atomic<bool> trouble_{false};                    // stalled or failed
+  std::optional<Error> failure_ WEIR_GUARDED_BY(mutex_);
+  std::unordered_set<std::shared_ptr<DurableLog>> unflushed_ WEIR_GUARDED_BY(mutex_);
+  // Of the frame that is taken: a checkpoint may have flushed them, yet they wait for its write.
+  std::vector<std::shared_ptr<DurableLog>> writing_ WEIR_GUARDED_BY(mutex_);
+  std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;  // of the next frame
+  // The first frame of the group of which only a part is written: it must stay.
+  std::optional<std::uint64_t> group_sequence_ WEIR_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> stalled_sequence_ WEIR_GUARDED_BY(mutex_);  // of the last stall
+  std::uint64_t trim_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::uint64_t bytes_since_checkpoint_ WEIR_GUARDED_BY(mutex_) = 0;
+  bool checkpoint_asked_ WEIR_GUARDED_BY(mutex_) = false;
+  Metrics metrics_ WEIR_GUARDED_BY(mutex_);
+};
+
+// --- Adding
+
+Status WriteAheadLog::Core::admit() {
+  if (!trouble_.load(std::memory_order_acquire)) {
+    return Status();
+  }
+  start();  // the disk may have room again
+  const MutexLock lock(mutex_);
+  if (failure_) {
+    return *failure_;
+  }
+  if (stalled_) {
+    return stall_.value_or(
+        Error(Errc::kNoSpace,
+              "disk full: the write-ahead log has no room until its checkpoint can be written; "
+              "free space and try again"));
+  }
+  return Status();
+}
+
+void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
+  const MutexLock lock(mutex_);
+  for (Entry& entry : entries) {
+    if (failure_) {  // admitted before the failure
+      unflushed_.insert(std::move(entry.log));
+      continue;
+    }
+    ++added_;
+    waiting_bytes_ += entry.bytes().size();
+    const bool goes_on = is_group && &entry != &entries.back();
+    const bool follows = is_group && &entry != &entries.front();
+    queue_.push_back({std::move(entry), goes_on, follows});
+  }
+}
+
+void WriteAheadLog::Core::start() {
+  if (begin_driving()) {
+    run();
+  }
+  tell_late_losers();
+  const MutexLock lock(mutex_);
+  while (waiting_bytes_ > options_.waiting_bytes_max && running_) {
+    changed_.wait(mutex_);
+  }
+}
+
+void WriteAheadLog::Core::drain() {
+  start();
+  const MutexLock lock(mutex_);
+  const std::uint64_t end = added_;
+  while (running_ && (settled_ < end || failure_)) {
+    changed_.wait(mutex_);
+  }
+}
+
+// Nothing of the driver is under way afterwards: it calls its host even behind the last entry.
+void WriteAheadLog::Core::stop() {
+  drain();
+  {
+    const MutexLock lock(mutex_);
+    while (running_) {
+      changed_.wait(mutex_);
+    }
+  }
+  files_.stop();
+}
+
+// Logs that were added after the failure.
+void WriteAheadLog::Core::tell_late_losers() {
+  if (!trouble_.load(std::memory_order_acquire)) {
+    return;
+  }
+  std::unordered_set<std::shared_ptr<DurableLog>> logs;
+  std::optional<Error> failure;
+  {
+    const MutexLock lock(mutex_);
+    failure = failure_;
+    if (failure) {
+      logs.swap(unflushed_);
+    }
+  }
+  for (const std::shared_ptr<DurableLog>& log : in_name_order(logs)) {
+    log->on_durability_lost(*failure);
+  }
+}
+
+bool WriteAheadLog::Core::begin_driving() {
+  bool stalled = false;
+  {
+    const MutexLock lock(mutex_);
+    if (running_ || failure_ || (queue_.empty() && !framer_.has_frame())) {
+      return false;
+    }
+    stalled = stalled_;
+    running_ = !stalled;
+  }
+  return !stalled || relieve();
+}
+
+bool WriteAheadLog::Core::relieve() {
+  if (Status done = checkpoint(); !done.ok()) {
+    WEIR_WARN("write-ahead log waits for room error=\"{}\"", done.error().message());
+    const MutexLock lock(mutex_);
+    stall_ = Error(done.error().code(),
+                   fmt::format("the write-ahead log waits for room until its checkpoint can be "
+                               "written, then append again: {}",
+                               done.error().message()));
+    return false;
+  }
+  const MutexLock lock(mutex_);
+  if (running_ || failure_) {
+    return false;
+  }
+  running_ = true;
+  return true;
+}
+
+// --- The driver
+
+void WriteAheadLog::Core::run() {
+  while (true) {
+    const Handover handover;  // of a write, or of the wait for a file
+    switch (write_next(handover)) {
+      case Step::kStarted:
+        if (!handover.arrive()) {
+          return;
+        }
+        break;
+      case Step::kStalled:
+        if (!relieve()) {
+          return;
+        }
+        break;
+      case Step::kIdle:
+      case Step::kLost:
+        return;
+    }
+  }
+}
+
+WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handover) {
+  std::uint64_t trim = 0;
+  {
+    const MutexLock lock(mutex_);
+    if (failure_) {
+      running_ = false;
+      changed_.notify_all();
+      return Step::kLost;
+    }
+    trim = trim_;
+    trim_ = 0;
+  }
+  if (trim != 0) {
+    if (Status trimmed = files_.trim(trim); !trimmed.ok()) {
+      lose(trimmed.error());
+      return Step::kLost;
+    }
+  }
+  if (!take_frame()) {
+    return Step::kIdle;
+  }
+  WalFrameHeader header;
+  header.wal_id = files_.wal_id();
+  header.previous_crc = previous_crc_;
+  header.begins = begins_;
+  WalFileHeader next;
+  next.previous_crc = previous_crc_;
+  {
+    const MutexLock lock(mutex_);
+    header.sequence = sequence_;
+  }
+  next.first_sequence = header.sequence;
+  const std::size_t frame_bytes = framer_.frame_bytes();
+  Result<WalFiles::Place> place = files_.place(frame_bytes, next);
+  if (!place.ok() && !is_shortage(place.error().code())) {
+    lose(place.error());
+    return Step::kLost;
+  }
+  if (place.ok() && place->made != nullptr) {
+    place->made->then([self = shared_from_this(), handover] {
+      if (handover.arrive()) {
+        self->run();
+      }
+    });
+    return Step::kStarted;
+  }
+  if (!place.ok() || place->file == nullptr) {
+    return stall();
+  }
+  previous_crc_ = framer_.encode(header, buffer_.reserve(frame_bytes));
+  IoRequest request;
+  request.kind = IoRequest::Kind::kWrite;
+  request.file = place->file;
+  request.position = place->position;
+  request.bytes.bytes = {buffer_.data(), frame_bytes};
+  disk_.submit(std::move(request), [self = shared_from_this(), handover](const Status& status) {
+    self->finish_write(status);
+    if (handover.arrive() && status.ok()) {
+      self->run();
+    }
+  });
+  return Step::kStarted;
+}
+
+// Gives framer_ what goes out next. False when nothing waits; the driver has stopped then.
+bool WriteAheadLog::Core::take_frame() {
+  if (framer_.has_frame()) {
+    return true;
+  }
+  const MutexLock lock(mutex_);
+  if (queue_.empty()) {
+    running_ = false;
+    changed_.notify_all();
+    return false;
+  }
+  framer_.take(queue_, waiting_bytes_ > kLargeFrameFrom ? kLargeFrameBytes : kFrameBytes);
+  const DurableLog* before = nullptr;
+  for (const WalQueued& queued : framer_.entries()) {
+    const std::shared_ptr<DurableLog>& log = queued.entry.log;
+    if (std::exchange(before, log.get()) != log.get()) {
+      unflushed_.insert(log);
+      writing_.push_back(log);
+    }
+  }
+  return true;
+}
+
+void WriteAheadLog::Core::finish_write(const Status& status) {
+  if (!status.ok()) {
+    lose(status.error());
+    return;
+  }
+  const std::size_t frame_bytes = framer_.frame_bytes();
+  files_.written(frame_bytes);
+  begins_ = false;
+  const std::vector<WalQueued> whole = framer_.written();
+  const WalQueued* const split = framer_.has_frame() ? &framer_.entries().front() : nullptr;
+  const std::size_t bytes = tell_durable(whole);
+  bool ask = false;
+  {
+    const MutexLock lock(mutex_);
+    const bool is_torn =
+        !held_.empty() || (split != nullptr && (split->group_goes_on || split->group_follows));
+    if (!is_torn) {
+      group_sequence_.reset();
+    } else if (!group_sequence_) {
+      group_sequence_ = sequence_;
+    }
+    ++sequence_;
+    if (split == nullptr && held_.empty()) {
+      writing_.clear();
+    }
+    if (!failure_) {
+      settled_ += whole.size();
+      waiting_bytes_ -= bytes;
+    }
+    bytes_since_checkpoint_ += frame_bytes;
+    ++metrics_.writes;
+    metrics_.bytes += frame_bytes;
+    metrics_.entries += whole.size();
+    metrics_.files = files_.count();
+    metrics_.file_bytes = files_.total_bytes();
+    ask = host_.checkpoint_due && !checkpoint_asked_ &&
+          bytes_since_checkpoint_ >= options_.checkpoint_bytes;
+    checkpoint_asked_ |= ask;
+    changed_.notify_all();
+  }
+  if (ask) {
+    host_.checkpoint_due();
+  }
+}
+
+// A group is told of as a whole. Returns the bytes that were written.
+std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whole) {
+  std::size_t bytes = 0;
+  std::vector<Held> ready;
+  for (const WalQueued& queued : whole) {
+    bytes += queued.entry.bytes().size();
+    held_.push_back({queued.entry.log, queued.entry.end, queued.entry.generation});
+    if (!queued.group_goes_on) {
+      ready.insert(ready.end(), std::make_move_iterator(held_.begin()),
+                   std::make_move_iterator(held_.end()));
+      held_.clear();
+    }
+  }
+  const auto last =
+      std::unique(ready.rbegin(), ready.rend(),
+                  [](const Held& later, const Held& held) { return later.log == held.log; });
+  ready.erase(ready.begin(), last.base());  // of neighbours of one log the last one
+  for (const Held& held : ready) {
+    held.log->on_durable(held.end, held.generation);
+  }
+  for (const Held& held : ready) {
+    held.log->wake_waiters();
+  }
+  return bytes;
+}
+
+// Stops the driver. If a checkpoint has already failed to free a file for this frame, the next one
+// is left to the next append or checkpoint.
+WriteAheadLog::Core::Step WriteAheadLog::Core::stall() {
+  const MutexLock lock(mutex_);
+  running_ = false;
+  stalled_ = true;
+  trouble_.store(true, std::memory_order_release);
+  changed_.notify_all();
+  const bool is_repeated = std::exchange(stalled_sequence_, sequence_) == sequence_;
+  return is_repeated && trim_ == 0 ? Step::kIdle : Step::kStalled;
+}
+
+// Called by the driver, or by a checkpoint while the driver may be at work: the driver then finds
+// failure_ when its write ends.
+void WriteAheadLog::Core::lose(const Error& error, Loser who) {
+  std::vector<std::shared_ptr<DurableLog>> logs;
+  Error lost(Errc::kIo,
+             fmt::format("the write-ahead log failed, restart to recover: {}", error.message()));
+  {
+    const MutexLock lock(mutex_);
+    if (failure_) {
+      running_ = running_ && who != Loser::kDriver;
+      changed_.notify_all();
+      return;
+    }
+    failure_ = lost;
+    trouble_.store(true, std::memory_order_release);
+    logs = in_name_order(unflushed_);
+    for (const WalQueued& queued : queue_) {
+      logs.push_back(queued.entry.log);
+    }
+    logs.insert(logs.end(), writing_.begin(), writing_.end());
+    unflushed_.clear();
+    queue_.clear();
+    waiting_bytes_ = 0;
+  }
+  WEIR_ERROR("write-ahead log lost error=\"{}\"", error.message());
+  for (const std::shared_ptr<DurableLog>& log : logs) {
+    log->on_durability_lost(lost);
+  }
+  const MutexLock lock(mutex_);
+  settled_ = added_;
+  running_ = running_ && who != Loser::kDriver;
+  changed_.notify_all();
+}
+
+// --- Checkpoints
+
+Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>& logs) {
+  std::size_t count = 0;
+  for (const auto& log : logs) {
+    count += log->unflushed_count();
+  }
+  const FlushMode mode = count > options_.flush_by_file_max && disk_.can_sync_disk(host_.log_folder)
+                             ? FlushMode::kByDisk
+                             : FlushMode::kByFile;
+  std::vector<DurableLog::Unflushed> parts;
+  parts.reserve(logs.size());
+  for (const auto& log : logs) {
+    WEIR_TRY_ASSIGN(DurableLog::Unflushed part, log->prepare_flush(mode));
+    // At once, so that thousands of partitions do not keep their files open together.
+    for (const std::shared_ptr<File>& file : part.files) {
+      WEIR_TRY(file->sync());
+    }
+    part.files.clear();
+    parts.push_back(std::move(part));
+  }
+  if (mode == FlushMode::kByDisk) {
+    WEIR_TRY(disk_.sync_disk(host_.log_folder));
+  }
+  std::set<std::string> synced;
+  for (const DurableLog::Unflushed& part : parts) {
+    for (const std::string& folder : part.folders) {
+      if (!synced.insert(folder).second) {
+        continue;
+      }
+      Status status = disk_.sync_directory(folder);
+      if (!status.ok() && status.error().code() != Errc::kNotFound) {  // the topic was deleted
+        return status;
+      }
+    }
+  }
+  for (std::size_t i = 0; i < logs.size(); ++i) {
+    logs[i]->on_flushed(parts[i].end);
+  }
+  return Status();
+}
+
+Status WriteAheadLog::Core::checkpoint() {
+  const MutexLock one(checkpoint_mutex_);
+  std::vector<std::shared_ptr<DurableLog>> logs;
+  std::uint64_t mark = 0;
+  {
+    const MutexLock lock(mutex_);
+    if (failure_) {
+      return *failure_;
+    }
+    logs = in_name_order(unflushed_);
+    // What is being written is not told durable yet, and may stay above its log's recovery point.
+    unflushed_.clear();
+    unflushed_.insert(writing_.begin(), writing_.end());
+    mark = std::min(sequence_, group_sequence_.value_or(sequence_));
+    bytes_since_checkpoint_ = 0;
+    checkpoint_asked_ = false;
+  }
+  // What is in frames below `mark` was in its log's file before: it is flushed now.
+  const auto attempt = [&] {
+    Status status = flush(logs);
+    return status.ok() && host_.write_recovery_points ? host_.write_recovery_points() : status;
+  };
+  Status done = attempt();
+  if (!done.ok() && done.error().code() == Errc::kNoSpace && host_.make_room && host_.make_room()) {
+    done = attempt();
+  }
+  if (!done.ok()) {
+    {
+      const MutexLock lock(mutex_);
+      unflushed_.insert(logs.begin(), logs.end());
+    }
+    if (!is_shortage(done.error().code())) {
+      lose(done.error(), Loser::kCheckpoint);
+    }
+    return done;
+  }
+  const MutexLock lock(mutex_);
+  trim_ = mark;
+  if (stalled_) {
+    stalled_ = false;
+    trouble_.store(failure_.has_value(), std::memory_order_release);
+  }
+  ++metrics_.checkpoints;
+  return Status();
+}
+
+// --- WriteAheadLog
+
+Result<std::unique_ptr<WriteAheadLog>> WriteAheadLog::open(FileSystem& files,
+                                                           const std::string& folder,
+                                                           WalOptions options,
+                                                           const WalContents& contents, bool fresh,
+                                                           std::uint64_t seed) {
+  WEIR_ASSERT(options.file_bytes_min % kWalBlockBytes == 0 &&
+              options.file_bytes_min >= 4 * kWalBlockBytes &&
+              options.file_bytes_max >= options.file_bytes_min);
+  auto core = std::make_shared<Core>(files, folder, options);
+  WEIR_TRY(core->open(contents, fresh, seed));
+  return std::unique_ptr<WriteAheadLog>(new WriteAheadLog(std::move(core)));
+}
+
+WriteAheadLog::~WriteAheadLog() {
+  core_->stop();
+}
+
+void WriteAheadLog::attach(WalHost host) {
+  core_->attach(std::move(host));
+}
+Status WriteAheadLog::admit() const {
+  return core_->admit();
+}
+void WriteAheadLog::add_each(std::span<Entry> entries) {
+  core_->add(entries, false);
+}
+void WriteAheadLog::add_group(std::vector<Entry> group) {
+  WEIR_ASSERT(!group.empty());
+  core_->add(group, true);
+}
+void WriteAheadLog::start() {
+  core_->start();
+}
+void WriteAheadLog::note_unflushed(std::shared_ptr<DurableLog> log) {
+  core_->note_unflushed(std::move(log));
+}
+void WriteAheadLog::drain() {
+  core_->drain();
+}
+Status WriteAheadLog::checkpoint() {
+  Status done = core_->checkpoint();
+  core_->start();  // what waited for the room that it made
+  return done;
+}
+WriteAheadLog::Metrics WriteAheadLog::metrics() const {
+  return core_->metrics();
+}
+
+}  // namespace weir::log

@@ -1,0 +1,155 @@
+#include "operators/commit/log_scan.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <unordered_map>
+
+namespace weir::internal {
+namespace {
+
+constexpr Duration kScanPoll = std::chrono::seconds(1);
+constexpr int kScanStallsMax = 30;
+
+Result<bool> stop_at_first(PartitionId /*partition*/, const RecordView& /*record*/) {
+  return false;
+}
+
+Result<bool> visit_blocks(const std::vector<RecordBlock>& blocks, PartitionId partition, Offset end,
+                          const RecordVisitor& visit) {
+  for (const RecordBlock& block : blocks) {
+    WEIR_TRY(block.status);
+    for (const RecordView& record : block.records) {
+      if (record.offset >= end) {
+        return true;
+      }
+      if (Result<bool> more = visit(partition, record); !more.ok() || !*more) {
+        return more;
+      }
+    }
+  }
+  return true;
+}
+
+Result<bool> scan_live_partition(Backend& log, const TopicPartition& changelog,
+                                 const RecordVisitor& visit) {
+  std::unordered_map<std::string, Offset> last;
+  const auto index = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+    if (record.key.is_null()) {
+      return true;
+    }
+    if (record.value.is_null()) {
+      last.erase(std::string(record.key.view()));
+    } else {
+      last[std::string(record.key.view())] = record.offset;
+    }
+    return true;
+  };
+  WEIR_TRY(scan_committed(log, changelog, Offset(0), index).status());
+  return scan_committed(
+      log, changelog, Offset(0), [&](PartitionId partition, const RecordView& record) {
+        const auto found = last.find(std::string(record.key.view_or_empty()));
+        return found != last.end() && found->second == record.offset ? visit(partition, record)
+                                                                     : Result<bool>(true);
+      });
+}
+
+}  // namespace
+
+Result<std::optional<TopicDescription>> describe_if_exists(Admin& admin, const std::string& topic) {
+  Result<TopicDescription> found = admin.describe_topic(topic);
+  if (found.ok()) {
+    return std::optional(std::move(found).value());
+  }
+  if (found.error().code() == Errc::kUnknownTopic) {
+    return std::optional<TopicDescription>();
+  }
+  return std::move(found).error();
+}
+
+Result<bool> scan_committed(Backend& log, const TopicPartition& partition, Offset from,
+                            const RecordVisitor& visit) {
+  WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
+  from = std::max(from, offsets.log_start);
+  if (from >= offsets.last_stable) {
+    return true;
+  }
+  WEIR_TRY_ASSIGN(const auto source, log.make_source({.read_committed = true}));
+  WEIR_TRY(source->assign({partition}));
+  WEIR_TRY(source->seek(0, from));
+  for (int stalls = 0; source->position(0) < offsets.last_stable;) {
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(kScanPoll));
+    stalls = blocks.empty() ? stalls + 1 : 0;
+    if (stalls == kScanStallsMax) {
+      return Error(Errc::kTimedOut,
+                   fmt::format("{} returned no records at offset {}; check the log and retry",
+                               partition.to_string(), source->position(0).value()));
+    }
+    if (Result<bool> more = visit_blocks(blocks, partition.partition, offsets.last_stable, visit);
+        !more.ok() || !*more) {
+      return more;
+    }
+  }
+  return true;
+}
+
+Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vector<Offset>& from,
+                        const RecordVisitor& visit) {
+  std::int32_t p = 0;
+  for (const Offset start : from) {
+    if (Result<bool> more = scan_committed(log, {topic, PartitionId(p++)}, start, visit);
+        !more.ok() || !*more) {
+      return more;
+    }
+  }
+  return true;
+}
+
+Result<bool> scan_live_entries(Backend& log, const std::string& changelog,
+                               const RecordVisitor& visit) {
+  WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log.admin(), changelog));
+  for (std::int32_t p = 0; topic && p < topic->partitions; ++p) {
+    if (Result<bool> more = scan_live_partition(log, {changelog, PartitionId(p)}, visit);
+        !more.ok() || !*more) {
+      return more;
+    }
+  }
+  return true;
+}
+
+Result<bool> has_live_entries(Backend& log, const std::string& changelog) {
+  WEIR_TRY_ASSIGN(const bool is_empty, scan_live_entries(log, changelog, stop_at_first));
+  return !is_empty;
+}
+
+Result<std::vector<Offset>> resume_offsets(Admin& admin, const std::string& group,
+                                           const std::string& topic, UncommittedStart uncommitted) {
+  WEIR_TRY_ASSIGN(const auto found, describe_if_exists(admin, topic));
+  std::vector<Offset> offsets;
+  for (std::int32_t p = 0; found && p < found->partitions; ++p) {
+    WEIR_TRY_ASSIGN(const PartitionOffsets log, admin.offsets({topic, PartitionId(p)}));
+    offsets.push_back(uncommitted == UncommittedStart::kLatest ? log.high_watermark
+                                                               : log.log_start);
+  }
+  if (group.empty()) {
+    return offsets;
+  }
+  WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits, admin.group_offsets(group));
+  for (const auto& [partition, committed] : commits) {
+    const auto index = static_cast<std::size_t>(partition.partition.value());
+    if (partition.topic == topic && index < offsets.size()) {
+      offsets[index] = committed.offset;
+    }
+  }
+  return offsets;
+}
+
+Result<bool> has_unread_records(Backend& log, const std::string& group, const std::string& topic) {
+  WEIR_TRY_ASSIGN(const std::vector<Offset> from,
+                  resume_offsets(log.admin(), group, topic, UncommittedStart::kEarliest));
+  WEIR_TRY_ASSIGN(const bool is_read, scan_topic(log, topic, from, stop_at_first));
+  return !is_read;
+}
+
+}  // namespace weir::internal
