@@ -2,8 +2,6 @@
 
 #include <fmt/core.h>
 
-#include <array>
-
 namespace weir::log::kafka {
 namespace {
 
@@ -138,22 +136,22 @@ Status Fetcher::collect() {
   return {};
 }
 
+// Not rd_kafka_consume_batch_queue(): from librdkafka 2.1.0 to 2.13.0 it also advances the position
+// for an error or an end-of-partition event, and update_progress() would skip the next record.
 void Fetcher::drain(std::size_t count) {
-  std::array<rd_kafka_message_t*, 256> messages{};
   auto entry = feeds_.end();
-  for (std::size_t drained = 0; drained < count; drained += messages.size()) {
-    const auto taken =
-        rd_kafka_consume_batch_queue(queue_.get(), 0, messages.data(), messages.size());
-    for (rd_kafka_message_t* message :
-         std::span(messages.data(), taken < 0 ? 0 : static_cast<std::size_t>(taken))) {
-      const decltype(feeds_)::key_type key(message->rkt, message->partition);
-      if (entry == feeds_.end() || entry->first != key) {
-        entry = feeds_.find(key);
-      }
-      if (entry != feeds_.end() && entry->second.is_fetching) {
-        on_event(entry->second, *message);
-      }
-      rd_kafka_message_destroy(message);
+  for (std::size_t drained = 0; drained < count; ++drained) {
+    const Owned<rd_kafka_message_t, rd_kafka_message_destroy> message(
+        rd_kafka_consume_queue(queue_.get(), 0));
+    if (!message) {
+      return;  // `count` includes transaction markers, which librdkafka does not return
+    }
+    const decltype(feeds_)::key_type key(message->rkt, message->partition);
+    if (entry == feeds_.end() || entry->first != key) {
+      entry = feeds_.find(key);
+    }
+    if (entry != feeds_.end() && entry->second.is_fetching) {
+      on_event(entry->second, *message);
     }
   }
 }
