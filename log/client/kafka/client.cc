@@ -1,5 +1,6 @@
 #include "log/client/kafka/client.h"
 
+#include "log/client/kafka/trust_anchors.h"
 #include "log/client/kafka/unix_socket.h"
 #include "log/storage/partition/topic_settings.h"
 
@@ -86,6 +87,7 @@ Result<std::unique_ptr<Client>> Client::create(std::shared_ptr<ClientContext> co
 
 void Client::install_callbacks(rd_kafka_conf_t* conf) {
   rd_kafka_conf_set_opaque(conf, this);
+  trust_intermediate_cas(config(), conf);
   rd_kafka_conf_set_events(conf, RD_KAFKA_EVENT_REBALANCE);
   rd_kafka_conf_set_error_cb(conf, [](rd_kafka_t*, int code, const char* reason, void* self) {
     static_cast<Client*>(self)->on_error(static_cast<Code>(code), reason);
