@@ -39,10 +39,11 @@ Result<std::unique_ptr<Group>> EmbeddedGroup::make(LogDirectory& directory, std:
   }
   std::vector<AssignmentStrategy> strategies;
   if (options.assignor == nullptr) {
-    if (options.assignors.empty()) {
-      options.assignors.emplace_back(kDefaultAssignmentStrategy);
+    std::vector<std::string> names = options.assignors;
+    if (names.empty()) {
+      names.emplace_back(kDefaultAssignmentStrategy);
     }
-    for (const std::string& name : options.assignors) {
+    for (const std::string& name : names) {
       const auto strategy = parse_assignment_strategy(name);
       if (!strategy) {
         return Error(Errc::kInvalidConfig,
@@ -332,6 +333,7 @@ Result<bool> EmbeddedGroup::take_join() {
   }
   member_id_ = answer->member_id;
   generation_ = answer->generation;
+  has_switched_ = false;
   is_leader_ = answer->leader == member_id_;
   groups().set_local(local_, identity());
   WEIR_TRY(ask_to_sync(*answer));
@@ -392,6 +394,18 @@ Result<bool> EmbeddedGroup::take_sync() {
   return phase_ != Phase::kMember;
 }
 
+// Requires: the member owns nothing. False if the assignors are the user's, or both were refused.
+bool EmbeddedGroup::switch_assignor() {
+  if (options_.assignor != nullptr || !options_.assignors.empty() ||
+      std::exchange(has_switched_, !has_switched_)) {
+    return false;
+  }
+  cooperative_ = !cooperative_;
+  strategies_ = {cooperative_ ? AssignmentStrategy::kCooperativeSticky
+                              : AssignmentStrategy::kRange};
+  return true;
+}
+
 // What the coordinator's refusal means, and whether the caller hears of it.
 Status EmbeddedGroup::refused(GroupError error) {
   phase_ = Phase::kMustJoin;
@@ -421,6 +435,9 @@ Status EmbeddedGroup::refused(GroupError error) {
     case GroupError::kInconsistentGroupProtocol:
       lose_everything();
       member_id_.clear();
+      if (switch_assignor()) {
+        return {};
+      }
       return Error(Errc::kInvalidConfig,
                    fmt::format("members of group {} share no partition.assignment.strategy with "
                                "this one ({}); use one that all have",

@@ -24,6 +24,8 @@ namespace weir::log {
 // Rebalance: with range or roundrobin a member gives up everything before it joins again; with
 //            cooperative-sticky it keeps what it will own further, and gives up the rest when it
 //            knows. Either way a partition is revoked, then committed, then assigned to another.
+// Default:   without GroupOptions::assignors it joins with cooperative-sticky, or with range if the
+//            other members have only that, which is the default of attached processes.
 // Alive:     as long as it polls within max.poll.interval.ms.
 // Read-only: through a log that was opened for reading there is no group; it reads every partition
 //            of its topics and commits nothing.
@@ -83,6 +85,7 @@ class EmbeddedGroup : public Group {
   Status ask_to_sync(const JoinGroupAnswer& answer);
   Result<bool> take_sync();
   Status refused(GroupError error);
+  bool switch_assignor();
   void take_assignment(const ConsumerAssignment& assignment);
   bool topics_changed_for_leader();
   void lose_gone_topics();
@@ -107,6 +110,7 @@ class EmbeddedGroup : public Group {
   const GroupOptions options_;
   std::vector<AssignmentStrategy> strategies_;  // empty: options_.assignor
   bool cooperative_ = false;
+  bool has_switched_ = false;  // the assignor, since the last successful join
   std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
   GroupService::LocalId local_ = 0;  // 0: read only
 

@@ -137,6 +137,7 @@ void GroupMember::acknowledge() {
 // librdkafka recovers from all other errors by joining again.
 Status GroupMember::check_event(rd_kafka_event_t* event) {
   const Code code = rd_kafka_event_error(event);
+  has_wrong_assignor_ = code == RD_KAFKA_RESP_ERR_INCONSISTENT_GROUP_PROTOCOL;
   if (errc_of(code) == Errc::kUnauthorized || errc_of(code) == Errc::kInvalidConfig) {
     return client_->describe(code, "join group " + group_, rd_kafka_event_error_string(event));
   }
@@ -144,6 +145,7 @@ Status GroupMember::check_event(rd_kafka_event_t* event) {
 }
 
 Result<std::optional<Rebalance>> GroupMember::next_rebalance(Duration timeout) {
+  has_wrong_assignor_ = false;
   acknowledge();
   client_->serve();
   while (const EventPtr event{rd_kafka_queue_poll(queue_.get(), to_ms(timeout))}) {

@@ -28,6 +28,9 @@ class GroupMember {
   // Outside a generation, the generation is -1 and the member id is still not empty, which
   // distinguishes it from a client that never joined.
   GroupMetadata metadata() const;
+  bool is_cooperative() const { return is_cooperative_; }
+  // Whether the last error of next_rebalance() says that the other members use another assignor.
+  bool has_wrong_assignor() const { return has_wrong_assignor_; }
 
  private:
   GroupMember() = default;
@@ -44,6 +47,7 @@ class GroupMember {
   std::optional<Rebalance::Kind> unacknowledged_;
   bool is_cooperative_ = false;
   bool was_assigned_ = false;
+  bool has_wrong_assignor_ = false;
 };
 
 }  // namespace weir::log::kafka

@@ -8,24 +8,40 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
     return Error(Errc::kUnsupported, "cannot join group " + id_ +
                                          ": librdkafka cannot send user data with a subscription");
   }
-  if (member_) {
-    WEIR_TRY(member_->subscribe(topics));
-  } else {
-    WEIR_TRY_ASSIGN(auto member, GroupMember::create(context_, id_, options_, waker_));
-    WEIR_TRY(member->subscribe(topics));
-    member_ = std::move(member);
-  }
+  subscription_ = std::move(topics);
+  WEIR_TRY(member_ ? member_->subscribe(subscription_) : start_member(options_));
   listener_ = &listener;
   return {};
 }
 
+Status KafkaGroup::start_member(const GroupOptions& options) {
+  WEIR_TRY_ASSIGN(auto member, GroupMember::create(context_, id_, options, waker_));
+  WEIR_TRY(member->subscribe(subscription_));
+  member_ = std::move(member);
+  return {};
+}
+
+// A librdkafka client cannot offer an eager and a cooperative assignor together.
+Status KafkaGroup::switch_assignor() {
+  GroupOptions options = options_;
+  options.assignors = {member_->is_cooperative() ? "range" : "cooperative-sticky"};
+  has_switched_ = true;
+  return start_member(options);
+}
+
 Status KafkaGroup::poll() {
   while (member_) {
-    WEIR_TRY_ASSIGN(const std::optional<Rebalance> rebalance, member_->next_rebalance());
+    Result<std::optional<Rebalance>> next = member_->next_rebalance();
+    if (!next.ok() && member_->has_wrong_assignor() && options_.assignors.empty() &&
+        !has_switched_) {
+      return switch_assignor();
+    }
+    WEIR_TRY_ASSIGN(const std::optional<Rebalance> rebalance, std::move(next));
     if (!rebalance) {
       break;
     }
     if (rebalance->kind == Rebalance::Kind::kAssigned) {
+      has_switched_ = false;
       listener_->on_assigned(rebalance->partitions);
     } else if (rebalance->partitions.empty()) {
       continue;
@@ -40,6 +56,7 @@ Status KafkaGroup::poll() {
 
 Status KafkaGroup::leave() {
   member_.reset();
+  has_switched_ = false;
   return {};
 }
 

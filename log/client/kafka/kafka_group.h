@@ -7,6 +7,10 @@
 namespace weir::log::kafka {
 
 // Has a client of its own only between join() and leave().
+//
+// Without GroupOptions::assignors it joins with `range`. If the other members do not have that, as
+// with the default of a member inside a directory's holder, it joins with `cooperative-sticky`.
+//
 // Threading: confined to one thread at a time.
 class KafkaGroup final : public Group {
  public:
@@ -35,6 +39,8 @@ class KafkaGroup final : public Group {
   void set_waker(std::function<void()> waker) override { waker_ = std::move(waker); }
 
  private:
+  Status start_member(const GroupOptions& options);
+  Status switch_assignor();
   Result<std::vector<std::optional<CommittedOffset>>> read_offsets(
       std::span<const TopicPartition> partitions, PendingOffsets pending);
 
@@ -45,7 +51,9 @@ class KafkaGroup final : public Group {
   const GroupOptions options_;
   std::function<void()> waker_;
   GroupListener* listener_ = nullptr;
+  std::vector<std::string> subscription_;
   std::unique_ptr<GroupMember> member_;
+  bool has_switched_ = false;  // since the last assignment
 };
 
 }  // namespace weir::log::kafka
