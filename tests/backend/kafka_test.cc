@@ -5,6 +5,7 @@
 #include <weir/log/consumer.h>
 #include <weir/log/producer.h>
 
+#include <atomic>
 #include <iostream>
 
 namespace weir::backend_test {
@@ -123,6 +124,35 @@ TEST_P(KafkaFaults, ReportsAWrongPasswordWithoutShowingIt) {
   const Status status = log_in("wrong-secret").status();
   ASSERT_TRUE(fails(status, Errc::kUnauthorized, "Invalid username or password"));
   EXPECT_EQ((captured.text() + status.error().message()).find("wrong-secret"), std::string::npos);
+}
+
+TEST_P(KafkaFaults, WaitsOutAnOutageOfTheTokenService) {
+  prefix_ = "visible-" + prefix_;
+  const TopicPartition partition = create("t");
+  std::atomic<bool> is_down{false};
+  std::atomic<Timestamp> expiry{0};
+  log::KafkaOptions options{
+      .properties = {{"security.protocol", "SASL_PLAINTEXT"}, {"sasl.mechanism", "OAUTHBEARER"}},
+      .api_timeout = std::chrono::seconds(5)};
+  options.oauth_token = [&]() -> Result<log::OAuthToken> {
+    if (is_down) {
+      return Error(Errc::kUnavailable, "503");
+    }
+    expiry = system_clock().now() + 3000;
+    // In Base64: {"alg":"none"} and {"sub":"guest","exp":4102444800}
+    return log::OAuthToken{"eyJhbGciOiJub25lIn0.eyJzdWIiOiJndWVzdCIsImV4cCI6NDEwMjQ0NDgwMH0.",
+                           "guest", expiry};
+  };
+  const auto guest = must(KafkaBackend::open(environment("WEIR_TEST_KAFKA_SASL"), options));
+  EXPECT_EQ(must(guest->admin().describe_topic(partition.topic)).partitions, 1);
+
+  is_down = true;
+  eventually([&] { return system_clock().now() > expiry + 500; });
+  SinkOptions sink;  // a new client, which has to log in
+  sink.transactional_id = name("tx");
+  EXPECT_TRUE(fails(guest->make_sink(sink), Errc::kUnavailable, "503"));
+  is_down = false;
+  eventually([&] { return guest->make_sink(sink).ok(); });
 }
 
 TEST_P(KafkaFaults, ReportsEachMissingPermission) {

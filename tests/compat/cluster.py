@@ -24,7 +24,8 @@ class Cluster:
     """Each node is a broker and a controller. `settings` override broker properties.
 
     `users` ({name: password}) adds a SASL PLAIN listener at `sasl_bootstrap`. Those users have no permissions
-    until ACLs grant them; clients of `bootstrap` may do everything.
+    until ACLs grant them; clients of `bootstrap` may do everything. The listener also accepts unsigned
+    OAUTHBEARER tokens.
     """
 
     @staticmethod
@@ -51,10 +52,13 @@ class Cluster:
             listeners += f",SASL_PLAINTEXT://127.0.0.1:{self._sasl_ports[node]}"
             accounts = " ".join(f'user_{name}="{password}"' for name, password in users.items())
             security = {
-                "sasl.enabled.mechanisms": "PLAIN", "super.users": "User:ANONYMOUS",
+                "sasl.enabled.mechanisms": "PLAIN,OAUTHBEARER", "super.users": "User:ANONYMOUS",
                 "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
                 "listener.name.sasl_plaintext.plain.sasl.jaas.config":
                     f"org.apache.kafka.common.security.plain.PlainLoginModule required {accounts};",
+                "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config":
+                    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required "
+                    'unsecuredLoginStringClaim_sub="broker";',
             }
         return security | {
             "process.roles": "broker,controller", "node.id": node, "log.dirs": self.folders[node] / "log",

@@ -9,22 +9,54 @@
 namespace weir::log::kafka {
 namespace {
 
-Properties merged_properties(const ClientConfig& config, const ClientSpec& spec) {
+Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
+  const ClientConfig& config = context.config();
   Properties all = spec.required;
+  if (spec.type == RD_KAFKA_CONSUMER) {
+    all.emplace("message.max.bytes", "1000");  // only a lower bound for fetch.max.bytes
+  }
   all.insert(config.properties.begin(), config.properties.end());
   all.insert(spec.defaults.begin(), spec.defaults.end());
   all.insert({{"allow.auto.create.topics", "false"},
-              {"bootstrap.servers", config.bootstrap_servers},
+              {"bootstrap.servers", context.bootstrap_servers()},
               {"client.id", "weir"},
               {"reconnect.backoff.max.ms", "1000"},
               {"reconnect.backoff.ms", "20"},
               {"socket.keepalive.enable", "true"},
               {"socket.nagle.disable", "true"},
               {"topic.metadata.refresh.fast.interval.ms", "50"}});
+  if (library_is_at_least(2, 5)) {
+    // With client telemetry, destroying a handle of 2.8 often takes a second, which delays failover.
+    all.emplace("enable.metrics.push", "false");
+  }
   if (spec.type == RD_KAFKA_CONSUMER) {
     all.insert({{"enable.auto.commit", "false"}, {"enable.auto.offset.store", "false"}});
+    if (library_is_at_least(2, 4)) {
+      all.emplace("group.protocol", "classic");  // librdkafka plans to change its default
+    }
   }
   return all;
+}
+
+// The error lists every property that librdkafka rejects.
+Status set_properties(rd_kafka_conf_t* conf, const Properties& properties,
+                      const ClientConfig& config) {
+  std::string problems;
+  bool lacks_oidc = false;
+  for (const auto& [name, value] : properties) {
+    char reason[512] = {};
+    if (rd_kafka_conf_set(conf, name.c_str(), value.c_str(), reason, sizeof reason) !=
+        RD_KAFKA_CONF_OK) {
+      problems += fmt::format("{}Kafka client property {}: {}", problems.empty() ? "" : "; ", name,
+                              config.redact(reason));
+      lacks_oidc = lacks_oidc || (name.starts_with("sasl.oauthbearer.") &&
+                                  text_of(reason).find("in this build") != std::string::npos);
+    }
+  }
+  if (lacks_oidc) {
+    problems += "; use a librdkafka that was built with libcurl, or set KafkaOptions::oauth_token";
+  }
+  return problems.empty() ? Status() : Error(Errc::kInvalidConfig, problems);
 }
 
 // A broker that goes down during a handshake causes the same error codes as a rejected login.
@@ -39,17 +71,40 @@ bool is_rejected_login(Code code, std::string_view reason) {
          !mentions("Timed out") && !mentions("Disconnected");
 }
 
-std::string login_advice(const ClientConfig& config) {
-  if (config.property("sasl.mechanism").starts_with("SCRAM") && !library_is_at_least(2, 6, 1)) {
+// These logins also fail while the service that issues the credentials is unavailable.
+bool needs_login_service(const ClientConfig& config) {
+  const std::string mechanism = config.property("sasl.mechanism");
+  return mechanism == "OAUTHBEARER" || mechanism == "GSSAPI";
+}
+
+std::string login_advice(const ClientConfig& config, std::string_view cause) {
+  // The wording is Apache Kafka's. A Weir server accepts the SCRAM messages of every version.
+  if (config.property("sasl.mechanism").starts_with("SCRAM") && !library_is_at_least(2, 6, 1) &&
+      cause.find("due to invalid credentials") != std::string_view::npos) {
     return fmt::format(
-        "SCRAM with a current broker needs librdkafka 2.6.1 or newer, but this is {}; upgrade it "
-        "or use another sasl.mechanism",
+        "check sasl.username and sasl.password; if they are right, Kafka 4 needs librdkafka 2.6.1 "
+        "or newer for SCRAM, and this is {}",
         rd_kafka_version_str());
   }
   return "check the sasl.* and ssl.* properties";
 }
 
 }  // namespace
+
+std::string ClientContext::bootstrap_servers() {
+  // A broker that is gone may be the only bootstrap server.
+  const std::string substitutes = server_list(connections_.substitutes());
+  const MutexLock lock(mutex_);
+  const std::string& servers =
+      preferred_until_.expired() ? config_.bootstrap_servers : preferred_servers_;
+  return substitutes.empty() ? servers : substitutes + "," + servers;
+}
+
+void ClientContext::prefer_servers(const BrokerAddresses& servers) {
+  const MutexLock lock(mutex_);
+  preferred_servers_ = server_list(servers);
+  preferred_until_ = Deadline(std::chrono::seconds(30));
+}
 
 void ClientContext::warn_of_outage(const std::string& cause) {
   const MonotonicTime now = system_clock().monotonic();
@@ -67,20 +122,19 @@ Result<std::unique_ptr<Client>> Client::create(std::shared_ptr<ClientContext> co
   const ClientConfig& config = client->config();
   client->on_delivery_ = spec.on_delivery;
   ConfPtr conf(rd_kafka_conf_new());
-  char reason[512] = {};
-  for (const auto& [name, value] : merged_properties(config, spec)) {
-    if (rd_kafka_conf_set(conf.get(), name.c_str(), value.c_str(), reason, sizeof reason) !=
-        RD_KAFKA_CONF_OK) {
-      return Error(Errc::kInvalidConfig,
-                   fmt::format("Kafka client property {}: {}", name, config.redact(reason)));
-    }
-  }
+  WEIR_TRY(set_properties(conf.get(), merged_properties(*client->context_, spec), config));
   client->install_callbacks(conf.get());
+  char reason[512] = {};
   rd_kafka_conf_t* passed = conf.release();
   client->handle_ = rd_kafka_new(spec.type, passed, reason, sizeof reason);
   if (client->handle_ == nullptr) {
     conf.reset(passed);  // librdkafka takes it only on success
     return Error(Errc::kInvalidConfig, "cannot create a Kafka client: " + config.redact(reason));
+  }
+  if (config.oauth_token) {
+    // Otherwise the token would be refreshed only while the client is polled.
+    WEIR_TRY(client->check(ErrorPtr(rd_kafka_sasl_background_callbacks_enable(client->get())).get(),
+                           "refresh OAUTHBEARER tokens"));
   }
   return client;
 }
@@ -102,11 +156,12 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
                    settings.redact(text));
         }
       });
-  if (!config().unix_socket.empty()) {
-    rd_kafka_conf_set_socket_cb(conf, [](int, int, int, void*) { return open_unix_socket(); });
-    rd_kafka_conf_set_connect_cb(
-        conf, [](int descriptor, const sockaddr*, int, const char*, void* self) {
-          return connect_unix_socket(descriptor, static_cast<Client*>(self)->config().unix_socket);
+  install_socket_callbacks(conf);
+  if (config().oauth_token) {
+    rd_kafka_conf_enable_sasl_queue(conf, 1);
+    rd_kafka_conf_set_oauthbearer_token_refresh_cb(
+        conf, [](rd_kafka_t* handle, const char*, void* self) {
+          static_cast<Client*>(self)->refresh_token(handle);
         });
   }
   if (on_delivery_) {
@@ -114,6 +169,44 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
                                 [](rd_kafka_t*, const rd_kafka_message_t* message, void* self) {
                                   static_cast<Client*>(self)->on_delivery_(*message);
                                 });
+  }
+}
+
+void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
+  if (!config().unix_socket.empty()) {
+    rd_kafka_conf_set_socket_cb(conf, [](int, int, int, void*) { return open_unix_socket(); });
+    rd_kafka_conf_set_connect_cb(
+        conf, [](int descriptor, const sockaddr*, int, const char*, void* self) {
+          return connect_unix_socket(descriptor, static_cast<Client*>(self)->config().unix_socket);
+        });
+    return;
+  }
+  rd_kafka_conf_set_connect_cb(
+      conf, [](int descriptor, const sockaddr* address, int size, const char* broker, void* self) {
+        return static_cast<Client*>(self)->context_->connections().connect(
+            descriptor, address, static_cast<socklen_t>(size), broker_address(broker));
+      });
+  rd_kafka_conf_set_closesocket_cb(conf, [](int descriptor, void* self) {
+    return static_cast<Client*>(self)->context_->connections().close(descriptor);
+  });
+}
+
+void Client::refresh_token(rd_kafka_t* handle) {
+  const Result<OAuthToken> token = context_->tokens().get(system_clock().now());
+  if (!token.ok()) {
+    const std::string cause = "KafkaOptions::oauth_token failed: " + token.error().message();
+    rd_kafka_oauthbearer_set_token_failure(handle, cause.c_str());
+    return;
+  }
+  std::vector<const char*> extensions;
+  for (const auto& [name, value] : token->extensions) {
+    extensions.insert(extensions.end(), {name.c_str(), value.c_str()});
+  }
+  char reason[512] = {};
+  if (rd_kafka_oauthbearer_set_token(handle, token->value.c_str(), token->expires_at,
+                                     token->principal.c_str(), extensions.data(), extensions.size(),
+                                     reason, sizeof reason) != kNoError) {
+    rd_kafka_oauthbearer_set_token_failure(handle, reason);
   }
 }
 
@@ -134,10 +227,11 @@ void Client::on_error(Code code, const char* reason) {
              code == RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED) {
     topic_alert_ = true;
   } else if (errc_of(code) == Errc::kUnavailable) {
+    const bool is_login = is_rejected_login(code, reason) &&
+                          !(context_->has_logged_in() && needs_login_service(config()));
     const MutexLock lock(mutex_);
     // librdkafka repeats an unchanged failure every 30 seconds.
-    failure_ = {config().redact(reason), is_rejected_login(code, reason),
-                Deadline(std::chrono::seconds(35))};
+    failure_ = {config().redact(reason), is_login, Deadline(std::chrono::seconds(35))};
   }
 }
 
@@ -154,8 +248,9 @@ Status Client::check_login() {
   if (!failure.is_login) {
     return {};
   }
-  return Error(Errc::kUnauthorized, fmt::format("authentication with Kafka failed: {}; {}",
-                                                failure.cause, login_advice(config())));
+  return Error(Errc::kUnauthorized,
+               fmt::format("authentication with Kafka failed: {}; {}", failure.cause,
+                           login_advice(config(), failure.cause)));
 }
 
 Status Client::check_fatal(std::string_view action) {
@@ -240,6 +335,7 @@ Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration tim
   Code code = rd_kafka_metadata(handle_, 0, opened.get(), &response, to_ms(timeout));
   MetadataPtr metadata(response);
   if (code == kNoError) {
+    context_->connections().learn(brokers_of(*metadata));
     code = metadata->topic_cnt == 1 ? metadata->topics->err : RD_KAFKA_RESP_ERR__PARTIAL;
   }
   if (errc_of(code) == Errc::kUnknownTopic) {
@@ -250,15 +346,22 @@ Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration tim
   return metadata;
 }
 
-Status Client::connect(Duration timeout) {
-  const Status connected = with_retries(timeout, [this](Duration attempt_timeout) {
-    const rd_kafka_metadata_t* response = nullptr;
-    const Code code = rd_kafka_metadata(handle_, 0, nullptr, &response, to_ms(attempt_timeout));
-    const MetadataPtr metadata(response);
-    return check(code, "connect to Kafka");
-  });
-  const bool timed_out = !connected.ok() && connected.error().code() == Errc::kTimedOut;
-  return timed_out ? Error(Errc::kUnavailable, connected.error().message()) : connected;
+Result<MetadataPtr> Client::list_brokers(Duration timeout) {
+  const rd_kafka_metadata_t* response = nullptr;
+  const Code code = rd_kafka_metadata(handle_, 0, nullptr, &response, to_ms(timeout));
+  MetadataPtr metadata(response);
+  WEIR_TRY(check(code, "connect to Kafka"));
+  context_->connections().learn(brokers_of(*metadata));
+  return metadata;
+}
+
+Result<MetadataPtr> Client::await_brokers(Duration timeout) {
+  Result<MetadataPtr> metadata =
+      with_retries(timeout, [this](Duration attempt) { return list_brokers(attempt); });
+  if (!metadata.ok() && metadata.error().code() == Errc::kTimedOut) {
+    return Error(Errc::kUnavailable, metadata.error().message());
+  }
+  return metadata;
 }
 
 Result<EventPtr> Client::request(std::string_view action, Duration timeout, const Request& send) {

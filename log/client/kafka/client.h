@@ -1,8 +1,10 @@
 #pragma once
 
+#include "log/client/kafka/broker_connections.h"
 #include "log/client/kafka/client_config.h"
 #include "log/client/kafka/deadline.h"
 #include "log/client/kafka/handles.h"
+#include "log/client/kafka/token_cache.h"
 
 #include <atomic>
 
@@ -11,9 +13,19 @@ namespace weir::log::kafka {
 // What the clients of one backend share. Threading: thread-safe.
 class ClientContext {
  public:
-  explicit ClientContext(ClientConfig config) : config_(std::move(config)) {}
+  explicit ClientContext(ClientConfig config)
+      : config_(std::move(config)), tokens_(config_.oauth_token) {}
 
   const ClientConfig& config() const { return config_; }
+  BrokerConnections& connections() { return connections_; }
+  // For a new client.
+  std::string bootstrap_servers();
+  // Replaces the configured bootstrap servers for half a minute.
+  void prefer_servers(const BrokerAddresses& servers);
+  TokenCache& tokens() { return tokens_; }
+  // Whether a broker has accepted a login with this configuration.
+  bool has_logged_in() const { return has_logged_in_; }
+  void set_logged_in() { has_logged_in_ = true; }
   // Until this is called, an outage is reported only by the error of KafkaBackend::open().
   void enable_outage_warnings() { next_warning_ = MonotonicTime::zero(); }
   // Logs at most one warning every 30 seconds.
@@ -21,7 +33,13 @@ class ClientContext {
 
  private:
   const ClientConfig config_;
+  BrokerConnections connections_;
+  TokenCache tokens_;
+  std::atomic<bool> has_logged_in_{false};
   std::atomic<MonotonicTime> next_warning_{MonotonicTime::max()};
+  Mutex mutex_;
+  std::string preferred_servers_ WEIR_GUARDED_BY(mutex_);
+  Deadline preferred_until_ WEIR_GUARDED_BY(mutex_){Duration::zero()};
 };
 
 struct ClientSpec {
@@ -46,8 +64,11 @@ class Client {
   Result<TopicPtr> topic(const std::string& name);
   // Requests the metadata of one topic, which also updates the handle's own view of it.
   Result<MetadataPtr> fetch_metadata(const std::string& name, Duration timeout);
-  // Waits until a broker responds.
-  Status connect(Duration timeout);
+  // One request for the metadata of the brokers and of the topics that this handle has opened.
+  Result<MetadataPtr> list_brokers(Duration timeout);
+  // Repeats that until a broker responds.
+  Result<MetadataPtr> await_brokers(Duration timeout);
+  Status connect(Duration timeout) { return await_brokers(timeout).status(); }
 
   // Sends an admin request and waits for its result event.
   using Request = std::function<void(rd_kafka_AdminOptions_t*, rd_kafka_queue_t*)>;
@@ -77,6 +98,8 @@ class Client {
 
   explicit Client(std::shared_ptr<ClientContext> context) : context_(std::move(context)) {}
   void install_callbacks(rd_kafka_conf_t* conf);
+  void install_socket_callbacks(rd_kafka_conf_t* conf) const;
+  void refresh_token(rd_kafka_t* handle);
   void on_error(Code code, const char* reason);
   ConnectionFailure recent_failure();
 

@@ -5,6 +5,7 @@
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
+#include <cctype>
 #include <charconv>
 #include <iomanip>
 #include <sstream>
@@ -39,12 +40,41 @@ constexpr std::string_view kIgnoredProperties[] = {"acks",
                                                    "value.deserializer",
                                                    "value.serializer"};
 
+// Properties of Kafka's Java clients and of their plug-ins that librdkafka has no equivalent for. A
+// name that ends with a dot is a prefix.
+constexpr std::string_view kJavaOnlyProperties[] = {"application.id",
+                                                    "auto.include.jmx.reporter",
+                                                    "auto.register.schemas",
+                                                    "basic.auth.",
+                                                    "bearer.auth.",
+                                                    "buffer.memory",
+                                                    "exclude.internal.topics",
+                                                    "interceptor.classes",
+                                                    "max.block.ms",
+                                                    "max.poll.records",
+                                                    "metadata.max.idle.ms",
+                                                    "metric.reporters",
+                                                    "metrics.",
+                                                    "partitioner.",
+                                                    "schema.registry.",
+                                                    "socket.connection.setup.timeout.max.ms",
+                                                    "specific.avro.reader",
+                                                    "ssl.enabled.protocols",
+                                                    "ssl.keymanager.algorithm",
+                                                    "ssl.protocol",
+                                                    "ssl.trustmanager.algorithm",
+                                                    "ssl.truststore.password",
+                                                    "use.latest.version"};
+
 constexpr std::pair<const char*, const char*> kRenamedProperties[] = {
     {"compression.codec", "compression.type"},
     {"fetch.max.wait.ms", "fetch.wait.max.ms"},
     {"fetch.message.max.bytes", "max.partition.fetch.bytes"},
+    {"max.request.size", "message.max.bytes"},
     {"queue.buffering.max.ms", "linger.ms"},
+    {"receive.buffer.bytes", "socket.receive.buffer.bytes"},
     {"sasl.mechanisms", "sasl.mechanism"},
+    {"send.buffer.bytes", "socket.send.buffer.bytes"},
     {"ssl.keystore.certificate.chain", "ssl.certificate.pem"},
     {"ssl.keystore.key", "ssl.key.pem"},
     {"ssl.truststore.certificates", "ssl.ca.pem"}};
@@ -119,6 +149,24 @@ Status translate_tls(Properties& properties) {
   return {};
 }
 
+void drop_java_only(Properties& properties) {
+  std::erase_if(properties, [](const auto& property) {
+    const std::string& name = property.first;
+    const bool is_java_only = std::ranges::any_of(kJavaOnlyProperties, [&](std::string_view known) {
+      return known.ends_with('.') ? name.starts_with(known) : name == known;
+    });
+    if (is_java_only) {
+      // These two would change which TLS versions are accepted and where a key is written.
+      const bool matters =
+          name == "partitioner.class" ||
+          (name == "ssl.enabled.protocols" && property.second.find("TLSv1.2") == std::string::npos);
+      WEIR_LOG(matters ? LogLevel::kWarn : LogLevel::kInfo,
+               "ignoring a Kafka client property that only Java clients have property={}", name);
+    }
+    return is_java_only;
+  });
+}
+
 Status translate_names(Properties& properties) {
   for (const auto& [name, value] : properties) {
     // Such a name can be a fragment of a secret that was split over two lines, so it is not shown.
@@ -135,8 +183,36 @@ Status translate_names(Properties& properties) {
   }
   for (const auto& [from, to] : kRenamedProperties) {
     if (const auto value = take_property(properties, from)) {
-      properties.emplace(to, *value);
+      // Java's -1 and librdkafka's 0 select the system's buffer size.
+      const bool is_system_size = *value == "-1" && std::string_view(to).ends_with("buffer.bytes");
+      properties.emplace(to, is_system_size ? "0" : *value);
     }
+  }
+  drop_java_only(properties);
+  return {};
+}
+
+// Without a token, librdkafka never connects and reports only a transport failure.
+Status check_token_source(const ClientConfig& config) {
+  const auto is = [&config](const char* name, std::string_view value) {
+    return std::ranges::equal(config.property(name), value, [](char left, char right) {
+      return std::tolower(static_cast<unsigned char>(left)) == right;
+    });
+  };
+  const bool uses_tokens =
+      config.property("sasl.mechanism") == "OAUTHBEARER" &&
+      (is("security.protocol", "sasl_ssl") || is("security.protocol", "sasl_plaintext"));
+  if (config.oauth_token && !uses_tokens) {
+    return Error(Errc::kInvalidConfig,
+                 "KafkaOptions::oauth_token needs sasl.mechanism=OAUTHBEARER and a "
+                 "security.protocol of SASL_SSL or SASL_PLAINTEXT");
+  }
+  if (uses_tokens && !config.oauth_token && !is("sasl.oauthbearer.method", "oidc") &&
+      !config.properties.contains("enable.sasl.oauthbearer.unsecure.jwt") &&
+      !config.properties.contains("plugin.library.paths")) {
+    return Error(Errc::kInvalidConfig,
+                 "sasl.mechanism=OAUTHBEARER has no source of tokens; set "
+                 "sasl.oauthbearer.method=oidc and its properties, or KafkaOptions::oauth_token");
   }
   return {};
 }
@@ -183,6 +259,8 @@ Result<ClientConfig> ClientConfig::parse(const std::string& bootstrap_servers,
   WEIR_TRY(translate_names(config.properties));
   WEIR_TRY(translate_jaas(config.properties));
   WEIR_TRY(translate_tls(config.properties));
+  config.oauth_token = options.oauth_token;
+  WEIR_TRY(check_token_source(config));
   config.secrets = secrets_in(config.properties);
 
   WEIR_TRY_ASSIGN(

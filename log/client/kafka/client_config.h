@@ -16,6 +16,7 @@ struct ClientConfig {
   Properties properties;
   Duration api_timeout{};
   std::int32_t replication_factor = -1;
+  std::function<Result<OAuthToken>()> oauth_token;
   std::vector<std::string> secrets;  // longest first
 
   // Errors: kInvalidConfig.

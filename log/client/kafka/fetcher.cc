@@ -31,8 +31,7 @@ ClientSpec fetcher_spec(const SourceOptions& options, IsolationLevel isolation) 
       {"auto.offset.reset", "error"},
       {"enable.partition.eof", "true"},
       {"isolation.level",
-       isolation == IsolationLevel::kReadCommitted ? "read_committed" : "read_uncommitted"},
-      {"message.max.bytes", "1000"}};  // only a lower bound for fetch.max.bytes
+       isolation == IsolationLevel::kReadCommitted ? "read_committed" : "read_uncommitted"}};
   return spec;
 }
 

@@ -124,6 +124,32 @@ std::vector<TopicPartition> partitions_of(const rd_kafka_topic_partition_list_t*
   return partitions;
 }
 
+std::string broker_address(std::string server) {
+  std::erase_if(server, [](char letter) { return letter == '[' || letter == ']'; });
+  return server;
+}
+
+BrokerAddresses brokers_of(const rd_kafka_metadata_t& metadata) {
+  BrokerAddresses addresses;
+  for (const auto& broker :
+       std::span(metadata.brokers, static_cast<std::size_t>(metadata.broker_cnt))) {
+    addresses.insert(broker_address(text_of(broker.host) + ":" + std::to_string(broker.port)));
+  }
+  return addresses;
+}
+
+std::string server_list(const BrokerAddresses& brokers) {
+  std::string list;
+  for (std::string address : brokers) {
+    if (const std::size_t port_at = address.rfind(':'); address.find(':') != port_at) {
+      address.insert(port_at, 1, ']').insert(0, 1, '[');
+    }
+    list += list.empty() ? "" : ",";
+    list += address;
+  }
+  return list;
+}
+
 ListPtr partition_list(std::span<const TopicPartition> partitions, std::int64_t offset) {
   ListPtr list(rd_kafka_topic_partition_list_new(static_cast<int>(partitions.size())));
   for (const TopicPartition& name : std::set(partitions.begin(), partitions.end())) {

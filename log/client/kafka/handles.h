@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/client/kafka/broker_liveness.h"
+
 #include <weir/runtime/backend.h>
 
 #include <librdkafka/rdkafka.h>
@@ -58,6 +60,11 @@ auto array_of(Get get, const Object* object) {
 // Empty for a null list.
 std::span<const rd_kafka_topic_partition_t> entries_of(const rd_kafka_topic_partition_list_t* list);
 std::vector<TopicPartition> partitions_of(const rd_kafka_topic_partition_list_t* list);
+// "host:port" without the brackets of an IPv6 host.
+std::string broker_address(std::string server);
+BrokerAddresses brokers_of(const rd_kafka_metadata_t& metadata);
+// The value for bootstrap.servers.
+std::string server_list(const BrokerAddresses& brokers);
 // Sorted, without duplicates.
 ListPtr partition_list(std::span<const TopicPartition> partitions,
                        std::int64_t offset = RD_KAFKA_OFFSET_INVALID);

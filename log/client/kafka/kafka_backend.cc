@@ -1,3 +1,5 @@
+#include "log/client/kafka/bootstrap.h"
+#include "log/client/kafka/broker_watcher.h"
 #include "log/client/kafka/kafka_admin.h"
 #include "log/client/kafka/kafka_group.h"
 #include "log/client/kafka/kafka_sink.h"
@@ -21,25 +23,27 @@ struct KafkaBackend::State {
   kafka::TopicCatalog topics{*client};
   kafka::Coordinators coordinators{context};
   kafka::KafkaAdmin admin{*client, *stable_client, topics, coordinators};
+  std::unique_ptr<kafka::BrokerWatcher> watcher = {};
 };
 
 Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& bootstrap_servers,
                                                          const KafkaOptions& options) {
   WEIR_TRY_ASSIGN(auto config, kafka::ClientConfig::parse(bootstrap_servers, options));
   const auto context = std::make_shared<kafka::ClientContext>(std::move(config));
-  const auto create_client = [&](const char* isolation) {
-    return kafka::Client::create(context, {.required = {{"isolation.level", isolation}}});
+  const auto spec_of = [](const char* isolation) {
+    return kafka::ClientSpec{.required = {{"isolation.level", isolation}}};
   };
   const Duration timeout = context->config().api_timeout;
-  WEIR_TRY_ASSIGN(auto client, create_client("read_uncommitted"));
-  WEIR_TRY(client->connect(timeout));
-  WEIR_TRY_ASSIGN(auto stable_client, create_client("read_committed"));
+  WEIR_TRY_ASSIGN(auto client, kafka::connect_first_client(context, spec_of("read_uncommitted")));
+  context->set_logged_in();
+  WEIR_TRY_ASSIGN(auto stable_client, kafka::Client::create(context, spec_of("read_committed")));
   auto state = std::make_unique<State>(context, std::move(client), std::move(stable_client));
   char* id = rd_kafka_clusterid(state->client->get(), kafka::to_ms(timeout));
   state->cluster_id = kafka::text_of(id);
   rd_kafka_mem_free(state->client->get(), id);
   if (options.unix_socket.empty()) {  // there, a brief outage is a change of the holder
     context->enable_outage_warnings();
+    state->watcher = std::make_unique<kafka::BrokerWatcher>(context);
   }
   return std::unique_ptr<KafkaBackend>(new KafkaBackend(std::move(state)));
 }

@@ -3,11 +3,20 @@
 #include <weir/runtime/backend.h>
 
 #include <chrono>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
 
 namespace weir::log {
+
+// A token for sasl.mechanism=OAUTHBEARER.
+struct OAuthToken {
+  std::string value = {};
+  std::string principal = {};
+  Timestamp expires_at = 0;                            // milliseconds since 1970
+  std::map<std::string, std::string> extensions = {};  // SASL extensions (RFC 7628)
+};
 
 struct KafkaOptions {
   // librdkafka properties for every client. The common Java names, such as sasl.jaas.config, are
@@ -19,6 +28,10 @@ struct KafkaOptions {
   std::int32_t replication_factor = -1;
   // If set, every connection goes to this Unix socket instead of the broker's address.
   std::string unix_socket = {};
+  // Supplies the tokens for sasl.mechanism=OAUTHBEARER. It runs on a background thread, one call at
+  // a time, and must not throw. It is called again after half of a token's lifetime at the earliest,
+  // and after a failure.
+  std::function<Result<OAuthToken>()> oauth_token = {};
 };
 
 // An Apache Kafka cluster, accessed through librdkafka. Link weir::kafka.

@@ -1,0 +1,64 @@
+#include "log/client/kafka/broker_watcher.h"
+
+namespace weir::log::kafka {
+namespace {
+
+constexpr Duration kWatchInterval = std::chrono::milliseconds(500);
+constexpr Duration kWatchTimeoutMin = std::chrono::seconds(1);
+constexpr Duration kWatchTimeoutMax = std::chrono::seconds(3);
+
+}  // namespace
+
+BrokerWatcher::BrokerWatcher(std::shared_ptr<ClientContext> context)
+    : context_(std::move(context)), timeout_(kWatchTimeoutMin) {
+  thread_ = std::thread([this] {
+    while (pause()) {
+      if (const BrokerAddresses witnesses = context_->connections().witnesses();
+          !witnesses.empty()) {
+        ask(witnesses).ignore("without metadata no broker counts as gone");
+      } else if (client_) {
+        client_->serve();
+      }
+    }
+  });
+}
+
+BrokerWatcher::~BrokerWatcher() {
+  {
+    const MutexLock lock(mutex_);
+    is_stopping_ = true;
+    stop_signal_.notify_one();
+  }
+  thread_.join();
+}
+
+bool BrokerWatcher::pause() {
+  const MutexLock lock(mutex_);
+  if (!is_stopping_) {
+    stop_signal_.wait_for(mutex_, kWatchInterval);
+  }
+  return !is_stopping_;
+}
+
+Status BrokerWatcher::ask(const BrokerAddresses& witnesses) {
+  if (!client_) {
+    const Properties required = {{"bootstrap.servers", server_list(witnesses)},
+                                 {"enable.sparse.connections", "true"}};
+    WEIR_TRY_ASSIGN(client_, Client::create(context_, {.required = required}));
+  }
+  const rd_kafka_metadata_t* response = nullptr;
+  const Code code = rd_kafka_metadata(client_->get(), 0, nullptr, &response, to_ms(timeout_));
+  const MetadataPtr metadata(response);
+  Status status = client_->check(code, "list the brokers");
+  if (status.ok()) {
+    timeout_ = kWatchTimeoutMin;
+    context_->connections().drop_dead(brokers_of(*metadata));
+  } else if (code == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+    // The client would keep asking the same broker, which may be the silent one.
+    client_.reset();
+    timeout_ = std::min(2 * timeout_, kWatchTimeoutMax);
+  }
+  return status;
+}
+
+}  // namespace weir::log::kafka
