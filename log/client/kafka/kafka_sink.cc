@@ -3,6 +3,7 @@
 #include <weir/runtime/logger.h>
 
 #include <bit>
+#include <cstdlib>
 
 namespace weir::log::kafka {
 namespace {
@@ -18,7 +19,16 @@ constexpr std::size_t kBatchOverhead = 128;
 
 using HeadersPtr = Owned<rd_kafka_headers_t, rd_kafka_headers_destroy>;
 
-ClientSpec producer_spec(const SinkOptions& options) {
+// librdkafka rejects a producer whose other timeouts exceed its own. The user's properties apply to
+// all producers, also to one with a very short transaction timeout that only fences another.
+void limit_property(ClientSpec& spec, const ClientConfig& config, const std::string& name,
+                    int limit) {
+  if (std::strtod(config.property(name).c_str(), nullptr) > limit) {
+    spec.required[name] = std::to_string(limit);
+  }
+}
+
+ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config) {
   ClientSpec spec;
   spec.type = RD_KAFKA_PRODUCER;
   spec.defaults = {{"batch.size", std::to_string(std::max<std::size_t>(options.batch_bytes, 1))},
@@ -42,7 +52,10 @@ ClientSpec producer_spec(const SinkOptions& options) {
   }
   if (!options.transactional_id.empty()) {
     spec.required["transactional.id"] = options.transactional_id;
-    spec.required["transaction.timeout.ms"] = std::to_string(to_ms(options.transaction_timeout));
+    const int transaction_ms = to_ms(options.transaction_timeout);
+    spec.required["transaction.timeout.ms"] = std::to_string(transaction_ms);
+    limit_property(spec, config, "socket.timeout.ms", transaction_ms);
+    limit_property(spec, config, "linger.ms", transaction_ms / 2);
     return spec;
   }
   const int delivery_ms = to_ms(options.delivery_timeout);
@@ -125,7 +138,7 @@ Duration KafkaSink::request_timeout() const {
 }
 
 Status KafkaSink::connect() {
-  ClientSpec spec = producer_spec(options_);
+  ClientSpec spec = producer_spec(options_, context_->config());
   spec.on_delivery = [this](const rd_kafka_message_t& message) { on_delivery(message); };
   WEIR_TRY_ASSIGN(client_, Client::create(context_, spec));
   batch_bytes_ = std::stoul(client_->property("batch.size"));
