@@ -1,6 +1,9 @@
 #include "log/client/kafka/kafka_admin.h"
 
+#include "log/client/kafka/optional_settings.h"
 #include "log/storage/partition/topic_settings.h"
+
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -37,19 +40,36 @@ Status KafkaAdmin::request_topic(const TopicSpec& spec) {
   });
 }
 
-// A Weir server accepts Weir's own settings, and Kafka rejects them.
+// Each retry has fewer settings than the request before it.
+Status KafkaAdmin::request_portable_topic(TopicSpec spec) {
+  TopicConfig dropped;
+  Status created = request_topic(spec);
+  while (!created.ok() && created.error().code() == Errc::kInvalidConfig) {
+    TopicConfig refused = take_refused_settings(spec.config, created.error().message());
+    // A Weir server accepts Weir's own settings, and Kafka rejects them.
+    if (refused.empty() &&
+        spec.config.erase("weir.durability") + spec.config.erase("weir.ordered") == 0) {
+      break;
+    }
+    dropped.merge(refused);
+    created = request_topic(spec);
+  }
+  for (const auto& [name, value] : created.ok() ? dropped : TopicConfig()) {
+    WEIR_WARN("the broker refuses a setting, so the topic has the broker's default topic={} {}={}",
+              spec.name, name, value);
+  }
+  return created;
+}
+
 Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
   WEIR_TRY(validate_topic_name(spec.name));
-  TopicSpec portable = spec;
-  TopicConfig own;
-  own.insert(portable.config.extract("weir.durability"));
-  own.insert(portable.config.extract("weir.ordered"));
+  TopicConfig own = spec.config;
+  std::erase_if(own, [](const auto& setting) {
+    return setting.first != "weir.durability" && setting.first != "weir.ordered";
+  });
   WEIR_TRY(parse_topic_settings(spec.name, own).status());
   WEIR_TRY(topics_.await_controller(spec.name));
-  Status created = request_topic(spec);
-  if (!created.ok() && created.error().code() == Errc::kInvalidConfig && !own.empty()) {
-    created = request_topic(portable);
-  }
+  Status created = request_portable_topic(spec);
   if (created.ok() || created.error().code() == Errc::kTopicExists) {
     WEIR_TRY(
         topics_.await_change(spec.name, [](const TopicInfo* info) { return info != nullptr; }));
@@ -295,6 +315,35 @@ Result<std::vector<std::string>> KafkaAdmin::list_groups() {
     }
     return std::vector<std::string>(names.begin(), names.end());
   });
+}
+
+// To a library that cannot describe them, Kafka reports groups of group.protocol=consumer as dead.
+Result<GroupDescription> KafkaAdmin::describe_group(const std::string& group) {
+  const auto is_missing = [](const Result<GroupDescription>& result) {
+    return !result.ok() && result.error().code() == Errc::kNotFound;
+  };
+  Result<GroupDescription> described = groups_.describe(group);
+  if (!is_missing(described)) {
+    return described;
+  }
+  WEIR_TRY_ASSIGN(const auto committed, groups_.offsets(group, {}, PendingOffsets::kIgnore));
+  if (committed.empty()) {
+    return described;
+  }
+  described = groups_.describe(group);  // it may have been created since the first request
+  if (!is_missing(described)) {
+    return described;
+  }
+  WEIR_WARN(
+      "librdkafka {} cannot list the members of a group with group.protocol=consumer; upgrade it "
+      "to see them group={}",
+      rd_kafka_version_str(), group);
+  GroupDescription unknown;
+  unknown.group_id = group;
+  unknown.state = "Unknown";
+  unknown.protocol_type = "consumer";
+  unknown.generation = -1;
+  return unknown;
 }
 
 Result<std::vector<PartitionOffset>> KafkaAdmin::group_offsets(const std::string& group) {

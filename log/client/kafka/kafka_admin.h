@@ -41,9 +41,7 @@ class KafkaAdmin final : public Admin {
   Result<std::vector<PartitionOffset>> group_offsets(const std::string& group) override;
   Status delete_group_offsets(const std::string& group,
                               std::span<const TopicPartition> partitions) override;
-  Result<GroupDescription> describe_group(const std::string& group) override {
-    return groups_.describe(group);
-  }
+  Result<GroupDescription> describe_group(const std::string& group) override;
   Status delete_group(const std::string& group) override { return groups_.delete_group(group); }
 
  private:
@@ -53,6 +51,7 @@ class KafkaAdmin final : public Admin {
   Duration api_timeout() const { return client_.config().api_timeout; }
   Status change_topic(const std::string& action, TopicResults results, const Client::Request& send);
   Status request_topic(const TopicSpec& spec);
+  Status request_portable_topic(TopicSpec spec);
   Status replace_config(const std::string& name, const TopicConfig& config);
   // Retries a request to partition leaders, with fresh metadata after each failure.
   Status ask_leaders(Client& client, std::span<const TopicPartition> partitions,
