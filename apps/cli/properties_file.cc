@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <vector>
 
 namespace weir::cli {
 namespace {
@@ -52,12 +53,19 @@ std::optional<std::string> take_property_text(std::string_view& text, std::strin
   return result;
 }
 
+bool looks_like_property_name(std::string_view text) {
+  return text.find('.') != std::string_view::npos &&
+         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789._") == std::string_view::npos;
+}
+
 bool add_property(std::string_view entry, std::map<std::string, std::string>& properties) {
   if (entry.empty()) {
     return true;
   }
   const std::optional<std::string> name = take_property_text(entry, "=: \t\f");
-  if (!name || name->empty() || entry.empty()) {
+  // Java reads a name alone as an empty value. Other lone text can be part of a secret that was
+  // split over two lines, which an error about an unknown name would show.
+  if (!name || name->empty() || (entry.empty() && !looks_like_property_name(*name))) {
     return false;
   }
   entry = skip_blanks(entry);
@@ -77,7 +85,7 @@ bool append_property_line(std::string_view line, std::string& entry) {
   if (line.starts_with("\xEF\xBB\xBF")) {
     line.remove_prefix(3);
   }
-  line = skip_blanks(line.substr(0, line.find_last_not_of('\r') + 1));
+  line = skip_blanks(line);
   if (entry.empty() && (line.starts_with('#') || line.starts_with('!'))) {
     return false;
   }
@@ -86,22 +94,40 @@ bool append_property_line(std::string_view line, std::string& entry) {
   return continues;
 }
 
-}  // namespace
-
-Result<std::map<std::string, std::string>> read_properties_file(const std::string& path) {
+// As in Java, a line ends with LF, CR or CR LF.
+Result<std::vector<std::string>> read_property_lines(const std::string& path) {
   WEIR_TRY_ASSIGN(const auto file, InputFile::open(path, "properties"));
   LineReader reader(*file, kPropertiesBytesMax);
-  std::map<std::string, std::string> properties;
-  std::string entry;
-  for (std::uint64_t bytes = 0, number = 1;; ++number) {
+  std::vector<std::string> lines;
+  for (std::uint64_t bytes = 0;;) {
     WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
-    bytes += line ? line->size + 1 : 0;
+    if (!line) {
+      return lines;
+    }
+    bytes += line->size + 1;
     if (bytes > kPropertiesBytesMax) {
       return Error(
           Errc::kInvalidConfig,
           fmt::format("{} is larger than 1 MiB; specify a file of client properties", path));
     }
-    if (line && append_property_line(line->text, entry)) {
+    std::string_view rest = line->text;
+    do {
+      const std::size_t end = std::min(rest.find('\r'), rest.size());
+      lines.emplace_back(rest.substr(0, end));
+      rest.remove_prefix(std::min(end + 1, rest.size()));
+    } while (!rest.empty());
+  }
+}
+
+}  // namespace
+
+Result<std::map<std::string, std::string>> read_properties_file(const std::string& path) {
+  WEIR_TRY_ASSIGN(std::vector<std::string> lines, read_property_lines(path));
+  lines.emplace_back();  // ends an entry whose last line has a continuation
+  std::map<std::string, std::string> properties;
+  std::string entry;
+  for (std::size_t i = 0; i < lines.size(); ++i) {
+    if (append_property_line(lines[i], entry)) {
       continue;
     }
     if (!add_property(entry, properties)) {
@@ -109,13 +135,11 @@ Result<std::map<std::string, std::string>> read_properties_file(const std::strin
           Errc::kInvalidConfig,
           fmt::format(
               "{} line {} is not a valid property; write name=value, with backslashes doubled",
-              path, number));
-    }
-    if (!line) {
-      return properties;
+              path, i + 1));
     }
     entry.clear();
   }
+  return properties;
 }
 
 }  // namespace weir::cli
