@@ -6,6 +6,7 @@
 
 #include <weir/log/consumer.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -36,6 +37,7 @@ class ConsumeRun final : private GroupListener {
 
   Status execute() {
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
+    WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());
     note_failure(plan_.failure);
     if (!settings_.group_id.empty()) {
       WEIR_TRY(check_group_may_move(log_, settings_.group_id));
@@ -48,10 +50,16 @@ class ConsumeRun final : private GroupListener {
       consumer_->wakeup();
     });
     WEIR_TRY(start());
+    has_started_ = true;
     note_failure(read_all());
     note_failure(commit());
     note_failure(consumer_->close());
     return failure_;
+  }
+
+  // Whether execute() failed because of an outage before it read anything, and can be repeated.
+  bool may_repeat(const Status& status) const {
+    return waits_out(status) && !has_started_ && !stop_;
   }
 
  private:
@@ -290,8 +298,31 @@ class ConsumeRun final : private GroupListener {
   MonotonicTime next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
   MonotonicTime next_check_ = system_clock().monotonic() + kClusterCheckInterval;
   std::uint64_t printed_at_check_ = 0;
+  bool has_started_ = false;
   std::atomic<bool> stop_{false};
 };
+
+// A follower waits for an unavailable cluster at its start as it does later.
+Status follow_cluster(const CommonOptions& common, const ConsumeOptions& options,
+                      const log::ConsumerOptions& settings, Access access) {
+  for (;;) {
+    const auto log = LogHandle::open(common, access);
+    Status status = log.status();
+    if (log.ok()) {
+      ConsumeRun run(common, options, settings, **log);
+      status = run.execute();
+      if (!run.may_repeat(status)) {
+        return status;
+      }
+    } else if (!is_retriable(status.error().code())) {
+      return status;
+    }
+    say("{}: {}; trying again\n", kProgram, status.error().message());
+    Mutex mutex;
+    const MutexLock lock(mutex);
+    CondVar().wait_for(mutex, kClusterCheckInterval);
+  }
+}
 
 }  // namespace
 
@@ -300,9 +331,14 @@ int consume(const CommonOptions& common, const ConsumeOptions& options) {
   if (!settings.ok()) {
     return report(kProgram, settings.error());
   }
-  return with_log(
-      common, settings->group_id.empty() ? Access::kRead : Access::kWrite,
-      [&](LogHandle& log) { return ConsumeRun(common, options, *settings, log).execute(); });
+  const Access access = settings->group_id.empty() ? Access::kRead : Access::kWrite;
+  if (options.follow && common.is_cluster()) {
+    const Status followed = follow_cluster(common, options, *settings, access);
+    return followed.ok() ? kOk : report(kProgram, followed.error());
+  }
+  return with_log(common, access, [&](LogHandle& log) {
+    return ConsumeRun(common, options, *settings, log).execute();
+  });
 }
 
 }  // namespace weir::cli
