@@ -19,6 +19,9 @@ Strings available(Strings names) {
   if (environment("WEIR_TEST_KAFKA").empty()) {
     std::erase(names, "kafka");
   }
+  if (environment("WEIR_TEST_CLUSTER").empty()) {
+    std::erase(names, "cluster");
+  }
   return names;
 }
 
@@ -145,8 +148,9 @@ void BackendFixture::SetUp() {
       backend_ = std::move(served_);
     }
   } else {
-    backend_ = must(log::KafkaBackend::open(environment("WEIR_TEST_KAFKA"),
-                                            {.api_timeout = std::chrono::minutes(1)}));
+    backend_ = must(log::KafkaBackend::open(
+        environment(GetParam() == "cluster" ? "WEIR_TEST_CLUSTER" : "WEIR_TEST_KAFKA"),
+        {.api_timeout = std::chrono::minutes(1)}));
   }
 }
 

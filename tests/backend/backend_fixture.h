@@ -8,8 +8,9 @@
 
 #include <set>
 
-// One suite for every backend; "server" is the embedded log through librdkafka. Kafka takes part if WEIR_TEST_KAFKA has the address of a broker, which
-// tests/compat/backend_test.py arranges.
+// One suite for every backend; "server" is the embedded log through librdkafka. Kafka takes part if
+// WEIR_TEST_KAFKA has the address of a broker, which tests/compat/backend_test.py arranges. A Weir
+// cluster does if WEIR_TEST_CLUSTER has its addresses (tests/apps/cluster_contract_test.py).
 
 namespace weir::backend_test {
 
@@ -17,7 +18,7 @@ using Strings = std::vector<std::string>;
 
 // Empty if the variable is not set.
 std::string environment(const char* name);
-// `names`, without "kafka" if there is no broker.
+// `names`, without "kafka" and "cluster" if they are not running.
 Strings available(Strings names);
 std::string parameter_name(const ::testing::TestParamInfo<std::string>& info);
 

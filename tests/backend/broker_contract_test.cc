@@ -17,7 +17,7 @@ class BrokerContract : public BackendFixture {
   }
 };
 INSTANTIATE_TEST_SUITE_P(, BrokerContract,
-                         ::testing::ValuesIn(available({"embedded", "server", "kafka"})),
+                         ::testing::ValuesIn(available({"embedded", "server", "cluster", "kafka"})),
                          parameter_name);
 
 TEST_P(BrokerContract, RejectsOnlyTheBadRecord) {

@@ -9,7 +9,8 @@ namespace weir::backend_test {
 
 class BackendContract : public BackendFixture {};
 INSTANTIATE_TEST_SUITE_P(, BackendContract,
-                         ::testing::ValuesIn(available({"memory", "embedded", "server", "kafka"})),
+                         ::testing::ValuesIn(available({"memory", "embedded", "server", "cluster",
+                                                        "kafka"})),
                          parameter_name);
 
 TEST_P(BackendContract, CreatesGrowsAndDeletesTopics) {

@@ -25,7 +25,7 @@ class TailingContract : public BackendFixture {
   }
 };
 INSTANTIATE_TEST_SUITE_P(, TailingContract,
-                         ::testing::ValuesIn(available({"embedded", "server", "kafka"})),
+                         ::testing::ValuesIn(available({"embedded", "server", "cluster", "kafka"})),
                          parameter_name);
 
 TEST_P(TailingContract, ReadsEachRecordThatIsWrittenAfterItReachedTheEnd) {
