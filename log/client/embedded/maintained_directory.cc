@@ -74,7 +74,7 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
   LogDirectoryOptions wanted = directory_options(given);
   wanted.membership = membership;
   if (given.background) {
-    wanted.checkpoint_due = [self = owner.get()] { self->checkpoint_soon(); };
+    wanted.checkpoint_due = [self = owner.get()] { self->checkpoints_.wake(); };
   }
   WEIR_TRY_ASSIGN(owner->directory_, LogDirectory::open(path, wanted));
   owner->recovery_ = owner->directory_->recovery();
@@ -86,11 +86,6 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
 
 MaintainedDirectory::~MaintainedDirectory() {
   stop_background();
-  {
-    const MutexLock lock(mutex_);  // the directory may ask for a checkpoint until it is gone
-    executor_ = nullptr;
-  }
-  own_executor_.reset();
 }
 
 Status MaintainedDirectory::close() {
@@ -99,102 +94,45 @@ Status MaintainedDirectory::close() {
 }
 
 void MaintainedDirectory::start(bool has_coordinators) {
-  if (options_.background) {
-    own_executor_ = options_.executor == nullptr ? make_asio_executor(1) : nullptr;
-    const MutexLock lock(mutex_);
-    executor_ = options_.executor == nullptr ? own_executor_.get() : options_.executor;
-  }
   if (has_coordinators) {
+    directory_->groups().set_timer([this] { group_timers_.wake(); });
     // What was decided before a crash is ended before anybody reads. Whoever needs transactions
     // tries again and learns why.
     if (Status started = directory_->transactions().start(); !started.ok()) {
       WEIR_ERROR("transactions are unavailable error=\"{}\"", started.error().to_string());
     }
   }
-  schedule_checkpoint();
-  const std::chrono::milliseconds initial_delay(options_.initial_task_delay_ms);
-  schedule_scrub(initial_delay);
-  schedule_cleaner(initial_delay);
-  if (has_coordinators && options_.background) {
-    schedule_transactions();
-    schedule_expiry();
-    directory_->groups().set_timer([this] { schedule_groups(Duration::zero()); });
-  }
-}
-
-Executor::TimerId MaintainedDirectory::run_after(Duration wait, std::function<void()> work) {
-  return executor_->post_after(wait, [guard = background_, task = std::move(work)] {
-    if (guard->enter()) {
-      task();
-      guard->leave();
-    }
-  });
-}
-
-void MaintainedDirectory::schedule_checkpoint() {
-  const MutexLock lock(mutex_);
-  if (executor_ == nullptr) {
+  if (!options_.background) {
     return;
   }
-  executor_->cancel(checkpoint_timer_);
-  checkpoint_timer_ = run_after(is_checkpoint_due_ ? Duration(0) : Duration(kCheckpointInterval),
-                                [this] { checkpoint(); });
+  own_executor_ = options_.executor == nullptr ? make_asio_executor(1) : nullptr;
+  Executor& executor = options_.executor == nullptr ? *own_executor_ : *options_.executor;
+  using std::chrono::milliseconds;
+  checkpoints_.start(executor, kCheckpointInterval);
+  if (options_.scrub_bytes_per_second > 0) {
+    scrubber_.start(executor, milliseconds(options_.initial_task_delay_ms));
+  }
+  cleaner_.start(executor, milliseconds(options_.initial_task_delay_ms));
+  if (has_coordinators) {
+    transaction_timers_.start(executor, milliseconds(options_.transaction_abort_interval_ms));
+    offset_expiry_.start(executor, milliseconds(options_.offsets_check_interval_ms));
+    group_timers_.start(executor, std::chrono::hours(1));  // woken by the first deadline
+  }
 }
 
-void MaintainedDirectory::checkpoint_soon() {
-  {
-    const MutexLock lock(mutex_);
-    is_checkpoint_due_ = true;
-  }
-  schedule_checkpoint();
-}
-
-void MaintainedDirectory::checkpoint() {
-  {
-    const MutexLock lock(mutex_);
-    is_checkpoint_due_ = false;
-  }
+Duration MaintainedDirectory::checkpoint() {
   if (Status done = directory_->checkpoint(); !done.ok()) {
     WEIR_WARN("checkpoint failed error=\"{}\"", done.error().to_string());
   }
-  schedule_checkpoint();
+  return kCheckpointInterval;
 }
 
-void MaintainedDirectory::schedule_scrub(Duration wait) {
-  const MutexLock lock(mutex_);
-  if (executor_ != nullptr && options_.scrub_bytes_per_second > 0) {
-    scrub_timer_ = run_after(wait, [this] { schedule_scrub(directory_->scrub_step()); });
+Duration MaintainedDirectory::check_transactions() {
+  if (Status done = directory_->transactions().tick(); !done.ok()) {
+    WEIR_WARN("transaction timeout check failed and will be retried error=\"{}\"",
+              done.error().to_string());
   }
-}
-
-void MaintainedDirectory::schedule_cleaner(Duration wait) {
-  const MutexLock lock(mutex_);
-  if (executor_ != nullptr) {
-    cleaner_timer_ = run_after(wait, [this] { schedule_cleaner(directory_->cleaner_step()); });
-  }
-}
-
-void MaintainedDirectory::schedule_transactions() {
-  const MutexLock lock(mutex_);
-  if (executor_ == nullptr) {
-    return;
-  }
-  const auto wait = std::chrono::milliseconds(options_.transaction_abort_interval_ms);
-  transaction_timer_ = run_after(wait, [this] {
-    if (Status done = directory_->transactions().tick(); !done.ok()) {
-      WEIR_WARN("transaction timeout check failed and will be retried error=\"{}\"",
-                done.error().to_string());
-    }
-    schedule_transactions();
-  });
-}
-
-void MaintainedDirectory::schedule_groups(Duration wait) {
-  const MutexLock lock(mutex_);
-  if (executor_ != nullptr) {
-    executor_->cancel(group_timer_);
-    group_timer_ = run_after(wait, [this] { schedule_groups(directory_->groups().tick()); });
-  }
+  return std::chrono::milliseconds(options_.transaction_abort_interval_ms);
 }
 
 Result<std::size_t> MaintainedDirectory::expire_offsets() const {
@@ -205,30 +143,18 @@ Result<std::size_t> MaintainedDirectory::expire_offsets() const {
   });
 }
 
-void MaintainedDirectory::schedule_expiry() {
-  const MutexLock lock(mutex_);
-  if (executor_ == nullptr) {
-    return;
+Duration MaintainedDirectory::check_offsets() {
+  if (const auto expired = expire_offsets(); !expired.ok()) {
+    WEIR_WARN("cannot expire committed offsets error=\"{}\"", expired.error().to_string());
   }
-  const auto wait = std::chrono::milliseconds(options_.offsets_check_interval_ms);
-  expiry_timer_ = run_after(wait, [this] {
-    if (const auto expired = expire_offsets(); !expired.ok()) {
-      WEIR_WARN("cannot expire committed offsets error=\"{}\"", expired.error().to_string());
-    }
-    schedule_expiry();
-  });
+  return std::chrono::milliseconds(options_.offsets_check_interval_ms);
 }
 
+// Checkpoints stop last: the others write to the log, and may need the room that one frees.
 void MaintainedDirectory::stop_background() {
-  background_->stop();
-  const MutexLock lock(mutex_);
-  if (executor_ != nullptr) {
-    executor_->cancel(checkpoint_timer_);
-    executor_->cancel(scrub_timer_);
-    executor_->cancel(transaction_timer_);
-    executor_->cancel(cleaner_timer_);
-    executor_->cancel(group_timer_);
-    executor_->cancel(expiry_timer_);
+  for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,
+                                   &group_timers_, &checkpoints_}) {
+    task->stop();
   }
 }
 

@@ -120,8 +120,8 @@ class GroupService {
 
   // Does what is due. Returns how long nothing will be; at most an hour.
   Duration tick();
-  // Called, with no lock held, when something may be due earlier than tick() said. Set once, before
-  // other calls.
+  // Called, with no lock held, when something may be due earlier than tick() said, or before the
+  // first tick(). Set once, before other calls.
   void set_timer(std::function<void()> earlier) { earlier_ = std::move(earlier); }
   // Read-only processes: what was written since is read again at the next question.
   void invalidate();
@@ -184,7 +184,7 @@ class GroupService {
   std::map<LocalId, Local> locals_ WEIR_GUARDED_BY(mutex_);
   std::map<std::string, Timestamp> used_at_ WEIR_GUARDED_BY(mutex_);  // groups of former locals
   MonotonicTime next_keep_alive_ WEIR_GUARDED_BY(mutex_){};
-  MonotonicTime told_due_ WEIR_GUARDED_BY(mutex_){};
+  MonotonicTime told_due_ WEIR_GUARDED_BY(mutex_) = MonotonicTime::max();  // by tick() or earlier_
   RequestToken next_token_ WEIR_GUARDED_BY(mutex_) = 1;
   LocalId next_local_ WEIR_GUARDED_BY(mutex_) = 1;
 };
