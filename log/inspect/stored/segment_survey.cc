@@ -5,6 +5,7 @@
 #include "log/format/record/segment_names.h"
 #include "log/inspect/dump/partition_files.h"
 #include "log/inspect/dump/segment_walk.h"
+#include "log/storage/partition/producer_snapshot.h"
 
 #include <weir/runtime/logger.h>
 
@@ -12,7 +13,8 @@
 #include <oneapi/tbb/parallel_for.h>
 
 #include <algorithm>
-#include <map>
+#include <set>
+#include <utility>
 #include <variant>
 
 namespace weir::log {
@@ -85,9 +87,7 @@ class PieceWalk {
     if (header.is_control()) {
       return add_marker(batch);
     }
-    const auto known = open_.find(header.producer_id);
-    if (known == open_.end() || known->second < header.producer_epoch) {
-      open_[header.producer_id] = header.producer_epoch;
+    if (header.records_count > 0 && open_.insert(header.producer_id).second) {
       piece_.events.emplace_back(header);
     }
     return Status();
@@ -152,7 +152,7 @@ class PieceWalk {
 
   FileSystem& files_;
   Piece& piece_;
-  std::map<ProducerId, ProducerEpoch> open_;  // with an event since the last marker or loss
+  std::set<ProducerId> open_;  // with an event since the last marker or loss
 };
 
 class Surveyor {
@@ -195,6 +195,8 @@ class Surveyor {
         pieces_.push_back(std::move(piece));
       } else if (entry.name.ends_with(kTransactionIndexSuffix)) {
         read_aborted(join_path(folder_, entry.name));
+      } else if (const auto at = parse_segment_file_name(entry.name, kSnapshotSuffix)) {
+        snapshots_.insert(*at);
       }
     }
     // Names have 20 digits, so the folder's order is that of the offsets.
@@ -242,7 +244,7 @@ class Surveyor {
       lose(out_.end, piece.base,
            fmt::format("missing before {}: a lost file{}", piece.path,
                        options_.contiguous_segments ? "" : ", or compaction"));
-      out_.transactions.add_loss(out_.end, piece.base);
+      feed(Loss{out_.end, piece.base});
     }
     for (const Event& event : piece.events) {
       std::visit([this](const auto& one) { feed(one); }, event);
@@ -268,7 +270,30 @@ class Surveyor {
   void feed(const Marker& marker) {
     out_.transactions.add_marker(marker.producer, marker.at, marker.is_commit);
   }
-  void feed(const Loss& loss) { out_.transactions.add_loss(loss.from, loss.to); }
+  void feed(const Loss& loss) {
+    // The next snapshot shows which transactions did not end in the lost offsets.
+    if (const auto at = snapshots_.lower_bound(loss.to); at != snapshots_.end()) {
+      read_open_transactions(*at);
+    }
+    out_.transactions.add_loss(loss.from, loss.to);
+  }
+
+  void read_open_transactions(Offset at) {
+    if (std::exchange(snapshot_read_, at) == at) {
+      return;
+    }
+    const Result<std::string> file =
+        read_file(files_, join_path(folder_, segment_file_name(at, kSnapshotSuffix)));
+    const auto producers = parse_producer_snapshot(file.ok() ? *file : "");
+    if (!producers.ok()) {
+      return;
+    }
+    for (const ProducerEntry& producer : *producers) {
+      if (producer.transaction_first_offset != kNoOffset) {
+        out_.transactions.know_open(producer.id, {producer.transaction_first_offset, at});
+      }
+    }
+  }
 
   void note(const Piece& piece, const DamagedRange& range) {
     const std::string what = fmt::format("{} positions {} to {}: {}", piece.path, range.position,
@@ -291,6 +316,8 @@ class Surveyor {
   const SurveyOptions options_;
   bool compacted_;
   std::vector<Piece> pieces_;
+  std::set<Offset> snapshots_;
+  Offset snapshot_read_ = kNoOffset;
   Survey out_;
 };
 

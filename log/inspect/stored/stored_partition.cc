@@ -17,10 +17,11 @@ constexpr std::size_t kSearchBytes = 1U << 20U;
 std::vector<std::string> transaction_texts(const TransactionEnds& transactions) {
   std::vector<std::string> texts;
   for (const auto& [producer, first] : transactions.unknown_ends()) {
-    texts.push_back(
-        fmt::format("the end of the transaction of producer {} that began at offset {} is lost: "
-                    "its records are treated as committed",
-                    producer.value(), first.value()));
+    texts.push_back(fmt::format(
+        "the end of the transaction of producer {} that began at offset {} may be lost: "
+        "its records before the lost offsets are skipped; `weir replay --uncommitted` "
+        "returns them",
+        producer.value(), first.value()));
   }
   return texts;
 }

@@ -65,7 +65,7 @@ Result<RecordBlock> StoredSource::block_of(const Assigned& assigned, FetchedBatc
   if (options_.check_crcs) {
     WEIR_TRY(verify_batch(batch.bytes.bytes).status());
   }
-  if (!committed_only_ || !assigned.log->transactions().is_aborted(batch.header)) {
+  if (!committed_only_ || !assigned.log->transactions().is_withheld(batch.header)) {
     return decode_block(batch, assigned.position);
   }
   RecordBlock block;

@@ -3,21 +3,33 @@
 #include <algorithm>
 
 namespace weir::log {
+namespace {
+
+using Span = TransactionEnds::Span;
+
+// The spans of each producer are sorted.
+bool has_span_with(const std::map<ProducerId, std::vector<Span>>& all, const BatchHeader& header) {
+  const auto spans = all.find(header.producer_id);
+  if (!header.is_transactional() || header.is_control() || spans == all.end()) {
+    return false;
+  }
+  const auto after = std::ranges::upper_bound(spans->second, header.base_offset, {}, &Span::first);
+  return after != spans->second.begin() && header.base_offset <= std::prev(after)->last;
+}
+
+}  // namespace
 
 void TransactionEnds::know_aborted(ProducerId producer, Span span) {
   known_[producer].push_back(span);
 }
 
+void TransactionEnds::know_open(ProducerId producer, Span span) {
+  known_open_[producer].push_back(span);
+}
+
 void TransactionEnds::add_data(const BatchHeader& header) {
-  if (header.records_count == 0) {
-    return;
-  }
-  const auto [open, is_new] =
-      open_.try_emplace(header.producer_id, Open{header.base_offset, header.producer_epoch});
-  // Under transaction version 2 every end raises the epoch; else a fence does.
-  if (!is_new && open->second.may_have_ended && header.producer_epoch > open->second.epoch) {
-    leave_unknown(header.producer_id, open->second);
-    open->second = Open{header.base_offset, header.producer_epoch};
+  if (header.records_count > 0) {
+    open_.try_emplace(header.producer_id, header.base_offset);
   }
 }
 
@@ -27,69 +39,52 @@ void TransactionEnds::add_marker(ProducerId producer, Offset at, bool is_commit)
     return;  // nothing of it is here, or the transaction was empty
   }
   if (!is_commit) {
-    Span span{open->second.first, at};
-    for (const Span& known : known_[producer]) {
-      if (known.last == at) {  // knows better where it began: an earlier end may be lost
-        if (known.first > span.first) {
-          leave_unknown(producer, open->second);
-        }
-        span.first = known.first;
-      }
-    }
-    aborted_[producer].push_back(span);
+    aborted_[producer].push_back({open->second, at});
   }
   open_.erase(open);
 }
 
 void TransactionEnds::add_loss(Offset from, Offset to) {
-  for (const auto& [producer, spans] : known_) {
-    for (const Span& span : spans) {
-      if (span.last >= from && span.last < to) {
-        aborted_[producer].push_back(span);
-        open_.erase(producer);
-      }
-    }
-  }
-  for (auto& [producer, open] : open_) {
-    open.may_have_ended = true;
-  }
-}
-
-void TransactionEnds::leave_unknown(ProducerId producer, const Open& open) {
-  unknown_ends_.emplace_back(producer, open.first);
-}
-
-void TransactionEnds::finish() {
   for (auto open = open_.begin(); open != open_.end();) {
-    if (!open->second.may_have_ended) {
+    const ProducerId producer = open->first;
+    const Offset first = open->second;
+    const auto reaches = [first](Offset offset) {
+      return [=](const Span& span) { return span.first <= first && span.last >= offset; };
+    };
+    const std::vector<Span>& indexed = known_[producer];
+    if (std::ranges::any_of(indexed, reaches(to)) ||
+        std::ranges::any_of(known_open_[producer], reaches(to))) {
       ++open;
       continue;
     }
-    leave_unknown(open->first, open->second);
+    if (const auto aborted = std::ranges::find_if(indexed, reaches(from));
+        aborted != indexed.end()) {
+      aborted_[producer].push_back(*aborted);
+    } else {
+      unknown_[producer].push_back({first, from});
+      unknown_ends_.emplace_back(producer, first);
+    }
     open = open_.erase(open);
   }
+}
+
+void TransactionEnds::finish() {
   for (auto& [producer, spans] : aborted_) {
     std::sort(spans.begin(), spans.end());
   }
 }
 
 bool TransactionEnds::is_aborted(const BatchHeader& header) const {
-  if (!header.is_transactional() || header.is_control()) {
-    return false;
-  }
-  const auto spans = aborted_.find(header.producer_id);
-  if (spans == aborted_.end()) {
-    return false;
-  }
-  const auto behind =
-      std::upper_bound(spans->second.begin(), spans->second.end(), header.base_offset,
-                       [](Offset offset, const Span& span) { return offset < span.first; });
-  return behind != spans->second.begin() && header.base_offset <= std::prev(behind)->last;
+  return has_span_with(aborted_, header);
+}
+
+bool TransactionEnds::is_withheld(const BatchHeader& header) const {
+  return is_aborted(header) || has_span_with(unknown_, header);
 }
 
 Offset TransactionEnds::last_stable(Offset end) const {
-  for (const auto& [producer, open] : open_) {
-    end = std::min(end, open.first);
+  for (const auto& [producer, first] : open_) {
+    end = std::min(end, first);
   }
   return end;
 }

@@ -21,37 +21,40 @@ class TransactionEnds {
     Offset last;  // offset of the ABORT marker
     friend auto operator<=>(const Span&, const Span&) = default;
   };
-  struct Open {
-    Offset first;
-    ProducerEpoch epoch;
-    bool may_have_ended = false;  // its marker may stand in lost offsets
-  };
 
   // What a .txnindex says. Before everything else; used where the markers do not tell.
   void know_aborted(ProducerId producer, Span span);
+
+  // What a producer snapshot says: a transaction that began at `span.first` was still open at
+  // `span.last`. Before the losses that it spans.
+  void know_open(ProducerId producer, Span span);
 
   // A batch with transactional records. One without records (what compaction leaves of it) says
   // nothing: its marker may be gone.
   void add_data(const BatchHeader& header);
   void add_marker(ProducerId producer, Offset at, bool is_commit);
-  // Offsets [from, to) are lost.
+  // Offsets [from, to) are lost. The outcome of each open transaction becomes unknown, unless the
+  // index has it or the transaction is known to continue after them.
   void add_loss(Offset from, Offset to);
   void finish();
 
   bool is_aborted(const BatchHeader& header) const;
-  // Where reading of committed records ends: at the first open transaction that no lost marker may
-  // have ended, else at `end`.
+  // Whether the batch is aborted or its outcome is unknown.
+  bool is_withheld(const BatchHeader& header) const;
+  // Where reading of committed records ends: at the first open transaction, else at `end`.
   Offset last_stable(Offset end) const;
-  // Transactions whose end may be lost: what was made of them is that they are committed.
+  // Transactions whose marker may be lost.
   std::vector<std::pair<ProducerId, Offset>> unknown_ends() const { return unknown_ends_; }
   const std::map<ProducerId, std::vector<Span>>& aborted() const { return aborted_; }
 
  private:
-  void leave_unknown(ProducerId producer, const Open& open);
+  using Spans = std::map<ProducerId, std::vector<Span>>;
 
-  std::map<ProducerId, std::vector<Span>> known_;    // of .txnindex, by last offset
-  std::map<ProducerId, std::vector<Span>> aborted_;  // sorted by finish()
-  std::map<ProducerId, Open> open_;
+  Spans known_;                                              // of .txnindex
+  Spans known_open_;                                         // of snapshots
+  Spans aborted_;                                            // sorted by finish()
+  Spans unknown_;                                            // sorted
+  std::map<ProducerId, Offset> open_;                        // with the first offset
   std::vector<std::pair<ProducerId, Offset>> unknown_ends_;  // with the first offset
 };
 

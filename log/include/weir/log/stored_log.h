@@ -60,8 +60,8 @@ struct StoredPartitionReport {
 // .txnindex where a marker is lost, and the log ends at the first record of a transaction that is
 // still open: that offset is what high_watermark and last_stable say, so that a reader that waits
 // for the high watermark comes to an end. A transaction whose end may be lost in damage does not
-// end the log; its records are served and report() names it. With kReadUncommitted everything is
-// served, and SourceOptions::read_committed asks for the same per source.
+// end the log; its earlier records are left out and report() names it. With kReadUncommitted
+// everything is served, and SourceOptions::read_committed asks for the same per source.
 //
 // Time. A folder is read as of the first use of each partition; what a running process writes
 // later is not seen, a batch that is being written then is not either. Open it again for more.

@@ -200,14 +200,10 @@ TEST_F(LostMarker, OfAnAbortIsMadeUpForByTheIndex) {
   EXPECT_TRUE(report.transactions.empty());
 }
 
-TEST_F(LostMarker, WithoutAnIndexLeavesTheRecordsServedAndSaysSo) {
+TEST_F(LostMarker, WithoutAnIndexWithholdsTheRecordsAndSaysSo) {
   damage(false);
   auto log = test::open_stored("kafka", IsolationLevel::kReadCommitted, &files_);
-  const test::ReadStored read = test::read_stored(*log, name_);
-  EXPECT_TRUE(test::holds(read.ranges, first_));
-  for (const auto& [first, last] : committed_) {
-    EXPECT_TRUE(test::holds(read.ranges, first) && test::holds(read.ranges, last));
-  }
+  EXPECT_EQ(test::read_stored(*log, name_).ranges, committed_);
   const StoredPartitionReport report = log->report(name_).value();
   ASSERT_EQ(report.transactions.size(), 1U);
   EXPECT_NE(report.transactions.front().find("began at offset " + std::to_string(first_)),

@@ -80,13 +80,13 @@ TEST(TransactionEnds, DoesNotWaitForTheEndOfAnEmptyBatch) {
   EXPECT_EQ(ends.last_stable(Offset(9)), Offset(9));
 }
 
-TEST(TransactionEnds, ServesATransactionWhoseMarkerIsLost) {
+TEST(TransactionEnds, WithholdsATransactionWhoseMarkerIsLost) {
   TransactionEnds ends;
   ends.add_data(data(kA, 0));
   ends.add_loss(Offset(1), Offset(3));
   ends.finish();
 
-  EXPECT_FALSE(ends.is_aborted(data(kA, 0)));
+  EXPECT_TRUE(ends.is_withheld(data(kA, 0)));
   EXPECT_EQ(ends.last_stable(Offset(9)), Offset(9)) << "nothing can end it any more";
   EXPECT_EQ(ends.unknown_ends(), (std::vector<std::pair<ProducerId, Offset>>{{kA, Offset(0)}}));
 }
@@ -118,6 +118,34 @@ TEST(TransactionEnds, DoesNotAbortWhatCameBeforeTheTransaction) {
   EXPECT_FALSE(ends.is_aborted(data(kA, 0)));
   EXPECT_TRUE(ends.is_aborted(data(kA, 3)));
   EXPECT_EQ(ends.unknown_ends(), (std::vector<std::pair<ProducerId, Offset>>{{kA, Offset(0)}}));
+}
+
+TEST(TransactionEnds, AppliesACommitAcrossALossOnlyIfTheTransactionIsKnownToContinue) {
+  TransactionEnds ends;
+  ends.know_open(kB, {Offset(1), Offset(4)});
+  ends.add_data(data(kA, 0));
+  ends.add_data(data(kB, 1));
+  ends.add_loss(Offset(2), Offset(4));
+  ends.add_data(data(kA, 4));
+  ends.add_marker(kA, Offset(5), true);
+  ends.add_marker(kB, Offset(6), true);
+  ends.finish();
+
+  EXPECT_TRUE(ends.is_withheld(data(kA, 0)));
+  EXPECT_FALSE(ends.is_withheld(data(kA, 4)));
+  EXPECT_FALSE(ends.is_withheld(data(kB, 1)));
+  EXPECT_EQ(ends.unknown_ends(), (std::vector<std::pair<ProducerId, Offset>>{{kA, Offset(0)}}));
+}
+
+TEST(TransactionEnds, LearnsNothingFromALaterTransactionThatWasLostEntirely) {
+  TransactionEnds ends;
+  ends.know_aborted(kA, {Offset(2), Offset(3)});
+  ends.add_data(data(kA, 0));
+  ends.add_loss(Offset(1), Offset(4));
+  ends.finish();
+
+  EXPECT_TRUE(ends.is_withheld(data(kA, 0)));
+  EXPECT_EQ(ends.unknown_ends().size(), 1U);
 }
 
 TEST(TransactionEnds, TakesALaterEpochForALaterTransaction) {
