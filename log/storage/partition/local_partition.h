@@ -3,6 +3,7 @@
 #include "log/format/record/append_validation.h"
 #include "log/storage/partition/leader_epoch_cache.h"
 #include "log/storage/partition/log_offsets.h"
+#include "log/storage/partition/marker_search.h"
 #include "log/storage/partition/partition_loader.h"
 #include "log/storage/partition/reader_gate.h"
 #include "log/storage/partition/replica_log.h"
@@ -77,8 +78,8 @@ class LocalPartition final : public ReplicaLog {
   bool has_suspects() const;
   // Whether a repair has added batches that the transaction indexes and the producers lack.
   bool awaits_rebuild() const { return awaits_rebuild_; }
-  // False if an ABORT marker may be missing from the transaction indexes.
-  bool has_complete_transaction_indexes() WEIR_EXCLUDES(mutex_);
+  // False if an ABORT marker at or after `from` may be missing from the transaction indexes.
+  bool has_complete_transaction_indexes(Offset from = Offset(0)) WEIR_EXCLUDES(mutex_);
 
   Identity identity() const override { return {options_.topic_id, options_.name.partition}; }
   std::size_t unflushed_count() const override;
@@ -150,7 +151,10 @@ class LocalPartition final : public ReplicaLog {
   void write_snapshot(Offset at, bool durable) WEIR_REQUIRES(append_mutex_);
   // For wal/producers, once everything below `at`, the log's end, is flushed.
   void capture_producers(Offset at) WEIR_REQUIRES(append_mutex_);
+  // Writes the manifest of the transaction indexes if the sealed segments have changed.
+  void update_transaction_manifest() WEIR_EXCLUDES(mutex_, checksum_mutex_);
   Status collect_aborted(FetchResult& result) WEIR_EXCLUDES(mutex_);
+  bool trusts_transaction_indexes(Offset from) const WEIR_EXCLUDES(mutex_);
   Status collect_indexed(FetchResult& result) const WEIR_EXCLUDES(mutex_);
   Status find_last_stable(Offset high_watermark, const Segments& segments, Offset* last_stable)
       WEIR_REQUIRES(append_mutex_);
@@ -214,6 +218,9 @@ class LocalPartition final : public ReplicaLog {
 
   ReaderGate files_gate_;  // shared by readers, exclusive while a LogEditor changes files
   Mutex checksum_mutex_;   // one writer of side-cars; behind append_mutex_, held during I/O
+  // segment_changes_ and the base offset of the active segment, as of the last manifest.
+  std::pair<std::uint64_t, Offset> manifest_at_ WEIR_GUARDED_BY(checksum_mutex_);
+  MarkerCache marker_cache_;
   Mutex names_mutex_;
   mutable Mutex append_mutex_;
   std::shared_ptr<Segment> active_ WEIR_GUARDED_BY(append_mutex_);

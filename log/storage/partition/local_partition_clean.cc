@@ -83,6 +83,7 @@ Status LocalPartition::replace_segments(const std::vector<std::shared_ptr<Segmen
     return poison(finished.error());
   }
   take_place(old, cleaned);
+  update_transaction_manifest();
   return Status();
 }
 
@@ -92,6 +93,9 @@ void LocalPartition::take_place(const Segments& old, const CleanedSegment& clean
   segment->keep_checksums(options_.checksum_folder);
   segment->adopt_sealed(cleaned.size_bytes, cleaned.end, settings().index_interval_bytes);
   segment->set_aborted(cleaned.aborted, cleaned.aborted.size());
+  if (!std::ranges::all_of(old, &Segment::trusts_aborted)) {
+    segment->distrust_aborted();
+  }
   const MutexLock lock(mutex_);
   const auto first = std::find(segments_.begin(), segments_.end(), old.front());
   const auto behind = segments_.erase(first, first + static_cast<std::ptrdiff_t>(old.size()));

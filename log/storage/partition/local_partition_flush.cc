@@ -126,10 +126,13 @@ Status LocalPartition::add_transaction_indexes(const Segments& segments, Unflush
     if (!segment->has_aborted()) {
       continue;
     }
-    WEIR_TRY_ASSIGN(
-        std::shared_ptr<File> file,
-        environment_.files.open(segment->path(kTransactionIndexSuffix), OpenMode::kReadWrite));
-    result.files.push_back(std::move(file));
+    Result<std::shared_ptr<File>> file =
+        environment_.files.open(segment->path(kTransactionIndexSuffix), OpenMode::kReadWrite);
+    if (file.ok()) {
+      result.files.push_back(*std::move(file));
+    } else if (file.error().code() != Errc::kNotFound) {  // the next start rebuilds a deleted one
+      return std::move(file).error();
+    }
   }
   return Status();
 }
@@ -142,6 +145,7 @@ void LocalPartition::on_flushed(Offset end) {
               options_.name.to_string(), written.error().message());
     return;
   }
+  update_transaction_manifest();
   const MutexLock lock(mutex_);
   mark_flushed(std::min(end, flush_limit_));
 }
@@ -286,6 +290,9 @@ Status LocalPartition::close(FlushMode mode) {
     }
     if (!segments.empty()) {
       segments.back()->seal(offsets().log_end);
+    }
+    if (closed.ok()) {
+      update_transaction_manifest();
     }
     for (const std::shared_ptr<Segment>& segment : segments) {
       segment->release();

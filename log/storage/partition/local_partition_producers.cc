@@ -2,6 +2,7 @@
 #include "log/storage/partition/local_partition.h"
 #include "log/storage/partition/marker_search.h"
 #include "log/storage/partition/producer_loader.h"
+#include "log/storage/partition/transaction_index_audit.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/logger.h>
@@ -9,6 +10,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 // The part of LocalPartition that knows producers and transactions.
 
@@ -17,7 +19,8 @@ namespace {
 
 constexpr std::size_t kProducerIdAt = 43;
 // producer.id.expiration.check.interval.ms
-constexpr std::int64_t kExpireIntervalMs = 600'000;
+constexpr std::int64_t kExpireIntervalMsMax = 600'000;
+constexpr std::int64_t kExpireIntervalMsMin = 1000;
 
 }  // namespace
 
@@ -26,7 +29,9 @@ bool LocalPartition::has_producer(const SharedBytes& batch) {
 }
 
 void LocalPartition::expire_producers(Timestamp now) {
-  if (now - producers_expired_ >= kExpireIntervalMs || now < producers_expired_) {
+  const std::int64_t interval_ms =
+      std::clamp(environment_.producers.expiration_ms, kExpireIntervalMsMin, kExpireIntervalMsMax);
+  if (now - producers_expired_ >= interval_ms || now < producers_expired_) {
     producers_.expire(now);
     producers_expired_ = now;
   }
@@ -161,22 +166,67 @@ void LocalPartition::capture_producers(Offset at) {
   }
 }
 
+void LocalPartition::update_transaction_manifest() {
+  if (options_.checksum_folder.empty()) {
+    return;
+  }
+  const MutexLock writing(checksum_mutex_);
+  Segments sealed;
+  {
+    const MutexLock lock(mutex_);
+    if (segments_.empty() || failure_ || durability_lost_ || abandoned_) {
+      return;
+    }
+    const bool has_active = !segments_.back()->sealed();
+    const std::pair now(segment_changes_,
+                        has_active ? segments_.back()->base_offset() : kOffsetMax);
+    if (std::exchange(manifest_at_, now) == now) {
+      return;
+    }
+    sealed.assign(segments_.begin(), segments_.end() - (has_active ? 1 : 0));
+  }
+  write_transaction_manifest(environment_.files, options_.checksum_folder, sealed);
+}
+
 // --- Readers
 
 Status LocalPartition::collect_aborted(FetchResult& result) {
   WEIR_TRY(collect_indexed(result));
-  if (!has_transactions(result) || has_complete_transaction_indexes()) {
+  if (!has_transactions(result) ||
+      has_complete_transaction_indexes(result.batches.front().header.base_offset)) {
     return Status();
   }
-  return decide_by_markers(result, [this](Offset from) {
+  std::uint64_t changes = 0;
+  {
+    const MutexLock lock(mutex_);
+    changes = segment_changes_;
+  }
+  return decide_by_markers(result, marker_cache_, changes, [this](Offset from) {
     constexpr std::size_t kSearchBytes = 256U << 10U;
     std::uint64_t seen = 0;
     return read_or_suspect(from, kSearchBytes, FetchIsolation::kLogEnd, seen);
   });
 }
 
+bool LocalPartition::trusts_transaction_indexes(Offset from) const {
+  const MutexLock lock(mutex_);
+  for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_)) {
+    if (!segment->trusts_aborted()) {
+      return false;
+    }
+    if (segment->base_offset() <= from) {
+      break;
+    }
+  }
+  return true;
+}
+
 // A file that is lost after this check makes the lookup in its index fail.
-bool LocalPartition::has_complete_transaction_indexes() {
+bool LocalPartition::has_complete_transaction_indexes(Offset from) {
+  // A read-only process cannot verify the indexes, because the writer may be changing them.
+  if (options_.read_only || !trusts_transaction_indexes(from)) {
+    return false;
+  }
   if (!options_.contiguous_segments) {
     return true;  // a gap cannot be told from compaction
   }

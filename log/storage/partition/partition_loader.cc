@@ -2,6 +2,7 @@
 #include "log/storage/partition/partition_loading.h"
 #include "log/storage/partition/partition_metadata.h"
 #include "log/storage/partition/segment_swap.h"
+#include "log/storage/partition/transaction_index_audit.h"
 
 #include <weir/runtime/logger.h>
 
@@ -42,6 +43,7 @@ Result<LoadedLog> PartitionLoading::run() {
   if (!options_.read_only) {
     go_on_behind_lost();
     WEIR_TRY(load_producers());
+    audit_transaction_indexes();
   }
   log_.recovery_point = replays() ? std::min(recovery_point_, log_.log_end) : log_.log_end;
   return std::move(log_);
@@ -314,6 +316,30 @@ Status PartitionLoading::load_producers() {
     WEIR_TRY_ASSIGN(log_.producers, log::load_producers(load));
   }
   return Status();
+}
+
+void PartitionLoading::audit_transaction_indexes() {
+  if (options_.checksum_folder.empty() || log_.segments.empty()) {
+    return;
+  }
+  TransactionIndexAudit audit{files_, options_.checksum_folder, log_.segments, {}};
+  for (const Candidate& candidate : candidates_) {
+    const ScanResult& scan = candidate.result;
+    if (candidate.scan && !replayed_producers_ && !scan.has_markers && scan.damage.empty() &&
+        scan.stop_reason.empty()) {
+      audit.without_markers.insert(candidate.base);
+    }
+  }
+  const auto is_transactional = [](const ProducerEntry& producer) {
+    return producer.coordinator_epoch >= 0 || producer.transaction_first_offset != kNoOffset;
+  };
+  // Compaction cannot proceed without verified indexes.
+  audit.expects_transactions =
+      options_.settings.cleanup.compacts ||
+      std::ranges::any_of(log_.producers.state.entries(), is_transactional);
+  audit.may_scan = !options_.awaits_rebuild || options_.rebuild_producer_files;
+  log_.producers.newest_abort =
+      std::max(log_.producers.newest_abort, log::audit_transaction_indexes(audit));
 }
 
 SegmentSettings segment_settings(const PartitionSettings& settings) {

@@ -39,7 +39,7 @@ SegmentSettings segment_settings(const PartitionSettings& settings);
 //     and replace it from the first difference on; only what it does not have is synced. What it
 //     has in front of the first file is written again. Batches of transactions, and in the log's
 //     own topics everything, that it does not have are cut: what they belong to may be lost;
-//   - its producers are found as load_producers() says.
+//   - its producers are found as load_producers() says, and its transaction indexes are verified.
 // Files that are no part of a log are left alone. Read-only: nothing is written or cut.
 // Errors: kIo, kNoSpace, kUnsupported (magic 0 and 1), kCorrupt (another topic's folder).
 Result<LoadedLog> load_partition(const Partition::Environment& environment,

@@ -83,6 +83,7 @@ class PartitionLoading {
 
   // --- Producers
   Status load_producers();
+  void audit_transaction_indexes();
 
   // --- Epochs
   Status load_epochs();

@@ -1,8 +1,11 @@
 #include "log/storage/segment/aborted_transactions.h"
 
+#include <weir/runtime/crc32c.h>
 #include <weir/runtime/endian.h>
 
 #include <fmt/format.h>
+
+#include <array>
 
 namespace weir::log {
 
@@ -22,6 +25,21 @@ void write_aborted_transaction(char* out, const AbortedTransaction& aborted) {
   store_be(out + 10, aborted.first_offset.value());
   store_be(out + 18, aborted.last_offset.value());
   store_be(out + 26, aborted.last_stable_offset.value());
+}
+
+AbortedDigest AbortedDigest::of(const AbortedTransactions& entries) {
+  AbortedDigest digest;
+  for (const AbortedTransaction& entry : entries) {
+    digest.add(entry);
+  }
+  return digest;
+}
+
+void AbortedDigest::add(const AbortedTransaction& entry) {
+  std::array<char, AbortedTransaction::kBytes> bytes{};
+  write_aborted_transaction(bytes.data(), entry);
+  crc = crc32c_extend(crc, ByteView(bytes.data(), bytes.size()));
+  ++count;
 }
 
 std::string encode_transaction_index(const AbortedTransactions& entries) {

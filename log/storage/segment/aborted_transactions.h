@@ -34,6 +34,16 @@ struct AbortedTransaction {
 // In the order of their markers, as a file has them.
 using AbortedTransactions = std::vector<AbortedTransaction>;
 
+// Identifies the entries of one transaction index.
+struct AbortedDigest {
+  std::uint32_t count = 0;
+  std::uint32_t crc = 0;  // CRC-32C of the encoded entries
+
+  static AbortedDigest of(const AbortedTransactions& entries);
+  void add(const AbortedTransaction& entry);
+  friend bool operator==(const AbortedDigest&, const AbortedDigest&) = default;
+};
+
 // Requires: kBytes at `in`, at `out`.
 AbortedTransaction read_aborted_transaction(const char* in);
 void write_aborted_transaction(char* out, const AbortedTransaction& aborted);

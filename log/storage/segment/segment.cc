@@ -265,7 +265,7 @@ void Segment::release() {
     }
     file_.reset();
     indexes_.reset();
-    if (aborted_written_ == aborted_count_ && !retired_) {
+    if (aborted_written_ == aborted_digest_.count && !retired_) {
       aborted_.reset();
     }
   }

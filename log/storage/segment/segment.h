@@ -84,7 +84,8 @@ class Segment {
   // A transaction was aborted by a marker of this segment. In the file when this returns, or, when
   // it cannot be written, with the next write_aborted(). Before the marker is published.
   void add_aborted(const AbortedTransaction& aborted);
-  // Completes .txnindex. `durable` syncs it too. Errors: kNoSpace, kIo.
+  // Completes .txnindex, also one that was deleted or shortened while the segment is active.
+  // `durable` syncs it too. Errors: kNoSpace, kIo.
   Status write_aborted(bool durable);
   // Cuts what was reserved and not used.
   Status trim();
@@ -132,8 +133,14 @@ class Segment {
   Result<SegmentIndexes> indexes_copy();
   // The transactions that markers of this segment aborted.
   bool has_aborted() const;
-  // As the function of that name. Errors: kNotFound (the segment was removed since), kCorrupt, kIo.
+  AbortedDigest aborted_digest() const;
+  // After distrust_aborted(), entries may be missing, and only the markers tell what committed.
+  bool trusts_aborted() const;
+  void distrust_aborted();
+  // As the function of that name. An index that was deleted or changed is distrusted and skipped.
+  // Errors: kNotFound (the segment was removed since), kIo.
   Result<bool> collect_aborted(Offset from, Offset to, AbortedTransactions& out);
+  // Errors: the same, and kCorrupt for such an index.
   Result<AbortedTransactions> aborted_transactions();
   // Read-only logs: the file is asked again.
   void forget_aborted();
@@ -190,6 +197,7 @@ class Segment {
   Result<std::uint64_t> time_start(Timestamp time);
   Status write_index_file(std::string_view suffix, ByteView bytes, bool durable);
   Error replaced() const;
+  Result<AbortedTransactions> read_aborted();
   Status check_opened(File& opened) const;
   Status reserve_for(std::uint64_t needed, std::int64_t segment_bytes);
   void set_unused(std::uint64_t bytes);
@@ -221,7 +229,8 @@ class Segment {
   std::shared_ptr<const std::vector<Damage>> damage_ WEIR_GUARDED_BY(mutex_);
   std::optional<AbortedTransactions> aborted_
       WEIR_GUARDED_BY(mutex_);  // nullopt: in the file alone
-  std::size_t aborted_count_ WEIR_GUARDED_BY(mutex_) = 0;
+  AbortedDigest aborted_digest_ WEIR_GUARDED_BY(mutex_);
+  bool trusts_aborted_ WEIR_GUARDED_BY(mutex_) = true;
   std::size_t aborted_written_ WEIR_GUARDED_BY(mutex_) = 0;  // entries at the start of the file
   bool damage_learned_ WEIR_GUARDED_BY(mutex_) = false;
   // Batches that were appended since the last flush, neighbours, the first at checksums_from_.

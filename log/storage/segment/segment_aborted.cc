@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 // The part of Segment that knows which transactions were aborted.
 
@@ -13,7 +14,7 @@ namespace weir::log {
 
 void Segment::set_aborted(AbortedTransactions entries, std::size_t written) {
   const MutexLock lock(mutex_);
-  aborted_count_ = entries.size();
+  aborted_digest_ = AbortedDigest::of(entries);
   aborted_written_ = written;
   aborted_ = std::move(entries);
 }
@@ -23,7 +24,7 @@ void Segment::add_aborted(const AbortedTransaction& aborted) {
     const MutexLock lock(mutex_);
     WEIR_ASSERT(aborted_.has_value());
     aborted_->push_back(aborted);
-    ++aborted_count_;
+    aborted_digest_.add(aborted);
   }
   if (Status written = write_aborted(false); !written.ok()) {
     WEIR_WARN("transaction index not written, the next flush writes it file={} error=\"{}\"",
@@ -32,25 +33,31 @@ void Segment::add_aborted(const AbortedTransaction& aborted) {
 }
 
 Status Segment::write_aborted(bool durable) {
-  std::string bytes;
   std::size_t from = 0;
+  {
+    const MutexLock lock(mutex_);
+    // The file of a sealed segment is not checked, because compaction may be replacing it.
+    if (aborted_digest_.count == 0 || (sealed_ && aborted_written_ == aborted_digest_.count)) {
+      return Status();
+    }
+    from = aborted_written_;
+  }
+  const OpenMode mode = from == 0 ? OpenMode::kCreateTruncate : OpenMode::kCreateOrOpen;
+  WEIR_TRY_ASSIGN(const std::shared_ptr<File> file,
+                  files_.open(path(kTransactionIndexSuffix), mode));
+  WEIR_TRY_ASSIGN(const std::uint64_t size, file->size());
+  from = std::min<std::size_t>(from, size / AbortedTransaction::kBytes);
+  std::string bytes;
   std::size_t count = 0;
   {
     const MutexLock lock(mutex_);
-    from = aborted_written_;
-    count = aborted_count_;
-    if (from < count) {
-      WEIR_ASSERT(aborted_.has_value());
-      bytes = encode_transaction_index(
-          {aborted_->begin() + static_cast<std::ptrdiff_t>(from), aborted_->end()});
-    }
+    WEIR_ASSERT(aborted_.has_value());
+    count = aborted_->size();
+    from = std::min(from, count);
+    aborted_written_ = from;
+    bytes = encode_transaction_index(
+        {aborted_->begin() + static_cast<std::ptrdiff_t>(from), aborted_->end()});
   }
-  if (count == 0 || (from == count && !durable)) {
-    return Status();
-  }
-  const OpenMode mode = from == 0 ? OpenMode::kCreateTruncate : OpenMode::kReadWrite;
-  WEIR_TRY_ASSIGN(const std::shared_ptr<File> file,
-                  files_.open(path(kTransactionIndexSuffix), mode));
   if (!bytes.empty()) {
     WEIR_TRY(file->write_at(from * AbortedTransaction::kBytes, bytes));
   }
@@ -70,26 +77,32 @@ void Segment::forget_aborted() {
 
 bool Segment::has_aborted() const {
   const MutexLock lock(mutex_);
-  return aborted_count_ > 0;
+  return aborted_digest_.count > 0;
 }
 
-Result<AbortedTransactions> Segment::aborted_transactions() {
-  {
-    const MutexLock lock(mutex_);
-    if (aborted_) {
-      return *aborted_;
-    }
-    if (writable_ && aborted_count_ == 0) {
-      return AbortedTransactions();
-    }
-  }
+AbortedDigest Segment::aborted_digest() const {
+  const MutexLock lock(mutex_);
+  return aborted_digest_;
+}
+
+bool Segment::trusts_aborted() const {
+  const MutexLock lock(mutex_);
+  return trusts_aborted_;
+}
+
+void Segment::distrust_aborted() {
+  const MutexLock lock(mutex_);
+  trusts_aborted_ = false;
+}
+
+// A segment without aborted transactions has no file.
+Result<AbortedTransactions> Segment::read_aborted() {
   Result<std::string> file = read_file(files_, path(kTransactionIndexSuffix));
   if (is_retired()) {
     return replaced();  // the file may be another's
   }
   if (!file.ok()) {
-    // Beside its holder a segment without aborted transactions has no file.
-    if (file.error().code() != Errc::kNotFound || writable_) {
+    if (file.error().code() != Errc::kNotFound) {
       return std::move(file).error();
     }
     WEIR_TRY(files_.info(path(kLogSuffix)).status());  // unless both are gone
@@ -104,11 +117,40 @@ Result<AbortedTransactions> Segment::aborted_transactions() {
   if (!entries.ok()) {
     return std::move(entries).error().with_context(path(kTransactionIndexSuffix));
   }
-  if (writable_) {
-    const MutexLock lock(mutex_);
-    aborted_ = *entries;
-  }
   return entries;
+}
+
+Result<AbortedTransactions> Segment::aborted_transactions() {
+  {
+    const MutexLock lock(mutex_);
+    if (aborted_) {
+      return *aborted_;
+    }
+    if (writable_ && aborted_digest_.count == 0) {
+      return AbortedTransactions();
+    }
+  }
+  Result<AbortedTransactions> entries = read_aborted();
+  if (!writable_ || (!entries.ok() && entries.error().code() != Errc::kCorrupt)) {
+    return entries;
+  }
+  const bool is_intact = entries.ok() && AbortedDigest::of(*entries) == aborted_digest();
+  bool was_trusted = false;
+  {
+    const MutexLock lock(mutex_);
+    if (is_intact) {
+      aborted_ = *entries;
+      return entries;
+    }
+    was_trusted = std::exchange(trusts_aborted_, false);
+  }
+  const std::string message =
+      fmt::format("{} was deleted or changed while in use; restart this process to rebuild it",
+                  path(kTransactionIndexSuffix));
+  if (was_trusted) {
+    WEIR_WARN("reads use transaction markers instead of the index error=\"{}\"", message);
+  }
+  return Error(Errc::kCorrupt, message);
 }
 
 Result<bool> Segment::collect_aborted(Offset from, Offset to, AbortedTransactions& out) {
@@ -118,8 +160,11 @@ Result<bool> Segment::collect_aborted(Offset from, Offset to, AbortedTransaction
       return weir::log::collect_aborted(*aborted_, from, to, out);
     }
   }
-  WEIR_TRY_ASSIGN(const AbortedTransactions entries, aborted_transactions());
-  return weir::log::collect_aborted(entries, from, to, out);
+  const Result<AbortedTransactions> entries = aborted_transactions();
+  if (!entries.ok()) {
+    return entries.error().code() == Errc::kCorrupt ? Result<bool>(false) : entries.error();
+  }
+  return weir::log::collect_aborted(*entries, from, to, out);
 }
 
 }  // namespace weir::log

@@ -75,6 +75,7 @@ class Walk {
     indexes_.add(header, scanner_.position(), range_.index_interval_bytes);
     note_epoch(result_.epochs, header);
     result_.has_producers |= header.producer_id.value() >= 0;
+    result_.has_markers |= header.is_control();
     result_.last_epoch = header.leader_epoch;
     if (header.last_offset() >= range_.collect_from) {
       result_.batches.push_back(

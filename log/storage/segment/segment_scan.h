@@ -66,6 +66,7 @@ struct ScanResult {
   std::vector<ScannedBatch> batches;  // see ScanRange::collect_from
   std::vector<Damage> damage;
   bool has_producers = false;  // a batch with a producer id
+  bool has_markers = false;    // a control batch
   bool has_hole = false;       // offsets that no batch and no damage has
   std::string stop_reason;     // why the walk ended before `end`; empty when it did not
 };
