@@ -75,6 +75,30 @@ Status begin_anew(FileSystem& files, const DirectoryLayout& layout) {
   return files.sync_directory(layout.root);
 }
 
+// Whether state/ holds the stores or the plan of an application.
+Result<bool> has_application_state(FileSystem& files, const DirectoryLayout& layout) {
+  const std::string state = join_path(layout.root, "state");
+  WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries, entries_of(files, state));
+  return std::ranges::any_of(entries, [&](const DirectoryEntry& entry) {
+    const std::string folder = join_path(state, entry.name);
+    return path_exists(files, join_path(folder, "lock")) &&
+           (path_exists(files, join_path(folder, "rocksdb")) ||
+            path_exists(files, join_path(folder, "plan.binpb")));
+  });
+}
+
+// Only state/ is left. An empty log/ in which no start has begun may be a disk that is not mounted.
+Status check_removed_log(FileSystem& files, const DirectoryLayout& layout, bool has_log) {
+  if (has_log && !path_exists(files, layout.lock)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("{} is empty, but {} has the state of applications; mount its disk, "
+                             "or remove the empty folder to start with an empty log",
+                             layout.log, layout.root));
+  }
+  WEIR_WARN("log/ was removed, starting with an empty log directory={}", layout.root);
+  return {};
+}
+
 // All that a first start leaves that was cut short is empty folders and the locks.
 Status check_beginnings(FileSystem& files, const DirectoryLayout& layout) {
   WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> root, files.list(layout.root));
@@ -96,7 +120,11 @@ Status check_beginnings(FileSystem& files, const DirectoryLayout& layout) {
   if (is_ours && path_exists(files, join_path(layout.log, fmt::format("{}-0", kMetadataTopic)))) {
     return {};  // its meta.properties is lost
   }
+  WEIR_TRY_ASSIGN(const bool has_state, has_application_state(files, layout));
   for (const std::string_view folder : {"log", "wal", "state"}) {
+    if (folder == "state" && has_state) {
+      return check_removed_log(files, layout, has_log);
+    }
     WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> entries,
                     entries_of(files, join_path(layout.root, folder)));
     for (const DirectoryEntry& entry : entries) {
