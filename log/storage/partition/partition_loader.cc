@@ -314,6 +314,8 @@ Status PartitionLoading::load_producers() {
   }
   if (log_.folder_exists) {
     WEIR_TRY_ASSIGN(log_.producers, log::load_producers(load));
+  } else {
+    log_.producers.state = ProducerState(load.limits);
   }
   return Status();
 }
