@@ -5,6 +5,8 @@
 
 #include <weir/runtime/rng.h>
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace weir::log {
@@ -73,6 +75,7 @@ ErrorCode GroupShard::heartbeat(const GroupIdentity& who) {
 
 std::vector<GroupError> GroupShard::leave(const std::string& group,
                                           const std::vector<LeavingMember>& members) {
+  fire_timers();
   std::vector<GroupError> answers = core_.leave(group, members, now(), effects_);
   carry_out();
   return answers;
@@ -101,6 +104,11 @@ std::vector<ListedGroup> GroupShard::list() const {
 }
 
 void GroupShard::remove(const std::string& group, Done<> done) {
+  fire_timers();
+  erase(group, std::move(done));
+}
+
+void GroupShard::erase(const std::string& group, Done<> done) {
   std::set<TopicPartition> partitions = offsets_.in_flight(group);
   for (const OffsetTable::Stored& offset : offsets_.stored(group)) {
     partitions.insert(offset.partition);
@@ -203,6 +211,7 @@ void GroupShard::fetch(OffsetQuery query, Done<FetchedOffsets> done) {
 
 void GroupShard::delete_offsets(const std::string& group,
                                 const std::vector<TopicPartition>& partitions, Done<> done) {
+  fire_timers();
   for (const TopicPartition& partition : partitions) {
     const GroupError refusal = core_.may_delete_offsets(group, partition.topic);
     if (refusal != GroupError::kNone && refusal != GroupError::kGroupIdNotFound) {
@@ -248,7 +257,7 @@ void GroupShard::expire_offsets(const std::string& group) {
     }
   };
   if (expired.size() == stored.size() && snapshot.state == GroupState::kEmpty) {
-    remove(group, report);
+    erase(group, report);
   } else {
     offsets_.forget(group, expired, report);
   }
@@ -262,6 +271,7 @@ void GroupShard::tick() {
     return;
   }
   fire_timers();
+  schedule_next_timer();
   if (log_.now() - checked_at_ >= context_.options.groups.offsets_check_interval_ms) {
     checked_at_ = log_.now();
     offsets_.forget_deleted_topics({});
@@ -274,6 +284,27 @@ void GroupShard::tick() {
 void GroupShard::fire_timers() {
   core_.tick(now(), effects_);
   carry_out();
+}
+
+// A deadline that falls before the next tick gets a timer of its own.
+void GroupShard::schedule_next_timer() {
+  constexpr auto kHorizon = std::chrono::milliseconds(200);
+  const MonotonicTime at = context_.clock.monotonic();
+  const std::optional<MonotonicTime> due = core_.next_deadline();
+  if (!due || *due >= wake_at_ || *due - at > kHorizon) {
+    return;
+  }
+  wake_at_ = *due;
+  const Duration delay = std::max<Duration>(*due - at, std::chrono::milliseconds(1));
+  context_.queue.post_after(delay, [weak = weak_from_this()] {
+    if (const std::shared_ptr<GroupShard> self = weak.lock()) {
+      self->wake_at_ = MonotonicTime::max();
+      if (self->log_.status() == protocol::error::kNone) {
+        self->fire_timers();
+        self->schedule_next_timer();
+      }
+    }
+  });
 }
 
 void GroupShard::carry_out() {

@@ -43,10 +43,12 @@ class GroupShard : public std::enable_shared_from_this<GroupShard> {
   Status replay(const BatchHeader& batch, const RecordView& record);
   void on_loaded();
   void fire_timers();
+  void schedule_next_timer();
   void carry_out();
   void write(const AppendGroup& record);
   void commit_verified(const TransactionalCommit& request, std::optional<std::uint64_t> guard,
                        Done<> done);
+  void erase(const std::string& group, Done<> done);
   void expire_offsets(const std::string& group);
   bool has_changelog(const std::string& group) const;
 
@@ -61,6 +63,7 @@ class GroupShard : public std::enable_shared_from_this<GroupShard> {
   RequestToken next_token_ = 1;
   const Timestamp elected_at_;
   Timestamp checked_at_;  // for expired offsets
+  MonotonicTime wake_at_ = MonotonicTime::max();
 };
 
 }  // namespace weir::log
