@@ -11,12 +11,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 namespace weir::log {
 
 class ClusterNode;
+class DenialLog;
 class LogDirectory;
 
 struct BrokerOptions {
@@ -32,8 +34,11 @@ struct BrokerOptions {
   bool allows_without_acl = false;       // allow.everyone.if.no.acl.found
   // What DescribeConfigs shows for the broker in addition to its own settings. No secrets.
   std::map<std::string, std::string> described_settings;
-  MetricsRegistry* metrics = nullptr;  // optional; outlives the broker
-  ClusterNode* cluster = nullptr;      // set if the directory is a node; outlives the broker
+  MetricsRegistry* metrics = nullptr;         // optional; outlives the broker
+  ClusterNode* cluster = nullptr;             // set if the directory is a node; outlives the broker
+  std::set<std::string> given_settings = {};  // those of described_settings that are not defaults
+  // Null: denials are not logged. The copies of these options share its rate limit.
+  std::shared_ptr<DenialLog> denials = {};
 };
 
 // The outcome of a request.

@@ -2,6 +2,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 namespace weir::log {
 
@@ -16,6 +17,8 @@ struct ClientInfo {
   bool is_attached = false;
   // In a cluster, the client is given each node's listener of this name, or else its first one.
   std::string listener = {};
+  // Other spellings of a certificate's `principal`, which ACLs and super.users may use.
+  std::vector<std::string> principal_aliases = {};
 };
 
 }  // namespace weir::log

@@ -17,7 +17,8 @@
 
 namespace weir::log {
 class ClusterNode;
-}
+class MetadataCache;
+}  // namespace weir::log
 
 namespace weir::log::broker {
 
@@ -70,6 +71,7 @@ class Topology {
   virtual ~Topology() = default;
   virtual NodeId node_id() const = 0;
   virtual std::string cluster_id() const = 0;
+  virtual const MetadataCache& metadata() const = 0;
   // Whether the metadata has been current at some time since the start. Until then no topic is
   // found, and no client may be told that one does not exist.
   virtual bool has_caught_up() const = 0;

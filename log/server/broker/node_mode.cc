@@ -83,6 +83,7 @@ class NodeMode final : public Mode {
 
   NodeId node_id() const override { return node_.context().id(); }
   std::string cluster_id() const override { return node_.context().directory.cluster_id(); }
+  const MetadataCache& metadata() const override { return metadata_; }
 
   bool has_caught_up() const override {
     if (!was_ready_ && node_.is_ready()) {

@@ -40,6 +40,7 @@ class StandaloneMode final : public Mode {
 
   NodeId node_id() const override { return kNodeId; }
   std::string cluster_id() const override { return directory_.cluster_id(); }
+  const MetadataCache& metadata() const override { return directory_.metadata(); }
   bool has_caught_up() const override { return true; }
   std::vector<BrokerAddress> brokers(const ClientInfo& client) const override {
     return {{kNodeId, client.advertised_host, client.advertised_port}};
