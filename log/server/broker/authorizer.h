@@ -39,6 +39,10 @@ class Authorizer {
   // All three outlive the authorizer.
   Authorizer(const LogDirectory& directory, const BrokerOptions& options, const ClientInfo& client);
 
+  // For a check that only filters a list, or that has an alternative.
+  bool permits(Operation operation, ResourceType type, std::string_view name) const {
+    return allows(operation, type, name);
+  }
   bool allows(Operation operation, ResourceType type, std::string_view name) const;
   bool allows_topic(Operation operation, std::string_view name) const {
     return allows(operation, ResourceType::kTopic, name);
