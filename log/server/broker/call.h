@@ -34,6 +34,7 @@ struct Session {
 };
 
 // Sends the reply to one request. Exactly one of the copies sends, once.
+// Threading: confined to the connection.
 class Responder {
  public:
   Responder(const protocol::RequestFrame& request, BrokerConnection::Done done,

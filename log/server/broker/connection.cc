@@ -1,8 +1,18 @@
 #include "log/server/broker/connection.h"
 
+#include <weir/runtime/logger.h>
+
+#include <exception>
 #include <utility>
 
 namespace weir::log::broker {
+namespace {
+
+Reply failure_reply() {
+  return {{}, "the server failed to handle a request and has logged the cause; reconnect"};
+}
+
+}  // namespace
 
 void Connection::start(LogDirectory& directory, const BrokerOptions& options, Mode& mode,
                        ClientInfo client) {
@@ -22,6 +32,7 @@ void Connection::abandon() {
     dropped.swap(queue_);
   }
   session_.reset();
+  unanswered_.clear();
 }
 
 void Connection::submit(protocol::RequestFrame request, Done done) {
@@ -31,17 +42,21 @@ void Connection::submit(protocol::RequestFrame request, Done done) {
     if (router_.awaits_catch_up(request)) {
       parks_until = scheduler_->clock().monotonic() + std::chrono::seconds(1);
     }
+    bool has_failed = false;
+    bool starts = false;
     {
       const MutexLock lock(mutex_);
-      if (is_closed_) {
-        return;
-      }
-      queue_.push_back({std::move(request), std::move(done), pool, parks_until});
-      if (std::exchange(is_running_, true)) {
-        return;
+      has_failed = has_failed_;
+      if (!is_closed_) {
+        queue_.push_back({std::move(request), std::exchange(done, nullptr), pool, parks_until});
+        starts = !std::exchange(is_running_, true);
       }
     }
-    resume(pool);
+    if (has_failed) {
+      done(failure_reply());
+    } else if (starts) {
+      resume(pool);
+    }
   });
 }
 
@@ -71,6 +86,10 @@ void Connection::resume(Pool pool) {
 Connection::Turn Connection::take_turn(Pool pool) {
   const MutexLock lock(mutex_);
   Turn turn;
+  if (has_failed_) {
+    turn.next = Turn::Next::kFinish;  // the waits must not run again
+    return turn;
+  }
   turn.polls = std::exchange(is_woken_, false);
   const bool is_held = session_->waits.is_held();
   const bool has_request = !is_held && !queue_.empty();
@@ -92,37 +111,79 @@ void Connection::drain(Pool pool) {
   constexpr int kTurnsMax = 16;  // then other connections get the thread
   for (int count = 0; count < kTurnsMax; ++count) {
     Turn turn = take_turn(pool);
-    if (turn.next == Turn::Next::kIdle) {
-      return;
-    }
-    if (turn.polls) {
-      session_->waits.poll();
-    }
-    if (turn.pending) {
-      start_request(*std::move(turn.pending));
-    }
-    if (turn.next == Turn::Next::kFinish) {
-      finish(pool);
-      return;
-    }
-    arm_timer();
-    if (turn.next == Turn::Next::kChangePool) {
-      resume(pool == Pool::kStorage ? Pool::kCoordination : Pool::kStorage);
-      return;
+    try {
+      if (!run_turn(turn, pool)) {
+        return;
+      }
+    } catch (const std::exception& thrown) {
+      fail(turn, thrown.what());
     }
   }
   resume(pool);
 }
 
-void Connection::start_request(Pending pending) {
+bool Connection::run_turn(Turn& turn, Pool pool) {
+  if (turn.next == Turn::Next::kIdle) {
+    return false;
+  }
+  if (turn.polls) {
+    session_->waits.poll();
+  }
+  if (turn.pending) {
+    start_request(*turn.pending);
+  }
+  if (turn.next == Turn::Next::kFinish) {
+    finish(pool);
+    return false;
+  }
+  arm_timer();
+  if (turn.next == Turn::Next::kChangePool) {
+    resume(pool == Pool::kStorage ? Pool::kCoordination : Pool::kStorage);
+    return false;
+  }
+  return true;
+}
+
+// Afterwards `pending.done` is null.
+void Connection::start_request(Pending& pending) {
   if (pending.parks_until && router_.awaits_catch_up(pending.request) &&
       scheduler_->clock().monotonic() < *pending.parks_until) {
     session_->waits.pause(std::chrono::milliseconds(20));
     const MutexLock lock(mutex_);
-    queue_.push_front(std::move(pending));
+    std::swap(queue_.emplace_front(), pending);
     return;
   }
-  router_.handle(*session_, pending.request, std::move(pending.done));
+  const auto slot = unanswered_.emplace(unanswered_.end());
+  slot->swap(pending.done);
+  router_.handle(*session_, pending.request, [this, slot](Reply reply) {
+    const Done done = std::move(*slot);
+    unanswered_.erase(slot);
+    done(std::move(reply));
+  });
+}
+
+// The handler may have stopped halfway, so the session serves no further request.
+void Connection::fail(Turn& turn, const char* cause) {
+  std::deque<Pending> queued;
+  {
+    const MutexLock lock(mutex_);
+    if (std::exchange(has_failed_, true)) {
+      session_->members.clear();  // they could not leave, so their sessions time out
+    }
+    is_closed_ = true;
+    queued.swap(queue_);
+  }
+  WEIR_ERROR("request failed, closing its connection client={} error=\"{}\"", session_->client.host,
+             cause);
+  for (const Done& done : std::exchange(unanswered_, {})) {
+    done(failure_reply());
+  }
+  if (turn.pending && turn.pending->done) {
+    turn.pending->done(failure_reply());
+  }
+  for (const Pending& pending : queued) {
+    pending.done(failure_reply());
+  }
 }
 
 // A timer that is early enough stays armed, so a busy connection sets one per timeout and not one
@@ -150,10 +211,11 @@ void Connection::finish(Pool pool) {
     return;
   }
   router_.end_session(*session_);
-  session_.reset();
   if (timer_) {
     scheduler_->timers().cancel(*timer_);
   }
+  session_.reset();
+  unanswered_.clear();
   on_finished_();
 }
 

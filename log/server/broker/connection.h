@@ -5,6 +5,7 @@
 
 #include <deque>
 #include <functional>
+#include <list>
 #include <memory>
 #include <optional>
 
@@ -12,6 +13,7 @@ namespace weir::log::broker {
 
 // Runs the requests of one client one at a time, each on the executor that its API needs. Requests
 // that wait are polled in between, so the session needs no lock.
+// If a handler throws, every unanswered request gets a reply that closes the connection.
 // Threading: thread-safe.
 class Connection final : public BrokerConnection, public std::enable_shared_from_this<Connection> {
  public:
@@ -47,7 +49,10 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
   void resume(Pool pool);
   void drain(Pool pool);
   Turn take_turn(Pool pool);
-  void start_request(Pending pending);
+  // Returns whether drain() continues.
+  bool run_turn(Turn& turn, Pool pool);
+  void start_request(Pending& pending);
+  void fail(Turn& turn, const char* cause);
   void arm_timer();
   void finish(Pool pool);
 
@@ -60,8 +65,10 @@ class Connection final : public BrokerConnection, public std::enable_shared_from
   bool is_running_ WEIR_GUARDED_BY(mutex_) = false;  // drain() is posted or runs
   bool is_woken_ WEIR_GUARDED_BY(mutex_) = false;
   bool is_closed_ WEIR_GUARDED_BY(mutex_) = false;
+  bool has_failed_ WEIR_GUARDED_BY(mutex_) = false;
 
   // Only drain() uses these.
+  std::list<Done> unanswered_;  // of the requests that have started
   std::optional<Session> session_;
   std::optional<Executor::TimerId> timer_;
   MonotonicTime timer_due_{};
