@@ -159,8 +159,8 @@ Status validate_for_append(const BatchHeader& header, ByteView batch, const Appe
   ByteView records = batch.substr(kBatchHeaderBytes);
   SharedBytes plain;
   if (header.codec_bits() != 0) {
-    WEIR_TRY_ASSIGN(plain,
-                    decompress(header.codec_bits(), records, rules.limits.decompressed_bytes_max));
+    WEIR_TRY_ASSIGN(plain, decompress(header.codec_bits(), records,
+                                      rules.limits.decompressed_bytes_max, 0, rules.decompression));
     records = plain.view();
   }
   Timestamp max_timestamp = kNoTimestamp;

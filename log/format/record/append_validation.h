@@ -6,6 +6,8 @@
 
 namespace weir::log {
 
+struct DecompressionBudget;  // log/format/record/compression.h
+
 // What a log asks of a batch before it stores it.
 struct AppendRules {
   // The batch was made by BatchBuilder or build_control_batch in this process: its records are not
@@ -22,6 +24,8 @@ struct AppendRules {
   Timestamp timestamp_min = INT64_MIN;
   Timestamp timestamp_max = INT64_MAX;
   DecodeLimits limits;
+  // Optional. A batch that exceeds it is refused with kRecordTooLarge.
+  DecompressionBudget* decompression = nullptr;
 };
 
 // Header fields that a log puts right rather than refuses, as Kafka's LogValidator does: clients

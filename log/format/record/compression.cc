@@ -53,7 +53,7 @@ Status uncompress_snappy_block(ByteView block, OutputBuffer& out) {
     return bad_stream("snappy", "a block's length is wrong");
   }
   if (!out.ensure(size)) {
-    return bad_stream("snappy", "the content is larger than the limit");
+    return content_too_large("snappy");
   }
   if (!snappy::RawUncompress(block.data(), block.size(), out.end())) {
     return bad_stream("snappy", "a block is damaged");
@@ -134,7 +134,7 @@ Status decompress_zstd(ByteView in, std::size_t bytes_max, std::size_t front_byt
       return bad_stream("zstd", ZSTD_getErrorName(size));
     }
     if (room >= bytes_max) {
-      return bad_stream("zstd", "the content is larger than the limit");
+      return content_too_large("zstd");
     }
     capacity = std::min(std::max<std::size_t>(4 * room, 4000), bytes_max);
   }
@@ -170,10 +170,8 @@ char* compress_zstd(ByteView plain, std::int32_t level, char* out, std::size_t r
   return out + size;
 }
 
-}  // namespace
-
-Result<SharedBytes> decompress(std::uint8_t codec_bits, ByteView compressed, std::size_t bytes_max,
-                               std::size_t front_bytes) {
+Result<SharedBytes> decompress_up_to(std::uint8_t codec_bits, ByteView compressed,
+                                     std::size_t bytes_max, std::size_t front_bytes) {
   if (codec_bits == static_cast<std::uint8_t>(Codec::kZstd)) {
     SharedBytes plain;
     WEIR_TRY(decompress_zstd(compressed, bytes_max, front_bytes, plain));
@@ -201,7 +199,7 @@ Result<SharedBytes> decompress(std::uint8_t codec_bits, ByteView compressed, std
       break;
     default:
       if (compressed.size() > bytes_max) {
-        return bad_stream("uncompressed", "the content is larger than the limit");
+        return content_too_large("uncompressed");
       }
       std::memcpy(out.end(), compressed.data(), compressed.size());
       out.advance(compressed.size());
@@ -210,9 +208,31 @@ Result<SharedBytes> decompress(std::uint8_t codec_bits, ByteView compressed, std
     return std::move(done).error();
   }
   if (out.used() - front_bytes > bytes_max) {
-    return bad_stream(codec_name(codec), "the content is larger than the limit");
+    return content_too_large(codec_name(codec));
   }
   return out.take();
+}
+
+}  // namespace
+
+Result<SharedBytes> decompress(std::uint8_t codec_bits, ByteView compressed, std::size_t bytes_max,
+                               std::size_t front_bytes, DecompressionBudget* budget) {
+  const std::size_t limit = budget == nullptr ? bytes_max : std::min(bytes_max, budget->bytes_left);
+  Result<SharedBytes> plain = decompress_up_to(codec_bits, compressed, limit, front_bytes);
+  if (budget != nullptr) {
+    // A codec that fails does not say how far it got.
+    budget->bytes_left -= plain.ok() ? plain->size() - front_bytes : limit;
+  }
+  if (plain.ok() || plain.error().code() != Errc::kRecordTooLarge) {
+    return plain;
+  }
+  if (budget == nullptr) {
+    return Error(Errc::kCorrupt, plain.error().message());
+  }
+  return Error(Errc::kRecordTooLarge,
+               fmt::format("the batch decompresses to more than the {} bytes that its request has "
+                           "left; send fewer records per request, or raise max.message.bytes",
+                           limit));
 }
 
 std::size_t compressed_bytes_max(Codec codec, std::size_t plain_bytes) {
@@ -263,16 +283,17 @@ SharedBytes compress(const Compression& compression, ByteView plain, std::size_t
 
 Result<SharedBytes> convert_batch(const BatchHeader& header, ByteView batch,
                                   const Compression& compression,
-                                  std::size_t decompressed_bytes_max) {
+                                  std::size_t decompressed_bytes_max, DecompressionBudget* budget) {
   ByteView records = batch.substr(kBatchHeaderBytes);
   SharedBytes plain;
   SharedBytes converted;
   if (compression.codec == Codec::kNone) {
     WEIR_TRY_ASSIGN(converted, decompress(header.codec_bits(), records, decompressed_bytes_max,
-                                          kBatchHeaderBytes));
+                                          kBatchHeaderBytes, budget));
   } else {
     if (header.codec_bits() != 0) {
-      WEIR_TRY_ASSIGN(plain, decompress(header.codec_bits(), records, decompressed_bytes_max));
+      WEIR_TRY_ASSIGN(plain,
+                      decompress(header.codec_bits(), records, decompressed_bytes_max, 0, budget));
       records = plain.view();
     }
     converted = compress(compression, records, kBatchHeaderBytes);

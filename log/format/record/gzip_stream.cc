@@ -44,7 +44,7 @@ class Inflater {
     int code = Z_OK;
     while (code != Z_STREAM_END) {
       if (out.left() == 0 && !out.ensure(1)) {
-        return bad_stream("the content is larger than the limit");
+        return content_too_large("gzip");
       }
       const std::size_t in_step = std::min(in.size(), kStepBytesMax);
       const std::size_t out_step = std::min(out.left(), kStepBytesMax);

@@ -8,7 +8,7 @@ namespace weir::log {
 
 // Decompresses gzip members (RFC 1952) one after the other as java.util.zip.GZIPInputStream does:
 // checksums and lengths checked, what stands behind the last member and is none ignored.
-// Errors: kCorrupt; kInternal when zlib has no memory.
+// Errors: kCorrupt; kRecordTooLarge if `out` is full; kInternal when zlib has no memory.
 Status decompress_gzip(ByteView stream, OutputBuffer& out);
 
 // Writes one member, as java.util.zip.GZIPOutputStream of a current JDK does (no time, no name, OS

@@ -91,7 +91,7 @@ Result<FrameHeader> read_frame_header(ByteView frame) {
 Status write_block(ByteView block, bool stored, const FrameHeader& header, OutputBuffer& out) {
   if (stored) {
     if (!out.ensure(block.size())) {
-      return bad_frame("the content is larger than the limit");
+      return content_too_large("lz4");
     }
     std::memcpy(out.end(), block.data(), block.size());
     out.advance(block.size());
@@ -103,7 +103,8 @@ Status write_block(ByteView block, bool stored, const FrameHeader& header, Outpu
   const int written = LZ4_decompress_safe(block.data(), out.end(), static_cast<int>(block.size()),
                                           static_cast<int>(room));
   if (written < 0) {
-    return bad_frame("a block is damaged, or the content is larger than the limit");
+    // The library does not tell the two causes apart.
+    return room == out.left_max() ? content_too_large("lz4") : bad_frame("a block is damaged");
   }
   out.advance(static_cast<std::size_t>(written));
   return Status();

@@ -8,7 +8,7 @@ namespace weir::log {
 
 // Decompresses the first LZ4 frame of `frame` as Kafka's Lz4BlockInputStream does: independent
 // blocks only, header and block checksums checked, the content checksum skipped, what stands behind
-// the frame ignored. Errors: kCorrupt.
+// the frame ignored. Errors: kCorrupt; kRecordTooLarge if `out` is full.
 Status decompress_lz4_frame(ByteView frame, OutputBuffer& out);
 
 // Writes one frame as Kafka's Lz4BlockOutputStream does for magic 2: independent blocks of 64 KiB

@@ -1,12 +1,20 @@
 #pragma once
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/result.h>
 
 #include <algorithm>
 #include <cstring>
+#include <string>
 #include <utility>
 
 namespace weir::log {
+
+// What a codec returns if its output does not fit.
+inline Error content_too_large(std::string_view codec) {
+  return {Errc::kRecordTooLarge,
+          std::string(codec) + " stream: the content is larger than the limit"};
+}
 
 // Where a codec writes: grows by doubling, never above `bytes_max`.
 //

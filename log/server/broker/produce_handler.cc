@@ -1,12 +1,15 @@
 #include "log/server/broker/produce_handler.h"
 
 #include "log/format/record/batch_decoder.h"
+#include "log/format/record/compression.h"
 #include "log/server/broker/async_reply.h"
+#include "log/server/broker/request_limits.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 
 namespace weir::log::broker {
 namespace {
@@ -99,14 +102,15 @@ Result<BatchHeader> single_batch_header(ByteView bytes) {
 
 // KIP-467: tells the client which records a compacted topic refused.
 std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader& header,
-                                                              ByteView batch) {
+                                                              ByteView batch,
+                                                              const DecodeLimits& limits) {
   constexpr std::size_t kListedMax = 1000;
   constexpr std::int32_t kDecodedMax = 100'000;
   std::vector<ProduceResponse::RecordError> errors;
   RecordViews records;
   SharedBytes decompressed;
   if (header.records_count <= kDecodedMax && verify_batch(batch).ok() &&
-      decode_records(header, batch, {}, records, decompressed).ok()) {
+      decode_records(header, batch, limits, records, decompressed).ok()) {
     for (std::size_t i = 0; i < records.size() && errors.size() < kListedMax; ++i) {
       if (records[i].key.is_null()) {
         errors.push_back({static_cast<std::int32_t>(i), "a compacted topic requires a key"});
@@ -117,12 +121,11 @@ std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader&
 }
 
 Outcome check_topic(const ProduceRequest& request, const std::string& topic,
-                    const Authorizer& access) {
+                    const Authorizer& access, bool allows_transaction) {
   if (request.acks < -1 || request.acks > 1) {
     return {error::kInvalidRequiredAcks};
   }
-  if (request.transactional_id &&
-      !access.allows_transaction(Operation::kWrite, *request.transactional_id)) {
+  if (!allows_transaction) {
     return {error::kTransactionalIdAuthorizationFailed};
   }
   if (!access.allows_topic(Operation::kWrite, topic)) {
@@ -144,10 +147,14 @@ struct IncomingBatch {
 
 // Checks what can be checked before the append, and fills `batch`.
 Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
-                    const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch) {
+                    const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch,
+                    std::set<const Partition*>& seen) {
   Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
   if (!opened.ok()) {
     return outcome_of(opened.status());
+  }
+  if (!seen.insert(opened->log.get()).second) {
+    return repeated_item();
   }
   // With acks=all, the append reports the missing replicas.
   if (request.acks != -1 && opened->is_cut_off()) {
@@ -186,6 +193,7 @@ class BatchAppender {
   BatchAppender(const ProduceRequest& request, Call& call)
       : acks_(request.acks),
         timeout_ms_(request.timeout_ms),
+        request_bytes_(call.frame.body.bytes.size()),
         wait_(std::make_unique<ProduceWait>(std::move(call.responder), request.acks)) {}
 
   ProduceResponse& response() { return wait_->response; }
@@ -194,12 +202,17 @@ class BatchAppender {
     AppendOptions options;
     options.verification = batch.verification;
     options.requires_min_isr = acks_ == -1;
+    const std::size_t granted = decompression_left(batch);
+    DecompressionBudget budget{granted};
+    options.decompression = &budget;
     SharedBytes bytes = SharedBytes::copy_of(batch.bytes.bytes);
     stamp_offset(bytes.data(), Offset(0), kNoLeaderEpoch);
     const Result<Partition::Appended> appended = batch.partition->append(std::move(bytes), options);
+    const std::size_t used = granted - budget.bytes_left;
+    decompressed_bytes_ += used;
     batch.result->log_start_offset = batch.partition->offsets().log_start.value();
     if (!appended.ok()) {
-      return explain(appended.error(), batch);
+      return explain(appended.error(), batch, {.decompressed_bytes_max = used});
     }
     batch.result->base_offset = appended->base_offset.value();
     batch.result->log_append_time_ms = appended->log_append_time;
@@ -229,7 +242,19 @@ class BatchAppender {
   // Per request. They take far more memory than the compressed records that cause them.
   static constexpr std::size_t kRecordErrorsMax = 10'000;
 
-  Outcome explain(const Error& failure, const IncomingBatch& batch) {
+  std::size_t decompression_left(const IncomingBatch& batch) const {
+    if (batch.header.codec_bits() == 0) {
+      return 0;
+    }
+    const auto message_bytes =
+        static_cast<std::size_t>(batch.partition->settings().max_message_bytes);
+    const std::size_t total =
+        std::max(kDecompressedBytesBase, message_bytes) + kCompressionRatioMax * request_bytes_;
+    return total - std::min(total, decompressed_bytes_);
+  }
+
+  // `limits`: what the append has decompressed, so that this at most doubles its cost.
+  Outcome explain(const Error& failure, const IncomingBatch& batch, const DecodeLimits& limits) {
     const PartitionSettings settings = batch.partition->settings();
     Outcome outcome = outcome_of(failure);
     const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
@@ -238,7 +263,7 @@ class BatchAppender {
       outcome.code = error::kRecordListTooLarge;
     } else if (failure.code() == Errc::kInvalidRecord && settings.cleanup.compacts &&
                record_errors_ < kRecordErrorsMax) {
-      batch.result->record_errors = records_without_key(batch.header, batch.bytes.bytes);
+      batch.result->record_errors = records_without_key(batch.header, batch.bytes.bytes, limits);
       record_errors_ += batch.result->record_errors.size();
     }
     return outcome;
@@ -246,7 +271,9 @@ class BatchAppender {
 
   std::int16_t acks_;
   std::int32_t timeout_ms_;
+  std::size_t request_bytes_;
   std::unique_ptr<ProduceWait> wait_;
+  std::size_t decompressed_bytes_ = 0;
   std::size_t record_errors_ = 0;
 };
 
@@ -272,19 +299,23 @@ void verify_and_append(Replicas& replicas, const std::string& transactional_id,
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
   std::vector<IncomingBatch> unverified;
+  std::set<const Partition*> seen;
+  const bool allows_transaction =
+      !request.transactional_id ||
+      call.access.allows_transaction(Operation::kWrite, *request.transactional_id);
   appender.response().responses.reserve(request.topic_data.size());
   for (const ProduceRequest::TopicData& topic : request.topic_data) {
     ProduceResponse::Entry& entry = appender.response().responses.emplace_back();
     entry.name = topic.name;
     entry.partition_responses.reserve(topic.partition_data.size());  // the wait points into it
-    const Outcome checked = check_topic(request, topic.name, call.access);
+    const Outcome checked = check_topic(request, topic.name, call.access, allows_transaction);
     for (const ProduceRequest::PartitionData& data : topic.partition_data) {
       ProduceResponse::PartitionResponse& result = entry.partition_responses.emplace_back();
       result.index = data.index;
       result.base_offset = -1;
       IncomingBatch batch{.result = &result};
       Outcome admitted =
-          checked.ok() ? admit_batch(request, topic.name, data, call, batch) : checked;
+          checked.ok() ? admit_batch(request, topic.name, data, call, batch, seen) : checked;
       if (!admitted.ok()) {
         std::move(admitted).store_in(result);
       } else if (batch.verification != 0) {

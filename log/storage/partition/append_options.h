@@ -6,6 +6,8 @@
 
 namespace weir::log {
 
+struct DecompressionBudget;  // log/format/record/compression.h
+
 // Who appends (org.apache.kafka.storage.internals.log.AppendOrigin): only the log itself writes
 // control batches. What BatchBuilder of this process encoded (kBuilder, kCoordinator) is not read
 // again: no CRC, no walk over its records. kSink is a builder whose records' timestamps were judged
@@ -22,6 +24,8 @@ struct AppendOptions {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   // False for acks=0 and acks=1, which a leader accepts with fewer than min.insync.replicas.
   bool requires_min_isr = true;
+  // Optional. A batch that exceeds it is refused with kRecordTooLarge.
+  DecompressionBudget* decompression = nullptr;
 
   AppendOptions() = default;
   AppendOptions(AppendOrigin who) : origin(who) {}  // NOLINT(google-explicit-constructor)

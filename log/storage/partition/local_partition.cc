@@ -184,7 +184,7 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
     epoch = leader_epoch_;
   }
   Appended result;
-  WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options.origin, settings));
+  WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options, settings));
   const bool with_producer = has_producer(batch);
   if (with_producer) [[unlikely]] {
     WEIR_TRY_ASSIGN(const std::optional<Appended> answer, check_producer(batch, options));
@@ -252,19 +252,20 @@ Status LocalPartition::check_open() const {
   return health();
 }
 
-Result<Timestamp> LocalPartition::prepare_batch(SharedBytes& batch, AppendOrigin origin,
+Result<Timestamp> LocalPartition::prepare_batch(SharedBytes& batch, const AppendOptions& options,
                                                 const PartitionSettings& settings) const {
   WEIR_TRY(check_size(batch, settings));
-  WEIR_TRY_ASSIGN(BatchHeader header, check_header(batch, origin));
+  WEIR_TRY_ASSIGN(BatchHeader header, check_header(batch, options.origin));
   const auto named = [this](Error error) {
     return std::move(error).with_context(options_.name.to_string());
   };
-  const AppendRules rules = append_rules(origin, settings);
+  AppendRules rules = append_rules(options.origin, settings);
+  rules.decompression = options.decompression;
   const bool converts = settings.must_convert(header);
   // Unpacked once, for validation and for the new codec.
   if (converts && header.codec_bits() != 0) {
-    Result<SharedBytes> plain =
-        convert_batch(header, batch.view(), {}, rules.limits.decompressed_bytes_max);
+    Result<SharedBytes> plain = convert_batch(
+        header, batch.view(), {}, rules.limits.decompressed_bytes_max, rules.decompression);
     if (!plain.ok()) {
       return named(std::move(plain).error());
     }

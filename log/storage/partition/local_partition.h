@@ -112,7 +112,7 @@ class LocalPartition final : public ReplicaLog {
   Status check_follower() const WEIR_REQUIRES(mutex_);
   // Validates `batch` and puts it into the form in which it is stored, save offset and epoch.
   // Returns the time that was stamped; kNoTimestamp with CreateTime.
-  Result<Timestamp> prepare_batch(SharedBytes& batch, AppendOrigin origin,
+  Result<Timestamp> prepare_batch(SharedBytes& batch, const AppendOptions& options,
                                   const PartitionSettings& settings) const;
   Status check_size(const SharedBytes& batch, const PartitionSettings& settings) const;
   Result<BatchHeader> check_header(const SharedBytes& batch, AppendOrigin origin) const;
