@@ -1,5 +1,6 @@
 #include "log/server/broker/fetch_handler.h"
 
+#include "log/server/broker/consumer_read.h"
 #include "log/server/broker/epoch_lookup.h"
 
 #include <algorithm>
@@ -42,6 +43,7 @@ class FetchWait final : public Wait {
 
   bool try_complete(bool is_expired) override {
     bytes_ = 0;
+    discarded_bytes_ = 0;
     granted_.reset();
     for (const Source& source : sources_) {
       if (const std::int16_t code = read(source); code != error::kNone) {
@@ -158,12 +160,12 @@ class FetchWait final : public Wait {
     }
     const std::size_t limit = std::min(byte_limit(source.asked.partition_max_bytes),
                                        *granted_ - std::min(*granted_, bytes_));
-    if (bytes_ > 0 && limit < kBatchHeaderBytes) {
+    if (bytes_ > 0 && (limit < kBatchHeaderBytes || discarded_bytes_ > bytes_max_)) {
       is_urgent_ = true;
       return error::kNone;
     }
-    Result<FetchResult> fetched = source.replica.log->read(
-        Offset(source.asked.fetch_offset), limit,
+    Result<FetchResult> fetched = read_for_consumer(
+        *source.replica.log, Offset(source.asked.fetch_offset), limit,
         is_committed_ ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark);
     if (!fetched.ok()) {
       // Consumers give up on CORRUPT_MESSAGE, but another replica can repair the damage.
@@ -174,6 +176,7 @@ class FetchWait final : public Wait {
     }
     // Only the first batch of a response may exceed the limits.
     if (bytes_ > 0 && !fetched->batches.empty() && fetched->batches[0].bytes.bytes.size() > limit) {
+      discarded_bytes_ += fetched->batches[0].bytes.bytes.size();
       is_urgent_ = true;
       return error::kNone;
     }
@@ -209,6 +212,7 @@ class FetchWait final : public Wait {
   bool is_urgent_ = false;
   // Of the current attempt.
   std::size_t bytes_ = 0;
+  std::size_t discarded_bytes_ = 0;  // of batches that were read and did not fit
   std::optional<std::size_t> granted_;
 };
 
