@@ -1,5 +1,6 @@
 #include "log/coordinator/group/group_offsets.h"
 
+#include "log/coordinator/group/offset_records.h"
 #include "log/format/record/batch_builder.h"
 #include "log/storage/partition/await.h"
 #include "log/storage/partition/replay.h"
@@ -46,6 +47,11 @@ Result<GroupOffsets::Shard*> GroupOffsets::shard(PartitionId index) {
 Result<std::vector<OffsetValue>> GroupOffsets::values_of(const std::string& group,
                                                          std::span<const PartitionOffset> offsets,
                                                          Timestamp now) {
+  if (group.size() > INT16_MAX) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("group {:.100} has an id of {} bytes; use at most 32,767", group,
+                             group.size()));
+  }
   std::vector<OffsetValue> values;
   for (const auto& [partition, committed] : offsets) {
     OffsetValue value{committed, now, topic_.topic_id(partition.topic)};
@@ -90,12 +96,11 @@ Status GroupOffsets::commit(const std::string& group,
     const std::string value = encode_empty_group_value(now);
     WEIR_ASSERT(builder.append(RecordRef{ByteView(key), ByteView(value), now, {}}));
   }
-  for (std::size_t i = 0; i < values.size(); ++i) {
-    const std::string key = encode_offset_key(OffsetKey{group, offsets[i].first});
-    const std::string value = encode_offset_value(values[i]);
-    WEIR_ASSERT(builder.append(RecordRef{ByteView(key), ByteView(value), now, {}}));
-  }
-  const Result<Partition::Appended> appended = log->append(builder.seal(), AppendOrigin::kBuilder);
+  const auto append = [&]() -> Result<Partition::Appended> {
+    WEIR_TRY(append_offset_records(builder, group, offsets, values));
+    return log->append(builder.seal(), AppendOrigin::kBuilder);
+  };
+  const Result<Partition::Appended> appended = append();
   if (!appended.ok()) {
     if (first_of_group) {
       forget_group(group);

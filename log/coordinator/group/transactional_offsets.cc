@@ -1,4 +1,5 @@
 #include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offset_records.h"
 #include "log/format/record/batch_builder.h"
 
 #include <algorithm>
@@ -31,11 +32,7 @@ Status GroupOffsets::commit_in_transaction(const std::string& group, ProducerId 
   const Timestamp now = clock_.now();
   WEIR_TRY_ASSIGN(std::vector<OffsetValue> values, values_of(group, offsets, now));
   BatchBuilder builder(kPendingBatchBytesMax);
-  for (std::size_t i = 0; i < values.size(); ++i) {
-    const std::string key = encode_offset_key(OffsetKey{group, offsets[i].first});
-    const std::string value = encode_offset_value(values[i]);
-    WEIR_ASSERT(builder.append(RecordRef{ByteView(key), ByteView(value), now, {}}));
-  }
+  WEIR_TRY(append_offset_records(builder, group, offsets, values));
   // Coordinators write without sequences of their own; the number is what Kafka's writes.
   const BatchBuilder::Producer stamp{producer, epoch, 0, true};
   WEIR_TRY(topic_.ensure_exists());
