@@ -183,6 +183,11 @@ protocol::DescribeLogDirsResponse ClusterHandler::describe_log_dirs(
     auto& entry = result.topics.emplace_back();
     entry.name = topic;
     for (const std::int32_t index : indexes) {
+      if (call.session.partitions.exists(topic, index) &&
+          mode_.is_unused({topic, PartitionId(index)})) {
+        entry.partitions.push_back({.partition_index = index});
+        continue;
+      }
       const auto replica = call.session.partitions.open(topic, index, PartitionUse::kAnyReplica);
       if (replica.ok()) {
         entry.partitions.push_back(

@@ -28,20 +28,20 @@ AskedGroup asked_group(const Request& request) {
   return asked;
 }
 
-OffsetQuery query_of(const AskedGroup& asked, bool require_stable, const Authorizer& access) {
+OffsetQuery query_of(const AskedGroup& asked, bool require_stable, const Call& call) {
   OffsetQuery query{asked.group, std::nullopt, require_stable};
   if (!asked.topics) {
     return query;
   }
   query.partitions = std::vector<TopicPartition>();
   for (const auto& [topic, indexes] : *asked.topics) {
-    // A longer name has no offsets, and copying it for each partition would waste memory.
-    constexpr std::size_t kTopicNameBytesMax = 255;
-    if (topic.size() > kTopicNameBytesMax || !access.allows_topic(Operation::kDescribe, topic)) {
+    if (!call.access.allows_topic(Operation::kDescribe, topic)) {
       continue;
     }
     for (const std::int32_t index : indexes) {
-      query.partitions->push_back({topic, PartitionId(index)});
+      if (call.session.partitions.exists(topic, index)) {  // the others have no offsets
+        query.partitions->push_back({topic, PartitionId(index)});
+      }
     }
   }
   return query;
@@ -50,10 +50,11 @@ OffsetQuery query_of(const AskedGroup& asked, bool require_stable, const Authori
 PartitionsByTopic visible_partitions(const FetchedOffsets& fetched, const Authorizer& access) {
   PartitionsByTopic topics;
   for (const auto& [partition, offset] : fetched) {
-    if (access.allows_topic(Operation::kDescribe, partition.topic)) {
-      topics[partition.topic].insert(partition.partition.value());
-    }
+    topics[partition.topic].insert(partition.partition.value());
   }
+  std::erase_if(topics, [&](const auto& topic) {
+    return !access.permits(Operation::kDescribe, ResourceType::kTopic, topic.first);
+  });
   return topics;
 }
 
@@ -103,18 +104,11 @@ ErrorCode check_offset_deletion(const GroupSnapshot& group) {
              : error::kNone;
 }
 
-ErrorCode check_offset_deletion(const std::string& topic, std::int32_t index, Call& call) {
-  if (!call.access.allows_topic(Operation::kRead, topic)) {
-    return error::kTopicAuthorizationFailed;
-  }
-  return call.session.partitions.exists(topic, index) ? error::kNone
-                                                      : error::kUnknownTopicOrPartition;
-}
-
 // Refuses the partitions of topics that the group subscribes to. Returns those without an error.
 std::vector<TopicPartition> deletable_partitions(const GroupSnapshot& group,
                                                  protocol::OffsetDeleteResponse& response) {
-  std::set<TopicPartition> partitions;
+  std::set<std::pair<std::string_view, std::int32_t>> seen;
+  std::vector<TopicPartition> partitions;
   for (auto& topic : response.topics) {
     const bool is_subscribed =
         !group.members.empty() &&
@@ -122,12 +116,13 @@ std::vector<TopicPartition> deletable_partitions(const GroupSnapshot& group,
     for (auto& item : topic.partitions) {
       if (item.error_code == error::kNone && is_subscribed) {
         item.error_code = error::kGroupSubscribedToTopic;
-      } else if (item.error_code == error::kNone) {
-        partitions.insert({topic.name, PartitionId(item.partition_index)});
+      } else if (item.error_code == error::kNone &&
+                 seen.insert({topic.name, item.partition_index}).second) {
+        partitions.push_back({topic.name, PartitionId(item.partition_index)});
       }
     }
   }
-  return {partitions.begin(), partitions.end()};
+  return partitions;
 }
 
 }  // namespace
@@ -176,7 +171,7 @@ void CommitHandler::fetch(const protocol::OffsetFetchRequest& request, Call& cal
   const PendingReply<FetchedOffsets> reply(call, asked.size(), respond);
   for (std::size_t i = 0; i < asked.size(); ++i) {
     if (call.access.allows_group(Operation::kDescribe, asked[i].group)) {
-      groups_->fetch(query_of(asked[i], request.require_stable, call.access), reply.part(i));
+      groups_->fetch(query_of(asked[i], request.require_stable, call), reply.part(i));
     } else {
       reply.part(i)(error::kGroupAuthorizationFailed, {});
     }
@@ -193,9 +188,15 @@ void CommitHandler::remove(const protocol::OffsetDeleteRequest& request, Call& c
   for (const auto& topic : request.topics) {
     auto& entry = response->topics.emplace_back();
     entry.name = topic.name;
+    const bool is_allowed = call.access.allows_topic(Operation::kRead, topic.name);
     for (const auto& asked : topic.partitions) {
-      entry.partitions.push_back(
-          {asked.partition_index, check_offset_deletion(topic.name, asked.partition_index, call)});
+      auto& result = entry.partitions.emplace_back();
+      result.partition_index = asked.partition_index;
+      if (!is_allowed) {
+        result.error_code = error::kTopicAuthorizationFailed;
+      } else if (!call.session.partitions.exists(topic.name, asked.partition_index)) {
+        result.error_code = error::kUnknownTopicOrPartition;
+      }
     }
   }
   const Done<> done = reply_with<>(call, [response](ErrorCode code) {

@@ -56,11 +56,23 @@ bool has_too_many_protocols(const protocol::JoinGroupRequest& request) {
   return request.protocols.size() > kProtocolsMax || bytes > kProtocolBytesMax;
 }
 
-bool state_is_listed(const std::vector<std::string>& filter, std::string_view state) {
-  const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
-  return filter.empty() || std::ranges::any_of(filter, [&](const std::string& wanted) {
-           return std::ranges::equal(wanted, state, {}, lower, lower);
-         });
+std::string lower_case(std::string text) {
+  for (char& c : text) {
+    c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+  }
+  return text;
+}
+
+// In the order of the request. Each repetition of a group would copy all its members.
+std::vector<std::string> distinct_groups(const std::vector<std::string>& named) {
+  std::vector<std::string> groups;
+  std::set<std::string_view> seen;
+  for (const std::string& group : named) {
+    if (seen.insert(group).second) {
+      groups.push_back(group);
+    }
+  }
+  return groups;
 }
 
 void describe_group(const GroupSnapshot& snapshot,
@@ -177,8 +189,10 @@ void GroupHandler::leave(const protocol::LeaveGroupRequest& request, Call& call)
   const auto respond = [&session = call.session, group = request.group_id, members, is_single](
                            ErrorCode code, const std::vector<GroupError>& answers) {
     LeaveGroupResponse response{.error_code = code};
+    std::pair<std::string, std::string> key{group, ""};
     for (std::size_t i = 0; i < answers.size(); ++i) {
-      session.members.erase({group, members[i].member_id});
+      key.second = members[i].member_id;
+      session.members.erase(key);
       if (is_single) {
         response.error_code = code_of(answers[i]);
       } else {
@@ -201,13 +215,7 @@ void GroupHandler::remove_members(const Session& session) const {
 }
 
 void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call& call) const {
-  std::vector<std::string> groups;
-  std::set<std::string_view> seen;
-  for (const std::string& group : request.groups) {
-    if (seen.insert(group).second) {
-      groups.push_back(group);
-    }
-  }
+  const std::vector<std::string> groups = distinct_groups(request.groups);
   const auto respond = [&access = call.access, groups,
                         with_operations = request.include_authorized_operations](
                            const Answers<GroupSnapshot>& answers) {
@@ -237,14 +245,19 @@ void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call
 }
 
 void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) const {
-  const auto respond = [&access = call.access, filter = request.states_filter](
-                           ErrorCode code, const std::vector<ListedGroup>& groups) {
+  std::set<std::string> filter;
+  for (const std::string& state : request.states_filter) {
+    filter.insert(lower_case(state));
+  }
+  const auto respond = [&access = call.access, filter](ErrorCode code,
+                                                       const std::vector<ListedGroup>& groups) {
     protocol::ListGroupsResponse response{.error_code = code};
-    const bool sees_all = access.allows_cluster(Operation::kDescribe);
+    const bool sees_all =
+        access.permits(Operation::kDescribe, ResourceType::kCluster, kClusterName);
     for (const ListedGroup& listed : groups) {
       const std::string state(group_state_name(listed.state));
-      if (state_is_listed(filter, state) &&
-          (sees_all || access.allows_group(Operation::kDescribe, listed.group))) {
+      if ((filter.empty() || filter.contains(lower_case(state))) &&
+          (sees_all || access.permits(Operation::kDescribe, ResourceType::kGroup, listed.group))) {
         response.groups.push_back({listed.group, listed.protocol_type, state});
       }
     }
@@ -254,7 +267,7 @@ void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) 
 }
 
 void GroupHandler::remove(const protocol::DeleteGroupsRequest& request, Call& call) const {
-  const std::vector<std::string>& groups = request.groups_names;
+  const std::vector<std::string> groups = distinct_groups(request.groups_names);
   const PendingReply<> reply(call, groups.size(), [groups](const Answers<>& answers) {
     protocol::DeleteGroupsResponse response;
     for (std::size_t i = 0; i < groups.size(); ++i) {

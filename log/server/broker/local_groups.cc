@@ -117,6 +117,14 @@ class LocalGroups final : public GroupApi {
       }
     }
     FetchedOffsets fetched;
+    if (auto all = offsets.committed(query.group, *query.partitions, query.require_stable);
+        all.ok()) {
+      for (std::size_t i = 0; i < all->size(); ++i) {
+        fetched[(*query.partitions)[i]].committed = std::move((*all)[i]);
+      }
+      return fetched;
+    }
+    // Finds out which ones are unstable.
     for (const TopicPartition& partition : *query.partitions) {
       const auto found = offsets.committed(query.group, {&partition, 1}, query.require_stable);
       if (found.ok()) {

@@ -1,8 +1,10 @@
 #include "log/server/broker/metadata_handler.h"
 
 #include "log/server/broker/broker_list.h"
+#include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <algorithm>
 #include <set>
 
 namespace weir::log::broker {
@@ -49,7 +51,7 @@ std::optional<TopicDescription> visible_topic(const Topology& topology, const Au
 std::set<std::string> visible_topic_names(const Topology& topology, const Authorizer& access) {
   std::set<std::string> names;
   for (TopicDescription& topic : topology.topics()) {
-    if (access.allows_topic(Operation::kDescribe, topic.name)) {
+    if (access.permits(Operation::kDescribe, ResourceType::kTopic, topic.name)) {
       names.insert(std::move(topic.name));
     }
   }
@@ -133,6 +135,8 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
   }
   const bool may_create =
       !asks_all && options_.auto_create_topics && request.allow_auto_topic_creation;
+  std::int64_t creations_left = std::clamp<std::int64_t>(
+      kNewPartitionsMax / std::max(options_.default_partitions, 1), 1, kAutoCreatedTopicsMax);
   for (MetadataResponse::Topic& topic : response.topics) {
     describer.describe(topic);
     if (!may_create || topic.error_code != error::kUnknownTopicOrPartition ||
@@ -141,6 +145,10 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
     }
     if (!call.access.allows_creating_topic(topic.name)) {
       topic.error_code = error::kTopicAuthorizationFailed;
+      continue;
+    }
+    if (--creations_left < 0) {
+      topic.error_code = error::kLeaderNotAvailable;
       continue;
     }
     mode_.create_topic({.name = topic.name, .partitions = options_.default_partitions}, {},

@@ -47,6 +47,8 @@ class Replicas {
   virtual ~Replicas() = default;
   // Does not check the role. Errors: kUnknownTopic, kClosed (not on this node), or a recovery error.
   virtual Result<Replica> open(const TopicPartition& name, PartitionUse use) = 0;
+  // Whether the partition is known to be on this node and never written, without opening it.
+  virtual bool is_unused(const TopicPartition& name) const = 0;
   // Blocks on the local disk.
   virtual Status delete_records(const TopicPartition& name, Offset before) = 0;
   // Whether the partition is in the producer's open transaction, as the result of a Produce.

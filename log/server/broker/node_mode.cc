@@ -71,6 +71,9 @@ class NodeMode final : public Mode {
     return is_unknown ? Error(Errc::kClosed, "this node has no such replica yet") : view.error();
   }
 
+  // A node keeps all its replicas open.
+  bool is_unused(const TopicPartition& /*name*/) const override { return false; }
+
   Status delete_records(const TopicPartition& name, Offset before) override {
     return node_.replicas().delete_records(name, before);
   }

@@ -85,9 +85,9 @@ std::int16_t describe_epoch(const Partition& partition,
 
 // Stores the error of `action(leader)` in `result`, or why it could not be called.
 template <class Item, class Action>
-void with_partition(Call& call, Operation operation, const std::string& topic, std::int32_t index,
+void with_partition(Call& call, bool is_allowed, const std::string& topic, std::int32_t index,
                     Item& result, const Action& action) {
-  if (!call.access.allows_topic(operation, topic)) {
+  if (!is_allowed) {
     result.error_code = error::kTopicAuthorizationFailed;
     return;
   }
@@ -100,22 +100,21 @@ void with_partition(Call& call, Operation operation, const std::string& topic, s
 ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& request,
                                                 Call& call) const {
   ListOffsetsResponse response;
-  std::set<std::pair<std::string_view, std::int32_t>> seen;
+  std::set<std::shared_ptr<Partition>> seen;
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.name = topic.name;
+    const bool is_allowed = call.access.allows_topic(Operation::kDescribe, topic.name);
     for (const auto& asked : topic.partitions) {
       auto& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition_index;
-      if (!seen.emplace(topic.name, asked.partition_index).second) {
-        result.error_code = error::kInvalidRequest;  // each repetition could decode a batch
-        continue;
-      }
-      with_partition(call, Operation::kDescribe, topic.name, asked.partition_index, result,
-                     [&](const Replica& leader) {
-                       return list_offset(leader, asked, request.isolation_level == 1, call.version,
-                                          result);
-                     });
+      const auto find = [&](const Replica& leader) {
+        if (!seen.insert(leader.log).second) {
+          return error::kInvalidRequest;  // each repetition could decode a batch
+        }
+        return list_offset(leader, asked, request.isolation_level == 1, call.version, result);
+      };
+      with_partition(call, is_allowed, topic.name, asked.partition_index, result, find);
     }
   }
   return response;
@@ -127,11 +126,12 @@ protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.topic = topic.topic;
+    const bool is_allowed = call.access.allows_topic(Operation::kDescribe, topic.topic);
     for (const auto& asked : topic.partitions) {
       auto& result = entry.partitions.emplace_back();
       result.partition = asked.partition;
       with_partition(
-          call, Operation::kDescribe, topic.topic, asked.partition, result,
+          call, is_allowed, topic.topic, asked.partition, result,
           [&](const Replica& leader) { return describe_epoch(*leader.log, asked, result); });
     }
   }
@@ -141,9 +141,11 @@ protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(
 protocol::DeleteRecordsResponse OffsetHandler::delete_records(
     const protocol::DeleteRecordsRequest& request, Call& call) const {
   protocol::DeleteRecordsResponse response;
+  std::set<std::shared_ptr<Partition>> seen;
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.name = topic.name;
+    const bool is_allowed = call.access.allows_topic(Operation::kDelete, topic.name);
     for (const auto& asked : topic.partitions) {
       auto& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition_index;
@@ -153,13 +155,16 @@ protocol::DeleteRecordsResponse OffsetHandler::delete_records(
         if (is_internal_topic(topic.name)) {
           return error::kInvalidTopic;
         }
+        if (!seen.insert(leader.log).second) {
+          return error::kInvalidRequest;  // each repetition could write a checkpoint
+        }
         const std::int16_t code =
             outcome_of(replicas_.delete_records(partition.options().name, Offset(asked.offset)))
                 .code;
         result.low_watermark = code == error::kNone ? partition.offsets().log_start.value() : -1;
         return code == error::kInvalidConfig ? error::kPolicyViolation : code;
       };
-      with_partition(call, Operation::kDelete, topic.name, asked.partition_index, result, trim);
+      with_partition(call, is_allowed, topic.name, asked.partition_index, result, trim);
     }
   }
   return response;

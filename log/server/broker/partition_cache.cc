@@ -43,6 +43,10 @@ Result<Replica> PartitionCache::find(const std::string& topic, std::int32_t inde
 }
 
 bool PartitionCache::exists(const std::string& topic, std::int32_t index) const {
+  constexpr std::size_t kTopicNameBytesMax = 249;
+  if (topic.size() > kTopicNameBytesMax) {
+    return false;
+  }
   return !mode_.has_caught_up() || directory_.metadata().read([&](const MetadataImage& image) {
     const TopicImage* found = image.find(topic);
     return found != nullptr && index >= 0 && index < found->partitions;

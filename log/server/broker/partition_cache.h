@@ -21,7 +21,8 @@ class PartitionCache {
   // or if it is kLeader and the replica is cut off.
   Result<Replica> open(const std::string& topic, std::int32_t index,
                        PartitionUse use = PartitionUse::kLeader);
-  // On any node. It is true if this node cannot tell yet.
+  // On any node. It is true if this node cannot tell yet. A handler asks this before it copies
+  // the name for each partition, because a request can have a long name and many partitions.
   bool exists(const std::string& topic, std::int32_t index) const;
 
  private:

@@ -1,5 +1,9 @@
 #include "log/server/broker/reassignment_handler.h"
 
+#include "log/server/broker/request_limits.h"
+#include "log/storage/partition/topic_settings.h"
+
+#include <map>
 #include <set>
 
 namespace weir::log::broker {
@@ -15,24 +19,45 @@ bool lacks_leader(const PartitionImage& state) {
   return state.leader == kNoNode;
 }
 
-// Sorted. Without a list, those that need the election.
-std::vector<TopicPartition> election_candidates(const protocol::ElectLeadersRequest& request,
-                                                Election kind, const Topology& topology) {
-  std::set<TopicPartition> names;
-  if (request.topic_partitions) {
-    for (const auto& topic : *request.topic_partitions) {
-      for (const std::int32_t index : topic.partitions) {
-        names.insert({topic.topic, PartitionId(index)});
-      }
+// The partitions of a request that go to the controller: each once, and only a few that this
+// node does not know. Those may be new, since its metadata can lag behind the controller's.
+template <class Item>
+class ForwardedPartitions {
+ public:
+  explicit ForwardedPartitions(const PartitionCache& partitions) : partitions_(partitions) {}
+
+  // If it returns false, `result` has the reason. Neither `topic` nor `result` may move.
+  bool add(const std::string& topic, std::int32_t index, Item& result) {
+    if (!partitions_.exists(topic, index) &&
+        (++unknown_ > kUnknownMax || !validate_topic_name(topic).ok())) {
+      result.error_code = error::kUnknownTopicOrPartition;
+      return false;
     }
-  } else {
-    for (const auto& found : topology.find_partitions(
-             kind == Election::kPreferred ? lacks_preferred_leader : lacks_leader)) {
-      names.insert(found.first);
+    if (!seen_.insert({topic, index}).second) {
+      repeated_item().store_in(result);
+      return false;
     }
+    results_.push_back(&result);
+    return true;
   }
-  return {names.begin(), names.end()};
-}
+
+  // Stores the controller's outcomes in the results.
+  auto reporter() const {
+    return [results = results_](std::vector<Outcome> each) {
+      for (std::size_t i = 0; i < results.size(); ++i) {
+        std::move(each[i]).store_in(*results[i]);
+      }
+    };
+  }
+
+ private:
+  static constexpr std::size_t kUnknownMax = 100;
+
+  const PartitionCache& partitions_;
+  std::size_t unknown_ = 0;
+  std::set<std::pair<std::string_view, std::int32_t>> seen_;
+  std::vector<Item*> results_;
+};
 
 void add_election_result(const TopicPartition& name, Outcome outcome,
                          ElectLeadersResponse& response) {
@@ -42,6 +67,26 @@ void add_election_result(const TopicPartition& name, Outcome outcome,
   }
   topics.back().partition_result.push_back(
       {name.partition.value(), outcome.code, std::move(outcome.message)});
+}
+
+// For a request without a list: elects in the partitions that need it.
+void elect_everywhere(Mode& mode, Election kind, MetadataChanges::Options options,
+                      AsyncReply<ElectLeadersResponse>& reply) {
+  std::vector<TopicPartition> names;
+  for (const auto& found :
+       mode.find_partitions(kind == Election::kPreferred ? lacks_preferred_leader : lacks_leader)) {
+    names.push_back(found.first);
+  }
+  const auto report = [names, &response = reply.response()](std::vector<Outcome> each) {
+    for (std::size_t i = 0; i < names.size(); ++i) {
+      if (each[i].code != error::kElectionNotNeeded) {
+        add_election_result(names[i], std::move(each[i]), response);
+      }
+    }
+  };
+  if (!names.empty()) {
+    mode.elect(kind, names, options, reply.expect<std::vector<Outcome>>(report));
+  }
 }
 
 Outcome check_election(const protocol::ElectLeadersRequest& request, const Authorizer& access,
@@ -61,23 +106,35 @@ void ReassignmentHandler::elect(const protocol::ElectLeadersRequest& request, Ca
   AsyncReply<ElectLeadersResponse> reply(call);
   const Election kind = request.election_type == 0 ? Election::kPreferred : Election::kUnclean;
   const Outcome checked = check_election(request, call.access, mode_);
-  const bool is_listed = request.topic_partitions.has_value();
-  const std::vector<TopicPartition> names = checked.ok() || is_listed
-                                                ? election_candidates(request, kind, mode_)
-                                                : std::vector<TopicPartition>();
-  const auto report = [names, is_listed, &response = reply.response()](std::vector<Outcome> each) {
-    for (std::size_t i = 0; i < names.size(); ++i) {
-      if (is_listed || each[i].code != error::kElectionNotNeeded) {
-        add_election_result(names[i], std::move(each[i]), response);
+  reply.response().error_code = checked.code;
+  if (!request.topic_partitions) {
+    if (checked.ok()) {
+      elect_everywhere(mode_, kind, change_options(request.timeout_ms), reply);
+    }
+    reply.send();
+    return;
+  }
+  ForwardedPartitions<ElectLeadersResponse::Partition> forwarded(call.session.partitions);
+  std::vector<TopicPartition> names;
+  auto& entries = reply.response().replica_election_results;
+  entries.reserve(request.topic_partitions->size());
+  for (const auto& topic : *request.topic_partitions) {
+    auto& entry = entries.emplace_back();
+    entry.topic = topic.topic;
+    entry.partition_result.reserve(topic.partitions.size());
+    for (const std::int32_t index : topic.partitions) {
+      auto& result = entry.partition_result.emplace_back();
+      result.partition_id = index;
+      if (!checked.ok()) {
+        Outcome(checked).store_in(result);  // version 0 has no error code of its own
+      } else if (forwarded.add(topic.topic, index, result)) {
+        names.push_back({topic.topic, PartitionId(index)});
       }
     }
-  };
-  reply.response().error_code = checked.code;
-  if (!checked.ok()) {
-    report(std::vector(names.size(), checked));  // version 0 has no error code of its own
-  } else if (!names.empty()) {
+  }
+  if (!names.empty()) {
     mode_.elect(kind, names, change_options(request.timeout_ms),
-                reply.expect<std::vector<Outcome>>(report));
+                reply.expect<std::vector<Outcome>>(forwarded.reporter()));
   }
   reply.send();
 }
@@ -90,26 +147,24 @@ void ReassignmentHandler::alter(const protocol::AlterPartitionReassignmentsReque
     return;
   }
   AsyncReply<Response> reply(call);
+  ForwardedPartitions<Response::Partition> forwarded(call.session.partitions);
   std::vector<MetadataChanges::Reassignment> moves;
+  reply.response().responses.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
     auto& entry = reply.response().responses.emplace_back();
     entry.name = topic.name;
+    entry.partitions.reserve(topic.partitions.size());
     for (const auto& partition : topic.partitions) {
-      entry.partitions.push_back({.partition_index = partition.partition_index});
-      moves.push_back({{topic.name, PartitionId(partition.partition_index)}, partition.replicas});
-    }
-  }
-  const auto report = [&response = reply.response()](std::vector<Outcome> each) {
-    std::size_t next = 0;
-    for (auto& topic : response.responses) {
-      for (auto& partition : topic.partitions) {
-        std::move(each[next++]).store_in(partition);
+      auto& result = entry.partitions.emplace_back();
+      result.partition_index = partition.partition_index;
+      if (forwarded.add(topic.name, partition.partition_index, result)) {
+        moves.push_back({{topic.name, PartitionId(partition.partition_index)}, partition.replicas});
       }
     }
-  };
+  }
   if (!moves.empty()) {
     mode_.reassign(moves, change_options(request.timeout_ms),
-                   reply.expect<std::vector<Outcome>>(report));
+                   reply.expect<std::vector<Outcome>>(forwarded.reporter()));
   }
   reply.send();
 }
@@ -124,16 +179,16 @@ protocol::ListPartitionReassignmentsResponse ReassignmentHandler::list(
     catching_up().store_in(response);
     return response;
   }
-  std::set<TopicPartition> asked;
+  std::map<std::string_view, std::set<std::int32_t>> asked;
   if (request.topics) {
     for (const auto& topic : *request.topics) {
-      for (const std::int32_t index : topic.partition_indexes) {
-        asked.insert({topic.name, PartitionId(index)});
-      }
+      asked[topic.name].insert(topic.partition_indexes.begin(), topic.partition_indexes.end());
     }
   }
   for (const auto& [name, state] : mode_.find_partitions(is_being_reassigned)) {
-    if (request.topics && !asked.contains(name)) {
+    const auto found = asked.find(name.topic);
+    if (request.topics &&
+        (found == asked.end() || !found->second.contains(name.partition.value()))) {
       continue;
     }
     if (response.topics.empty() || response.topics.back().name != name.topic) {

@@ -1,6 +1,5 @@
 #include "log/directory/topic_rules.h"
 #include "log/server/broker/mode.h"
-#include "log/storage/partition/topic_settings.h"
 
 #include <fmt/format.h>
 
@@ -19,6 +18,16 @@ class StandaloneMode final : public Mode {
                     use == PartitionUse::kAppend ? directory_.partition_for_append(name)
                                                  : directory_.partition(name));
     return Replica{std::move(partition)};
+  }
+
+  // The first append creates the folder.
+  bool is_unused(const TopicPartition& name) const override {
+    if (!exists(name)) {
+      return false;
+    }
+    const Result<FileInfo> folder =
+        directory_.options().files->info(join_path(directory_.layout().log, name.to_string()));
+    return !folder.ok() && folder.error().code() == Errc::kNotFound;
   }
 
   Status delete_records(const TopicPartition& name, Offset before) override {
@@ -74,13 +83,10 @@ class StandaloneMode final : public Mode {
                                          std::int32_t count) const override {
     std::vector<PartitionImage> states;
     for (std::int32_t index = first; index < of.partitions && index - first < count; ++index) {
-      // A partition that does not open keeps its leader, so that a client gets the real error.
-      const auto log = directory_.partition({of.name, PartitionId(index)});
-      states.push_back(
-          {.replicas = {kNodeId},
-           .isr = {kNodeId},
-           .leader = kNodeId,
-           .leader_epoch = log.ok() ? (*log)->offsets().leader_epoch : kNoLeaderEpoch});
+      states.push_back({.replicas = {kNodeId},
+                        .isr = {kNodeId},
+                        .leader = kNodeId,
+                        .leader_epoch = leader_epoch({of.name, PartitionId(index)})});
     }
     return states;
   }
@@ -91,28 +97,32 @@ class StandaloneMode final : public Mode {
 
   void create_topic(const TopicSpec& spec, const std::vector<NodeIds>& assignment, Options options,
                     OutcomeCallback done) override {
-    if (spec.replication_factor != -1 && spec.replication_factor != 1) {
+    const Status is_free = directory_.metadata().read(
+        [&](const MetadataImage& image) { return check_name_is_free(image, spec.name); });
+    if (!is_free.ok()) {
+      done(outcome_of(is_free));
+    } else if (spec.replication_factor != -1 && spec.replication_factor != 1) {
       done({error::kInvalidReplicationFactor,
             fmt::format("replication factor {} is not possible with one broker; use 1 or -1",
                         spec.replication_factor)});
     } else if (!std::ranges::all_of(assignment, is_this_broker)) {
       done(invalid_assignment());
-    } else if (!options.validate_only) {
-      done(outcome_of(directory_.create_topic(spec).status()));
-    } else if (topic(spec.name)) {
-      done({error::kTopicAlreadyExists, fmt::format("topic {} exists already", spec.name)});
     } else {
-      done({});
+      done(outcome_of(options.validate_only ? check_topic_spec(spec)
+                                            : directory_.create_topic(spec).status()));
     }
   }
 
   void grow_topic(const std::string& name, std::int32_t count,
                   const std::vector<NodeIds>& assignment, Options options,
                   OutcomeCallback done) override {
-    if (!std::ranges::all_of(assignment, is_this_broker)) {
+    if (is_internal_topic(name)) {
+      done({error::kInvalidTopic,
+            fmt::format("topic {} is internal: its partition count cannot change", name)});
+    } else if (!std::ranges::all_of(assignment, is_this_broker)) {
       done(invalid_assignment());
     } else if (options.validate_only) {
-      done({is_internal_topic(name) ? error::kInvalidTopic : error::kNone});
+      done({});
     } else {
       Outcome grown = outcome_of(directory_.grow_topic(name, count, OrderedGrowth::kRefuse));
       grown.code = grown.code == error::kInvalidRequest ? error::kInvalidPartitions : grown.code;
@@ -127,9 +137,13 @@ class StandaloneMode final : public Mode {
 
   void alter_topic(const std::string& name, const ConfigChanges& changes, Options options,
                    OutcomeCallback done) override {
-    done(outcome_of(options.validate_only
-                        ? parse_topic_settings(name, changes.set).status()
-                        : directory_.alter_topic(name, changes.set, changes.remove)));
+    if (!options.validate_only) {
+      done(outcome_of(directory_.alter_topic(name, changes.set, changes.remove)));
+      return;
+    }
+    const Result<TopicImage> altered = directory_.metadata().topic(name);
+    done(outcome_of(altered.ok() ? check_config_change(*altered, changes.set, changes.remove)
+                                 : altered.status()));
   }
 
   void create_acls(const std::vector<Acl>& acls, OutcomeCallback done) override {
@@ -180,6 +194,19 @@ class StandaloneMode final : public Mode {
   bool exists(const TopicPartition& name) const {
     return directory_.metadata().read(
         [&](const MetadataImage& image) { return image.partition(name) != nullptr; });
+  }
+  // An open partition costs memory, so an unused one stays closed. A folder can have a later epoch
+  // than the metadata, for example if it was copied from Kafka.
+  LeaderEpoch leader_epoch(const TopicPartition& name) const {
+    if (is_unused(name)) {
+      return directory_.metadata().read([&](const MetadataImage& image) {
+        const PartitionImage* state = image.partition(name);
+        return state == nullptr ? kNoLeaderEpoch : state->leader_epoch;
+      });
+    }
+    // A partition that does not open keeps its leader, so that a client gets the real error.
+    const auto log = directory_.partition(name);
+    return log.ok() ? (*log)->offsets().leader_epoch : kNoLeaderEpoch;
   }
 
   LogDirectory& directory_;

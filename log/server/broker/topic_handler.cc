@@ -1,12 +1,14 @@
 #include "log/server/broker/topic_handler.h"
 
 #include "log/server/broker/config_handler.h"
+#include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
+#include <set>
 
 namespace weir::log::broker {
 namespace {
@@ -28,11 +30,48 @@ void for_each_name(const Topics& topics, Results& results, const Action& action)
     if (const int count = std::exchange(counts[topic.name], 0); count > 0) {
       auto& result = results.emplace_back();
       result.name = topic.name;
-      (count == 1 ? action(topic, result)
-                  : Outcome{error::kInvalidRequest, "the request names the topic more than once"})
-          .store_in(result);
+      (count == 1 ? action(topic, result) : repeated_item()).store_in(result);
     }
   }
+}
+
+Outcome check_partition_total(std::int64_t total) {
+  if (total <= kNewPartitionsMax) {
+    return {};
+  }
+  return {error::kPolicyViolation,
+          fmt::format("the request adds {} partitions; add at most {} per request", total,
+                      kNewPartitionsMax)};
+}
+
+// An invalid count is taken as 1, so that the number of topics is limited too.
+std::int64_t partition_total(const CreateTopicsRequest& request, std::int32_t default_partitions) {
+  std::int64_t total = 0;
+  for (const auto& topic : request.topics) {
+    const std::int32_t count =
+        topic.num_partitions == -1 ? default_partitions : topic.num_partitions;
+    total += topic.assignments.empty() ? std::max<std::int64_t>(count, 1)
+                                       : std::ssize(topic.assignments);
+  }
+  return total;
+}
+
+// Counts that are invalid by themselves are left out.
+std::int64_t partition_total(const protocol::CreatePartitionsRequest& request,
+                             const Topology& topology, const Authorizer& access) {
+  std::int64_t total = 0;
+  std::set<std::string_view> seen;
+  for (const auto& topic : request.topics) {
+    if (topic.count > kTopicPartitionsMax || !seen.insert(topic.name).second) {
+      continue;
+    }
+    const std::optional<TopicDescription> current = topology.topic(topic.name);
+    if (current && topic.count > current->partitions &&
+        access.permits(Operation::kAlter, ResourceType::kTopic, topic.name)) {
+      total += topic.count - current->partitions;
+    }
+  }
+  return total;
 }
 
 Outcome incomplete_assignment() {
@@ -61,9 +100,9 @@ Outcome read_placement(const CreateTopicsRequest::Topic& topic, TopicSpec& spec,
   } else if (topic.num_partitions != -1) {
     spec.partitions = topic.num_partitions;
   }
-  if (spec.partitions < 1 || spec.partitions > kTopicPartitionsMax) {
+  if (spec.partitions < 1) {
     return {error::kInvalidPartitions, fmt::format("a topic cannot have {} partitions; use 1 to {}",
-                                                   spec.partitions, kTopicPartitionsMax)};
+                                                   spec.partitions, kNewPartitionsMax)};
   }
   return {};
 }
@@ -99,7 +138,7 @@ void TopicHandler::describe_created(const TopicSpec& spec, const Authorizer& acc
     result.topic_id = topic->id;
     factor = topic->replication_factor;
   }
-  if (!access.allows_topic(Operation::kDescribeConfigs, spec.name)) {
+  if (!access.permits(Operation::kDescribeConfigs, ResourceType::kTopic, spec.name)) {
     result.topic_config_error_code = error::kTopicAuthorizationFailed;
     return;
   }
@@ -114,10 +153,15 @@ void TopicHandler::describe_created(const TopicSpec& spec, const Authorizer& acc
 
 void TopicHandler::create(const CreateTopicsRequest& request, Call& call) const {
   AsyncReply<CreateTopicsResponse> reply(call);
+  const Outcome total =
+      check_partition_total(partition_total(request, options_.default_partitions));
   const auto start = [&](const CreateTopicsRequest::Topic& topic,
                          CreateTopicsResponse::Topic& result) -> Outcome {
     if (!call.access.allows_creating_topic(topic.name)) {
       return {error::kTopicAuthorizationFailed};
+    }
+    if (!total.ok()) {
+      return Outcome(total);
     }
     TopicSpec spec{.name = topic.name, .partitions = options_.default_partitions};
     std::vector<NodeIds> assignment;
@@ -138,34 +182,33 @@ void TopicHandler::create(const CreateTopicsRequest& request, Call& call) const 
   reply.send();
 }
 
-Outcome TopicHandler::find_deleted(protocol::DeleteTopicsResponse::Entry& entry,
-                                   const Authorizer& access,
-                                   std::optional<TopicDescription>& topic) const {
+// Fills in the name of a topic that is given by its ID.
+Outcome TopicHandler::check_deletion(protocol::DeleteTopicsResponse::Entry& entry,
+                                     const Authorizer& access) const {
   if (entry.name.has_value() != entry.topic_id.is_zero()) {
     return {error::kInvalidRequest, "give either the name or the ID of the topic"};
   }
   if (!mode_.has_caught_up()) {
     return catching_up();
   }
-  if (entry.name) {
-    topic = mode_.topic(*entry.name);
-  } else {
-    const std::vector<TopicDescription> all = mode_.topics();
-    const auto found = std::ranges::find(all, entry.topic_id, &TopicDescription::id);
-    if (found == all.end()) {
+  if (!entry.name) {
+    std::optional<std::string> name = mode_.metadata().read([&](const MetadataImage& image) {
+      const TopicImage* found = image.find(entry.topic_id);
+      return found == nullptr ? std::nullopt : std::optional(found->name);
+    });
+    if (!name) {
       return {error::kUnknownTopicId};
     }
-    if (!access.allows_topic(Operation::kDescribe, found->name)) {
+    if (!access.allows_topic(Operation::kDescribe, *name)) {
       return {error::kTopicAuthorizationFailed};
     }
-    entry.name = found->name;
-    topic = *found;
+    entry.name = std::move(name);
   }
-  if (!access.allows_cluster(Operation::kDelete) &&
+  if (!access.permits(Operation::kDelete, ResourceType::kCluster, kClusterName) &&
       !access.allows_topic(Operation::kDelete, *entry.name)) {
     return {error::kTopicAuthorizationFailed};
   }
-  return {topic ? error::kNone : error::kUnknownTopicOrPartition};
+  return {};
 }
 
 void TopicHandler::remove(const protocol::DeleteTopicsRequest& request, Call& call) const {
@@ -177,10 +220,22 @@ void TopicHandler::remove(const protocol::DeleteTopicsRequest& request, Call& ca
   for (const auto& topic : request.topics) {
     entries.push_back({.name = topic.name, .topic_id = topic.topic_id});
   }
+  // All are checked first, because a standalone directory deletes a topic at once.
+  std::set<std::string_view> seen;
   for (auto& entry : entries) {
-    std::optional<TopicDescription> topic;
-    find_deleted(entry, call.access, topic).store_in(entry);
-    if (entry.error_code != error::kNone) {
+    check_deletion(entry, call.access).store_in(entry);
+    if (entry.error_code == error::kNone && entry.name && !seen.insert(*entry.name).second) {
+      repeated_item().store_in(entry);
+    }
+  }
+  for (auto& entry : entries) {
+    if (entry.error_code != error::kNone || !entry.name) {
+      continue;
+    }
+    const std::optional<TopicDescription> topic = mode_.topic(*entry.name);
+    const bool is_by_id = !entry.topic_id.is_zero();
+    if (!topic || (is_by_id && topic->id != entry.topic_id)) {
+      entry.error_code = is_by_id ? error::kUnknownTopicId : error::kUnknownTopicOrPartition;
       continue;
     }
     mode_.delete_topic(*topic, change_options(request.timeout_ms),
@@ -220,6 +275,7 @@ Outcome TopicHandler::check_new_partitions(
 void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& request,
                                      Call& call) const {
   AsyncReply<protocol::CreatePartitionsResponse> reply(call);
+  const Outcome total = check_partition_total(partition_total(request, mode_, call.access));
   for_each_name(request.topics, reply.response().results,
                 [&](const auto& topic, auto& result) -> Outcome {
                   if (!call.access.allows_topic(Operation::kAlter, topic.name)) {
@@ -227,6 +283,9 @@ void TopicHandler::create_partitions(const protocol::CreatePartitionsRequest& re
                   }
                   if (Outcome checked = check_new_partitions(topic); !checked.ok()) {
                     return checked;
+                  }
+                  if (!total.ok()) {
+                    return Outcome(total);
                   }
                   std::vector<NodeIds> assignment;
                   if (topic.assignments) {

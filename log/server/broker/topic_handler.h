@@ -16,8 +16,8 @@ class TopicHandler {
  private:
   void describe_created(const TopicSpec& spec, const Authorizer& access,
                         protocol::CreateTopicsResponse::Topic& result) const;
-  Outcome find_deleted(protocol::DeleteTopicsResponse::Entry& entry, const Authorizer& access,
-                       std::optional<TopicDescription>& topic) const;
+  Outcome check_deletion(protocol::DeleteTopicsResponse::Entry& entry,
+                         const Authorizer& access) const;
   Outcome check_new_partitions(const protocol::CreatePartitionsRequest::Topic& topic) const;
 
   const BrokerOptions& options_;

@@ -29,16 +29,10 @@ std::int16_t check_offsets_access(const Request& request, const Authorizer& acce
                                                                  : error::kGroupAuthorizationFailed;
 }
 
-std::int16_t check_added_partition(const std::string& transactional_id, const std::string& topic,
-                                   std::int32_t index, Call& call) {
-  if (!call.access.allows_transaction(Operation::kWrite, transactional_id)) {
-    return error::kTransactionalIdAuthorizationFailed;
-  }
-  if (is_internal_topic(topic) || !call.access.allows_topic(Operation::kWrite, topic)) {
-    return error::kTopicAuthorizationFailed;
-  }
-  return call.session.partitions.exists(topic, index) ? error::kNone
-                                                      : error::kUnknownTopicOrPartition;
+std::int16_t check_added_topic(const std::string& topic, const Authorizer& access) {
+  return is_internal_topic(topic) || !access.allows_topic(Operation::kWrite, topic)
+             ? error::kTopicAuthorizationFailed
+             : error::kNone;
 }
 
 void set_remaining_results(protocol::AddPartitionsToTxnResponse& response, ErrorCode code) {
@@ -68,7 +62,8 @@ protocol::ListTransactionsResponse list_response(const protocol::ListTransaction
     const std::int64_t producer = known.value.producer_id.value();
     if ((states.empty() || states.contains(state)) &&
         (producers.empty() || producers.contains(producer)) &&
-        access.allows_transaction(Operation::kDescribe, known.transactional_id)) {
+        access.permits(Operation::kDescribe, ResourceType::kTransactionalId,
+                       known.transactional_id)) {
       response.transaction_states.push_back({known.transactional_id, producer, state});
     }
   }
@@ -92,7 +87,7 @@ void TransactionHandler::init_producer_id(const protocol::InitProducerIdRequest&
   };
   Done<ProducerIdAndEpoch> done = reply_with<ProducerIdAndEpoch>(call, respond);
   if (!request.transactional_id) {
-    if (call.access.allows_cluster(Operation::kIdempotentWrite) ||
+    if (call.access.permits(Operation::kIdempotentWrite, ResourceType::kCluster, kClusterName) ||
         call.access.allows_writing_any_topic()) {
       transactions_->new_producer(std::move(done));
     } else {
@@ -115,17 +110,23 @@ void TransactionHandler::add_partitions(const protocol::AddPartitionsToTxnReques
   const std::string& id = request.v3_and_below_transactional_id;
   protocol::AddPartitionsToTxnResponse response;
   std::vector<TopicPartition> partitions;
+  std::set<std::pair<std::string_view, std::int32_t>> seen;
+  const bool is_allowed = call.access.allows_transaction(Operation::kWrite, id);
   bool is_valid = true;
   for (const auto& topic : request.v3_and_below_topics) {
     auto& entry = response.results_by_topic_v3_and_below.emplace_back();
     entry.name = topic.name;
+    const std::int16_t refusal = is_allowed ? check_added_topic(topic.name, call.access)
+                                            : error::kTransactionalIdAuthorizationFailed;
     for (const std::int32_t index : topic.partitions) {
-      const std::int16_t code = check_added_partition(id, topic.name, index, call);
+      const bool is_unknown =
+          refusal == error::kNone && !call.session.partitions.exists(topic.name, index);
+      const std::int16_t code = is_unknown ? error::kUnknownTopicOrPartition : refusal;
       entry.results_by_partition.push_back({index, code});
-      if (code == error::kNone) {
-        partitions.push_back({topic.name, PartitionId(index)});
-      } else {
+      if (code != error::kNone) {
         is_valid = false;
+      } else if (seen.insert({topic.name, index}).second) {
+        partitions.push_back({topic.name, PartitionId(index)});
       }
     }
   }
