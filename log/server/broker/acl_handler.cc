@@ -2,6 +2,8 @@
 
 #include "log/server/broker/async_reply.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <tuple>
@@ -13,6 +15,8 @@ constexpr std::int8_t kAnyValue = 1;      // in every numeric field of a filter
 constexpr std::int8_t kMatchPattern = 2;  // every pattern that covers the name
 constexpr std::int8_t kLastResourceType = 7;
 constexpr std::int8_t kLastOperation = 15;
+// Each filter is compared with every ACL. A request with more filters is refused.
+constexpr std::size_t kAclFiltersMax = 1000;
 
 template <class Filter>
 Outcome check_acl_filter(const Filter& filter) {
@@ -133,27 +137,38 @@ void AclHandler::create(const protocol::CreateAclsRequest& request, Call& call) 
 
 void AclHandler::remove(const protocol::DeleteAclsRequest& request, Call& call) const {
   AsyncReply<protocol::DeleteAclsResponse> reply(call);
-  reply.response().filter_results.reserve(request.filters.size());
-  const Outcome access = check_access(Operation::kAlter, call);
+  auto& results = reply.response().filter_results;
+  results.reserve(request.filters.size());
+  Outcome access = check_access(Operation::kAlter, call);
+  if (access.ok() && request.filters.size() > kAclFiltersMax) {
+    access = {error::kInvalidRequest, fmt::format("send at most {} filters", kAclFiltersMax)};
+  }
+  const auto acls = directory_.acls();
+  std::vector<bool> is_matched(access.ok() ? acls->size() : 0);  // by an earlier filter
+  std::vector<Acl> matching;
   for (const auto& filter : request.filters) {
-    auto& result = reply.response().filter_results.emplace_back();
+    auto& result = results.emplace_back();
     (access.ok() ? check_acl_filter(filter) : Outcome(access)).store_in(result);
-    if (result.error_code != error::kNone) {
-      continue;
-    }
-    std::vector<Acl> matching = *directory_.acls();
-    std::erase_if(matching, [&](const Acl& acl) { return !acl_matches(filter, acl); });
-    for (const Acl& acl : matching) {
-      result.matching_acls.push_back({error::kNone, std::nullopt, acl.resource_type,
-                                      acl.resource_name, acl.pattern_type, acl.principal, acl.host,
-                                      acl.operation, acl.permission_type});
-    }
-    mode_.delete_acls(matching, reply.expect<Outcome>([&result](Outcome deleted) {
-      if (!deleted.ok()) {
-        result.matching_acls.clear();
+    for (std::size_t i = 0; result.error_code == error::kNone && i < acls->size(); ++i) {
+      if (const Acl& acl = (*acls)[i]; !is_matched[i] && acl_matches(filter, acl)) {
+        is_matched[i] = true;
+        matching.push_back(acl);
+        result.matching_acls.push_back({error::kNone, std::nullopt, acl.resource_type,
+                                        acl.resource_name, acl.pattern_type, acl.principal,
+                                        acl.host, acl.operation, acl.permission_type});
       }
-      std::move(deleted).store_in(result);
-    }));
+    }
+  }
+  const auto on_deleted = [&results](const Outcome& deleted) {
+    for (auto& result : results) {
+      if (!deleted.ok() && result.error_code == error::kNone) {
+        result.matching_acls.clear();
+        Outcome(deleted).store_in(result);
+      }
+    }
+  };
+  if (!matching.empty()) {
+    mode_.delete_acls(matching, reply.expect<Outcome>(on_deleted));
   }
   reply.send();
 }

@@ -3,8 +3,12 @@
 #include "log/format/metadata/acl.h"
 #include "log/server/broker/broker.h"
 
+#include <weir/runtime/thread_annotations.h>
+
 #include <cstdint>
+#include <memory>
 #include <string_view>
+#include <vector>
 
 namespace weir::log::broker {
 
@@ -33,7 +37,8 @@ inline constexpr std::string_view kClusterName = "kafka-cluster";
 bool acl_covers(const Acl& acl, std::string_view name);
 
 // Applies the stored ACLs to one client, by the rules of Kafka's StandardAuthorizer.
-// Threading: thread-safe. Cost: each check scans all ACLs.
+// Threading: thread-safe.
+// Cost: the first check after a change of the ACLs scans them all; later checks are binary searches.
 class Authorizer {
  public:
   // All three outlive the authorizer.
@@ -41,8 +46,9 @@ class Authorizer {
 
   // For a check that only filters a list, or that has an alternative.
   bool permits(Operation operation, ResourceType type, std::string_view name) const {
-    return allows(operation, type, name);
+    return is_exempt_ || decide(operation, type, name) == Decision::kAllowed;
   }
+  // For a check whose failure refuses the client. The allows*() functions log a denial.
   bool allows(Operation operation, ResourceType type, std::string_view name) const;
   bool allows_topic(Operation operation, std::string_view name) const {
     return allows(operation, ResourceType::kTopic, name);
@@ -57,7 +63,8 @@ class Authorizer {
     return allows(operation, ResourceType::kCluster, kClusterName);
   }
   bool allows_creating_topic(std::string_view name) const {
-    return allows_cluster(Operation::kCreate) || allows_topic(Operation::kCreate, name);
+    return permits(Operation::kCreate, ResourceType::kCluster, kClusterName) ||
+           allows_topic(Operation::kCreate, name);
   }
   // Whether no ACL can affect this client.
   bool is_exempt() const { return is_exempt_; }
@@ -66,18 +73,33 @@ class Authorizer {
   // Kafka's authorized_operations: bit n is set if operation n is allowed.
   std::int32_t allowed_operations(ResourceType type, std::string_view name) const;
   std::int32_t allowed_cluster_operations() const {
-    return allows_cluster(Operation::kDescribe)
+    return permits(Operation::kDescribe, ResourceType::kCluster, kClusterName)
                ? allowed_operations(ResourceType::kCluster, kClusterName)
                : 0;
   }
 
  private:
-  bool is_about_client(const Acl& acl) const;
+  enum class Decision { kAllowed, kDenied, kNotAllowed };
+  using AclList = std::vector<Acl>;
+
+  Decision decide(Operation operation, ResourceType type, std::string_view name) const;
+  Decision decide(const AclList& all, Operation operation, ResourceType type,
+                  std::string_view name) const WEIR_REQUIRES(mutex_);
+  // Returns all ACLs, into which own_acls_ then points.
+  std::shared_ptr<const AclList> refresh() const WEIR_REQUIRES(mutex_);
+  void log_denial(Decision decision, Operation operation, ResourceType type,
+                  std::string_view name) const;
 
   const LogDirectory& directory_;
   const ClientInfo& client_;
   const bool is_exempt_;
   const bool allows_without_acl_;
+  DenialLog* const denials_;
+  mutable Mutex mutex_;
+  // Weak, so that idle connections do not keep outdated lists.
+  mutable std::weak_ptr<const AclList> acls_ WEIR_GUARDED_BY(mutex_);
+  // Those that name this client's principal and host, in the same order.
+  mutable std::vector<const Acl*> own_acls_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::log::broker
