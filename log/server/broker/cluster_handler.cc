@@ -179,6 +179,9 @@ protocol::DescribeLogDirsResponse ClusterHandler::describe_log_dirs(
   protocol::DescribeLogDirsResponse response;
   auto& result = response.results.emplace_back();
   result.log_dir = directory_.layout().log;
+  if (!directory_.read_only() && !directory_.write_status().ok()) {
+    result.error_code = error::kKafkaStorageError;
+  }
   for (const auto& [topic, indexes] : log_dir_selection(mode_, request)) {
     auto& entry = result.topics.emplace_back();
     entry.name = topic;
