@@ -3,7 +3,7 @@
 namespace weir::log::broker_test {
 namespace {
 
-class BrokerAdministration : public BrokerFixture {
+class BrokerAdministration : public EachDeployment {
  protected:
   static wire::MetadataResponse::Topic topic_of(const Client& asking, const std::string& name) {
     wire::MetadataRequest request{.include_topic_authorized_operations = true};
@@ -52,23 +52,29 @@ void expect_replies(wire::MessageList<Requests...> /*list*/, const Client& clien
   (expect_replies_to_empty<Requests>(client), ...);
 }
 
-TEST_F(BrokerAdministration, EveryAdvertisedVersionIsServed) {
+TEST_P(BrokerAdministration, EveryAdvertisedVersionIsServed) {
   expect_replies(wire::Requests(), client);
 }
 
-TEST_F(BrokerAdministration, MetadataNamesTheListenerAndCreatesTopicsOnlyIfEnabled) {
+TEST_P(BrokerAdministration, MetadataNamesTheListenerAndCreatesTopicsOnlyIfEnabled) {
   const auto all = client.call(wire::MetadataRequest{}, 0);
   EXPECT_EQ(all.brokers.at(0), (wire::MetadataResponse::Broker{1, "weir.example", 9092}));
   EXPECT_EQ(all.topics.at(0).name, "lines");
+  await_coordinators();
   EXPECT_EQ(client.call(wire::FindCoordinatorRequest{.key = "g"}, 0).host, "weir.example");
   EXPECT_EQ(client.call(wire::DescribeClusterRequest{}).cluster_id.size(), 22);
   EXPECT_EQ(topic_of(client, "fresh").error_code, 3);
   EXPECT_EQ(topic_of(client, "a/b").error_code, 17);
   restart({.auto_create_topics = true, .default_partitions = 4});
-  EXPECT_EQ(topic_of(client, "fresh").partitions.size(), 4);
+  // A node waits only a second for the controller.
+  auto fresh = topic_of(client, "fresh");
+  while (cluster != nullptr && fresh.error_code == 5) {
+    fresh = topic_of(client, "fresh");
+  }
+  EXPECT_EQ(fresh.partitions.size(), 4);
 }
 
-TEST_F(BrokerAdministration, TopicsAreCreatedGrownAndDeleted) {
+TEST_P(BrokerAdministration, TopicsAreCreatedGrownAndDeleted) {
   EXPECT_EQ(create({"lines", 1, 1}, true), 36);
   EXPECT_EQ(create({"t", 0, 1}), 37);
   EXPECT_EQ(create({"t", 1, 3}), 38);
@@ -98,7 +104,7 @@ TEST_F(BrokerAdministration, TopicsAreCreatedGrownAndDeleted) {
   EXPECT_EQ(unknown.error_message, std::nullopt);  // it must not suggest other topics
 }
 
-TEST_F(BrokerAdministration, PartitionsAreDescribedInPagesKip966) {
+TEST_P(BrokerAdministration, PartitionsAreDescribedInPagesKip966) {
   ASSERT_EQ(create({"a", 3, 1}), 0);
   wire::DescribeTopicPartitionsRequest request{.response_partition_limit = 2};
   const auto first = client.call(request);
@@ -112,7 +118,7 @@ TEST_F(BrokerAdministration, PartitionsAreDescribedInPagesKip966) {
   EXPECT_FALSE(second.next_cursor.has_value());
 }
 
-TEST_F(BrokerAdministration, ClusterRequestsNeedTheClusterAcls) {
+TEST_P(BrokerAdministration, ClusterRequestsNeedTheClusterAcls) {
   enforce_acls();
   client = connect("User:eve");
   EXPECT_EQ(client.call(wire::ElectLeadersRequest{}).error_code, 31);
@@ -125,13 +131,13 @@ TEST_F(BrokerAdministration, ClusterRequestsNeedTheClusterAcls) {
             29);
 }
 
-TEST_F(BrokerAdministration, LogDirsShowTheSizeOfPartitions) {
+TEST_P(BrokerAdministration, LogDirsShowTheSizeOfPartitions) {
   client.produce("lines", batch_of({"a"}));
   const auto dirs = client.call(wire::DescribeLogDirsRequest{}).results;
   EXPECT_EQ(dirs.at(0).topics.at(0).partitions.at(0).partition_size, 69);
 }
 
-TEST_F(BrokerAdministration, SettingsAreDescribedAndAltered) {
+TEST_P(BrokerAdministration, SettingsAreDescribedAndAltered) {
   EXPECT_EQ(setting(4, "1", "num.partitions").value, "1");
   EXPECT_EQ(setting(2, "lines", "cleanup.policy").config_source, 5);
   EXPECT_EQ(alter("cleanup.policy", 2, "compact"), 0);
@@ -146,7 +152,7 @@ TEST_F(BrokerAdministration, SettingsAreDescribedAndAltered) {
   EXPECT_EQ(setting(2, "lines", "cleanup.policy").value, "delete");
 }
 
-TEST_F(BrokerAdministration, AClientWithoutAclsCanDoNothing) {
+TEST_P(BrokerAdministration, AClientWithoutAclsCanDoNothing) {
   EXPECT_EQ(add_acl({2, "lines", 3, "User:eve", "*", 3, 3}), 54);
   enforce_acls();
   client = connect("User:eve");
@@ -171,7 +177,7 @@ TEST_F(BrokerAdministration, AClientWithoutAclsCanDoNothing) {
   EXPECT_EQ(connect("User:eve", true).produce("lines", batch_of({"a"})).error_code, 0);
 }
 
-TEST_F(BrokerAdministration, AclsFollowKafkasRules) {
+TEST_P(BrokerAdministration, AclsFollowKafkasRules) {
   enforce_acls();
   const Client alice = connect("User:alice");
   EXPECT_EQ(add_acl({2, "li", 2, "User:alice", "*", 4, 3}), 42);
@@ -191,13 +197,15 @@ TEST_F(BrokerAdministration, AclsFollowKafkasRules) {
   EXPECT_EQ(alice.produce("lines", batch_of({"a"})).error_code, 0);
 }
 
-TEST_F(BrokerAdministration, TheDefaultOpensOnlyResourcesWithoutAnAcl) {
+TEST_P(BrokerAdministration, TheDefaultOpensOnlyResourcesWithoutAnAcl) {
   enforce_acls(true);
   const Client bob = connect("User:bob");
   EXPECT_EQ(topic_of(bob, "lines").error_code, 0);
   ASSERT_EQ(add_acl({2, "lines", 3, "User:alice", "*", 3, 3}), 0);
   EXPECT_EQ(topic_of(bob, "lines").error_code, 29);
 }
+
+WEIR_TEST_EACH_DEPLOYMENT(BrokerAdministration);
 
 }  // namespace
 }  // namespace weir::log::broker_test

@@ -4,6 +4,7 @@
 #include "log/format/protocol/requests.h"
 #include "log/format/record/batch_builder.h"
 #include "log/server/broker/broker.h"
+#include "tests/server/broker/single_node.h"
 
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/memory_file_system.h>
@@ -113,26 +114,55 @@ struct Client {
   }
 };
 
-struct BrokerFixture : ::testing::Test {
-  BrokerFixture() {
+enum class Deployment { kStandalone, kNode };
+
+// A broker on a directory in memory, with the topic "lines". The clock of a standalone directory
+// stands still; a node has the system's.
+struct BrokerHost {
+  explicit BrokerHost(Deployment deployment, const Clock* other_clock = nullptr) {
     LogDirectoryOptions options;
     options.files = &disk;
-    options.clock = &clock;
+    options.clock = other_clock != nullptr ? other_clock : &clock;
+    if (deployment == Deployment::kNode) {
+      options.clock = &system_clock();
+      options.membership = Membership{"AAAAAAAAAAAAAAAAAAAAAg", 1};
+    }
     options.disk_reserve_bytes = 0;
     options.offsets_partitions = 1;
     options.transaction_partitions = 1;
     options.groups.groups.initial_delay_ms = 0;
     options.wal.file_bytes_min = 256U << 10U;
     directory = LogDirectory::open("data", options).value();
+    if (deployment == Deployment::kNode) {
+      cluster = std::make_unique<SingleNode>(*directory);
+    }
     create_topic("lines");
     restart({});
   }
 
-  void create_topic(const std::string& name, const TopicConfig& config = {}) const {
-    ASSERT_TRUE(directory->create_topic({name, 1, config}).ok());
+  void create_topic(const std::string& name, const TopicConfig& config = {},
+                    std::int32_t partitions = 1) const {
+    if (cluster != nullptr) {
+      cluster->create_topic({name, partitions, config});
+    } else {
+      ASSERT_TRUE(directory->create_topic({name, partitions, config}).ok());
+    }
+  }
+  // A node creates and loads the coordinators' topics when a client looks for a coordinator.
+  void await_coordinators() const {
+    ASSERT_TRUE(net_testing::eventually([this] {
+      const auto finds = [this](std::int8_t type) {
+        return client.call(wire::FindCoordinatorRequest{"x", type}, 3).error_code == 0;
+      };
+      const bool has_groups = finds(0);
+      return finds(1) && has_groups &&
+             client.call(wire::OffsetFetchRequest{"x"}, 7).error_code == 0 &&
+             client.call(wire::EndTxnRequest{"x"}).error_code == 49;
+    }));
   }
   void restart(BrokerOptions options) {
     server.reset();
+    options.cluster = cluster != nullptr ? &cluster->node() : nullptr;
     server = Broker::create(*directory, {*storage, *coordination}, std::move(options));
     client = connect();
   }
@@ -144,10 +174,28 @@ struct BrokerFixture : ::testing::Test {
   weir::testing::ManualClock clock{kNow};
   MetricsRegistry metrics;
   std::unique_ptr<LogDirectory> directory;
+  std::unique_ptr<SingleNode> cluster;  // null if standalone
   std::unique_ptr<Executor> storage = make_asio_executor(1);
   std::unique_ptr<Executor> coordination = make_asio_executor(1);
   std::unique_ptr<Broker> server;
   Client client;
 };
+
+struct BrokerFixture : ::testing::Test, BrokerHost {
+  BrokerFixture() : BrokerHost(Deployment::kStandalone) {}
+};
+
+// For behavior that a standalone directory and a cluster node share.
+struct EachDeployment : ::testing::TestWithParam<Deployment>, BrokerHost {
+  EachDeployment() : BrokerHost(GetParam()) {}
+};
+
+inline std::string deployment_name(const ::testing::TestParamInfo<Deployment>& info) {
+  return info.param == Deployment::kNode ? "Node" : "Standalone";
+}
+
+#define WEIR_TEST_EACH_DEPLOYMENT(suite)                                                           \
+  INSTANTIATE_TEST_SUITE_P(, suite, ::testing::Values(Deployment::kStandalone, Deployment::kNode), \
+                           deployment_name)
 
 }  // namespace weir::log::broker_test

@@ -4,7 +4,9 @@
 namespace weir::log::broker_test {
 namespace {
 
-struct BrokerCoordination : BrokerFixture {
+struct BrokerCoordination : EachDeployment {
+  BrokerCoordination() { await_coordinators(); }
+
   static wire::JoinGroupRequest join_request(const std::string& member_id) {
     return {"g",
             45'000,
@@ -38,6 +40,16 @@ struct BrokerCoordination : BrokerFixture {
     return client.call(request, 7).topics.at(0).partitions.at(0);
   }
 
+  // While a node writes the markers of a transaction, clients retry on CONCURRENT_TRANSACTIONS.
+  template <class Request>
+  int code_after_markers(const Request& request) const {
+    int code = 0;
+    net_testing::eventually([&] {
+      code = client.call(request).error_code;
+      return cluster == nullptr || code != 51;
+    });
+    return code;
+  }
   void init_producer() {
     const auto given = client.call(wire::InitProducerIdRequest{"t", 60'000});
     ASSERT_EQ(given.error_code, 0);
@@ -58,14 +70,17 @@ struct BrokerCoordination : BrokerFixture {
         .error_code;
   }
   int end(bool commits) const {
-    return client.call(wire::EndTxnRequest{"t", producer, epoch, commits}).error_code;
+    return code_after_markers(wire::EndTxnRequest{"t", producer, epoch, commits});
   }
 
   std::int64_t producer = -1;
   std::int16_t epoch = -1;
 };
 
-TEST_F(BrokerCoordination, ARemoteAndAnInProcessMemberShareAGroup) {
+TEST_P(BrokerCoordination, ARemoteAndAnInProcessMemberShareAGroup) {
+  if (cluster != nullptr) {
+    GTEST_SKIP() << "the members of a node's process are remote too";
+  }
   const std::string first = join_alone(client);
   std::promise<JoinGroupAnswer> local;
   ASSERT_TRUE(
@@ -80,7 +95,7 @@ TEST_F(BrokerCoordination, ARemoteAndAnInProcessMemberShareAGroup) {
   EXPECT_EQ(local.get_future().get().generation, 2);
 }
 
-TEST_F(BrokerCoordination, AFollowerWaitsForItsAssignmentAndCommitsAreValidated) {
+TEST_P(BrokerCoordination, AFollowerWaitsForItsAssignmentAndCommitsAreValidated) {
   const std::string first = join_alone(client);
   const Client other = connect();
   const std::string second = new_member_id(other);
@@ -105,7 +120,7 @@ TEST_F(BrokerCoordination, AFollowerWaitsForItsAssignmentAndCommitsAreValidated)
   EXPECT_EQ(all.groups.at(0).topics.at(0).partitions.at(0).committed_offset, 5);
 }
 
-TEST_F(BrokerCoordination, OnlyAnAttachedMemberLeavesWithItsConnection) {
+TEST_P(BrokerCoordination, OnlyAnAttachedMemberLeavesWithItsConnection) {
   const Client attached = connect("User:local", true);
   join_alone(attached);
   Client remote = connect();
@@ -120,7 +135,7 @@ TEST_F(BrokerCoordination, OnlyAnAttachedMemberLeavesWithItsConnection) {
   EXPECT_EQ(client.call(wire::HeartbeatRequest{"g", 2, id}).error_code, 0);
 }
 
-TEST_F(BrokerCoordination, ToolsDescribeAndDeleteGroups) {
+TEST_P(BrokerCoordination, ToolsDescribeAndDeleteGroups) {
   const std::string id = join_alone(client);
   ASSERT_EQ(commit(1, id), 0);
   const auto groups = client.call(wire::DescribeGroupsRequest{{"g", "absent"}}).groups;
@@ -143,7 +158,7 @@ TEST_F(BrokerCoordination, ToolsDescribeAndDeleteGroups) {
   EXPECT_EQ(remove(), 69);
 }
 
-TEST_F(BrokerCoordination, TheFirstWriteOfATransactionIsVerified) {
+TEST_P(BrokerCoordination, TheFirstWriteOfATransactionIsVerified) {
   init_producer();
   EXPECT_EQ(write(0), 48);
   ASSERT_EQ(add_partition(), 0);
@@ -154,7 +169,7 @@ TEST_F(BrokerCoordination, TheFirstWriteOfATransactionIsVerified) {
   EXPECT_EQ(write(1), 48);
 }
 
-TEST_F(BrokerCoordination, AnAbortWakesReadCommittedFetches) {
+TEST_P(BrokerCoordination, AnAbortWakesReadCommittedFetches) {
   init_producer();
   ASSERT_EQ(add_partition(), 0);
   wire::FetchRequest request = fetch_request("lines", 0);
@@ -171,20 +186,20 @@ TEST_F(BrokerCoordination, AnAbortWakesReadCommittedFetches) {
               ::testing::ElementsAre(wire::FetchResponse::AbortedTransaction{producer, 0}));
 }
 
-TEST_F(BrokerCoordination, AFencedProducerGetsTheCodeOfItsVersion) {
+TEST_P(BrokerCoordination, AFencedProducerGetsTheCodeOfItsVersion) {
   EXPECT_EQ(add_partition(), 49);
   EXPECT_EQ(client.call(wire::InitProducerIdRequest{"t", 900'001}).error_code, 50);
   init_producer();
   ASSERT_EQ(add_partition(), 0);
   ASSERT_EQ(write(0), 0);
-  ASSERT_EQ(client.call(wire::InitProducerIdRequest{"t", 60'000}).error_code, 0);
+  ASSERT_EQ(code_after_markers(wire::InitProducerIdRequest{"t", 60'000}), 0);
   EXPECT_EQ(write(1), 47);
   EXPECT_EQ(add_partition(0), 47);
   EXPECT_EQ(add_partition(2), 90);
   EXPECT_EQ(end(true), 90);
 }
 
-TEST_F(BrokerCoordination, TransactionalOffsetsAreUnstableUntilTheCommit) {
+TEST_P(BrokerCoordination, TransactionalOffsetsAreUnstableUntilTheCommit) {
   const std::string id = join_alone(client);
   init_producer();
   const auto send_offsets = [&](std::int32_t generation) {
@@ -198,8 +213,13 @@ TEST_F(BrokerCoordination, TransactionalOffsetsAreUnstableUntilTheCommit) {
   EXPECT_EQ(send_offsets(1), 0);
   EXPECT_EQ(committed().error_code, 88);
   ASSERT_EQ(end(true), 0);
+  if (cluster != nullptr) {
+    net_testing::eventually([&] { return committed().error_code != 88; });
+  }
   EXPECT_EQ(committed().committed_offset, 9);
 }
+
+WEIR_TEST_EACH_DEPLOYMENT(BrokerCoordination);
 
 }  // namespace
 }  // namespace weir::log::broker_test

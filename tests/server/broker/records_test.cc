@@ -5,9 +5,10 @@ namespace weir::log::broker_test {
 namespace {
 
 using ::testing::HasSubstr;
-using BrokerRecords = BrokerFixture;
+using BrokerRecords = EachDeployment;
+using StandaloneRecords = BrokerFixture;
 
-TEST_F(BrokerRecords, ApiVersionsListsProduceFromZeroAndFallsBackToVersionZero) {
+TEST_P(BrokerRecords, ApiVersionsListsProduceFromZeroAndFallsBackToVersionZero) {
   const auto versions = client.call(wire::ApiVersionsRequest{"probe", "1.0"});
   EXPECT_EQ(versions.api_keys.at(0), (wire::ApiVersionsResponse::ApiKey{0, 0, 9}));
   EXPECT_EQ(client.call(wire::ApiVersionsRequest{"a b", "1"}).error_code, 42);
@@ -15,7 +16,7 @@ TEST_F(BrokerRecords, ApiVersionsListsProduceFromZeroAndFallsBackToVersionZero) 
             weir::testing::from_hex("00000010 00000007 0023 00000001 0012 0000 0004"));
 }
 
-TEST_F(BrokerRecords, UnusableRequestsCloseTheConnection) {
+TEST_P(BrokerRecords, UnusableRequestsCloseTheConnection) {
   EXPECT_THAT(client.send_frame(0, 2, "").get().close_reason, HasSubstr("key 0 version 2"));
   EXPECT_THAT(client.send_frame(-5, 0, "").get().close_reason, HasSubstr("not supported"));
   EXPECT_THAT(client.send_frame(1, 4, "x").get().close_reason, HasSubstr("malformed Fetch"));
@@ -25,7 +26,7 @@ TEST_F(BrokerRecords, UnusableRequestsCloseTheConnection) {
   EXPECT_EQ(client.call(wire::SaslHandshakeRequest{"PLAIN"}).error_code, 34);
 }
 
-TEST_F(BrokerRecords, PipelinedBatchesKeepTheirOrderAndComeBackWhole) {
+TEST_P(BrokerRecords, PipelinedBatchesKeepTheirOrderAndComeBackWhole) {
   std::vector<Pending<wire::ProduceResponse>> sent;
   sent.reserve(40);
   for (int i = 0; i < 40; ++i) {
@@ -41,7 +42,7 @@ TEST_F(BrokerRecords, PipelinedBatchesKeepTheirOrderAndComeBackWhole) {
   EXPECT_EQ(bytes_of(fetched.records.slices).substr(16), batch_of({"a", "39"}).substr(16));
 }
 
-TEST_F(BrokerRecords, ProduceWaitsForTheSyncWithoutAThread) {
+TEST_P(BrokerRecords, ProduceWaitsForTheSyncWithoutAThread) {
   ASSERT_EQ(client.produce("lines", batch_of({"a"})).error_code, 0);
   disk.hold_submits(true);
   auto waiting = client.send(produce_request("lines", batch_of({"b"})));
@@ -54,7 +55,7 @@ TEST_F(BrokerRecords, ProduceWaitsForTheSyncWithoutAThread) {
   EXPECT_EQ(waiting.get().responses.at(0).partition_responses.at(0).base_offset, 1);
 }
 
-TEST_F(BrokerRecords, ProduceErrorsHaveKafkasCodes) {
+TEST_P(BrokerRecords, ProduceErrorsHaveKafkasCodes) {
   create_topic("small", {{"max.message.bytes", "64"}});
   create_topic("table", {{"cleanup.policy", "compact"}});
   const std::string batch = batch_of({"a", "b"});
@@ -72,7 +73,7 @@ TEST_F(BrokerRecords, ProduceErrorsHaveKafkasCodes) {
   EXPECT_EQ(keyless.record_errors.size(), 2);
 }
 
-TEST_F(BrokerRecords, AcksZeroGetsNoResponseAndAnErrorClosesTheConnection) {
+TEST_P(BrokerRecords, AcksZeroGetsNoResponseAndAnErrorClosesTheConnection) {
   wire::ProduceRequest request = produce_request("lines", batch_of({"a"}));
   request.acks = 0;
   const Reply reply = client.send(request).reply.get();
@@ -81,7 +82,7 @@ TEST_F(BrokerRecords, AcksZeroGetsNoResponseAndAnErrorClosesTheConnection) {
   EXPECT_THAT(client.send(request).reply.get().close_reason, HasSubstr("error code 3"));
 }
 
-TEST_F(BrokerRecords, ARetriedBatchGetsItsOriginalOffset) {
+TEST_P(BrokerRecords, ARetriedBatchGetsItsOriginalOffset) {
   const ProducerId id(client.call(wire::InitProducerIdRequest{}).producer_id);
   const auto send = [&](std::int32_t sequence) {
     return client.produce("lines", batch_of({"a"}, {id, ProducerEpoch(0), sequence}));
@@ -92,7 +93,7 @@ TEST_F(BrokerRecords, ARetriedBatchGetsItsOriginalOffset) {
   EXPECT_EQ(send(3).error_code, 45);
 }
 
-TEST_F(BrokerRecords, ALongPollEndsWithEnoughBytesItsTimeoutOrTheTopic) {
+TEST_P(BrokerRecords, ALongPollEndsWithEnoughBytesItsTimeoutOrTheTopic) {
   wire::FetchRequest request = fetch_request("lines", 0);
   request.max_wait_ms = 1;
   EXPECT_EQ(client.fetch(request).records.size_bytes(), 0);
@@ -108,14 +109,14 @@ TEST_F(BrokerRecords, ALongPollEndsWithEnoughBytesItsTimeoutOrTheTopic) {
   request.topics[0].partitions[0].fetch_offset = 2;
   waiting = client.send(request);
   client.sync();
-  ASSERT_TRUE(directory->delete_topic("lines").ok());
+  ASSERT_EQ(client.call(wire::DeleteTopicsRequest{{"lines"}}, 5).responses.at(0).error_code, 0);
   EXPECT_EQ(waiting.get().responses.at(0).partitions.at(0).error_code, 6);
   EXPECT_EQ(client.fetch(request).error_code, 3);
   create_topic("lines");
   EXPECT_EQ(client.produce("lines", batch_of({"c"})).base_offset, 0);
 }
 
-TEST_F(BrokerRecords, ClosingDropsWaitingFetchesButNotWrites) {
+TEST_P(BrokerRecords, ClosingDropsWaitingFetchesButNotWrites) {
   wire::FetchRequest request = fetch_request("lines", 0);
   request.max_wait_ms = 600'000;
   request.min_bytes = 1000;
@@ -132,7 +133,7 @@ TEST_F(BrokerRecords, ClosingDropsWaitingFetchesButNotWrites) {
   EXPECT_THROW(dropped.reply.get(), std::future_error);
 }
 
-TEST_F(BrokerRecords, OnlyTheFirstBatchOfAResponseExceedsTheLimits) {
+TEST_P(BrokerRecords, OnlyTheFirstBatchOfAResponseExceedsTheLimits) {
   create_topic("other");
   for (const char* topic : {"lines", "lines", "other"}) {
     client.produce(topic, batch_of({"a"}));
@@ -150,7 +151,7 @@ TEST_F(BrokerRecords, OnlyTheFirstBatchOfAResponseExceedsTheLimits) {
   EXPECT_THAT(sizes(207), ::testing::Pair(138, 69));
 }
 
-TEST_F(BrokerRecords, UnsentResponsesShrinkLaterFetches) {
+TEST_P(BrokerRecords, UnsentResponsesShrinkLaterFetches) {
   restart({.fetch_memory_bytes = 150'000});
   const std::string batch = batch_of({std::string(70'000, 'x')});
   client.produce("lines", batch);
@@ -162,7 +163,7 @@ TEST_F(BrokerRecords, UnsentResponsesShrinkLaterFetches) {
   EXPECT_EQ(client.fetch(fetch_request("lines", 0)).records.size_bytes(), 2 * batch.size());
 }
 
-TEST_F(BrokerRecords, FetchErrorsHaveKafkasCodes) {
+TEST_P(BrokerRecords, FetchErrorsHaveKafkasCodes) {
   EXPECT_EQ(client.fetch(fetch_request("lines", 1)).error_code, 1);
   EXPECT_EQ(client.fetch(fetch_request("__cluster_metadata", 0)).error_code, 3);
   wire::FetchRequest request = fetch_request("lines", 0);
@@ -172,7 +173,8 @@ TEST_F(BrokerRecords, FetchErrorsHaveKafkasCodes) {
   EXPECT_EQ(client.call(request).error_code, 70);
 }
 
-TEST_F(BrokerRecords, OffsetsComeWithTheEpochOfTheirRecord) {
+// On a node only an election raises the epoch; tests/cluster/broker covers that.
+TEST_F(StandaloneRecords, OffsetsComeWithTheEpochOfTheirRecord) {
   client.produce("lines", batch_of({"a", "b", "c"}));
   ASSERT_TRUE(directory->partition({"lines", PartitionId(0)})
                   .value()
@@ -193,13 +195,20 @@ TEST_F(BrokerRecords, OffsetsComeWithTheEpochOfTheirRecord) {
   EXPECT_EQ(ends.topics.at(0).partitions.at(0),
             (wire::OffsetForLeaderEpochResponse::Partition{0, 0, 0, 3}));
   EXPECT_EQ(ends.topics.at(0).partitions.at(1).error_code, 74);
-
-  const auto trimmed = client.call(wire::DeleteRecordsRequest{{{"lines", {{0, 2}, {0, 9}}}}});
-  EXPECT_EQ(trimmed.topics.at(0).partitions.at(0).low_watermark, 2);
-  EXPECT_EQ(trimmed.topics.at(0).partitions.at(1).error_code, 1);
 }
 
-TEST_F(BrokerRecords, MetricsCountRequestsAndErrors) {
+TEST_P(BrokerRecords, DeleteRecordsStopsAtTheHighWatermark) {
+  client.produce("lines", batch_of({"a", "b", "c"}));
+  const auto trim = [&](std::int64_t offset) {
+    return client.call(wire::DeleteRecordsRequest{{{"lines", {{0, offset}}}}})
+        .topics.at(0)
+        .partitions.at(0);
+  };
+  EXPECT_EQ(trim(2).low_watermark, 2);
+  EXPECT_EQ(trim(9).error_code, 1);
+}
+
+TEST_P(BrokerRecords, MetricsCountRequestsAndErrors) {
   restart({.metrics = &metrics});
   client.produce("lines", batch_of({"a"}));
   client.produce("absent", batch_of({"a"}));
@@ -208,6 +217,8 @@ TEST_F(BrokerRecords, MetricsCountRequestsAndErrors) {
       ::testing::AllOf(HasSubstr("weir_broker_requests_total{api=\"Produce\"} 2\n"),
                        HasSubstr("weir_broker_errors_total{api=\"Produce\",code=\"3\"} 1\n")));
 }
+
+WEIR_TEST_EACH_DEPLOYMENT(BrokerRecords);
 
 }  // namespace
 }  // namespace weir::log::broker_test
