@@ -19,8 +19,8 @@ bool lacks_leader(const PartitionImage& state) {
   return state.leader == kNoNode;
 }
 
-// The partitions of a request that go to the controller: each once, and only a few that this
-// node does not know. Those may be new, since its metadata can lag behind the controller's.
+// The partitions of a request that go to the controller. Each one copies its topic's name, so only a
+// few may be repeated or unknown. An unknown one can be new, since this node's metadata can lag.
 template <class Item>
 class ForwardedPartitions {
  public:
@@ -28,12 +28,12 @@ class ForwardedPartitions {
 
   // If it returns false, `result` has the reason. Neither `topic` nor `result` may move.
   bool add(const std::string& topic, std::int32_t index, Item& result) {
-    if (!partitions_.exists(topic, index) &&
-        (++unknown_ > kUnknownMax || !validate_topic_name(topic).ok())) {
-      result.error_code = error::kUnknownTopicOrPartition;
-      return false;
-    }
-    if (!seen_.insert({topic, index}).second) {
+    if (!partitions_.exists(topic, index)) {
+      if (++irregular_ > kIrregularMax || !validate_topic_name(topic).ok()) {
+        result.error_code = error::kUnknownTopicOrPartition;
+        return false;
+      }
+    } else if (!seen_.insert({topic, index}).second && ++irregular_ > kIrregularMax) {
       repeated_item().store_in(result);
       return false;
     }
@@ -51,10 +51,10 @@ class ForwardedPartitions {
   }
 
  private:
-  static constexpr std::size_t kUnknownMax = 100;
+  static constexpr std::size_t kIrregularMax = 100;
 
   const PartitionCache& partitions_;
-  std::size_t unknown_ = 0;
+  std::size_t irregular_ = 0;
   std::set<std::pair<std::string_view, std::int32_t>> seen_;
   std::vector<Item*> results_;
 };

@@ -116,15 +116,29 @@ TEST_P(RequestLimits, RepetitionsAreRefused) {
   EXPECT_EQ(client.fetch(fetch_request("lines", 0)).high_watermark, 1);
   const wire::DeleteRecordsRequest trim{{{"lines", {{0, 0}, {0, 1}}}}};
   EXPECT_THAT(codes_of(client.call(trim).topics.at(0).partitions), ElementsAre(0, 42));
-  const wire::ElectLeadersRequest elect{0, {{{"lines", {1, 0, 0}}}}, 30'000};
-  EXPECT_THAT(codes_of(client.call(elect).replica_election_results.at(0).partition_result),
-              ElementsAre(3, 84, 42));
-  const wire::AlterPartitionReassignmentsRequest move{
-      30'000, {{"lines", {{1, NodeIds{1}}, {0, NodeIds{2}}, {0, NodeIds{1}}}}}};
-  EXPECT_THAT(codes_of(client.call(move).responses.at(0).partitions), ElementsAre(3, 39, 42));
   const wire::DeleteTopicsRequest remove{
       .topics = {{"lines", {}}, {std::nullopt, directory->describe_topic("lines").value().id}}};
   EXPECT_THAT(codes_of(client.call(remove).responses), ElementsAre(0, 42));
+}
+
+TEST_P(RequestLimits, AtMost100UnknownOrRepeatedPartitionsReachTheController) {
+  std::vector<std::int32_t> indexes(102, 0);
+  indexes[0] = 1;
+  wire::ElectLeadersRequest elect{.timeout_ms = 30'000};
+  elect.topic_partitions.emplace().push_back({"lines", indexes});
+  const auto elected = client.call(elect).replica_election_results.at(0).partition_result;
+  EXPECT_EQ(elected.at(0).error_code, 3);
+  EXPECT_EQ(elected.at(100).error_code, 84);
+  EXPECT_EQ(elected.at(101).error_code, 42);
+
+  wire::AlterPartitionReassignmentsRequest move{30'000, {{"lines", {}}}};
+  for (const std::int32_t index : indexes) {
+    move.topics[0].partitions.push_back({index, NodeIds{2}});
+  }
+  const auto moved = client.call(move).responses.at(0).partitions;
+  EXPECT_EQ(moved.at(0).error_code, 3);
+  EXPECT_EQ(moved.at(100).error_code, 39);
+  EXPECT_EQ(moved.at(101).error_code, 42);
 }
 
 TEST_P(RequestLimits, TheLastOffsetOfARepeatedPartitionIsCommitted) {
