@@ -112,11 +112,13 @@ struct MirrorOptions {
   std::string id = "default";
   std::optional<std::int32_t> partitions;
   std::vector<std::string> config;  // of new topics, "k=v"
-  std::string compression = "none";
+  std::optional<std::string> compression;
   std::optional<std::string> from_time;
   bool follow = false;
   bool append = false;
   bool accept_loss = false;
+  std::string partition_by;  // "key" or "partition"; empty: as saved, or by the partition counts
+  std::string key_delimiter;
 };
 int mirror(const CommonOptions& common, const MirrorOptions& options);
 

@@ -160,16 +160,24 @@ void define_mirror(CommandLine& line) {
                   "Partitions of new topics (default: as in the source)")
       ->check(CLI::Range(1, 100'000));
   repeatable(command.add_option("--config", options.config, "Setting of new topics"), "K=V");
-  one_of(
-      command.add_option("--compression", options.compression, "Compression codec (default: none)"),
-      {"none", "gzip", "snappy", "lz4", "zstd"});
+  one_of(command.add_option("--partition-by", options.partition_by,
+                            "Hash the key, or take the source partition modulo the target's count "
+                            "(default: key if the counts differ)"),
+         {"key", "partition"});
+  command
+      .add_option("--key-delimiter", options.key_delimiter,
+                  "Partition by the part of the key before this text")
+      ->excludes("--partition-by");
+  one_of(command.add_option("--compression", options.compression,
+                            "Compression codec (default: none, or zstd once a record needs it)"),
+         {"none", "gzip", "snappy", "lz4", "zstd"});
   as_time(command.add_option("--from-time", options.from_time,
                              "Start a new copy at the first record at or after this time"));
   command.add_flag("-f,--follow", options.follow, "Copy new records until interrupted");
   command.add_flag("--append", options.append,
                    "Start a new copy in a topic that already has records");
   command.add_flag("--accept-loss", options.accept_loss,
-                   "Continue if the source deleted records before they were copied");
+                   "Continue if the source removed records or tombstones before they were copied");
   command
       .add_option("--mirror-id", options.id, "Name of the saved position; use one per source log")
       ->capture_default_str();

@@ -3,15 +3,17 @@
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/progress.h"
+#include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/weir/mirror_selection.h"
 #include "apps/weir/topic_mirror.h"
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <atomic>
 #include <filesystem>
-#include <fnmatch.h>
 #include <set>
 
 namespace weir::cli {
@@ -21,47 +23,6 @@ constexpr Duration kMirrorWait = std::chrono::milliseconds(100);
 constexpr Duration kMirrorRefreshInterval = std::chrono::seconds(2);
 // A follower exits with the error when a topic has failed for this long.
 constexpr Duration kMirrorRetryMax = std::chrono::minutes(15);
-
-bool is_topic_pattern(const std::string& text) {
-  return text.find_first_of("*?[") != std::string::npos;
-}
-
-// These topics refer to offsets of their own log, so a copy of them would be wrong.
-bool is_bookkeeping(const TopicDescription& topic) {
-  const auto suffixes = {kMirrorPositionSuffix, ".redriven", "-changelog", "-repartition",
-                         "-session-lane-map"};
-  return topic.internal || topic.name.starts_with('_') ||
-         std::ranges::any_of(suffixes,
-                             [&](const char* suffix) { return topic.name.ends_with(suffix); });
-}
-
-Result<std::set<std::string>> matching_topics(Admin& admin, const std::string& pattern) {
-  if (!is_topic_pattern(pattern)) {
-    WEIR_TRY(admin.describe_topic(pattern).status());
-    return std::set{pattern};
-  }
-  WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, admin.list_topics());
-  std::set<std::string> names;
-  for (const TopicDescription& topic : topics) {
-    if (!is_bookkeeping(topic) && ::fnmatch(pattern.c_str(), topic.name.c_str(), 0) == 0) {
-      names.insert(topic.name);
-    }
-  }
-  return names;
-}
-
-Result<std::set<std::string>> select_topics(Admin& admin, const MirrorOptions& options) {
-  std::set<std::string> all;
-  for (const std::string& pattern : options.topics) {
-    WEIR_TRY_ASSIGN(std::set<std::string> names, matching_topics(admin, pattern));
-    if (names.empty() && !options.follow) {
-      return Error(Errc::kUnknownTopic,
-                   fmt::format("no source topic matches '{}'; see `weir topic list`", pattern));
-    }
-    all.merge(names);
-  }
-  return all;
-}
 
 Error mirror_error(const std::string& topic, const Error& error) {
   const char* advice = "";
@@ -84,8 +45,8 @@ bool was_aborted_by_outage(const Error& error, Duration elapsed) {
 // Threading: confined to its owner; other threads only request the stop and read copied_.
 class MirrorRun {
  public:
-  MirrorRun(const CommonOptions& common, const MirrorContext& context)
-      : common_(common), context_(context) {}
+  MirrorRun(const CommonOptions& common, const MirrorContext& context, MirrorSelection& selection)
+      : common_(common), context_(context), selection_(selection) {}
 
   Status execute(const std::set<std::string>& topics) {
     const StopSignal signal([this] {
@@ -100,7 +61,9 @@ class MirrorRun {
         done = mirror_error(topic, closed.error());
       }
     }
-    WEIR_TRY(std::move(done));
+    if (!done.ok()) {
+      return copies_.size() > 1 ? summarize_failure(done.error()) : done;
+    }
     print_totals();
     const auto is_complete = [](const auto& entry) { return entry.second.is_complete; };
     if (!context_.options.follow && !std::ranges::all_of(copies_, is_complete)) {
@@ -135,12 +98,44 @@ class MirrorRun {
     if (context_.options.follow) {
       return follow_all();
     }
+    Status first_failure;
     for (auto& [topic, copy] : copies_) {
-      if (const Status copied = copy_to_end(topic, copy); !copied.ok()) {
-        return mirror_error(topic, copied.error());
+      const Status copied = copy_to_end(topic, copy);
+      if (copied.ok()) {
+        continue;
+      }
+      close(copy).ignore("the error of the copy is reported");
+      copy.is_complete = false;
+      const Error error = mirror_error(topic, copied.error());
+      if (first_failure.ok()) {
+        first_failure = error;
+      } else {
+        report(kProgram, error);
+      }
+      if (exit_code(error) == kTimedOut) {
+        break;  // every other topic would wait for the same outage
       }
     }
-    return {};
+    return first_failure;
+  }
+
+  // Prints what was copied, and adds to the error what was not.
+  Error summarize_failure(const Error& error) {
+    std::vector<std::string> incomplete;
+    for (const auto& [topic, copy] : copies_) {
+      if (!copy.is_complete) {
+        incomplete.push_back(topic);
+      }
+    }
+    std::erase_if(copies_, [](const auto& entry) {
+      return !entry.second.is_complete && entry.second.records == 0;
+    });
+    print_totals();
+    if (context_.options.follow || incomplete.empty()) {
+      return error;
+    }
+    return {error.code(), fmt::format("{} (incomplete topics: {})", error.message(),
+                                      fmt::join(incomplete, ", "))};
   }
 
   Status copy_to_end(const std::string& topic, Copy& copy) {
@@ -188,12 +183,15 @@ class MirrorRun {
     if (stop_ || (!copy.mirror && !is_due)) {
       return {};
     }
+    Status stepped;
     if (copy.mirror && is_due) {
       copy.refresh_at = now + kMirrorRefreshInterval;
-      WEIR_TRY(copy.mirror->refresh());
+      stepped = copy.mirror->refresh();
     }
     const std::uint64_t before = copy.records;
-    Status stepped = step(topic, copy, Duration::zero());
+    if (stepped.ok()) {
+      stepped = step(topic, copy, Duration::zero());
+    }
     if (!stepped.ok() && was_aborted_by_outage(stepped.error(), system_clock().monotonic() - now)) {
       return Error(Errc::kTimedOut, stepped.error().message());
     }
@@ -207,7 +205,8 @@ class MirrorRun {
   Status schedule_retry(const std::string& topic, Copy& copy, const Error& error) const {
     const MonotonicTime now = system_clock().monotonic();
     // Reopening either skips deleted records or reports exactly which were lost.
-    const bool was_overtaken = copy.mirror && error.code() == Errc::kOffsetOutOfRange;
+    const bool was_overtaken =
+        copy.mirror && error.code() == Errc::kOffsetOutOfRange && !copy.mirror->missed_tombstones();
     if ((!is_retriable(error.code()) && !was_overtaken) ||
         now - copy.failing_since.value_or(now) > kMirrorRetryMax) {
       return mirror_error(topic, error);
@@ -227,7 +226,7 @@ class MirrorRun {
         std::ranges::none_of(context_.options.topics, is_topic_pattern)) {
       return {};
     }
-    const auto topics = select_topics(context_.source.admin(), context_.options);
+    const auto topics = selection_.select(context_.source.admin());
     discover_at_ = system_clock().monotonic() + kMirrorRefreshInterval;
     if (!topics.ok()) {
       return is_retriable(topics.error().code()) && !copies_.empty() ? Status() : topics.status();
@@ -255,6 +254,7 @@ class MirrorRun {
 
   const CommonOptions& common_;
   const MirrorContext& context_;
+  MirrorSelection& selection_;
   std::map<std::string, Copy> copies_;
   MonotonicTime discover_at_{};
   std::atomic<std::uint64_t> copied_{0};
@@ -269,12 +269,24 @@ bool is_same_log(const LogLocation& a, const LogLocation& b) {
           (!a.is_cluster() && std::filesystem::equivalent(a.data, b.data, missing)));
 }
 
+// Empty if it is unknown. A directory has the id that its server reports.
+std::string cluster_id_of(const LogHandle& log, const LogLocation& location) {
+  if (location.is_cluster() || !log.cluster_id().empty()) {
+    return log.cluster_id();
+  }
+  auto properties = read_properties_file(location.data + "/log/meta.properties");
+  return properties.ok() ? (*properties)["cluster.id"] : std::string();
+}
+
 Status check_mirror_names(const MirrorOptions& options, const LogLocation& from,
                           const LogLocation& to) {
   if (!options.to_topic.empty() &&
       (options.topics.size() > 1 || is_topic_pattern(options.topics.front()))) {
     return Error(Errc::kInvalidArgument,
                  "--to-topic requires a single topic name; mirror each topic separately");
+  }
+  if (!is_utf8(options.key_delimiter)) {
+    return Error(Errc::kInvalidArgument, "--key-delimiter must be valid UTF-8");
   }
   if (is_same_log(from, to) &&
       (options.to_topic.empty() || options.to_topic == options.topics.front())) {
@@ -294,14 +306,16 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
   const LogLocation& to = options.to.name().empty() ? common : options.to;
   WEIR_TRY(check_mirror_names(options, from, to));
   WEIR_TRY_ASSIGN(const TopicConfig config, parse_pairs(options.config));
-  WEIR_TRY_ASSIGN(const Compression compression,
-                  parse_compression("mirror", {{"compression.type", options.compression}}));
+  WEIR_TRY_ASSIGN(
+      const Compression compression,
+      parse_compression("mirror", {{"compression.type", options.compression.value_or("none")}}));
   std::optional<Timestamp> from_time;
   if (options.from_time) {
     WEIR_TRY_ASSIGN(from_time, parse_time(*options.from_time));
   }
   WEIR_TRY_ASSIGN(auto source, LogHandle::open(from, Access::kRead));
-  WEIR_TRY_ASSIGN(const auto topics, select_topics(source->admin(), options));
+  MirrorSelection selection(options, common);
+  WEIR_TRY_ASSIGN(const auto topics, selection.select(source->admin()));
   if (!from.is_cluster() && is_same_log(from, to)) {
     source.reset();
   }
@@ -315,8 +329,10 @@ Status run_mirror(const CommonOptions& common, const MirrorOptions& options) {
                               config,
                               compression,
                               from_time,
-                              common.quiet};
-  const Status copied = MirrorRun(common, context).execute(topics);
+                              common.quiet,
+                              cluster_id_of(source ? *source : *target, from),
+                              cluster_id_of(*target, to)};
+  const Status copied = MirrorRun(common, context, selection).execute(topics);
   const Status closed = target->close();
   return copied.ok() ? closed : copied;
 }

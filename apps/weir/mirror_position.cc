@@ -1,19 +1,25 @@
 #include "apps/weir/mirror_position.h"
 
+#include "apps/cli/json_text.h"
 #include "apps/cli/topic_reader.h"
 
 #include <weir/runtime/crc32c.h>
 
-#include <fmt/core.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
+
+#include <algorithm>
 
 namespace weir::cli {
 namespace {
 
 constexpr int kPositionVersion = 1;
+// Written only for a placement that a reader of version 1 would ignore.
+constexpr int kPlacementVersion = 2;
 
-Result<MirrorPosition> position_from_json(const nlohmann::json& json) {
-  if (json.at("version") != kPositionVersion) {
+Result<MirrorPosition> position_from_json(const nlohmann::json& json, Timestamp written_at) {
+  if (json.at("version") != kPositionVersion && json.at("version") != kPlacementVersion) {
     return Error(Errc::kUnsupported, "a newer version wrote this mirror position; upgrade Weir");
   }
   MirrorPosition position;
@@ -26,6 +32,19 @@ Result<MirrorPosition> position_from_json(const nlohmann::json& json) {
     position.partitions.push_back({Offset(entry.at(0).get<std::int64_t>()),
                                    Offset(entry.at(1).get<std::int64_t>()),
                                    entry.at(2).get<std::uint32_t>()});
+  }
+  position.uses_modulo = json.value("modulo", false);
+  position.key_delimiter = json.value("keyDelimiter", std::string());
+  for (const nlohmann::json& entry : json.value("tombstones", nlohmann::json::array())) {
+    position.tombstones.push_back({Offset(entry.at(0).get<std::int64_t>()),
+                                   Offset(entry.at(1).get<std::int64_t>()),
+                                   entry.at(2).get<Timestamp>()});
+  }
+  position.tombstones.resize(position.partitions.size(), {.caught_up_at = written_at});
+  for (const nlohmann::json& entry : json.value("origins", nlohmann::json::array())) {
+    WEIR_TRY_ASSIGN(const Uuid id, Uuid::parse(entry.at(2).get<std::string>()));
+    position.origins.push_back(
+        {entry.at(0).get<std::string>(), entry.at(1).get<std::string>(), id});
   }
   return position;
 }
@@ -47,18 +66,48 @@ Result<bool> last_record_matches(RecordSource& reader, const MirrorPosition::Par
   return true;
 }
 
+template <class Item, class Encode>
+std::string json_array(const std::vector<Item>& items, Encode encode) {
+  std::vector<std::string> entries(items.size());
+  std::ranges::transform(items, entries.begin(), encode);
+  return fmt::format("[{}]", fmt::join(entries, ","));
+}
+
 }  // namespace
 
-std::string MirrorPosition::encode() const {
-  std::string entries;
-  for (const Partition& partition : partitions) {
-    entries += fmt::format("{}[{},{},{}]", entries.empty() ? "" : ",", partition.next.value(),
-                           partition.last.value(), partition.last_checksum);
+bool TopicIdentity::is_same_topic(const TopicIdentity& other) const {
+  if (!id.is_zero() && !other.id.is_zero()) {
+    return id == other.id;
   }
+  return !cluster_id.empty() && cluster_id == other.cluster_id && name == other.name;
+}
+
+std::string MirrorPosition::encode() const {
+  const std::string offsets = json_array(partitions, [](const Partition& at) {
+    return fmt::format("[{},{},{}]", at.next.value(), at.last.value(), at.last_checksum);
+  });
+  const std::string guarded = json_array(tombstones, [](const Tombstones& at) {
+    return fmt::format("[{},{},{}]", at.known_horizon.value(), at.first_end.value(),
+                       at.caught_up_at);
+  });
+  const std::string upstream = json_array(origins, [](const TopicIdentity& topic) {
+    return fmt::format(R"([{},{},"{}"])", json_string(topic.cluster_id), json_string(topic.name),
+                       topic.id.to_string());
+  });
   return fmt::format(R"({{"version":{},"sourceId":"{}","targetId":"{}","keyPartitions":{},)"
-                     R"("records":{},"clean":{},"partitions":[{}]}})",
-                     kPositionVersion, source_id.to_string(), target_id.to_string(), key_partitions,
-                     records, is_clean, entries);
+                     R"("records":{},"clean":{},"partitions":{},"modulo":{},"keyDelimiter":{},)"
+                     R"("tombstones":{},"origins":{}}})",
+                     uses_modulo || !key_delimiter.empty() ? kPlacementVersion : kPositionVersion,
+                     source_id.to_string(), target_id.to_string(), key_partitions, records,
+                     is_clean, offsets, uses_modulo, json_string(key_delimiter), guarded, upstream);
+}
+
+Result<MirrorPosition> MirrorPosition::decode(std::string_view text, Timestamp written_at) {
+  try {
+    return position_from_json(nlohmann::json::parse(text), written_at);
+  } catch (const nlohmann::json::exception& error) {
+    return Error(Errc::kCorrupt, error.what());
+  }
 }
 
 std::uint32_t record_checksum(const RecordView& record) {
@@ -72,9 +121,11 @@ Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target,
                                                            const std::string& key) {
   WEIR_TRY_ASSIGN(const auto reader, TopicReader::open(target, topic));
   std::string text;
+  Timestamp written_at = 0;
   const auto keep_latest = [&](const RecordView& record) {
     if (record.key.view_or_empty() == key) {
       text = record.value.view_or_empty();
+      written_at = record.timestamp;
     }
     return Status();
   };
@@ -82,14 +133,14 @@ Result<std::optional<MirrorPosition>> load_mirror_position(Backend& target,
   if (text.empty()) {
     return std::optional<MirrorPosition>();
   }
-  try {
-    WEIR_TRY_ASSIGN(MirrorPosition position, position_from_json(nlohmann::json::parse(text)));
-    return std::optional(std::move(position));
-  } catch (const nlohmann::json::exception& error) {
+  Result<MirrorPosition> position = MirrorPosition::decode(text, written_at);
+  if (!position.ok() && position.error().code() == Errc::kCorrupt) {
     return Error(Errc::kCorrupt, fmt::format("record {} of topic {} is not a mirror position ({}); "
                                              "to start over, delete that topic and the copy",
-                                             key, topic, error.what()));
+                                             key, topic, position.error().message()));
   }
+  WEIR_TRY(position.status());
+  return std::optional(*std::move(position));
 }
 
 Result<bool> position_matches_source(const MirrorPosition& position, Backend& source,

@@ -4,12 +4,24 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::cli {
 
 // Appended to a target's name to form the compacted topic that holds its mirror positions.
 inline constexpr const char* kMirrorPositionSuffix = ".mirrored";
+
+// A topic in a particular log.
+struct TopicIdentity {
+  std::string cluster_id;  // empty if unknown
+  std::string name;
+  Uuid id;  // zero if unknown
+
+  // Compares the ids if both are known, and otherwise the cluster ids and names.
+  bool is_same_topic(const TopicIdentity& other) const;
+  friend bool operator==(const TopicIdentity&, const TopicIdentity&) = default;
+};
 
 // How far a topic has been copied. The format is described in docs/mirror.md.
 struct MirrorPosition {
@@ -19,14 +31,27 @@ struct MirrorPosition {
     Offset last = kNoOffset;
     std::uint32_t last_checksum = 0;
   };
+  // What TombstoneGuard remembers about a partition of the source.
+  struct Tombstones {
+    Offset known_horizon{0};  // tombstones that were removed below it are accounted for
+    Offset first_end{0};      // the end of the partition when the copy began
+    // Everything that the partition held at this time has been copied, or the copy began then.
+    Timestamp caught_up_at = 0;
+  };
   std::vector<Partition> partitions;  // of the source
   Uuid source_id;
   Uuid target_id;
-  std::int32_t key_partitions = 0;  // keys are hashed over this many; 0: partition numbers are kept
-  std::int64_t records = 0;         // copied by all runs
-  bool is_clean = true;             // the last run left no transaction unfinished
+  std::int32_t key_partitions = 0;     // records are spread over this many; 0: numbers are kept
+  std::int64_t records = 0;            // copied by all runs
+  bool is_clean = true;                // the last run left no transaction unfinished
+  bool uses_modulo = false;            // spread by the source partition instead of the key
+  std::string key_delimiter;           // if not empty, only the key's part before it is hashed
+  std::vector<Tombstones> tombstones;  // one for each of `partitions`
+  std::vector<TopicIdentity> origins;  // the source, then the topics that are mirrored into it
 
   std::string encode() const;
+  // `written_at` is the timestamp of the record. Errors: kCorrupt, kUnsupported.
+  static Result<MirrorPosition> decode(std::string_view text, Timestamp written_at);
 };
 
 std::uint32_t record_checksum(const RecordView& record);

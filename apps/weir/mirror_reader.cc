@@ -15,6 +15,23 @@ MirrorPosition::Partition MirrorReader::Input::current() const {
   return {Offset(last.offset.value() + 1), last.offset, record_checksum(last)};
 }
 
+std::optional<Offset> MirrorReader::Input::gap_in(const RecordBlock& next) const {
+  if (blocks.empty() && position.last == kNoOffset) {
+    return std::nullopt;
+  }
+  Offset expected = blocks.empty() ? position.next : blocks.back().next_offset;
+  if (next.next_offset.value() - expected.value() <= std::ssize(next.records)) {
+    return std::nullopt;
+  }
+  for (const RecordView& record : next.records) {
+    if (record.offset != expected) {
+      break;
+    }
+    expected = expected.next();
+  }
+  return expected;
+}
+
 void MirrorReader::Input::drop_finished_blocks() {
   while (!blocks.empty() && taken == blocks.front().records.size()) {
     position = current();
@@ -27,7 +44,7 @@ void MirrorReader::Input::drop_finished_blocks() {
 Result<std::unique_ptr<MirrorReader>> MirrorReader::open(
     Backend& log, const std::string& topic, const std::vector<MirrorPosition::Partition>& from,
     const std::vector<Offset>& ends, Options options) {
-  std::unique_ptr<MirrorReader> reader(new MirrorReader(topic, options));
+  std::unique_ptr<MirrorReader> reader(new MirrorReader(topic, std::move(options)));
   std::vector<TopicPartition> partitions;
   for (std::size_t i = 0; i < from.size(); ++i) {
     partitions.push_back({topic, PartitionId(static_cast<std::int32_t>(i))});
@@ -45,15 +62,20 @@ Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
   pause_or_resume();
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(timeout));
   Status failure;
+  std::vector<std::uint32_t> failed;  // their later blocks must not be copied
   for (RecordBlock& block : blocks) {
-    if (block.status.ok()) {
-      buffer(std::move(block));
-    } else {
-      failure = block.status;
+    const std::uint32_t index = block.assignment;
+    if (std::ranges::find(failed, index) != failed.end()) {
+      continue;
+    }
+    if (Status buffered = buffer(std::move(block)); !buffered.ok()) {
+      failure = std::move(buffered);
+      failed.push_back(index);
     }
   }
-  WEIR_TRY(deliver(take));
-  WEIR_TRY(std::move(failure));
+  Status delivered = deliver(take);
+  WEIR_TRY(std::move(failure));  // first, because reading can continue after an error of `take`
+  WEIR_TRY(std::move(delivered));
   const MonotonicTime now = system_clock().monotonic();
   if (!blocks.empty() || is_caught_up()) {
     last_arrival_ = now;
@@ -74,15 +96,20 @@ void MirrorReader::pause_or_resume() {
   }
 }
 
-void MirrorReader::buffer(RecordBlock block) {
+Status MirrorReader::buffer(RecordBlock block) {
+  WEIR_TRY(block.status);
   Input& input = inputs_[block.assignment];
   if (!options_.follows && block.next_offset > input.end) {
     std::erase_if(block.records,
                   [&](const RecordView& record) { return record.offset >= input.end; });
     block.next_offset = input.end;
   }
+  if (const std::optional<Offset> gap = input.gap_in(block)) {
+    WEIR_TRY(options_.check_gap(PartitionId(static_cast<std::int32_t>(block.assignment)), *gap));
+  }
   input.blocks.push_back(std::move(block));
   input.drop_finished_blocks();
+  return {};
 }
 
 Status MirrorReader::deliver(const Take& take) {

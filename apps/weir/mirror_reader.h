@@ -16,6 +16,9 @@ class MirrorReader {
     // Merge the partitions by timestamp, so that repartitioning does not make records late.
     bool merges = false;
     bool follows = false;  // read past the ends
+    // Called with the first missing offset of a fetched block, if an earlier block had records. An
+    // error discards the block and is returned by read().
+    std::function<Status(PartitionId, Offset)> check_gap;
   };
   using Take = std::function<Status(PartitionId, const RecordView&)>;
 
@@ -43,11 +46,13 @@ class MirrorReader {
     const RecordView& head() const { return blocks.front().records[taken]; }
     bool is_waiting() const { return blocks.empty() && position.next < end; }
     MirrorPosition::Partition current() const;
+    std::optional<Offset> gap_in(const RecordBlock& next) const;
     void drop_finished_blocks();
   };
 
-  MirrorReader(std::string topic, Options options) : topic_(std::move(topic)), options_(options) {}
-  void buffer(RecordBlock block);
+  MirrorReader(std::string topic, Options options)
+      : topic_(std::move(topic)), options_(std::move(options)) {}
+  Status buffer(RecordBlock block);
   Status deliver(const Take& take);
   void pause_or_resume();
 

@@ -1,10 +1,14 @@
 #include "apps/weir/topic_mirror.h"
 
 #include "apps/cli/history_config.h"
+#include "apps/weir/mirror_placement.h"
 
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -84,15 +88,37 @@ Result<std::unique_ptr<TopicMirror>> TopicMirror::open(const MirrorContext& cont
   std::unique_ptr<TopicMirror> self(new TopicMirror(context));
   WEIR_TRY_ASSIGN(self->source_, context.source.admin().describe_topic(topic));
   WEIR_TRY(self->prepare_target());
-  const std::string key = topic + "/" + context.options.id;
-  WEIR_TRY_ASSIGN(self->writer_,
-                  MirrorWriter::open(context.target, self->target_.name, key, context.compression));
-  WEIR_TRY(self->choose_position(key));
-  WEIR_TRY(
-      self->start_reading(self->position_.partitions.empty() ? context.from_time : std::nullopt));
-  self->position_.is_clean = false;
+  self->origins_ = std::make_unique<MirrorOrigins>(
+      context.source, TopicIdentity{context.source_cluster_id, topic, self->source_.id});
+  WEIR_TRY(self->check_origins());
+  self->may_compress_ = !context.options.compression.has_value();
+  WEIR_TRY(self->open_writer(context.compression));
+  WEIR_TRY(self->choose_position());
+  MirrorPosition& position = self->position_;
+  self->checks_partitioner_ = position.key_partitions > 1 && !position.uses_modulo &&
+                              position.key_delimiter.empty() && self->source_.partitions > 1 &&
+                              context.options.partition_by.empty();
+  WEIR_TRY_ASSIGN(self->tombstones_,
+                  TombstoneGuard::open(context.source.admin(), self->source_, position.tombstones));
+  WEIR_TRY(self->start_reading(position.partitions.empty() ? context.from_time : std::nullopt));
+  position.origins = self->origins_->all();
+  position.is_clean = false;
   WEIR_TRY(self->commit());
+  // Of two opposite mirrors that start together, at least one sees the other's position now.
+  WEIR_TRY(self->check_origins());
   return self;
+}
+
+Status TopicMirror::check_origins() {
+  WEIR_TRY(origins_->update());
+  return origins_->check_no_cycle({context_.target_cluster_id, target_.name, target_.id},
+                                  context_.target, target_);
+}
+
+Status TopicMirror::open_writer(Compression compression) {
+  WEIR_TRY_ASSIGN(writer_,
+                  MirrorWriter::open(context_.target, target_.name, position_key(), compression));
+  return {};
 }
 
 Status TopicMirror::prepare_target() {
@@ -114,9 +140,10 @@ Status TopicMirror::prepare_target() {
   return {};
 }
 
-Status TopicMirror::choose_position(const std::string& key) {
-  WEIR_TRY_ASSIGN(auto saved,
-                  load_mirror_position(context_.target, target_.name + kMirrorPositionSuffix, key));
+Status TopicMirror::choose_position() {
+  WEIR_TRY_ASSIGN(
+      auto saved,
+      load_mirror_position(context_.target, target_.name + kMirrorPositionSuffix, position_key()));
   WEIR_TRY_ASSIGN(const std::int64_t offsets, sum_of_end_offsets(context_.target.admin(), target_));
   // A position outlives a deleted target, and does not apply to its successor.
   if (saved && offsets > 0 &&
@@ -132,7 +159,7 @@ Status TopicMirror::choose_position(const std::string& key) {
   }
   position_.source_id = source_.id;
   position_.target_id = target_.id;
-  position_.key_partitions = target_.partitions == source_.partitions ? 0 : target_.partitions;
+  choose_placement(context_.options, source_.partitions, target_.partitions, position_);
   return {};
 }
 
@@ -152,6 +179,7 @@ Status TopicMirror::check_resumed_position(std::int64_t target_offsets) {
             "target topic {} to start over, or add to it with --append and a new --mirror-id",
             target_.name));
   }
+  WEIR_TRY(check_placement(context_.options, position_));
   if (!position_.is_clean) {
     warn(
         "the previous run was interrupted and may have left aborted records; read the topic with "
@@ -167,6 +195,7 @@ Status TopicMirror::check_resumed_position(std::int64_t target_offsets) {
 
 Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
   Admin& admin = context_.source.admin();
+  const Timestamp now = system_clock().now();
   WEIR_TRY_ASSIGN(const auto all, offsets_of_topic(admin, source_));
   std::vector<Offset> ends;
   for (std::int32_t i = 0; i < source_.partitions; ++i) {
@@ -175,13 +204,17 @@ Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
     ends.push_back(at.last_stable);
     if (i < std::ssize(position_.partitions)) {
       WEIR_TRY(skip_deleted(partition, at.log_start));
-    } else if (from_time) {
+      continue;
+    }
+    WEIR_TRY(tombstones_->add_partition(at.last_stable, now));
+    if (from_time) {
       WEIR_TRY_ASSIGN(const auto found, admin.offset_for_time(partition, *from_time));
       position_.partitions.push_back({found.value_or(at.last_stable)});
     } else {
       position_.partitions.push_back({at.log_start});
     }
   }
+  tombstones_->note_ends(ends, now);
   const bool repartitions = position_.key_partitions > 0;
   if (!repartitions && target_.partitions < source_.partitions) {
     WEIR_TRY(context_.target.admin().grow_topic(target_.name, source_.partitions,
@@ -189,9 +222,12 @@ Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
     target_.partitions = source_.partitions;
   }
   WEIR_TRY(writer_->refresh_topic());
-  WEIR_TRY_ASSIGN(reader_,
-                  MirrorReader::open(context_.source, source_.name, position_.partitions, ends,
-                                     {.merges = repartitions, .follows = context_.options.follow}));
+  const MirrorReader::Options options{
+      .merges = repartitions,
+      .follows = context_.options.follow,
+      .check_gap = [this](PartitionId partition, Offset gap) { return check_gap(partition, gap); }};
+  WEIR_TRY_ASSIGN(reader_, MirrorReader::open(context_.source, source_.name, position_.partitions,
+                                              ends, options));
   return {};
 }
 
@@ -211,11 +247,46 @@ Status TopicMirror::skip_deleted(const TopicPartition& partition, Offset log_sta
   return {};
 }
 
+Status TopicMirror::check_gap(PartitionId partition, Offset gap) {
+  WEIR_TRY_ASSIGN(const auto finding, tombstones_->check(partition, gap));
+  if (!finding) {
+    return {};
+  }
+  if (finding->stops && !context_.options.accept_loss) {
+    missed_tombstones_ = true;
+    return Error(Errc::kOffsetOutOfRange,
+                 fmt::format("{}; delete target topic {} to start over, or add --accept-loss",
+                             finding->message, target_.name));
+  }
+  if (!std::exchange(warned_of_tombstones_, true)) {
+    warn(finding->message + "; raise delete.retention.ms of the source to prevent this");
+  }
+  return context_.options.accept_loss ? tombstones_->accept(partition) : Status();
+}
+
+Status TopicMirror::note_source_ends() {
+  const Timestamp now = system_clock().now();
+  WEIR_TRY_ASSIGN(const auto all, offsets_of_topic(context_.source.admin(), source_));
+  std::vector<Offset> ends(all.size());
+  std::ranges::transform(all, ends.begin(), &PartitionOffsets::last_stable);
+  tombstones_->note_ends(ends, now);
+  return {};
+}
+
 Status TopicMirror::refresh() {
   WEIR_TRY_ASSIGN(const TopicDescription now, context_.source.admin().describe_topic(source_.name));
   if (now.id != source_.id) {
     return Error(Errc::kUnknownTopic,
                  "the source was deleted and recreated; delete the target topic to start over");
+  }
+  WEIR_TRY(check_origins());
+  tombstones_->update_settings(now.config);
+  if (tombstones_->may_compact()) {
+    WEIR_TRY(note_source_ends());
+  }
+  if (auto origins = origins_->all(); origins != position_.origins || tombstones_->needs_commit()) {
+    position_.origins = std::move(origins);
+    WEIR_TRY(commit());
   }
   if (now.partitions <= source_.partitions) {
     return {};
@@ -227,35 +298,75 @@ Status TopicMirror::refresh() {
 
 Result<std::uint64_t> TopicMirror::step(Duration timeout) {
   const std::int64_t before = position_.records;
-  const auto take = [this](PartitionId from, const RecordView& record) {
-    return copy(from, record);
-  };
-  WEIR_TRY_ASSIGN(bool arrived, reader_->read(timeout, take));
+  WEIR_TRY_ASSIGN(bool arrived, read(timeout));
   if (!arrived && position_.records == before) {
     return std::uint64_t{0};
   }
   const MonotonicTime deadline = system_clock().monotonic() + kMirrorCommitInterval;
   while (arrived && system_clock().monotonic() < deadline) {
-    WEIR_TRY_ASSIGN(arrived,
-                    reader_->read(std::chrono::milliseconds(is_caught_up() ? 0 : 20), take));
+    WEIR_TRY_ASSIGN(arrived, read(std::chrono::milliseconds(is_caught_up() ? 0 : 20)));
   }
   WEIR_TRY(commit());
   return static_cast<std::uint64_t>(position_.records - before);
 }
 
-Status TopicMirror::copy(PartitionId from, const RecordView& record) {
-  PartitionId to = from;
-  if (const std::int32_t count = position_.key_partitions; count > 0) {
-    to = record.key.is_null() ? PartitionId(from.value() % count)
-                              : partition_for_key(record.key.view(), count);
+// The source limits the size of compressed batches, so a record may fit only when compressed.
+Result<bool> TopicMirror::read(Duration timeout) {
+  Result<bool> arrived = reader_->read(
+      timeout, [this](PartitionId from, const RecordView& record) { return copy(from, record); });
+  if (arrived.ok() || arrived.error().code() != Errc::kRecordTooLarge ||
+      !std::exchange(may_compress_, false)) {
+    return arrived;
   }
-  WEIR_TRY(writer_->write(to, record));
+  WEIR_TRY(commit());
+  WEIR_TRY(open_writer({.codec = Codec::kZstd, .level = {}}));
+  WEIR_TRY(writer_->refresh_topic());
+  warn("a record is too large without compression; continuing with --compression zstd");
+  return true;
+}
+
+Status TopicMirror::copy(PartitionId from, const RecordView& record) {
+  if (checks_partitioner_ && !record.key.is_null() &&
+      partition_for_key(record.key.view(), source_.partitions) != from) {
+    checks_partitioner_ = false;
+    warn(fmt::format(
+        "offset {} of {}-{} is not where the default partitioner (murmur2) puts its key, so "
+        "hashing "
+        "keys may separate records that belong together; to keep them together, delete the copy "
+        "and use --partition-by partition or --key-delimiter; --partition-by key hides this "
+        "warning",
+        record.offset.value(), source_.name, from.value()));
+  }
+  if (const Status written = writer_->write(target_partition(position_, from, record.key), record);
+      !written.ok()) {
+    return explain_rejection(written.error(), record);
+  }
   ++position_.records;
   return {};
 }
 
+Error TopicMirror::explain_rejection(const Error& error, const RecordView& record) const {
+  std::string advice;
+  if (error.code() == Errc::kRecordTooLarge) {
+    advice = fmt::format(
+        "try another --compression, or run `weir topic alter {} --config "
+        "max.message.bytes=N` on the target",
+        target_.name);
+  } else if (error.code() == Errc::kInvalidRecord && record.key.is_null()) {
+    advice = fmt::format(
+        "run `weir topic alter {} --config cleanup.policy=delete` on the target, "
+        "repeat this command, and then restore the policy",
+        target_.name);
+  } else {
+    return error;
+  }
+  return {error.code(),
+          fmt::format("the target rejects the record ({}); {}", error.message(), advice)};
+}
+
 Status TopicMirror::commit() {
   position_.partitions = reader_->positions();
+  tombstones_->advance(position_.partitions);
   return writer_->commit(position_);
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
 #include "apps/weir/commands.h"
+#include "apps/weir/mirror_origins.h"
 #include "apps/weir/mirror_reader.h"
+#include "apps/weir/mirror_tombstones.h"
 #include "apps/weir/mirror_writer.h"
 
 namespace weir::cli {
@@ -15,6 +17,8 @@ struct MirrorContext {
   Compression compression;
   std::optional<Timestamp> from_time;
   bool quiet = false;
+  std::string source_cluster_id;
+  std::string target_cluster_id;
 
   std::string target_name(const std::string& topic) const {
     return options.to_topic.empty() ? topic : options.to_topic;
@@ -26,14 +30,15 @@ struct MirrorContext {
 class TopicMirror {
  public:
   // Creates the target topic if necessary. Errors: kUnknownTopic, kInvalidArgument (the topics do
-  // not match the saved position), kOffsetOutOfRange (the source deleted uncopied records).
+  // not match the saved position, or form a cycle), kOffsetOutOfRange (the source deleted uncopied
+  // records).
   static Result<std::unique_ptr<TopicMirror>> open(const MirrorContext& context,
                                                    const std::string& topic);
 
   // Copies and commits for a fraction of a second, waiting up to `timeout` for the first records.
   // Returns the number of records.
   Result<std::uint64_t> step(Duration timeout);
-  // Starts copying partitions that were added to the source.
+  // Starts copying partitions that were added to the source, and repeats the check for cycles.
   Status refresh();
   // Commits what was written and records the clean stop.
   Status close();
@@ -41,15 +46,24 @@ class TopicMirror {
   // Whether everything that the source held when the mirror was opened has been copied.
   bool is_caught_up() const { return reader_->is_caught_up(); }
   std::int64_t total_records() const { return position_.records; }
+  // Whether step() failed because tombstones were removed, which reopening does not cure.
+  bool missed_tombstones() const { return missed_tombstones_; }
 
  private:
   explicit TopicMirror(const MirrorContext& context) : context_(context) {}
   Status prepare_target();
-  Status choose_position(const std::string& key);
+  std::string position_key() const { return source_.name + "/" + context_.options.id; }
+  Status check_origins();
+  Status open_writer(Compression compression);
+  Status choose_position();
   Status check_resumed_position(std::int64_t target_offsets);
   Status start_reading(std::optional<Timestamp> from_time);
   Status skip_deleted(const TopicPartition& partition, Offset log_start);
+  Status check_gap(PartitionId partition, Offset gap);
+  Status note_source_ends();
+  Result<bool> read(Duration timeout);
   Status copy(PartitionId from, const RecordView& record);
+  Error explain_rejection(const Error& error, const RecordView& record) const;
   Status commit();
   void warn(const std::string& message) const;
 
@@ -57,8 +71,14 @@ class TopicMirror {
   TopicDescription source_;
   TopicDescription target_;
   MirrorPosition position_;
+  std::unique_ptr<MirrorOrigins> origins_;
+  std::unique_ptr<TombstoneGuard> tombstones_;
   std::unique_ptr<MirrorWriter> writer_;
   std::unique_ptr<MirrorReader> reader_;
+  bool may_compress_ = false;  // no codec was chosen, and the writer has none yet
+  bool checks_partitioner_ = false;
+  bool missed_tombstones_ = false;
+  bool warned_of_tombstones_ = false;
 };
 
 }  // namespace weir::cli

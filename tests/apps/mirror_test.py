@@ -74,7 +74,8 @@ class Failures(Directories):
     def test_stops_at_a_rejected_record_and_resumes_there(self):
         self.create(self.source, 1)
         expected = self.put(sample(0, 4) + sample(4, 1, padding=5000) + sample(5, 3))
-        self.assert_fails(1, "orders-0 offset 4", arguments=self.arguments("--config", "max.message.bytes=1000"))
+        self.assert_fails(1, "orders-0 offset 4", "another --compression",
+                          arguments=self.arguments("--config", "max.message.bytes=1000", "--compression", "none"))
         self.weir(*self.target, "topic", "alter", "orders", "--delete-config", "max.message.bytes")
         self.assertEqual(self.mirror(), 4)
         self.check_copy(expected, 1)
