@@ -16,4 +16,9 @@ Result<Timestamp> parse_iso_time(std::string_view text);
 // The same, or milliseconds since 1970 as a number.
 Result<Timestamp> parse_time(std::string_view text);
 
+// Whether the time is within 1970, as Unix seconds are when they are read as milliseconds.
+inline bool is_in_1970(Timestamp time) {
+  return time > 0 && time < 365LL * 86'400'000;
+}
+
 }  // namespace weir::cli

@@ -30,6 +30,7 @@ void define_produce(CommandLine& line) {
                 "Write one record for each line of a file or stdin",
                 {"weir produce lines book.txt", "echo a=1 | weir produce pairs --key-separator =",
                  "echo a=- | weir produce pairs --key-separator = --null-marker -",
+                 "echo a:1:0 | weir produce pairs --input-format fields --key-separator :",
                  "weir consume orders -o json | weir produce copy --input-format json"}},
                produce);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
@@ -37,8 +38,9 @@ void define_produce(CommandLine& line) {
   one_of(
       command.add_option(
           "--input-format", options.input_format,
-          "With json, each line is an object with value and optionally key, headers and timestamp"),
-      {"text", "json"});
+          "With json, each line is an object with value and optionally key, headers and timestamp; "
+          "with fields, it is a value, a key and a value, or a key, a value and a partition"),
+      {"text", "json", "fields"});
   command.add_flag("--parse-key", options.parse_key, "Read each line as KEY SEPARATOR VALUE");
   command
       .add_option(

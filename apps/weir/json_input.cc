@@ -2,6 +2,7 @@
 
 #include "apps/cli/escape.h"
 #include "apps/cli/iso_time.h"
+#include "apps/cli/json_lines.h"
 #include "apps/weir/serde_text.h"
 
 #include <fmt/core.h>
@@ -29,7 +30,13 @@ Result<InputJson> parse_json_line(std::string_view line) {
     return Error(Errc::kInvalidRecord,
                  "it is nested more than 100 levels deep; pass the value as a string");
   }
-  if (!json.is_object() || !json.contains("value")) {
+  if (json.is_array()) {
+    return Error(Errc::kInvalidRecord, kJsonArrayAdvice);
+  }
+  if (json.contains("payload") && json.contains("value")) {
+    return Error(Errc::kInvalidRecord, "it has both value and payload; remove one");
+  }
+  if (!json.contains("value") && !json.contains("payload")) {
     return Error(Errc::kInvalidRecord, R"(expected a JSON object such as {"key":"k","value":"v"}; )"
                                        "to store lines as they are, omit --input-format");
   }
@@ -50,14 +57,45 @@ Result<std::optional<std::string>> field_bytes(const InputJson& field) {
   return std::optional(field.is_string() ? field.get<std::string>() : field.dump());
 }
 
-Status add_json_header(const InputJson& pair, Headers& headers) {
-  if (!pair.is_array() || pair.size() != 2 || pair[0].is_null()) {
-    return Error(Errc::kInvalidRecord,
-                 "headers must be an object or a list of [name, value] pairs");
+Error invalid_headers() {
+  return {
+      Errc::kInvalidRecord,
+      R"(headers must be an object, or a list of [name, value] pairs, of {"key":...,"value":...} )"
+      "objects, or of alternating names and values"};
+}
+
+Status add_json_header(const InputJson& name, const InputJson& value, Headers& headers) {
+  WEIR_TRY_ASSIGN(const auto name_bytes, field_bytes(name));
+  WEIR_TRY_ASSIGN(const auto value_bytes, field_bytes(value));
+  if (!name_bytes) {
+    return invalid_headers();
   }
-  WEIR_TRY_ASSIGN(const auto name, field_bytes(pair[0]));
-  WEIR_TRY_ASSIGN(const auto value, field_bytes(pair[1]));
-  headers.add(*name, value ? NullableBytes(*value) : NullableBytes());
+  headers.add(*name_bytes, value_bytes ? NullableBytes(*value_bytes) : NullableBytes());
+  return {};
+}
+
+Status add_header_entry(const InputJson& entry, Headers& headers) {
+  if (entry.is_array() && entry.size() == 2) {
+    return add_json_header(entry[0], entry[1], headers);
+  }
+  const char* const name = entry.contains("name") ? "name" : "key";
+  if (entry.size() == 2 && entry.contains(name) && entry.contains("value")) {
+    return add_json_header(entry[name], entry["value"], headers);
+  }
+  return invalid_headers();
+}
+
+Status add_json_headers(const InputJson& field, Headers& headers) {
+  if (field.is_array() && !field.empty() && field.size() % 2 == 0 && field[0].is_string()) {
+    for (std::size_t i = 0; i < field.size(); i += 2) {  // as kcat prints them
+      WEIR_TRY(add_json_header(field[i], field[i + 1], headers));
+    }
+    return {};
+  }
+  for (const auto& header : field.items()) {
+    WEIR_TRY(field.is_object() ? add_json_header(InputJson(header.key()), header.value(), headers)
+                               : add_header_entry(header.value(), headers));
+  }
   return {};
 }
 
@@ -74,24 +112,21 @@ Result<Timestamp> field_timestamp(const InputJson& field) {
 }
 
 Status read_json_field(const std::string& name, const InputJson& field, JsonInputRecord& record) {
-  constexpr std::array<std::string_view, 4> kIgnored = {"topic", "offset", "decodedKey",
-                                                        "decodedValue"};
+  constexpr auto kIgnored =
+      std::to_array<std::string_view>({"topic", "offset", "decodedKey", "decodedValue", "tstype",
+                                       "broker", "key_schema_id", "value_schema_id"});
   if (name == "key") {
     WEIR_TRY_ASSIGN(record.key, field_bytes(field));
-  } else if (name == "value") {
+  } else if (name == "value" || name == "payload") {
     WEIR_TRY_ASSIGN(record.value, field_bytes(field));
-  } else if (name == "timestamp") {
+  } else if (name == "timestamp" || name == "ts") {
     WEIR_TRY_ASSIGN(record.timestamp, field_timestamp(field));
   } else if (name == "partition") {
     if (field.is_number_unsigned() && field.get<std::uint64_t>() <= INT32_MAX) {
       record.partition = PartitionId(field.get<std::int32_t>());
     }
   } else if (name == "headers") {
-    for (const auto& header : field.items()) {
-      WEIR_TRY(add_json_header(
-          field.is_object() ? InputJson::array({header.key(), header.value()}) : header.value(),
-          record.headers));
-    }
+    WEIR_TRY(add_json_headers(field, record.headers));
   } else if (std::ranges::find(kIgnored, name) == kIgnored.end()) {
     return Error(Errc::kInvalidRecord,
                  fmt::format("unknown field '{}'; use key, value, headers, timestamp and partition",

@@ -16,7 +16,7 @@ struct JsonInputRecord {
   Headers headers;
 };
 
-// Parses a line in the format of `consume -o json`. Errors: kInvalidRecord.
+// Parses a line in the format of `consume -o json` or `kcat -J`. Errors: kInvalidRecord.
 Result<JsonInputRecord> parse_json_record(std::string_view line);
 
 }  // namespace weir::cli

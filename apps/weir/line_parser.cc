@@ -6,6 +6,7 @@
 #include <fmt/core.h>
 
 #include <charconv>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -23,7 +24,8 @@ LineParser::LineParser(const ProduceOptions& options)
     : options_(options),
       separator_(options.key_separator.value_or("\t")),
       parses_key_(options.parse_key || (options.key_separator && !options.parse_partition)),
-      reads_json_(options.input_format == "json") {}
+      reads_json_(options.input_format == "json"),
+      reads_fields_(options.input_format == "fields") {}
 
 Result<LineParser> LineParser::create(const ProduceOptions& options) {
   LineParser parser(options);
@@ -34,6 +36,11 @@ Result<LineParser> LineParser::create(const ProduceOptions& options) {
     return Error(Errc::kInvalidArgument,
                  "--parse-key, --key-separator and --null-marker apply to text input; omit them "
                  "with --input-format json");
+  }
+  if (parser.reads_fields_ && (options.parse_key || options.parse_partition)) {
+    return Error(Errc::kInvalidArgument,
+                 "--input-format fields finds the key and the partition itself; omit --parse-key "
+                 "and --parse-partition");
   }
   for (const std::string_view header : options.headers) {
     const std::size_t equals = header.find('=');
@@ -60,7 +67,11 @@ Result<log::ProducerRecord> LineParser::parse(std::string_view line) {
   if (options_.partition) {
     record.partition = PartitionId(*options_.partition);
   }
-  WEIR_TRY(reads_json_ ? parse_json(line, record) : parse_text(line, record));
+  if (reads_fields_) {
+    WEIR_TRY(parse_fields(line, record));
+  } else {
+    WEIR_TRY(reads_json_ ? parse_json(line, record) : parse_text(line, record));
+  }
   return record;
 }
 
@@ -88,6 +99,25 @@ Status LineParser::parse_text(std::string_view line, log::ProducerRecord& record
   return {};
 }
 
+Status LineParser::parse_fields(std::string_view line, log::ProducerRecord& record) const {
+  if (const std::optional<std::string_view> key = take_field(line)) {
+    record.key = value_of(*key);
+  }
+  const std::optional<std::string_view> value = take_field(line);
+  record.value = value_of(value.value_or(line));
+  if (value) {
+    // A file with CRLF line ends leaves the CR behind the number.
+    record.partition = parse_partition_number(line.substr(0, line.find_last_not_of('\r') + 1));
+    if (!record.partition) {
+      return Error(Errc::kInvalidRecord,
+                   fmt::format("its third field is not a partition number; if the value contains "
+                               "'{}', choose another --key-separator",
+                               escaped(separator_)));
+    }
+  }
+  return {};
+}
+
 Status LineParser::parse_json(std::string_view line, log::ProducerRecord& record) {
   WEIR_TRY_ASSIGN(json_, parse_json_record(line));
   if (options_.parse_partition) {
@@ -99,6 +129,11 @@ Status LineParser::parse_json(std::string_view line, log::ProducerRecord& record
   }
   if (json_.timestamp != kNoTimestamp) {
     record.timestamp = json_.timestamp;
+  }
+  if (is_in_1970(json_.timestamp) && !std::exchange(warned_of_1970_, true)) {
+    say("{}: warning: the timestamp {} is read as milliseconds, which is a time in 1970, so "
+        "retention may delete such records at once; multiply seconds by 1000\n",
+        kProgram, json_.timestamp);
   }
   for (const HeaderView& header : headers_.view()) {
     json_.headers.add(header.name, header.value);

@@ -18,12 +18,15 @@ class LineParser {
   static Result<LineParser> create(const ProduceOptions& options);
 
   bool reads_json() const { return reads_json_; }
+  // Whether a line can name its partition.
+  bool reads_partitions() const { return options_.parse_partition || reads_fields_; }
   // The record borrows from `line` and from the parser until the next call. Errors: kInvalidRecord.
   Result<log::ProducerRecord> parse(std::string_view line);
 
  private:
   explicit LineParser(const ProduceOptions& options);
   Status parse_text(std::string_view line, log::ProducerRecord& record) const;
+  Status parse_fields(std::string_view line, log::ProducerRecord& record) const;
   Status parse_json(std::string_view line, log::ProducerRecord& record);
   // Removes the first field and its separator from `rest`.
   std::optional<std::string_view> take_field(std::string_view& rest) const;
@@ -33,6 +36,8 @@ class LineParser {
   std::string separator_;
   bool parses_key_;
   bool reads_json_;
+  bool reads_fields_;
+  bool warned_of_1970_ = false;
   Timestamp timestamp_ = kNoTimestamp;
   Headers headers_;
   JsonInputRecord json_;

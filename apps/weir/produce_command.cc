@@ -1,4 +1,5 @@
 #include "apps/cli/exit_codes.h"
+#include "apps/cli/json_lines.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/line_reader.h"
 #include "apps/cli/progress.h"
@@ -40,12 +41,24 @@ class ProduceRun {
     }
     // JSON needs up to six characters for one byte.
     LineReader reader(*input, static_cast<std::size_t>(limit_) * (parser_.reads_json() ? 6 : 1));
+    JsonLines json_lines;
     for (;;) {
-      WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
+      WEIR_TRY_ASSIGN(std::optional<LineReader::Line> line, reader.next());
       if (!line) {
         return producer.flush();
       }
-      WEIR_TRY(send(producer, *line));
+      if (!parser_.reads_json()) {
+        WEIR_TRY(send(producer, *line));
+        continue;
+      }
+      auto text = json_lines.text_of(*line);
+      if (!text.ok()) {
+        return std::move(text).error().with_context(input->name());
+      }
+      if (const std::optional<std::string_view> json = *text) {
+        line->text = *json;
+        WEIR_TRY(send(producer, *line));
+      }
     }
   }
 
@@ -73,7 +86,7 @@ class ProduceRun {
       const Errc code = sent.error().code();
       const bool of_the_line = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
                                code == Errc::kInvalidTimestamp ||
-                               (code == Errc::kUnknownTopic && options_.parse_partition);
+                               (code == Errc::kUnknownTopic && parser_.reads_partitions());
       return of_the_line ? refuse(line, sent.error().message()) : sent;
     }
     ++totals_.records;

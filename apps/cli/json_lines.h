@@ -1,0 +1,26 @@
+#pragma once
+
+#include "apps/cli/line_reader.h"
+
+#include <optional>
+#include <string_view>
+
+namespace weir::cli {
+
+// Why a JSON array is not accepted, and how to convert it.
+inline constexpr const char* kJsonArrayAdvice =
+    "it is a JSON array, but one object per line is needed; convert it with: jq -c '.[]'";
+
+// Finds the JSON texts among the lines of one input. Threading: confined to its owner.
+class JsonLines {
+ public:
+  // The line without a byte order mark, or nullopt if it is blank. Errors: kInvalidRecord if the
+  // first lines show that the input is not JSON Lines in UTF-8, so that no line of it can be trusted.
+  Result<std::optional<std::string_view>> text_of(const LineReader::Line& line);
+
+ private:
+  enum class State { kStart, kAfterBrace, kLines };
+  State state_ = State::kStart;
+};
+
+}  // namespace weir::cli
