@@ -1,7 +1,7 @@
 #include "apps/orders/event_feeder.h"
 
+#include "apps/cli/iso_time.h"
 #include "apps/cli/output.h"
-#include "apps/cli/text_decoder.h"
 #include "apps/orders/events.h"
 
 #include <weir/runtime/clock.h>
@@ -19,14 +19,14 @@ constexpr std::size_t kLineBytesMax = 256U << 10U;
 constexpr std::uint64_t kReportedLinesMax = 20;
 
 template <class Event>
-Result<std::string> event_key(ByteView line) {
+Result<KeyAndTime> event_key(ByteView line) {
   WEIR_TRY_ASSIGN(const Event event, Serde<Event>::read(line));
   if constexpr (!std::is_same_v<Event, Customer>) {
     if (event.time - system_clock().now() > kFutureMsMax) {
       return Error(Errc::kInvalidTimestamp, R"("time" is more than an hour in the future)");
     }
   }
-  return event.key();
+  return KeyAndTime{event.key(), event.time};
 }
 
 }  // namespace
@@ -115,26 +115,38 @@ Status EventFeeder::send_all(Source& source, log::Producer& producer) {
 
 Status EventFeeder::send(Source& source, const cli::LineReader::Line& line,
                          log::Producer& producer) {
-  std::string_view text = line.text;
-  if (text.starts_with(cli::kByteOrderMark)) {
-    text.remove_prefix(cli::kByteOrderMark.size());
+  auto found = source.json_lines.text_of(line);
+  if (!found.ok()) {
+    return std::move(found).error().with_context(source.file->name());
   }
-  if (!line.too_long && text.find_first_not_of(" \t\r") == std::string_view::npos) {
+  std::string_view text = found->value_or("");
+  if (text.empty()) {
     return {};
   }
-  const Result<std::string> key = line.too_long
-                                      ? Error(Errc::kRecordTooLarge, "it is longer than 256 KiB")
-                                      : source.key_of(text);
-  if (!key.ok()) {
+  Result<KeyAndTime> event = line.too_long
+                                 ? Error(Errc::kRecordTooLarge, "it is longer than 256 KiB")
+                                 : source.key_of(text);
+  // Seconds with a fraction are invalid as milliseconds.
+  const bool may_have_seconds = !line.too_long && (!event.ok() || cli::is_in_1970(event->time));
+  const auto converted = may_have_seconds ? with_time_in_milliseconds(text) : std::nullopt;
+  if (converted) {
+    text = *converted;
+    event = source.key_of(text);
+    if (!std::exchange(source.has_seconds, true)) {
+      cli::say("orders: {}: line {}: times with ten digits are read as Unix seconds\n",
+               source.file->name(), line.number);
+    }
+  }
+  if (!event.ok()) {
     if (++source.invalid_lines <= kReportedLinesMax) {
       cli::say("orders: {}: line {}: {}\n", source.file->name(), line.number,
-               key.error().message());
+               event.error().message());
     }
     return {};
   }
   log::ProducerRecord record;
   record.topic = source.topic;
-  record.key = ByteView(*key);
+  record.key = ByteView(event->key);
   record.value = text;
   return producer.send(record);
 }

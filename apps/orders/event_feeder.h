@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/input_file.h"
+#include "apps/cli/json_lines.h"
 #include "apps/cli/line_reader.h"
 #include "apps/cli/stream_program.h"
 #include "apps/orders/pipeline.h"
@@ -12,8 +13,13 @@
 
 namespace weir::orders {
 
-// Sends JSON Lines files to their topics, unchanged and with the right keys. Invalid lines are
-// reported and skipped.
+struct KeyAndTime {
+  std::string key;
+  Timestamp time = 0;
+};
+
+// Sends JSON Lines files to their topics with the right keys. Lines are unchanged, except that times
+// in Unix seconds become milliseconds. Invalid lines are reported and skipped.
 //
 // Customers and regular files are sent before the application starts, so that it can merge them by
 // time. Other pipes are read concurrently while it runs.
@@ -28,13 +34,15 @@ class EventFeeder final : public cli::Feeder {
   bool refused() const override;
 
  private:
-  using KeyOf = Result<std::string> (*)(ByteView line);
+  using KeyOf = Result<KeyAndTime> (*)(ByteView line);
   struct Source {
     std::unique_ptr<cli::InputFile> file;
     std::string topic;
     KeyOf key_of = nullptr;
     bool is_preloaded = false;
     std::uint64_t invalid_lines = 0;
+    bool has_seconds = false;
+    cli::JsonLines json_lines = {};
   };
 
   Status add(const std::string& path, const std::string& topic, KeyOf key_of, bool is_table);

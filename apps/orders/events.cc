@@ -1,10 +1,15 @@
 #include "apps/orders/events.h"
 
 #include "apps/cli/iso_time.h"
+#include "apps/cli/json_lines.h"
 #include "apps/orders/revenue.h"
 
 #include <fmt/core.h>
 #include <nlohmann/json.hpp>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
 
 namespace weir::orders {
 namespace {
@@ -97,6 +102,23 @@ Json event_json(const Payment& payment) {
 
 }  // namespace
 
+std::optional<std::string> with_time_in_milliseconds(std::string_view text) {
+  constexpr std::int64_t kNestingMax = 1000;  // dump() recurses
+  if (std::ranges::count(text, '[') + std::ranges::count(text, '{') > kNestingMax) {
+    return std::nullopt;
+  }
+  Json object = Json::parse(text, nullptr, false);
+  const std::string time = member_text(object, "time");
+  double seconds = 0;
+  const char* const end = time.data() + time.size();
+  if (std::from_chars(time.data(), end, seconds).ptr != end ||
+      !(seconds >= 1e9 && seconds < 1e10)) {
+    return std::nullopt;
+  }
+  object["time"] = std::llround(seconds * 1e6) / 1000;
+  return object.dump();
+}
+
 template <class Event>
 void EventSerde<Event>::write(const Event& event, std::string& out) {
   out += event_json(event).dump();
@@ -105,6 +127,9 @@ void EventSerde<Event>::write(const Event& event, std::string& out) {
 template <class Event>
 Result<Event> EventSerde<Event>::read(ByteView bytes) {
   const Json object = Json::parse(bytes, nullptr, false);
+  if (object.is_array()) {
+    return Error(Errc::kCorrupt, cli::kJsonArrayAdvice);
+  }
   if (!object.is_object()) {
     return Error(Errc::kCorrupt, "expected a complete JSON object in UTF-8");
   }

@@ -40,6 +40,10 @@ struct Payment {
   const std::string& key() const { return order; }
 };
 
+// The JSON object with its "time" in milliseconds, if that is a number of Unix seconds between
+// September 2001 and 2286. As milliseconds, these would be in the first four months of 1970.
+std::optional<std::string> with_time_in_milliseconds(std::string_view text);
+
 // read() fails with kCorrupt and names the member that is missing or invalid.
 template <class Event>
 struct EventSerde {

@@ -75,8 +75,12 @@ int run(int argc, char** argv) {
   drop_future_records(options.config);
   topics.orders = options.input;
   options.other_inputs = {topics.customers, topics.payments};
-  const auto topology = [&](Admin&, const ApplicationFolder&) -> Result<Topology> {
-    return revenue_by_region(topics, options.output, periods);
+  UnmatchedPayments unmatched;
+  std::int32_t payment_partitions = 0;
+  const auto topology = [&](Admin& admin, const ApplicationFolder&) -> Result<Topology> {
+    const Result<TopicDescription> payments = admin.describe_topic(topics.payments);
+    payment_partitions = payments.ok() ? payments->partitions : 0;
+    return revenue_by_region(topics, options.output, periods, unmatched);
   };
   cli::StreamProgram program{
       .name = kProgram,
@@ -88,7 +92,11 @@ int run(int argc, char** argv) {
   if (!files.customers.empty() || !files.orders.empty() || !files.payments.empty()) {
     program.open_feeder = [&](Backend&) { return EventFeeder::open(files, topics); };
   }
-  return cli::run_stream_program(std::move(program), options);
+  code = cli::run_stream_program(std::move(program), options);
+  if (!options.common.quiet) {
+    cli::say_text(unmatched.report(topics.payments, payment_partitions));
+  }
+  return code;
 }
 
 }  // namespace

@@ -1,5 +1,8 @@
 #include "apps/orders/pipeline.h"
 
+#include "apps/cli/escape.h"
+#include "apps/cli/iso_time.h"
+#include "apps/cli/output.h"
 #include "apps/orders/events.h"
 #include "apps/orders/revenue.h"
 
@@ -8,6 +11,7 @@
 
 #include <fmt/core.h>
 
+#include <atomic>
 #include <iterator>
 #include <map>
 #include <optional>
@@ -35,6 +39,13 @@ Result<Timestamp> checked_time(const Key& key, const Event& event) {
                              "skip this one with --config processing.exception.handler=continue",
                              event.key()));
   }
+  static std::atomic<bool> has_warned = false;
+  if (cli::is_in_1970(event.time) && !has_warned.load() && !has_warned.exchange(true)) {
+    cli::say(
+        "orders: warning: the time {} of '{}' is read as milliseconds, which is a time in "
+        "1970; multiply seconds by 1000\n",
+        event.time, cli::escaped(event.key()));
+  }
   return event.time;
 }
 
@@ -56,31 +67,40 @@ std::string region_at(const Regions* regions, Timestamp time) {
   return std::prev(regions->upper_bound(time))->second;
 }
 
-auto paid_orders(StreamBuilder& builder, const Inputs& topics, const Periods& periods) {
+auto paid_orders(StreamBuilder& builder, const Inputs& topics, const Periods& periods,
+                 UnmatchedPayments& unmatched) {
   const auto remembered = periods.pay_within + periods.grace + std::chrono::milliseconds(1);
   const auto payments =
       builder.from(Topic<Key, Payment>::named(topics.payments), &checked_time<Payment>)
-          .distinct("payment-ids", remembered, [](const Payment& payment) { return payment.id; });
-  return builder.from(Topic<Key, Order>::named(topics.orders), &checked_time<Order>)
-      .distinct("order-ids", remembered)
-      .join(payments, JoinWindows(std::chrono::seconds(0), periods.pay_within, periods.grace),
-            [](const Order& order, const Payment& payment) {
-              return Sale{order.customer, order.time, payment.cents};
-            },
-            {.name = "paid"});
+          .distinct("payment-ids", remembered, [](const Payment& payment) { return payment.id; })
+          .peek([](const Payment&) { UnmatchedPayments::begin_payment(); });
+  auto sales =
+      builder.from(Topic<Key, Order>::named(topics.orders), &checked_time<Order>)
+          .distinct("order-ids", remembered)
+          .join(payments, JoinWindows(std::chrono::seconds(0), periods.pay_within, periods.grace),
+                [&unmatched](const Order& order, const Payment& payment) {
+                  unmatched.matched(payment);
+                  return Sale{order.customer, order.time, payment.cents};
+                },
+                {.name = "paid"});
+  // The operators of a stream receive each record in the order in which they were added.
+  payments.for_each([&unmatched](const Key&, const Payment& payment, const RecordContext& record) {
+    unmatched.end_payment(payment, record);
+  });
+  return sales;
 }
 
 }  // namespace
 
-Topology revenue_by_region(const Inputs& topics, const std::string& output,
-                           const Periods& periods) {
+Topology revenue_by_region(const Inputs& topics, const std::string& output, const Periods& periods,
+                           UnmatchedPayments& unmatched) {
   StreamBuilder builder;
   const auto customers =
       builder.from(Topic<Key, Customer>::named(topics.customers), &before_all_sales)
           .group_by_key()
           .aggregate(
               KvStore<std::string, Regions>{"regions"}, [] { return Regions(); }, &add_region);
-  paid_orders(builder, topics, periods)
+  paid_orders(builder, topics, periods, unmatched)
       .select_key([](const Sale& sale) { return sale.customer; })
       .left_join(customers,
                  [](const Sale& sale, const Regions* regions) {

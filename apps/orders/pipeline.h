@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/window_text.h"
+#include "apps/orders/unmatched_payments.h"
 
 #include <weir/operators/topology.h>
 
@@ -25,7 +26,8 @@ struct Periods {
 };
 
 // Joins each payment with its order and with the customer's region at the time of the order, and
-// sums the payments by region and window.
-Topology revenue_by_region(const Inputs& topics, const std::string& output, const Periods& periods);
+// sums the payments by region and window. `unmatched` outlives the application.
+Topology revenue_by_region(const Inputs& topics, const std::string& output, const Periods& periods,
+                           UnmatchedPayments& unmatched);
 
 }  // namespace weir::orders
