@@ -23,16 +23,18 @@ using Sessions = std::map<std::string, Session, std::less<>>;
 using TakeLine = std::function<void(Session& session, const Line& line)>;
 
 Status read(Backend& log, const std::string& topic, const CheckedTopics& topics, Sessions& sessions,
-            const TakeLine& take) {
+            const TakeLine& take, Offset PartitionOffsets::* end = &PartitionOffsets::last_stable) {
   WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log, topic));
-  return reader->update_to_end([&](const RecordView& record) -> Status {
-    if (record.key.is_null() || record.value.is_null() || !topics.owns(record.key.view())) {
-      return {};
-    }
-    WEIR_TRY_ASSIGN(const Line line, Line::parse(record.value.view()));
-    take(sessions[std::string(record.key.view())], line);
-    return {};
-  });
+  return reader->update_to_end(
+      [&](const RecordView& record) -> Status {
+        if (record.key.is_null() || record.value.is_null() || !topics.owns(record.key.view())) {
+          return {};
+        }
+        WEIR_TRY_ASSIGN(const Line line, Line::parse(record.value.view()));
+        take(sessions[std::string(record.key.view())], line);
+        return {};
+      },
+      end);
 }
 
 class Judge {
@@ -90,29 +92,43 @@ class Judge {
   const std::string* name_ = nullptr;
 };
 
-}  // namespace
-
-Result<Verdict> check(Backend& log, const CheckedTopics& topics) {
-  Verdict verdict;
-  Sessions sessions;
-  WEIR_TRY(read(log, topics.messages, topics, sessions, [&](Session& session, const Line& line) {
-    if (line.number == session.messages.size() + 1) {
-      session.messages.emplace_back(line.text);
-    } else if (verdict.violations++ == 0) {
-      verdict.first_violation = fmt::format("message {} was sent out of order", line.number);
-    }
-  }));
-  WEIR_TRY(read(log, topics.answers, topics, sessions, [](Session& session, const Line& line) {
-    session.answers.emplace_back(line.number, line.text);
-  }));
-  WEIR_TRY(read(log, topics.dead_letters, topics, sessions,
-                [](Session& session, const Line& line) { session.dead.insert(line.number); }));
+Verdict judge_all(const Sessions& sessions, Verdict verdict) {
   Judge judge(verdict);
   for (const auto& [name, session] : sessions) {
     judge.judge(name, session);
   }
   verdict.sessions = sessions.size();
   return verdict;
+}
+
+}  // namespace
+
+// Other processes may still be writing, so effects are read before their causes: an answer implies
+// its message and the dead-letter records of the messages before it.
+Result<Verdict> check(Backend& log, const CheckedTopics& topics) {
+  Verdict sent;
+  Sessions sessions;
+  const TakeLine take_dead = [](Session& session, const Line& line) {
+    session.dead.insert(line.number);
+  };
+  WEIR_TRY(read(log, topics.answers, topics, sessions, [](Session& session, const Line& line) {
+    session.answers.emplace_back(line.number, line.text);
+  }));
+  WEIR_TRY(read(log, topics.dead_letters, topics, sessions, take_dead));
+  WEIR_TRY(read(log, topics.messages, topics, sessions, [&](Session& session, const Line& line) {
+    if (line.number == session.messages.size() + 1) {
+      session.messages.emplace_back(line.text);
+    } else if (sent.violations++ == 0) {
+      sent.first_violation = fmt::format("message {} was sent out of order", line.number);
+    }
+  }));
+  if (Verdict verdict = judge_all(sessions, sent); verdict.violations == sent.violations) {
+    return verdict;
+  }
+  // Another process's open transaction can hide dead-letter records that are already committed.
+  WEIR_TRY(read(log, topics.dead_letters, topics, sessions, take_dead,
+                &PartitionOffsets::high_watermark));
+  return judge_all(sessions, sent);
 }
 
 }  // namespace weir::chat_sessions
