@@ -19,6 +19,8 @@ foreach(main IN LISTS mains)
   install(TARGETS ${program})
 endforeach()
 
+target_link_libraries(averages PRIVATE weir_cctz::cctz)
+
 # The tool prints its own completion scripts.
 if(NOT CMAKE_CROSSCOMPILING)
   foreach(shell bash zsh)

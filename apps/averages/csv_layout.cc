@@ -28,6 +28,9 @@ constexpr auto kSymbolNames = std::to_array<std::string_view>(
 constexpr auto kDateNames =
     std::to_array<std::string_view>({"date", "datetime", "timestamp", "tradedate", "tradingdate",
                                      "observationdate", "datum", "fecha", "time"});
+constexpr auto kTimeNames =
+    std::to_array<std::string_view>({"time", "tradetime", "timeofday", "localtime", "timeutc",
+                                     "utctime", "uhrzeit", "zeit", "heure", "hora"});
 constexpr auto kPriceNames = std::to_array<std::string_view>(
     {"price", "close", "closelast", "closeprice", "closingprice", "last", "lastprice", "adjclose",
      "adjustedclose", "settle", "nav", "schlusskurs", "schluss", "kurs", "preis", "cours", "prix",
@@ -191,12 +194,21 @@ class LayoutSearch {
     if (!options_.date_column.empty() && named_columns(names, options_.date_column, {}).empty()) {
       return fail(record, "date", options_.date_column);
     }
+    Row others = names;
+    others[date].clear();
+    const Column time = options_.time_column == kNoTimeColumn
+                            ? Column()
+                            : first_of(named_columns(others, options_.time_column, kTimeNames));
+    if (!time && !options_.time_column.empty() && options_.time_column != kNoTimeColumn) {
+      return fail(record, "time", options_.time_column);
+    }
     return CsvLayout{.symbol = symbol,
                      .date = date,
                      .price = prices[0],
                      .field_count = names.size(),
                      .header = without_empty_tail(names),
-                     .header_end = record.last_line};
+                     .header_end = record.last_line,
+                     .time = time == prices[0] ? Column() : time};
   }
 
   std::nullopt_t fail(const CsvRecord& record, std::string_view role, const std::string& chosen) {

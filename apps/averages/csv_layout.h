@@ -7,9 +7,12 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::averages {
+
+inline constexpr std::string_view kNoTimeColumn = "none";
 
 // What the user specified about a price file. Empty values are detected.
 struct CsvOptions {
@@ -20,6 +23,8 @@ struct CsvOptions {
   std::string date_format;  // see read_date()
   std::string decimal;      // "point" or "comma"
   std::string encoding;
+  std::string time_column;  // also kNoTimeColumn
+  std::string time_zone;    // a valid IANA name, for times without an offset; empty: UTC
 };
 
 // Where the quotes are in a CSV text. The default is "symbol,date,price" without a header.
@@ -31,6 +36,7 @@ struct CsvLayout {
   std::size_t field_count = 3;
   std::vector<std::string> header = {};  // without unnamed trailing columns
   std::uint64_t header_end = 0;          // the last line of titles and headers
+  std::optional<std::size_t> time = {};  // the time of day, if a column is named so or was chosen
 };
 
 // Detects the layout from the start of a text. Returns nullopt if it needs more text.

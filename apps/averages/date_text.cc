@@ -192,6 +192,22 @@ DateReadings read_calendar_date(std::string_view text, std::string_view order, T
 
 }  // namespace
 
+std::optional<Timestamp> read_time_of_day(std::string_view text) {
+  return text.find(':') == std::string_view::npos ? std::nullopt
+                                                  : read_clock_time(lower_case(text));
+}
+
+bool states_time_zone(std::string_view text, std::string_view format) {
+  constexpr auto kNone = std::string_view::npos;
+  if (format.find('%') != kNone) {
+    return format.find("%z") != kNone || format.find("%s") != kNone || format.ends_with('Z') ||
+           format.ends_with("UTC") || format.ends_with("GMT");
+  }
+  // After the first colon, these characters occur only in offsets and in Z, UTC and GMT.
+  const std::size_t colon = text.find(':');
+  return colon != kNone && text.find_first_of("+-ZzUuGg", colon) != kNone;
+}
+
 bool is_date_format(std::string_view format) {
   return format == "mdy" || format == "dmy" || format == "ymd" ||
          format.find('%') != std::string_view::npos;

@@ -21,6 +21,12 @@ struct DateReadings {
 // strptime pattern. A two-digit year is the latest such year that is not after the year of `now`.
 DateReadings read_date(const std::string& text, const std::string& format, Timestamp now);
 
+// "9:30", "4:00:00 PM" or "16:00 +01:00" as milliseconds after midnight UTC.
+std::optional<Timestamp> read_time_of_day(std::string_view text);
+
+// Whether a date or a time of day has an offset or says UTC. `format` is as for read_date().
+bool states_time_zone(std::string_view text, std::string_view format);
+
 bool is_date_format(std::string_view format);
 
 }  // namespace weir::averages

@@ -13,6 +13,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <map>
 
 namespace weir::averages {
@@ -33,6 +34,8 @@ void add_csv_options(CLI::App& app, CsvOptions& csv) {
   option("--symbol-column", csv.symbol_column, "COLUMN", "Name or number of the symbol column")
       ->excludes("--symbol");
   option("--date-column", csv.date_column, "COLUMN", "Name or number of the date column");
+  option("--time-column", csv.time_column, "COLUMN",
+         "Name or number of a separate column with the time of day, or none");
   option("--price-column", csv.price_column, "COLUMN", "Name or number of the price column");
   option("--date-format", csv.date_format, "FORMAT",
          "mdy, dmy, ymd or a strptime pattern such as %d/%m/%Y")
@@ -65,12 +68,42 @@ void add_file_options(CLI::App& app, QuoteFeeder::Options& quotes) {
   add_csv_options(app, quotes.csv);
 }
 
+const std::map<std::string, CalendarUnit>& units() {
+  static const std::map<std::string, CalendarUnit> by_name{{"day", CalendarUnit::kDay},
+                                                           {"week", CalendarUnit::kWeek},
+                                                           {"month", CalendarUnit::kMonth},
+                                                           {"quarter", CalendarUnit::kQuarter},
+                                                           {"year", CalendarUnit::kYear}};
+  return by_name;
+}
+
 void add_window_options(CLI::App& app, WindowOptions& windows) {
   cli::add_duration_option(app, "--window", windows.size,
                            "Average over windows of this size, such as 30d");
   cli::add_duration_option(app, "--advance", windows.advance,
                            "Start a window this often, for a moving average (default: its size)")
       ->needs("--window");
+  app.add_option_function<std::string>(
+         "--calendar", [&windows](const std::string& unit) { windows.calendar = units().at(unit); },
+         "Average over calendar periods; weeks start on Monday")
+      ->type_name("day|week|month|quarter|year")
+      ->check(CLI::IsMember(units()).description(""))
+      ->excludes("--window");
+  app.add_option("--time-zone", windows.time_zone,
+                 "Time zone of --calendar and of dates without an offset, such as Asia/Tokyo "
+                 "(default: UTC)")
+      ->type_name("ZONE")
+      ->check([](const std::string& zone) -> std::string {
+        const Status known = TimeWindows::calendar(CalendarUnit::kDay, zone, kNoGrace).validate();
+        return known.ok() ? "" : known.error().message();
+      });
+}
+
+// Such as "month-Asia-Tokyo".
+std::string calendar_name(const std::string& unit, std::string zone) {
+  std::ranges::replace(zone, '/', '-');
+  std::ranges::replace(zone, '+', '_');
+  return zone.empty() || zone == "UTC" ? unit : fmt::format("{}-{}", unit, zone);
 }
 
 // By default, each kind of window has its own application and output topic.
@@ -84,8 +117,13 @@ Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOption
     return Error(Errc::kInvalidArgument,
                  "--advance must be at most --window and at least 1/10000 of it");
   }
+  if (!windows.calendar && !windows.time_zone.empty() && !options.common.quiet) {
+    cli::say("averages: --window is aligned to UTC; use --calendar for local days or weeks\n");
+  }
   const std::string name = fmt::format(
-      "averages-{}{}", cli::duration_text(windows.size),
+      "averages-{}{}",
+      windows.calendar ? calendar_name(app["--calendar"]->as<std::string>(), windows.time_zone)
+                       : cli::duration_text(windows.size),
       windows.advance == windows.size ? ""
                                       : fmt::format("-{}", cli::duration_text(windows.advance)));
   if (app.count("--application-id") == 0) {
@@ -99,6 +137,11 @@ Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOption
   };
   program.store = kWindowStore;
   program.table = make_window_table();
+  if (windows.calendar) {
+    program.window_end = [all = windows.definition()](Timestamp start) {
+      return all.end_of(start);
+    };
+  }
   return {};
 }
 
@@ -120,6 +163,7 @@ int run(int argc, char** argv) {
       "Examples:\n  averages quotes.csv --until-end\n"
       "  averages AAPL.csv --price-column 'Adj Close' --until-end\n"
       "  averages AAPL.csv --window 30d --advance 1d --until-end\n"
+      "  averages 7203.csv --calendar week --time-zone Asia/Tokyo --until-end\n"
       "  averages quotes.csv --follow\n"
       "  averages --application-id again --until-end      # reprocess the whole topic");
   int code = 0;
@@ -127,6 +171,7 @@ int run(int argc, char** argv) {
     return code;
   }
   quotes.quiet = options.common.quiet;
+  quotes.csv.time_zone = windows.time_zone;
   const auto topology = [&options](Admin& admin,
                                    const ApplicationFolder& application) -> Result<Topology> {
     WEIR_TRY_ASSIGN(const std::int32_t repartitions,
@@ -138,7 +183,7 @@ int run(int argc, char** argv) {
                              .open_feeder = {},
                              .store = "means",
                              .table = std::make_unique<AverageTable>()};
-  if (windows.size.count() != 0) {
+  if (windows.size.count() != 0 || windows.calendar) {
     if (const Status used = use_windows(app, windows, options, program); !used.ok()) {
       return cli::report(kProgram, used.error());
     }

@@ -246,6 +246,10 @@ Status QuoteFeeder::send(const Quote& quote) {
   if (producer_ == nullptr) {
     return {};
   }
+  if (const std::optional<std::string> other = spellings_.add(quote.symbol)) {
+    notice(fmt::format("'{}' in line {} and '{}' are averaged as different symbols", quote.symbol,
+                       quote.line, *other));
+  }
   Headers headers;
   if (quote.time < 0) {  // record timestamps cannot be negative
     headers.add("date", ByteView(quote.date));

@@ -2,6 +2,7 @@
 
 #include "apps/averages/file_position.h"
 #include "apps/averages/quote_reader.h"
+#include "apps/averages/symbol_spellings.h"
 #include "apps/cli/input_file.h"
 #include "apps/cli/stream_program.h"
 
@@ -71,6 +72,7 @@ class QuoteFeeder : public cli::Feeder {
   log::Producer* producer_ = nullptr;     // null: the quotes are only checked
   std::optional<FilePosition> position_;  // while a file is followed
   std::string topic_;
+  SymbolSpellings spellings_;
   std::string columns_;  // the header line that read_all() found
   // The topic's message.timestamp.{before,after}.max.ms, checked here to name the line.
   std::int64_t before_max_ms_ = INT64_MAX;

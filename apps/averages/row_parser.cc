@@ -12,7 +12,10 @@
 namespace weir::averages {
 
 RowParser::RowParser(CsvLayout layout, CsvOptions options, Timestamp now)
-    : layout_(std::move(layout)), options_(std::move(options)), now_(now) {}
+    : layout_(std::move(layout)),
+      options_(std::move(options)),
+      now_(now),
+      clock_(layout_, options_, now) {}
 
 // Some programs end every row, or only the header, with a separator. Any other difference can mean
 // that the columns have shifted, as with an unquoted 1,234.50.
@@ -83,7 +86,10 @@ std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
                               quote.date.substr(0, 64));
   } else if (!row.price.is_valid()) {
     quote.error = fmt::format("the price '{}' is not a decimal number", quote.price.substr(0, 64));
+  } else if (const Result<DateReadings> time = clock_.complete(row.date, fields); !time.ok()) {
+    quote.error = time.error().message();
   } else {
+    row.date = *time;
     learn(row);
   }
   return row;

@@ -3,6 +3,7 @@
 #include "apps/averages/csv_layout.h"
 #include "apps/averages/date_text.h"
 #include "apps/averages/price_text.h"
+#include "apps/averages/row_clock.h"
 
 #include <optional>
 #include <string>
@@ -50,6 +51,7 @@ class RowParser {
   const CsvLayout layout_;
   const CsvOptions options_;
   const Timestamp now_;
+  RowClock clock_;
   std::size_t first_width_ = 0;
   std::optional<bool> is_day_first_;
   std::optional<bool> is_unix_ms_;

@@ -46,6 +46,12 @@ Result<Numbers> output_numbers(ByteView bytes) {
 
 }  // namespace
 
+TimeWindows WindowOptions::definition() const {
+  const Grace grace{cli::kUnlimitedGrace};
+  return calendar ? TimeWindows::calendar(*calendar, time_zone.empty() ? "UTC" : time_zone, grace)
+                  : TimeWindows::hopping(size, advance, grace);
+}
+
 Topology average_windows(std::string_view input, std::string_view output,
                          const WindowOptions& windows) {
   StreamBuilder builder;
@@ -53,7 +59,7 @@ Topology average_windows(std::string_view input, std::string_view output,
       .filter(&has_window)
       .repartition({.name = "symbols"})  // a symbol can be in several input partitions
       .group_by_key()
-      .windowed_by(TimeWindows::hopping(windows.size, windows.advance, Grace{cli::kUnlimitedGrace}))
+      .windowed_by(windows.definition())
       .aggregate(
           WindowStore<std::string, Mean>{kWindowStore}, [] { return Mean{}; },
           [](const Price& price, const Mean& mean) { return add(mean, price); })

@@ -3,9 +3,12 @@
 #include "apps/cli/result_view.h"
 
 #include <weir/operators/topology.h>
+#include <weir/operators/windows.h>
 
 #include <chrono>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
 
 namespace weir::averages {
@@ -15,6 +18,10 @@ inline constexpr const char* kWindowStore = "window-means";
 struct WindowOptions {
   std::chrono::milliseconds size{0};  // 0: no windows
   std::chrono::milliseconds advance{0};
+  std::optional<CalendarUnit> calendar;  // instead of a size
+  std::string time_zone;                 // of the calendar; empty: UTC
+
+  TimeWindows definition() const;
 };
 
 // The average price of each symbol in each window. Price files are often sorted by symbol or newest

@@ -10,8 +10,8 @@ Status ResultView::load() {
   Status loaded;
   if (reader->schema().is_timed()) {
     WEIR_TRY(reader->scan_timed({}, [&](const StoreReader::TimedRow& row) {
-      loaded =
-          table_.load(window_key(row.key, row.start, row.end.value_or(kNoTimestamp)), row.value);
+      const Timestamp end = window_end_ ? window_end_(row.start) : row.end.value_or(kNoTimestamp);
+      loaded = table_.load(window_key(row.key, row.start, end), row.value);
       return loaded.ok();
     }));
     return loaded;

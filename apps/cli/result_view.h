@@ -5,6 +5,7 @@
 
 #include <weir/operators/store_reader.h>
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -30,8 +31,11 @@ class ResultTable {
 // Threading: confined to its owner. Ownership: the log and the table outlive it.
 class ResultView {
  public:
-  ResultView(Backend& log, StoreReader::Options store, ResultTable& table)
-      : log_(log), store_(std::move(store)), table_(table) {}
+  // The end of a window by its start. Needed for calendar windows, whose store has no fixed size.
+  using WindowEnd = std::function<Timestamp(Timestamp start)>;
+
+  ResultView(Backend& log, StoreReader::Options store, ResultTable& table, WindowEnd window_end)
+      : log_(log), store_(std::move(store)), table_(table), window_end_(std::move(window_end)) {}
 
   // Replaces the table with the committed contents of the store.
   Status load();
@@ -44,6 +48,7 @@ class ResultView {
   Backend& log_;
   const StoreReader::Options store_;
   ResultTable& table_;
+  const WindowEnd window_end_;
   std::unique_ptr<TopicReader> output_;
   bool is_drawn_ = false;
 };

@@ -58,6 +58,7 @@ struct StreamProgram {
   std::function<Result<std::unique_ptr<Feeder>>(Backend&)> open_feeder;
   std::string store;  // the store that the table shows
   std::unique_ptr<ResultTable> table;
+  ResultView::WindowEnd window_end = {};
 };
 
 // Runs the program until its end (StreamOptions::until_end), a signal or an error, drains it and
