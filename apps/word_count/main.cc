@@ -30,6 +30,10 @@ int run(int argc, char** argv) {
                  "Character encoding, such as windows-1252 (default: UTF-8 or UTF-16)")
       ->type_name("NAME")
       ->needs("--text");
+  bool folds_case = false;
+  app.add_flag("--fold-case", folds_case,
+               "Convert the letters of every script to lower case, not only ASCII; the default "
+               "application id and output topic then end in -folded");
   app.footer(
       "Examples:\n  word_count /usr/share/common-licenses/GPL-3 --until-end --top 10\n"
       "  tail -f access.log | word_count -");
@@ -37,13 +41,18 @@ int run(int argc, char** argv) {
   if (!cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
-  const auto topology = [&options](Admin&, const ApplicationFolder&) -> Result<Topology> {
-    return count_words(options.input, options.output);
+  const Folding folding = folds_case ? Folding::kUnicode : Folding::kAscii;
+  if (folds_case) {
+    options.application_id += app.count("--application-id") == 0 ? "-folded" : "";
+    options.output += app.count("--output") == 0 ? "-folded" : "";
+  }
+  const auto topology = [&](Admin&, const ApplicationFolder&) -> Result<Topology> {
+    return count_words(options.input, options.output, folding);
   };
   cli::StreamProgram program{.name = kProgram,
                              .topology = topology,
                              .open_feeder = {},
-                             .store = "counts",
+                             .store = store_name(folding),
                              .table = std::make_unique<WordTable>()};
   if (!text.empty()) {
     program.open_feeder = [&](Backend&) { return TextFeeder::open(text, encoding); };

@@ -8,13 +8,15 @@
 
 namespace weir::word_count {
 
-Topology count_words(std::string_view input, std::string_view output) {
+Topology count_words(std::string_view input, std::string_view output, Folding folding) {
   StreamBuilder builder;
   builder.from(Topic<std::string, std::string>::named(input))
-      .flat_map_values([](const std::string& line) { return words(line); })
+      .flat_map_values([folding](const std::string& line) {
+        return folding == Folding::kAscii ? words(line) : folded_words(line);
+      })
       .group_by([](const std::string& word) { return word; })
       .pre_aggregate()
-      .count(KvStore<std::string, std::int64_t>{"counts"})
+      .count(KvStore<std::string, std::int64_t>{store_name(folding)})
       .to_stream()
       .to(Topic<std::string, std::int64_t>::named(output));
   return std::move(builder).build();

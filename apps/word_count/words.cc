@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <clocale>
 #include <cwchar>
 #include <cwctype>
@@ -37,7 +38,8 @@ locale_t unicode_locale() {
   static auto* const locale = [] {
     auto* const loaded = ::newlocale(LC_CTYPE_MASK, "C.UTF-8", nullptr);
     if (loaded == nullptr) {
-      WEIR_WARN("only ASCII characters separate words; install the C.UTF-8 locale");
+      WEIR_WARN(
+          "only ASCII characters separate words or change their case; install the C.UTF-8 locale");
     }
     return loaded;
   }();
@@ -80,6 +82,40 @@ void mask_unicode(std::string& text) {
   }
   ::uselocale(previous);
 }
+
+// Upper case first, so that variants such as the final sigma become one letter. The dotless i is a
+// letter of its own.
+wint_t folded(wint_t character) {
+  constexpr wint_t kDotlessI = 0x131;
+  return character == kDotlessI ? character : std::towlower(std::towupper(character));
+}
+
+// NOLINTBEGIN(concurrency-mt-unsafe): the conversions are safe with the caller's own state
+std::string fold_unicode(std::string_view text) {
+  auto* const previous = ::uselocale(unicode_locale());
+  std::string result;
+  result.reserve(text.size());
+  while (!text.empty()) {
+    wchar_t wide = 0;
+    std::mbstate_t state{};
+    std::size_t size = std::mbrtowc(&wide, text.data(), text.size(), &state);
+    if (size < 2 || size > 4) {
+      size = 1;
+      result += text.front();
+    } else {
+      std::array<char, MB_LEN_MAX> bytes{};
+      // NOLINTNEXTLINE(bugprone-signed-char-misuse): a decoded code point is never negative
+      const auto lowered = static_cast<wchar_t>(folded(static_cast<wint_t>(wide)));
+      const std::size_t written = std::wcrtomb(bytes.data(), lowered, &state);
+      result +=
+          written <= bytes.size() ? std::string_view(bytes.data(), written) : text.substr(0, size);
+    }
+    text.remove_prefix(size);
+  }
+  ::uselocale(previous);
+  return result;
+}
+// NOLINTEND(concurrency-mt-unsafe)
 
 struct AsciiPass {
   std::size_t words = 0;
@@ -128,6 +164,14 @@ std::vector<std::string> words(std::string_view line) {
     at += result.emplace_back(at).size() + 1;  // up to the next 0
   }
   return result;
+}
+
+std::vector<std::string> folded_words(std::string_view line) {
+  const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80U; };
+  if (std::ranges::all_of(line, is_ascii) || unicode_locale() == nullptr) {
+    return words(line);
+  }
+  return words(fold_unicode(line));
 }
 
 }  // namespace weir::word_count

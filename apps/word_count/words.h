@@ -13,4 +13,7 @@ std::string word_mask(std::string_view line);
 // symbols and control characters separate words. Bytes that are not valid UTF-8 count as letters.
 std::vector<std::string> words(std::string_view line);
 
+// The same, with the letters of every script in lower case, one character for one.
+std::vector<std::string> folded_words(std::string_view line);
+
 }  // namespace weir::word_count
