@@ -111,8 +111,8 @@ std::optional<std::string> with_time_in_milliseconds(std::string_view text) {
   const std::string time = member_text(object, "time");
   double seconds = 0;
   const char* const end = time.data() + time.size();
-  if (std::from_chars(time.data(), end, seconds).ptr != end ||
-      !(seconds >= 1e9 && seconds < 1e10)) {
+  if (std::from_chars(time.data(), end, seconds).ptr != end || std::isnan(seconds) ||
+      seconds < 1e9 || seconds >= 1e10) {
     return std::nullopt;
   }
   object["time"] = std::llround(seconds * 1e6) / 1000;

@@ -40,7 +40,8 @@ class Produce(Case):
         self.put(b'{"topic":"x","partition":3,"offset":9,"tstype":"create","ts":1709542800000,"broker":1,'
                  b'"headers":["a","1","b",null],"key":"k","payload":"v"}\n'
                  b'{"payload":null,"ts":1709542800001,"headers":[{"key":"a","value":"1"},{"name":"a","value":"2"}]}')
-        self.put(b'{"value":"v","payload":"w"}\n{"value":"v","headers":["a"]}\n{"value":1,"headers":[{"key":1}]}', code=1)
+        self.put(b'{"value":"v","payload":"w"}\n{"value":"v","headers":["a"]}\n{"value":1,"headers":[{"key":1}]}',
+                 code=1)
         self.assertEqual(self.stored("key", "value", "timestamp", "headers"),
                          [("k", "v", 1709542800000, [["a", "1"], ["b", None]]),
                           (None, None, 1709542800001, [["a", "1"], ["a", "2"]])])
@@ -70,7 +71,8 @@ class Orders(Case):
         return [(row[0], row[1][:10], *row[3:]) for row in map(str.split, output.decode().splitlines())]
 
     def test_unix_seconds(self):
-        rows = self.orders(customers=[{"id": "c", "region": "north"}, {"id": "c", "region": "west", "time": 1709600000}],
+        rows = self.orders(customers=[{"id": "c", "region": "north"},
+                                      {"id": "c", "region": "west", "time": 1709600000}],
                            orders=[{"id": "o", "customer": "c", "time": 1709542800}],
                            payments=[{"order": "o", "amount": amount, "time": time} for amount, time in
                                      ((10, 1709543100), (0.25, 1709543100.5), (2, "1709543101"), (5, 1717318800))])
@@ -146,10 +148,11 @@ class Averages(Case):
     def test_calendar_windows(self):
         self.assertEqual(self.windows("A,2024-03-03,1\nA,2024-03-04,2\nA,2024-03-10,4\n", "--calendar", "week"),
                          [("2024-02-26T00:00", "2024-03-04T00:00", "1"), ("2024-03-04T00:00", "2024-03-11T00:00", "3")])
-        self.assertEqual(self.windows("A,2024-03-01 00:00:00+09:00,1\nA,2024-02-29T14:59:00Z,2\n", "--calendar", "month",
-                                      "--time-zone", "Asia/Tokyo"),
+        self.assertEqual(self.windows("A,2024-03-01 00:00:00+09:00,1\nA,2024-02-29T14:59:00Z,2\n",
+                                      "--calendar", "month", "--time-zone", "Asia/Tokyo"),
                          [("2024-01-31T15:00", "2024-02-29T15:00", "2"), ("2024-02-29T15:00", "2024-03-31T15:00", "1")])
-        self.assert_fails(2, "Mars/Base", program="averages", arguments=("--calendar", "day", "--time-zone", "Mars/Base"))
+        self.assert_fails(2, "Mars/Base", program="averages",
+                          arguments=("--calendar", "day", "--time-zone", "Mars/Base"))
 
     def test_dates_without_an_offset_are_in_the_time_zone(self):
         # This day has 23 hours. The Unix time is 23:59:59 in New York, and the last row is the next midnight.

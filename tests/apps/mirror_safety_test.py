@@ -166,7 +166,8 @@ class Selection(Logs):
         self.assertIn(": _mine, price-changelog;", self.stderr)
         self.weir(*self.mirror(self.b, self.c, topic="*"))
         self.assertEqual(self.stderr, "")
-        self.assertIn(b"price-changelog", self.weir(*self.mirror(self.a, self.b, "price-changelog", "_mine", topic="*")))
+        output = self.weir(*self.mirror(self.a, self.b, "price-changelog", "_mine", topic="*"))
+        self.assertIn(b"price-changelog", output)
         self.assertEqual(self.stderr, "")
 
     def test_a_failing_topic_does_not_stop_the_others(self):
