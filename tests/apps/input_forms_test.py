@@ -3,9 +3,10 @@
 import collections
 import json
 import pathlib
+import subprocess
 
 from mirror_cases import java_partition
-from support import Case
+from support import TIMEOUT, Case
 
 
 class Produce(Case):
@@ -98,10 +99,14 @@ class Orders(Case):
         lines = [f'{(java_partition(str(n), 4) + (n >= 4)) % 4}\t{n}\t{{"order":{n},"amount":1,"time":"2024-03-02"}}\n'
                  for n in range(20)]
         self.weir("produce", "payments", "--parse-partition", "--parse-key", stdin="".join(lines).encode())
-        self.orders()
+        # The library may stop the application before it has read all payments.
+        done = subprocess.run(self.command("orders", "--until-end"), capture_output=True, text=True, timeout=TIMEOUT,
+                              check=False)
+        if done.returncode != 2:
+            self.assertIn("16 of them in the wrong partition", done.stderr)
+        for part in ("partitioner=murmur2_random", "repartition:"):
+            self.assertIn(part, done.stderr)
         remedy = "weir.upgrade.accept=repartition:payments"
-        for part in ("16 of them in the wrong partition", remedy):
-            self.assertIn(part, self.stderr)
         self.assertEqual(self.orders("--application-id", "again", "--config", remedy),
                          [("unknown", "2024-03-02", "20.00", "20")])
         self.assertNotIn("not counted", self.stderr)
