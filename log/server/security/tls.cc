@@ -1,13 +1,21 @@
 #include "log/server/security/tls.h"
 
+#include "log/server/security/certificate_subject.h"
+
+#include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <climits>
+#include <ctime>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
 #include <system_error>
+#include <utility>
 
 namespace weir::log {
 namespace {
@@ -35,24 +43,104 @@ int supply_key_password(char* out, int capacity, int /*is_writing*/, void* passw
                                    out, static_cast<std::size_t>(capacity)));
 }
 
+std::string subject_of(const X509* certificate) {
+  return CertificateSubject::of(X509_get_subject_name(certificate)).name;
+}
+
+std::string quoted_name(const X509_NAME* name) {
+  return json_string(CertificateSubject::of(name).name.substr(0, 512));
+}
+
+// In the order of the key store.
+std::vector<const X509*> own_certificates(SSL_CTX* context) {
+  std::vector<const X509*> all{SSL_CTX_get0_certificate(context)};
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_ctrl(context, SSL_CTRL_GET_CHAIN_CERTS, 0, static_cast<void*>(&chain));
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    all.push_back(sk_X509_value(chain, i));
+  }
+  return all;
+}
+
 Status load_identity(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_default_passwd_cb(context, supply_key_password);
   if (SSL_CTX_use_certificate_chain_file(context, options.certificate_file.c_str()) != 1) {
     return unusable_pem("ssl.keystore.location", options.certificate_file, "a certificate chain");
   }
   const bool is_separate = !options.key_file.empty();
+  const std::string_view setting = is_separate ? "ssl.key.location" : "ssl.keystore.location";
   const std::string& key_file = is_separate ? options.key_file : options.certificate_file;
   std::string password = options.key_password;
-  SSL_CTX_set_default_passwd_cb_userdata(context, &password);
-  const bool has_key =
-      SSL_CTX_use_PrivateKey_file(context, key_file.c_str(), SSL_FILETYPE_PEM) == 1 &&
-      SSL_CTX_check_private_key(context) == 1;
-  SSL_CTX_set_default_passwd_cb_userdata(context, nullptr);
-  if (!has_key) {
-    return unusable_pem(is_separate ? "ssl.key.location" : "ssl.keystore.location", key_file,
+  const std::unique_ptr<BIO, decltype(&BIO_free)> file(BIO_new_file(key_file.c_str(), "r"),
+                                                       BIO_free);
+  const std::unique_ptr<EVP_PKEY, decltype(&EVP_PKEY_free)> key(
+      file ? PEM_read_bio_PrivateKey(file.get(), nullptr, supply_key_password, &password) : nullptr,
+      EVP_PKEY_free);
+  if (key == nullptr) {
+    return unusable_pem(setting, key_file,
                         "the certificate's private key, and ssl.key.password if it is encrypted");
   }
+  const std::vector<const X509*> chain = own_certificates(context);
+  const auto owner = std::ranges::find_if(chain, [&key](const X509* certificate) {
+    return X509_check_private_key(certificate, key.get()) == 1;
+  });
+  if (owner != chain.begin() && owner != chain.end()) {
+    ERR_clear_error();
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("ssl.keystore.location: {} starts with the certificate of {}, but the "
+                    "private key belongs to {}; put that certificate first, followed by "
+                    "its issuers",
+                    options.certificate_file, quoted_name(X509_get_subject_name(chain.front())),
+                    quoted_name(X509_get_subject_name(*owner))));
+  }
+  if (owner == chain.end() || SSL_CTX_use_PrivateKey(context, key.get()) != 1) {
+    return unusable_pem(setting, key_file,
+                        fmt::format("the private key of the certificate of {}",
+                                    quoted_name(X509_get_subject_name(chain.front()))));
+  }
   return {};
+}
+
+std::string certificate_time(const ASN1_TIME* time) {
+  std::tm parts{};
+  ASN1_TIME_to_tm(time, &parts);
+  return fmt::format("{}-{:02}-{:02}T{:02}:{:02}:{:02}Z", parts.tm_year + 1900, parts.tm_mon + 1,
+                     parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec);
+}
+
+void warn_of_validity(SSL_CTX* context, const std::string& file) {
+  for (const X509* certificate : own_certificates(context)) {
+    const std::string subject = quoted_name(X509_get_subject_name(certificate));
+    if (const ASN1_TIME* end = X509_get0_notAfter(certificate); X509_cmp_current_time(end) < 0) {
+      WEIR_WARN(
+          "ssl.keystore.location: the certificate of {} in {} expired at {}, so clients and nodes "
+          "will refuse it; renew it and restart the server",
+          subject, file, certificate_time(end));
+    }
+    if (const ASN1_TIME* start = X509_get0_notBefore(certificate);
+        X509_cmp_current_time(start) > 0) {
+      WEIR_WARN(
+          "ssl.keystore.location: the certificate of {} in {} is not valid before {}, so clients "
+          "and nodes will refuse it until then; check this machine's clock",
+          subject, file, certificate_time(start));
+    }
+  }
+}
+
+// OpenSSL does not keep a certificate that it has rejected, so it is described here.
+int note_rejection(int is_valid, X509_STORE_CTX* store) {
+  const auto* const ssl = static_cast<const SSL*>(
+      X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+  const X509* const certificate = X509_STORE_CTX_get_current_cert(store);
+  if (is_valid == 0 && certificate != nullptr) {
+    *static_cast<std::string*>(SSL_get_ex_data(ssl, 0)) =
+        fmt::format("{} (the certificate of {}, issued by {})",
+                    X509_verify_cert_error_string(X509_STORE_CTX_get_error(store)),
+                    quoted_name(X509_get_subject_name(certificate)),
+                    quoted_name(X509_get_issuer_name(certificate)));
+  }
+  return is_valid;
 }
 
 Status load_trust(SSL_CTX* context, const TlsOptions& options) {
@@ -65,7 +153,7 @@ Status load_trust(SSL_CTX* context, const TlsOptions& options) {
   SSL_CTX_set_client_CA_list(context, SSL_load_client_CA_file(options.trust_file.c_str()));
   const bool is_required = options.client_certificates == ClientCertificates::kRequired;
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER | (is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
-                     nullptr);
+                     note_rejection);
   return {};
 }
 
@@ -73,21 +161,12 @@ int openssl_length(std::size_t size) {
   return static_cast<int>(std::min<std::size_t>(size, INT_MAX));
 }
 
-std::optional<std::string> subject_of(const X509* certificate) {
-  if (certificate == nullptr) {
-    return std::nullopt;
-  }
-  const std::unique_ptr<BIO, decltype(&BIO_free)> text(BIO_new(BIO_s_mem()), BIO_free);
-  WEIR_ASSERT(text != nullptr);
-  // Like Java, leave UTF-8 unescaped.
-  X509_NAME_print_ex(text.get(), X509_get_subject_name(certificate), 0,
-                     XN_FLAG_RFC2253 & ~std::size_t{ASN1_STRFLGS_ESC_MSB});
-  std::string name(BIO_ctrl_pending(text.get()), '\0');
-  BIO_read(text.get(), name.data(), openssl_length(name.size()));
-  return name;
-}
-
 }  // namespace
+
+TlsSession::TlsSession(SSL* ssl, std::shared_ptr<const PrincipalMapper> mapper)
+    : ssl_(ssl), mapper_(std::move(mapper)) {
+  SSL_set_ex_data(ssl_, 0, &rejection_);
+}
 
 TlsSession::~TlsSession() {
   if (!has_failed_ && SSL_is_init_finished(ssl_) == 1) {
@@ -121,24 +200,56 @@ Result<TlsSession::Progress> TlsSession::interpret(int result) {
     return Progress{.awaits_write = cause == SSL_ERROR_WANT_WRITE};
   }
   has_failed_ = cause != SSL_ERROR_ZERO_RETURN;
-  if (cause == SSL_ERROR_SSL && SSL_is_server(ssl_) == 0) {
-    const auto verified = SSL_get_verify_result(ssl_);
-    const std::string reason = openssl_reason();
-    return Error(
-        Errc::kIo,
-        fmt::format("TLS failed: {}; check the security protocol and the certificates",
-                    verified == X509_V_OK ? reason : X509_verify_cert_error_string(verified)));
+  if (cause != SSL_ERROR_SSL) {
+    return Error(Errc::kClosed, "the client disconnected");
   }
-  if (cause == SSL_ERROR_SSL) {
-    return Error(Errc::kIo, fmt::format("TLS failed: {}; check the client's security.protocol and "
+  const std::string reason = openssl_reason();
+  if (!rejection_.empty()) {
+    return Error(Errc::kIo,
+                 fmt::format("TLS failed: {}; check that certificate and ssl.truststore.location",
+                             rejection_));
+  }
+  if (SSL_is_server(ssl_) == 0) {
+    return Error(Errc::kIo, fmt::format("TLS failed: {}; check the security protocol and the "
                                         "certificates",
-                                        openssl_reason()));
+                                        reason));
   }
-  return Error(Errc::kClosed, "the client disconnected");
+  // An alert is the client's verdict on the server.
+  if (reason.find("alert") != std::string::npos) {
+    return Error(Errc::kIo, fmt::format("TLS failed: the client sent \"{}\"; check the server's "
+                                        "certificate and the client's trust store",
+                                        reason));
+  }
+  return Error(Errc::kIo, fmt::format("TLS failed: {}; check the client's security.protocol and "
+                                      "certificates",
+                                      reason));
 }
 
-std::optional<std::string> TlsSession::peer_name() const {
-  return subject_of(SSL_get0_peer_certificate(ssl_));
+Result<std::optional<TlsPrincipal>> TlsSession::peer_principal() const {
+  const X509* const certificate = SSL_get0_peer_certificate(ssl_);
+  if (certificate == nullptr) {
+    return std::optional<TlsPrincipal>();
+  }
+  const CertificateSubject subject = CertificateSubject::of(X509_get_subject_name(certificate));
+  const X509* const own = SSL_get_certificate(ssl_);
+  // A node recognizes its own clients and other nodes by subject. Rules may give the same user name
+  // to other certificates, which must not gain the node's privileges.
+  const bool is_own = own != nullptr && subject_of(own) == subject.name;
+  const Result<std::string> mapped =
+      mapper_ != nullptr ? mapper_->map(subject.name) : Result<std::string>(subject.name);
+  if (!mapped.ok() && !is_own) {
+    return mapped.error();
+  }
+  const std::string& user = mapped.ok() ? *mapped : subject.name;
+  TlsPrincipal principal{.name = fmt::format("User:{}", user)};
+  if (user == subject.name) {
+    for (const std::string& alias : subject.aliases) {
+      principal.aliases.push_back(fmt::format("User:{}", alias));
+    }
+  } else if (is_own) {
+    principal.aliases.push_back(fmt::format("User:{}", subject.name));
+  }
+  return std::optional(std::move(principal));
 }
 
 Result<std::unique_ptr<TlsContext>> TlsContext::create() {
@@ -158,6 +269,7 @@ Result<std::unique_ptr<TlsContext>> TlsContext::create() {
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
                                 SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_read_ahead(context, 1);
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
   return owner;
 }
 
@@ -165,6 +277,8 @@ Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) 
   WEIR_TRY_ASSIGN(auto owner, create());
   WEIR_TRY(load_identity(owner->context_, options));
   WEIR_TRY(load_trust(owner->context_, options));
+  warn_of_validity(owner->context_, options.certificate_file);
+  owner->mapper_ = options.mapper;
   return owner;
 }
 
@@ -182,7 +296,7 @@ Result<std::unique_ptr<TlsContext>> TlsContext::load_client(const TlsClientOptio
   } else if (SSL_CTX_load_verify_file(owner->context_, options.trust_file.c_str()) != 1) {
     return unusable_pem("ssl.truststore.location", options.trust_file, "CA certificates");
   }
-  SSL_CTX_set_verify(owner->context_, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_verify(owner->context_, SSL_VERIFY_PEER, note_rejection);
   return owner;
 }
 
@@ -202,7 +316,7 @@ Result<SSL*> TlsContext::new_ssl(int socket) const {
 Result<std::unique_ptr<TlsSession>> TlsContext::accept(int socket) const {
   WEIR_TRY_ASSIGN(SSL* const ssl, new_ssl(socket));
   SSL_set_accept_state(ssl);
-  return std::make_unique<TlsSession>(ssl);
+  return std::make_unique<TlsSession>(ssl, mapper_);
 }
 
 Result<std::unique_ptr<TlsSession>> TlsContext::connect(int socket, const std::string& host) const {
@@ -222,7 +336,8 @@ Result<std::unique_ptr<TlsSession>> TlsContext::connect(int socket, const std::s
 }
 
 std::optional<std::string> TlsContext::own_name() const {
-  return subject_of(SSL_CTX_get0_certificate(context_));
+  const X509* const certificate = SSL_CTX_get0_certificate(context_);
+  return certificate == nullptr ? std::nullopt : std::optional(subject_of(certificate));
 }
 
 }  // namespace weir::log

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/server/security/principal_mapper.h"
+
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 
@@ -8,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 // NOLINTBEGIN(readability-identifier-naming): the names are OpenSSL's
 struct ssl_st;
@@ -25,6 +28,14 @@ struct TlsOptions {
   std::string key_password;
   std::string trust_file;  // issuers of client certificates
   ClientCertificates client_certificates = ClientCertificates::kNone;
+  // Null: the user name is the subject. The listeners and the node transport share it.
+  std::shared_ptr<const PrincipalMapper> mapper = {};
+};
+
+// Who a peer is, by its certificate.
+struct TlsPrincipal {
+  std::string name;                       // "User:..."
+  std::vector<std::string> aliases = {};  // other principals that also mean this peer
 };
 
 // All files are in PEM format.
@@ -47,7 +58,7 @@ class TlsSession {
     bool awaits_write = false;  // which readiness
   };
 
-  explicit TlsSession(ssl_st* ssl) : ssl_(ssl) {}
+  explicit TlsSession(ssl_st* ssl, std::shared_ptr<const PrincipalMapper> mapper = {});
   TlsSession(const TlsSession&) = delete;
   TlsSession& operator=(const TlsSession&) = delete;
   // Sends close_notify if possible, so the socket must still be open.
@@ -58,19 +69,25 @@ class TlsSession {
   Result<Progress> read(std::span<char> out);
   // A repeated call must pass at least the same bytes; they may have moved.
   Result<Progress> write(ByteView bytes);
-  // The subject of the peer's verified certificate (RFC 2253).
-  std::optional<std::string> peer_name() const;
+  // nullopt if the peer has no certificate. The aliases are the other spellings of a subject that no
+  // rule changes. A peer with this side's own subject always has that subject among its names.
+  // Errors: as PrincipalMapper::map().
+  Result<std::optional<TlsPrincipal>> peer_principal() const;
 
  private:
   Result<Progress> interpret(int result);
 
   ssl_st* const ssl_;
+  const std::shared_ptr<const PrincipalMapper> mapper_;
+  std::string rejection_;  // why the peer's certificate failed verification
   bool has_failed_ = false;
 };
 
 // Threading: thread-safe.
 class TlsContext {
  public:
+  // Every certificate of a trust store is a trust anchor, as in Java. load() warns of a certificate
+  // of the key store that is not valid now.
   // Errors: kInvalidConfig, which names the setting and the file.
   static Result<std::unique_ptr<TlsContext>> load(const TlsOptions& options);
   static Result<std::unique_ptr<TlsContext>> load_client(const TlsClientOptions& options);
@@ -82,7 +99,7 @@ class TlsContext {
   Result<std::unique_ptr<TlsSession>> accept(int socket) const;
   // The same for a context of load_client(). The server's certificate must name `host`.
   Result<std::unique_ptr<TlsSession>> connect(int socket, const std::string& host) const;
-  // The subject of this side's certificate, as the other side's peer_name() gives it.
+  // The subject of this side's certificate.
   std::optional<std::string> own_name() const;
 
  private:
@@ -91,6 +108,7 @@ class TlsContext {
   Result<ssl_st*> new_ssl(int socket) const;
 
   ssl_ctx_st* const context_;
+  std::shared_ptr<const PrincipalMapper> mapper_;
   bool verifies_host_ = false;
 };
 

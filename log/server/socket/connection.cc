@@ -1,7 +1,5 @@
 #include "log/server/socket/connection.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -125,8 +123,12 @@ Status Connection::transfer() {
     if (!has_shaken_hands_) {
       return {};
     }
-    if (const auto name = stream_->tls() != nullptr ? stream_->tls()->peer_name() : std::nullopt) {
-      client_.principal = fmt::format("User:{}", *name);
+    if (stream_->tls() != nullptr && sasl_ == nullptr) {
+      WEIR_TRY_ASSIGN(const std::optional<TlsPrincipal> peer, stream_->tls()->peer_principal());
+      if (peer) {
+        client_.principal = peer->name;
+        client_.principal_aliases = peer->aliases;
+      }
     }
   }
   if (broker_ == nullptr && sasl_ == nullptr) {

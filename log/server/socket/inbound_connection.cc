@@ -15,8 +15,15 @@ constexpr Duration kFailedNodeAuthenticationDelay = std::chrono::milliseconds(10
 }  // namespace
 
 Status InboundConnection::on_open(const TlsSession* tls) {
-  if (const auto name = tls != nullptr ? tls->peer_name() : std::nullopt) {
-    principal_ = fmt::format("User:{}", *name);
+  if (tls == nullptr) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::optional<TlsPrincipal> peer, tls->peer_principal());
+  if (peer) {
+    const auto known = std::ranges::find_if(peer->aliases, [this](const std::string& alias) {
+      return context().security.is_node(alias);
+    });
+    principal_ = known != peer->aliases.end() ? *known : peer->name;
   }
   return {};
 }
