@@ -30,6 +30,9 @@ class MetadataCache {
   // See MetadataImage::removed_id.
   std::optional<Uuid> removed_id(const std::string& name) const;
   std::shared_ptr<const std::vector<Acl>> acls() const;
+  TopicConfig topic_defaults() const {
+    return read([](const MetadataImage& image) { return image.topic_defaults(); });
+  }
 
   Status apply(const std::vector<MetadataRecord>& records);
   void replace(MetadataImage image);

@@ -1,4 +1,7 @@
-#include <weir/log/embedded_log.h>
+#include "log/client/embedded/embedded_log_options.h"
+
+#include "log/storage/partition/default_settings.h"
+
 #include <weir/log/settings.h>
 
 #include <array>
@@ -97,14 +100,29 @@ const std::array kLogProperties{
 
 }  // namespace
 
+std::span<const Property<EmbeddedLogOptions>> log_properties() {
+  return kLogProperties;
+}
+
 Status EmbeddedLogOptions::set(const std::map<std::string, std::string>& settings) {
-  WEIR_TRY_ASSIGN(*this,
-                  parse_settings<EmbeddedLogOptions>("log", kLogProperties, settings, *this));
+  EmbeddedLogOptions changed = *this;
+  std::map<std::string, std::string> others;
+  for (const auto& [name, value] : settings) {
+    (is_default_setting(name) ? changed.topic_defaults : others)[name] = value;
+  }
+  std::vector<std::string> problems;
+  read_default_settings(changed.topic_defaults, problems);
+  WEIR_TRY_ASSIGN(
+      *this, parse_settings<EmbeddedLogOptions>("log", kLogProperties, others, std::move(changed),
+                                                std::move(problems)));
   return Status();
 }
 
 std::vector<SettingDescription> log_settings() {
-  return describe_settings<EmbeddedLogOptions>(kLogProperties);
+  std::vector<SettingDescription> all = describe_settings<EmbeddedLogOptions>(kLogProperties);
+  const std::vector<SettingDescription> defaults = describe_default_settings();
+  all.insert(all.end(), defaults.begin(), defaults.end());
+  return all;
 }
 
 }  // namespace weir::log

@@ -2,7 +2,9 @@
 
 #include "log/format/metadata/config_records.h"
 #include "log/format/metadata/min_isr.h"
+#include "log/format/metadata/topic_defaults.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <utility>
@@ -59,12 +61,36 @@ void add_setting(const TopicImage& topic, const ConfigMetadataRecord& record,
   }
 }
 
+bool changes_defaults(std::span<const MetadataRecord> records) {
+  return std::ranges::any_of(
+      records, [](const MetadataRecord& record) { return changed_default(record) != nullptr; });
+}
+
+// Every topic may inherit a default that the records change.
+void add_defaults(const MetadataImage& before, std::span<const MetadataRecord> records,
+                  std::map<std::string, TopicImage>& topics) {
+  TopicConfig defaults = before.topic_defaults();
+  for (const MetadataRecord& record : records) {
+    if (const TopicSynonym* synonym = changed_default(record)) {
+      const std::string setting(synonym->topic_name);
+      defaults.erase(setting);
+      if (const auto& value = std::get<ConfigMetadataRecord>(record).value) {
+        defaults[setting] = *value;
+      }
+    }
+  }
+  const auto shared = std::make_shared<const TopicConfig>(std::move(defaults));
+  for (const auto& [name, topic] : before.topics()) {
+    topics.try_emplace(name, topic).first->second.defaults = shared;
+  }
+}
+
 MetadataDelta::Changed changed_partition(const TopicImage& topic, std::size_t index,
                                          const PartitionImage& state) {
   return {{topic.name, PartitionId(static_cast<std::int32_t>(index))},
           topic.id,
           state,
-          min_isr_of(topic.config, state)};
+          min_isr_of(topic.effective_config(), state)};
 }
 
 }  // namespace
@@ -83,7 +109,7 @@ bool may_disturb_logs(std::span<const MetadataRecord> records) {
       return true;
     }
   }
-  return false;
+  return changes_defaults(records);
 }
 
 StorageChange storage_change_of(const MetadataImage& before,
@@ -106,6 +132,10 @@ StorageChange storage_change_of(const MetadataImage& before,
                                std::holds_alternative<PartitionMetadataRecord>(record) ||
                                std::holds_alternative<RemoveTopicMetadataRecord>(record);
   }
+  if (changes_defaults(records)) {
+    change.must_be_recorded = true;
+    add_defaults(before, records, reconfigured);
+  }
   for (const auto& [partition, record] : reassigned) {
     add_reassignment(before, *record, node, change);
   }
@@ -126,7 +156,7 @@ StorageChange storage_change_of(const MetadataImage& before, const MetadataImage
   for (const auto& [name, topic] : before.topics()) {
     add_removed_replicas(before, topic, after.partitions(topic.id), node, change);
     if (const TopicImage* now = after.find(topic.id);
-        now != nullptr && now->config != topic.config) {
+        now != nullptr && now->effective_config() != topic.effective_config()) {
       change.reconfigured.push_back(*now);
     }
   }
@@ -162,6 +192,11 @@ void describe_changes(const MetadataImage& after, std::span<const MetadataRecord
                    std::holds_alternative<UnregisterBrokerMetadataRecord>(record) ||
                    std::holds_alternative<BrokerChangeMetadataRecord>(record);
   }
+  if (changes_defaults(records)) {
+    for (const auto& [name, topic] : after.topics()) {
+      reconfigured.insert(name);
+    }
+  }
   for (const std::string& name : reconfigured) {
     const TopicImage* topic = after.find(name);
     for (std::int32_t i = 0; topic != nullptr && i < topic->partitions; ++i) {
@@ -188,9 +223,10 @@ MetadataDelta delta_between(const MetadataImage& before, const MetadataImage& af
   }
   for (const auto& [name, topic] : after.topics()) {
     const TopicImage* old = before.find(topic.id);
-    const std::span<const PartitionImage> known = old != nullptr && old->config == topic.config
-                                                      ? before.partitions(topic.id)
-                                                      : std::span<const PartitionImage>();
+    const std::span<const PartitionImage> known =
+        old != nullptr && old->effective_config() == topic.effective_config()
+            ? before.partitions(topic.id)
+            : std::span<const PartitionImage>();
     const std::span<const PartitionImage> all = after.partitions(topic.id);
     for (std::size_t i = 0; i < all.size(); ++i) {
       if (i >= known.size() || known[i] != all[i]) {

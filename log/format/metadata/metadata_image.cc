@@ -1,6 +1,7 @@
 #include "log/format/metadata/metadata_image.h"
 
 #include "log/format/metadata/config_records.h"
+#include "log/format/metadata/topic_defaults.h"
 
 #include <fmt/core.h>
 
@@ -9,6 +10,14 @@
 #include <variant>
 
 namespace weir::log {
+
+TopicConfig TopicImage::inherited_config() const {
+  return defaults ? log::inherited_config(name, *defaults) : TopicConfig();
+}
+
+TopicConfig TopicImage::effective_config() const {
+  return defaults ? with_defaults(name, config, *defaults) : config;
+}
 
 Status MetadataImage::apply(const MetadataRecord& record) {
   return std::visit([this](const auto& kind) { return take(kind); }, record);
@@ -64,6 +73,7 @@ Status MetadataImage::take(const TopicMetadataRecord& topic) {
   TopicImage image;
   image.name = topic.name;
   image.id = topic.topic_id;
+  image.defaults = topic_defaults_;
   if (auto early = early_configs_.extract(topic.name); !early.empty()) {
     image.config = std::move(early.mapped());
   }
@@ -73,6 +83,20 @@ Status MetadataImage::take(const TopicMetadataRecord& topic) {
   return {};
 }
 
+void MetadataImage::set_topic_default(const std::string& setting,
+                                      const std::optional<std::string>& value) {
+  TopicConfig defaults = topic_defaults();
+  if (value) {
+    defaults[setting] = *value;
+  } else {
+    defaults.erase(setting);
+  }
+  topic_defaults_ = std::make_shared<const TopicConfig>(std::move(defaults));
+  for (auto& [name, topic] : topics_) {
+    topic.defaults = topic_defaults_;
+  }
+}
+
 Status MetadataImage::take(const ConfigMetadataRecord& config) {
   if (config.resource_type != ConfigMetadataRecord::kTopicResource) {
     const auto name = std::tuple(config.resource_type, config.resource_name, config.name);
@@ -80,6 +104,9 @@ Status MetadataImage::take(const ConfigMetadataRecord& config) {
       other_configs_[name] = *config.value;
     } else {
       other_configs_.erase(name);
+    }
+    if (const TopicSynonym* synonym = changed_default(config)) {
+      set_topic_default(std::string(synonym->topic_name), config.value);
     }
     return {};
   }

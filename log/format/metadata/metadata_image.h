@@ -6,6 +6,7 @@
 #include <weir/runtime/backend.h>
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -21,8 +22,15 @@ using BrokerImage = RegisterBrokerMetadataRecord;
 struct TopicImage {
   std::string name;
   Uuid id;
-  TopicConfig config;
+  TopicConfig config;  // the topic's own settings
   std::int32_t partitions = 0;
+  // The broker-wide defaults, which all topics and all copies of an image share. May be null.
+  std::shared_ptr<const TopicConfig> defaults = {};
+
+  // Those of the defaults that apply to this topic.
+  TopicConfig inherited_config() const;
+  // `config`, and the inherited values of the other settings.
+  TopicConfig effective_config() const;
 };
 
 // What the metadata log says so far. Pure: records in, state out.
@@ -42,6 +50,8 @@ class MetadataImage {
   const std::map<NodeId, BrokerImage>& brokers() const { return brokers_; }
   const BrokerImage* broker(NodeId id) const;
   const AclImage& acls() const { return acls_; }
+  // See topic_defaults.h.
+  TopicConfig topic_defaults() const { return topic_defaults_ ? *topic_defaults_ : TopicConfig(); }
   // Whether the records that begin every metadata log are still to come.
   bool is_empty() const { return feature_levels_.empty(); }
   // The content of a snapshot: records that rebuild this image, in the order of Kafka's snapshots
@@ -77,6 +87,7 @@ class MetadataImage {
   Status take(const RemoveAccessControlEntryMetadataRecord& removed);
   // What is of no concern here.
   Status take(const OtherMetadataRecord& /*other*/) { return {}; }
+  void set_topic_default(const std::string& setting, const std::optional<std::string>& value);
   Result<TopicImage*> topic_of(const Uuid& id, PartitionId partition);
 
   std::map<std::string, TopicImage> topics_;
@@ -89,6 +100,7 @@ class MetadataImage {
   std::map<std::string, std::int16_t> feature_levels_;
   // Of brokers and the cluster, by type, resource and name.
   std::map<std::tuple<std::int8_t, std::string, std::string>, std::string> other_configs_;
+  std::shared_ptr<const TopicConfig> topic_defaults_;  // a part of other_configs_; may be null
   std::optional<ProducerIdsMetadataRecord> producer_ids_;
   ProducerId next_producer_id_{0};
   AclImage acls_;

@@ -179,11 +179,17 @@ std::optional<std::string_view> policy_of(std::string_view text) {
   return both ? std::optional(kPolicies[2]) : std::nullopt;
 }
 
-std::string policy_problem(std::string_view text) {
-  constexpr std::size_t kQuotedMax = 128;
+constexpr std::size_t kQuotedValueMax = 128;
+
+std::string policy_problem(std::string_view name, std::string_view text) {
   const std::string nearest = nearest_name(text, kPolicies);
-  return fmt::format("cleanup.policy=\"{}\" is not {}{}", text.substr(0, kQuotedMax), kPoliciesText,
+  return fmt::format("{}=\"{}\" is not {}{}", name, text.substr(0, kQuotedValueMax), kPoliciesText,
                      nearest.empty() ? "" : fmt::format("; did you mean \"{}\"?", nearest));
+}
+
+std::string ratio_problem(std::string_view name, std::string_view text) {
+  return fmt::format("{}={} is not a number from 0 to 1, such as 0.5", name,
+                     text.substr(0, kQuotedValueMax));
 }
 
 // A boolean setting, whatever is wrong with the others.
@@ -223,14 +229,13 @@ Result<TopicSettings> parse_topic_settings(const std::string& topic, const Topic
   if (const auto given = judged.find("cleanup.policy"); given != judged.end()) {
     policy = policy_of(given->second);
     if (!policy) {
-      problems.push_back(policy_problem(given->second));
+      problems.push_back(policy_problem(given->first, given->second));
     }
     judged.erase(given);
   }
   if (const auto ratio = config.find("min.cleanable.dirty.ratio");
       ratio != config.end() && !is_ratio(ratio->second)) {
-    problems.push_back(fmt::format(
-        "min.cleanable.dirty.ratio={} is not a number from 0 to 1, such as 0.5", ratio->second));
+    problems.push_back(ratio_problem(ratio->first, ratio->second));
   }
   if (is_enabled(config, "remote.storage.enable", &S::remote_storage_enable)) {
     problems.emplace_back("remote.storage.enable must be false: there is no tiered storage");
@@ -241,6 +246,24 @@ Result<TopicSettings> parse_topic_settings(const std::string& topic, const Topic
     settings->cleanup_policy = *policy;
   }
   return settings;
+}
+
+Result<std::string> read_topic_setting(std::string_view name, std::string_view shown_name,
+                                       const std::string& text) {
+  if (name == "cleanup.policy") {
+    if (const std::optional<std::string_view> policy = policy_of(text)) {
+      return std::string(*policy);
+    }
+    return Error(Errc::kInvalidConfig, policy_problem(shown_name, text));
+  }
+  if (name == "min.cleanable.dirty.ratio" && !is_ratio(text)) {
+    return Error(Errc::kInvalidConfig, ratio_problem(shown_name, text));
+  }
+  P property = *std::ranges::find(kProperties, name, &P::name);
+  property.name = shown_name;
+  TopicSettings settings;
+  WEIR_TRY(read_property(property, text, settings));
+  return property_text(property, settings);
 }
 
 namespace {
@@ -331,12 +354,15 @@ void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& c
   }
 }
 
-std::vector<TopicSetting> list_topic_settings(const TopicConfig& config) {
+std::vector<TopicSetting> list_topic_settings(const TopicConfig& config,
+                                              const TopicConfig& inherited) {
   std::map<std::string, TopicSetting> all;
   const TopicSettings defaults;
   for (const Property<TopicSettings>& property : topic_properties()) {
     const std::string key(property.name);
-    const std::string text = property_text(property, defaults);
+    const auto found = inherited.find(key);
+    const std::string text =
+        found != inherited.end() ? found->second : property_text(property, defaults);
     all[key] = {key, text, text, SettingSource::kDefault, std::string(property.doc)};
   }
   for (const auto& [key, value] : config) {

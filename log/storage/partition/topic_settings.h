@@ -56,6 +56,11 @@ std::span<const Property<TopicSettings>> topic_properties();
 Result<TopicSettings> parse_topic_settings(const std::string& topic, const TopicConfig& config,
                                            std::vector<std::string> problems = {});
 
+// Checks one value and returns it in its usual spelling. Errors: kInvalidConfig, which calls the
+// setting `shown_name`. Requires: `name` is a topic setting.
+Result<std::string> read_topic_setting(std::string_view name, std::string_view shown_name,
+                                       const std::string& text);
+
 // Logs a warning for each setting that promises a safety which the topic does not get.
 void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& config,
                                   bool in_cluster = false);
@@ -68,8 +73,9 @@ bool is_memory_topic(const TopicConfig& config);
 
 PartitionSettings partition_settings(const TopicSettings& settings);
 // Every known setting by name with what is in force under `config`, and those of `config` that are
-// not known.
-std::vector<TopicSetting> list_topic_settings(const TopicConfig& config);
+// not known. `inherited` replaces the built-in defaults.
+std::vector<TopicSetting> list_topic_settings(const TopicConfig& config,
+                                              const TopicConfig& inherited = {});
 
 // Legal names are 1 to 249 of [A-Za-z0-9._-], neither "." nor ".."
 // (org.apache.kafka.common.internals.Topic). Errors: kInvalidTopic.

@@ -82,6 +82,11 @@ struct EmbeddedLogOptions {
   // log.cleaner.dedupe.buffer.size: memory of a pass for the keys that it compacts.
   std::int64_t cleaner_dedupe_buffer_bytes = 128 << 20;
 
+  // Defaults of topic settings under the names of a Kafka broker, such as log.retention.hours. They
+  // are stored in the log and stay in effect until another value is given; the value "default"
+  // restores the built-in one (docs/topic_settings.md). Ignored if `read_only`.
+  std::map<std::string, std::string> topic_defaults = {};
+
   // Sets what has a name above. Errors: kInvalidConfig with every mistake.
   Status set(const std::map<std::string, std::string>& settings);
 };
