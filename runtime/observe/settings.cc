@@ -14,6 +14,8 @@ namespace {
 
 // What a message repeats of a user's text; the rest is cut.
 constexpr std::size_t kQuotedMax = 128;
+// Keeps the message for a client within the 32 KiB of a protocol string.
+constexpr std::size_t kUnknownKeysMax = 100;
 
 std::string in_quotes(std::string_view text) {
   if (text.size() <= kQuotedMax) {
@@ -104,10 +106,15 @@ std::vector<std::string> unknown_key_problems(const std::map<std::string, std::s
     if (std::find(known.begin(), known.end(), key) != known.end()) {
       continue;
     }
+    if (problems.size() == kUnknownKeysMax) {
+      problems.emplace_back("further unknown names are not listed");
+      break;
+    }
     const std::string suggestion = nearest_name(key, known);
     problems.push_back(
         suggestion.empty()
-            ? fmt::format("{} is not a setting; remove it", in_quotes(key))
+            ? fmt::format("{} is not a setting; look for its counterpart in: weir config list",
+                          in_quotes(key))
             : fmt::format("{} is not a setting; did you mean \"{}\"?", in_quotes(key), suggestion));
   }
   return problems;

@@ -1,6 +1,7 @@
 #include "log/server/broker/config_handler.h"
 
-#include "log/format/metadata/min_isr.h"
+#include "log/directory/metadata_cache.h"
+#include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
 
 #include <fmt/format.h>
@@ -17,43 +18,11 @@ using protocol::DescribeConfigsResponse;
 constexpr std::int8_t kTopicResource = 2;
 constexpr std::int8_t kBrokerResource = 4;
 
-constexpr std::int8_t kTopicSource = 1;
-constexpr std::int8_t kStaticBrokerSource = 4;
-constexpr std::int8_t kDefaultSource = 5;
+// A change above one of these limits is refused.
+constexpr std::size_t kChangedSettingsMax = 100;
+constexpr std::size_t kSettingBytesMax = 256;
 
-enum class ConfigType : std::int8_t { kBoolean = 1, kString, kInt, kShort, kLong, kDouble, kList };
 enum class ConfigChange : std::int8_t { kSet, kDelete, kAppend, kSubtract };
-
-// The broker settings that clients read to learn the defaults of topics.
-constexpr std::pair<std::string_view, std::string_view> kBrokerNamesOfTopicSettings[] = {
-    {"cleanup.policy", "log.cleanup.policy"},
-    {"compression.type", "compression.type"},
-    {"max.message.bytes", "message.max.bytes"},
-    {"message.timestamp.type", "log.message.timestamp.type"},
-    {"min.insync.replicas", "min.insync.replicas"},
-    {"retention.bytes", "log.retention.bytes"},
-    {"retention.ms", "log.retention.ms"},
-    {"segment.bytes", "log.segment.bytes"},
-};
-
-ConfigType config_type_of(std::string_view name) {
-  if (name == "cleanup.policy") {
-    return ConfigType::kList;
-  }
-  if (name == "min.cleanable.dirty.ratio") {
-    return ConfigType::kDouble;
-  }
-  const auto properties = topic_properties();
-  const auto found = std::ranges::find(properties, name, &Property<TopicSettings>::name);
-  if (found == properties.end() ||
-      std::holds_alternative<std::string TopicSettings::*>(found->member)) {
-    return ConfigType::kString;
-  }
-  if (std::holds_alternative<bool TopicSettings::*>(found->member)) {
-    return ConfigType::kBoolean;
-  }
-  return found->max <= INT32_MAX ? ConfigType::kInt : ConfigType::kLong;
-}
 
 std::vector<std::string> split_config_list(std::string_view text) {
   std::vector<std::string> items;
@@ -70,7 +39,8 @@ std::vector<std::string> split_config_list(std::string_view text) {
 
 // AlterConfigs replaces all settings of the topic.
 Outcome plan_changes(const protocol::AlterConfigsRequest::Resource& resource,
-                     const TopicConfig& current, ConfigChanges& changes) {
+                     const TopicConfig& current, const TopicConfig& /*inherited*/,
+                     ConfigChanges& changes) {
   for (const auto& config : resource.configs) {
     if (config.value) {
       changes.set[config.name] = *config.value;
@@ -100,7 +70,10 @@ std::string edit_cleanup_policy(const TopicConfig& current, const std::string& g
 }
 
 Outcome plan_changes(const protocol::IncrementalAlterConfigsRequest::Resource& resource,
-                     const TopicConfig& current, ConfigChanges& changes) {
+                     const TopicConfig& current, const TopicConfig& inherited,
+                     ConfigChanges& changes) {
+  TopicConfig effective = current;
+  effective.insert(inherited.begin(), inherited.end());
   for (const auto& config : resource.configs) {
     const auto change = static_cast<ConfigChange>(config.config_operation);
     if (change == ConfigChange::kDelete) {
@@ -112,7 +85,7 @@ Outcome plan_changes(const protocol::IncrementalAlterConfigsRequest::Resource& r
       changes.set[config.name] = *config.value;
     } else if (config.name == "cleanup.policy") {
       changes.set[config.name] =
-          edit_cleanup_policy(current, *config.value, change == ConfigChange::kAppend);
+          edit_cleanup_policy(effective, *config.value, change == ConfigChange::kAppend);
     } else {
       return {error::kInvalidConfig,
               fmt::format("setting {} is not a list; set it instead", config.name)};
@@ -123,28 +96,13 @@ Outcome plan_changes(const protocol::IncrementalAlterConfigsRequest::Resource& r
 
 }  // namespace
 
-std::int8_t config_source_of(const TopicSetting& setting) {
-  return setting.source == SettingSource::kTopic ? kTopicSource : kDefaultSource;
-}
-
-std::vector<TopicSetting> effective_settings(const TopicConfig& config,
-                                             std::int32_t replication_factor) {
-  std::vector<TopicSetting> settings = list_topic_settings(config);
-  TopicSetting& min_isr = *std::ranges::find(settings, "min.insync.replicas", &TopicSetting::name);
-  const NodeIds replicas(static_cast<std::size_t>(std::max(replication_factor, 1)));
-  min_isr.default_value = std::to_string(min_isr_of({}, {.replicas = replicas}));
-  if (min_isr.source == SettingSource::kDefault) {
-    min_isr.value = min_isr.default_value;
-  }
-  return settings;
-}
-
 bool is_throttle_setting(std::string_view name) {
   return name == "leader.replication.throttled.replicas" ||
          name == "follower.replication.throttled.replicas";
 }
 
-Outcome ConfigHandler::describe_topic(const std::string& name, Call& call, Configs& configs) const {
+Outcome ConfigHandler::describe_topic(const std::string& name, const ConfigDescription& description,
+                                      Call& call, Configs& configs) const {
   if (!call.access.allows_topic(Operation::kDescribeConfigs, name)) {
     return {error::kTopicAuthorizationFailed};
   }
@@ -152,60 +110,33 @@ Outcome ConfigHandler::describe_topic(const std::string& name, Call& call, Confi
   if (!topic) {
     return mode_.unknown_topic(name);
   }
-  for (const TopicSetting& setting : effective_settings(topic->config, topic->replication_factor)) {
-    configs.push_back({.name = setting.name,
-                       .value = setting.value,
-                       .config_source = config_source_of(setting),
-                       .synonyms = {{setting.name, setting.value, config_source_of(setting)}},
-                       .config_type = static_cast<std::int8_t>(config_type_of(setting.name)),
-                       .documentation = setting.doc});
-    if (setting.source == SettingSource::kTopic) {
-      configs.back().synonyms.push_back({setting.name, setting.default_value, kDefaultSource});
-    }
-  }
+  configs = description.of_topic(name, topic->config, topic->replication_factor);
   return {};
 }
 
-Outcome ConfigHandler::describe_broker(const std::string& name, Call& call,
+Outcome ConfigHandler::describe_broker(const std::string& name,
+                                       const ConfigDescription& description, Call& call,
                                        Configs& configs) const {
   if (!call.access.allows_cluster(Operation::kDescribeConfigs)) {
     return {error::kClusterAuthorizationFailed};
   }
   if (name.empty()) {
-    return {};  // the dynamic defaults of the cluster: there are none
+    configs = description.of_cluster();
+    return {};
   }
   if (name != std::to_string(mode_.node_id())) {
     return {error::kInvalidRequest,
             fmt::format("this broker has the ID {}; ask each broker for its own settings",
                         mode_.node_id())};
   }
-  std::map<std::string, std::string> settings = options_.described_settings;
-  settings["auto.create.topics.enable"] = fmt::format("{}", options_.auto_create_topics);
-  settings["broker.id"] = settings["node.id"] = name;
-  settings["default.replication.factor"] = std::to_string(mode_.default_replication_factor());
-  settings["delete.topic.enable"] = "true";
-  settings["fetch.max.bytes"] = std::to_string(options_.fetch_bytes_max);
-  settings["num.partitions"] = std::to_string(options_.default_partitions);
-  const std::vector<TopicSetting> defaults =
-      effective_settings({}, mode_.default_replication_factor());
-  for (const auto& [topic_name, broker_name] : kBrokerNamesOfTopicSettings) {
-    settings.emplace(broker_name,
-                     std::ranges::find(defaults, topic_name, &TopicSetting::name)->value);
-  }
-  for (const auto& [key, value] : settings) {
-    configs.push_back({.name = key,
-                       .value = value,
-                       .read_only = true,
-                       .config_source = kStaticBrokerSource,
-                       .synonyms = {{key, value, kStaticBrokerSource}},
-                       .config_type = static_cast<std::int8_t>(ConfigType::kString)});
-  }
+  configs = description.of_broker();
   return {};
 }
 
 DescribeConfigsResponse ConfigHandler::describe(const protocol::DescribeConfigsRequest& request,
                                                 Call& call) const {
   DescribeConfigsResponse response;
+  const ConfigDescription description(options_, mode_);
   std::set<std::pair<std::int8_t, std::string_view>> seen;
   for (const auto& resource : request.resources) {
     if (!seen.emplace(resource.resource_type, resource.resource_name).second) {
@@ -215,9 +146,9 @@ DescribeConfigsResponse ConfigHandler::describe(const protocol::DescribeConfigsR
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
     if (resource.resource_type == kTopicResource) {
-      describe_topic(resource.resource_name, call, result.configs).store_in(result);
+      describe_topic(resource.resource_name, description, call, result.configs).store_in(result);
     } else if (resource.resource_type == kBrokerResource) {
-      describe_broker(resource.resource_name, call, result.configs).store_in(result);
+      describe_broker(resource.resource_name, description, call, result.configs).store_in(result);
     } else {
       Outcome{error::kInvalidRequest, "only topics and the broker have settings"}.store_in(result);
     }
@@ -252,14 +183,25 @@ Outcome ConfigHandler::plan(const Resource& resource, Call& call, ConfigChanges&
   if (!topic) {
     return mode_.unknown_topic(name);
   }
+  if (resource.configs.size() > kChangedSettingsMax) {
+    return {error::kInvalidRequest,
+            fmt::format("change at most {} settings of a topic at once", kChangedSettingsMax)};
+  }
   std::set<std::string_view> seen;
   for (const auto& config : resource.configs) {
+    const bool has_value = config.value && !is_throttle_setting(config.name);
+    if (std::max(config.name.size(), has_value ? config.value->size() : 0) > kSettingBytesMax) {
+      return {error::kInvalidConfig,
+              fmt::format("the name and the value of a setting have at most {} bytes each",
+                          kSettingBytesMax)};
+    }
     if (!seen.insert(config.name).second) {
       return {error::kInvalidRequest,
               fmt::format("setting {} is given more than once", config.name)};
     }
   }
-  if (Outcome planned = plan_changes(resource, topic->config, changes); !planned.ok()) {
+  const TopicConfig inherited = inherited_config(name, mode_.metadata().topic_defaults());
+  if (Outcome planned = plan_changes(resource, topic->config, inherited, changes); !planned.ok()) {
     return planned;
   }
   std::erase_if(changes.set, [](const auto& entry) { return is_throttle_setting(entry.first); });
@@ -271,10 +213,16 @@ template <class Response, class Request>
 void ConfigHandler::change_all(const Request& request, Call& call) const {
   AsyncReply<Response> reply(call);
   reply.response().responses.reserve(request.resources.size());
+  std::set<std::pair<std::int8_t, std::string_view>> seen;
   for (const auto& resource : request.resources) {
     auto& result = reply.response().responses.emplace_back();
     result.resource_type = resource.resource_type;
     result.resource_name = resource.resource_name;
+    if (!seen.emplace(resource.resource_type, resource.resource_name).second) {
+      Outcome{error::kInvalidRequest, "the request names the resource more than once"}.store_in(
+          result);
+      continue;
+    }
     ConfigChanges changes;
     plan(resource, call, changes).store_in(result);
     if (result.error_code == error::kNone) {

@@ -1,14 +1,10 @@
 #pragma once
 
 #include "log/server/broker/async_reply.h"
+#include "log/server/broker/config_description.h"
 
 namespace weir::log::broker {
 
-// Kafka's ConfigSource of a topic setting.
-std::int8_t config_source_of(const TopicSetting& setting);
-// As list_topic_settings(), with the default of min.insync.replicas for this replication factor.
-std::vector<TopicSetting> effective_settings(const TopicConfig& config,
-                                             std::int32_t replication_factor);
 // Whether it is a Kafka topic setting that throttles replication. It is accepted and dropped.
 bool is_throttle_setting(std::string_view name);
 
@@ -23,10 +19,12 @@ class ConfigHandler {
   void alter(const protocol::IncrementalAlterConfigsRequest& request, Call& call) const;
 
  private:
-  using Configs = std::vector<protocol::DescribeConfigsResponse::Config>;
+  using Configs = ConfigDescription::Configs;
 
-  Outcome describe_topic(const std::string& name, Call& call, Configs& configs) const;
-  Outcome describe_broker(const std::string& name, Call& call, Configs& configs) const;
+  Outcome describe_topic(const std::string& name, const ConfigDescription& description, Call& call,
+                         Configs& configs) const;
+  Outcome describe_broker(const std::string& name, const ConfigDescription& description, Call& call,
+                          Configs& configs) const;
   template <class Response, class Request>
   void change_all(const Request& request, Call& call) const;
   template <class Resource>

@@ -1,6 +1,7 @@
 #include "log/server/shared/running_node.h"
 
 #include "log/server/shared/bootstrap_file.h"
+#include "log/server/socket/served_log_settings.h"
 #include "log/storage/partition/notifier.h"
 
 #include <weir/runtime/logger.h>
@@ -15,6 +16,7 @@ namespace {
 
 constexpr int kSessionsForHandOver = 5;
 constexpr Duration kClientDrainTimeout = std::chrono::seconds(1);
+constexpr Duration kDefaultsRetryDelay = std::chrono::milliseconds(500);
 
 void warn_about_listeners(const ServerConfig& config) {
   const ListenerConfig& first = config.listeners.front();
@@ -55,6 +57,7 @@ Status RunningNode::start_parts(const Membership& membership, ServerConfig confi
                                 std::function<void(const Error&)> on_failure) {
   warn_about_listeners(config);
   LogDirectory& directory = directory_->directory();
+  adopt_log_settings(directory, directory_->options(), config);
   NodeSetup setup = *config.node;
   WEIR_TRY_ASSIGN(transport_, TcpTransport::open(setup.transport, directory.clock()));
   if (!transport_->principal().empty()) {
@@ -79,7 +82,33 @@ Status RunningNode::start_parts(const Membership& membership, ServerConfig confi
                                                            .maintenance = *maintenance_,
                                                            .on_failure = std::move(on_failure)},
                                         std::move(setup.config));
+  store_topic_defaults(*node_, /*has_warned=*/false);
   return server_->serve(node_.get(), [this] { return health_problems(); });
+}
+
+// Like the node's registration, it is repeated for as long as the node runs.
+void RunningNode::store_topic_defaults(ClusterNode& node, bool has_warned) {
+  const TopicDefaultsChange& change = directory_->given_defaults();
+  if (change.set.empty() && change.remove.empty()) {
+    return;
+  }
+  const auto on_result = [this, &node, has_warned](const ControllerResult& result) {
+    if (result.ok()) {
+      directory_->note_defaults_stored();
+      return;
+    }
+    const bool warns = !has_warned && result.code != protocol::error::kRequestTimedOut;
+    if (warns) {
+      WEIR_WARN(
+          "the controller refuses this node's topic defaults, so they do not apply and the node "
+          "does not clean its logs: {}; upgrade all nodes to this release",
+          result.message);
+    }
+    node.context().control.post_after(
+        kDefaultsRetryDelay,
+        [this, &node, warned = has_warned || warns] { store_topic_defaults(node, warned); });
+  };
+  node.controller().alter_topic(std::string(kAllTopics), change.set, change.remove, {}, on_result);
 }
 
 std::string RunningNode::health_problems() const {
@@ -100,7 +129,8 @@ std::string RunningNode::waits_for() const {
   if (node_->is_ready()) {
     return {};
   }
-  const std::size_t voters = node_->context().config.voters.size();
+  const std::size_t recorded = node_->voter_ids().size();
+  const std::size_t voters = recorded > 0 ? recorded : node_->context().config.voters.size();
   const std::string problems = transport_->problems();
   return fmt::format("a controller to admit it, which needs {} of the {} voters{}{}",
                      (voters / 2) + 1, voters, problems.empty() ? "" : "; ", problems);
@@ -109,6 +139,9 @@ std::string RunningNode::waits_for() const {
 std::string RunningNode::clients_wait_for() const {
   if (std::string awaited = waits_for(); !awaited.empty()) {
     return awaited;
+  }
+  if (directory_->awaits_defaults()) {
+    return "the controller to store its topic defaults";
   }
   const auto needed =
       static_cast<std::size_t>(node_->context().config.default_replication_factor());

@@ -36,6 +36,7 @@ class RunningNode {
   RunningNode() = default;
   // The lines that the node adds to /health.
   std::string health_problems() const;
+  void store_topic_defaults(ClusterNode& node, bool has_warned);
   Status start_parts(const Membership& membership, ServerConfig config,
                      std::function<void(const Error&)> on_failure);
 

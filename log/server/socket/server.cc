@@ -1,4 +1,5 @@
 #include "log/client/embedded/embedded_log_state.h"
+#include "log/server/socket/served_log_settings.h"
 #include "log/server/socket/socket_server.h"
 
 #include <weir/log/server.h>
@@ -30,6 +31,7 @@ Result<std::unique_ptr<Server>> Server::start(EmbeddedLog& log, const ServerOpti
                              directory.layout().root));
   }
   WEIR_TRY_ASSIGN(ServerConfig config, ServerConfig::parse(options));
+  adopt_log_settings(directory, log.state_->maintained->options(), config);
   WEIR_TRY_ASSIGN(auto server, SocketServer::bind(directory, std::move(config)));
   WEIR_TRY(server->serve(nullptr, [&log] { return recovery_problems(log); }));
   return std::unique_ptr<Server>(std::move(server));

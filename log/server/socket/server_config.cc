@@ -1,7 +1,9 @@
 #include "log/server/socket/server_config.h"
 
+#include "log/server/broker/denial_log.h"
 #include "log/server/security/scram.h"
 #include "log/server/security/text_split.h"
+#include "log/server/socket/kafka_settings.h"
 
 #include <weir/runtime/http_settings.h>
 
@@ -33,6 +35,7 @@ struct ServerSettings : NodeSettings {
   std::string truststore;
   std::string truststore_type = "PEM";
   std::string client_auth = "none";
+  std::string mapping_rules = "DEFAULT";
   std::string mechanisms = "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512";
   std::string users_file;
   std::string authorizer;
@@ -101,6 +104,8 @@ constexpr std::array kServerProperties{
                  "Format of the trust store.", "PEM"),
     text_setting("ssl.client.auth", &ServerSettings::client_auth,
                  "Whether TLS clients present a certificate.", "none,requested,required"),
+    text_setting("ssl.principal.mapping.rules", &ServerSettings::mapping_rules,
+                 "Rules that turn the subject of a client's certificate into a user name."),
     text_setting("sasl.enabled.mechanisms", &ServerSettings::mechanisms,
                  "Comma-separated SASL mechanisms that clients may use."),
     text_setting("weir.sasl.users.file", &ServerSettings::users_file,
@@ -168,21 +173,26 @@ Status configure_listeners(const ServerOptions& options, const ServerSettings& s
   return {};
 }
 
-TlsOptions tls_files(const ServerSettings& settings) {
-  return {.certificate_file = settings.keystore,
-          .key_file = settings.key,
-          .key_password = settings.key_password,
-          .trust_file = settings.truststore};
+Result<TlsOptions> tls_options(const ServerSettings& settings) {
+  Result<std::unique_ptr<PrincipalMapper>> mapper = PrincipalMapper::parse(settings.mapping_rules);
+  if (!mapper.ok()) {
+    return invalid_server_setting(mapper.error().message());
+  }
+  return TlsOptions{.certificate_file = settings.keystore,
+                    .key_file = settings.key,
+                    .key_password = settings.key_password,
+                    .trust_file = settings.truststore,
+                    .mapper = std::move(mapper).value()};
 }
 
-Status configure_tls(const ServerSettings& settings, ServerConfig& config) {
+Status configure_tls(const ServerSettings& settings, const TlsOptions& tls, ServerConfig& config) {
   if (std::ranges::none_of(config.listeners, &ListenerConfig::uses_tls)) {
     return {};
   }
   if (settings.keystore.empty()) {
     return invalid_server_setting("a listener uses TLS; set ssl.keystore.location");
   }
-  config.tls = tls_files(settings);
+  config.tls = tls;
   if (settings.client_auth == "none") {
     return {};
   }
@@ -245,6 +255,7 @@ Status configure_broker(const ServerSettings& settings, BrokerOptions& broker) {
   broker.fetch_memory_bytes = static_cast<std::size_t>(settings.total_bytes / 4);
   broker.authorizes = !settings.authorizer.empty();
   broker.allows_without_acl = settings.allows_without_acl;
+  broker.denials = std::make_shared<DenialLog>();
   for (const std::string_view principal : list_items(settings.super_users, ';')) {
     if (!principal.starts_with("User:")) {
       return invalid_server_setting(
@@ -260,18 +271,44 @@ Status configure_broker(const ServerSettings& settings, BrokerOptions& broker) {
   return {};
 }
 
-void describe_node_settings(const NodeSettings& settings, BrokerOptions& broker) {
+void describe_node_settings(const ClusterOptions& cluster, const NodeSettings& settings,
+                            ServerConfig& config) {
+  std::map<std::string, std::string>& described = config.broker.described_settings;
   for (const Property<NodeSettings>& property : node_properties()) {
     if (!property.name.ends_with(".password")) {
-      broker.described_settings.emplace(property.name, property_text(property, settings));
+      described.emplace(property.name, property_text(property, settings));
     }
+  }
+  if (settings.node_protocol.empty()) {
+    described["security.inter.broker.protocol"] = config.listeners.front().protocol();
+  }
+  if (const auto& sasl = config.node->transport.security.sasl) {
+    described["sasl.mechanism.inter.broker.protocol"] = sasl->mechanism;
+  }
+  described["controller.quorum.voters"] = cluster.voters;
+  config.broker.given_settings.insert({"broker.id", "node.id", "controller.quorum.voters"});
+  if (!cluster.rack.empty()) {
+    described["broker.rack"] = cluster.rack;
+    config.broker.given_settings.insert("broker.rack");
+  }
+}
+
+void describe_given_settings(const ServerOptions& options, ServerConfig& config) {
+  for (const auto& [name, value] : options.properties) {
+    config.broker.given_settings.insert(name);
+    if (name.starts_with(kHttpSettings)) {
+      config.broker.described_settings.emplace(name, value);
+    }
+  }
+  if (!options.listen.empty()) {
+    config.broker.given_settings.insert("listeners");
   }
 }
 
 Status configure_node(const ServerOptions& options, const ClusterOptions& cluster,
-                      const ServerSettings& settings, ServerConfig& config) {
+                      const ServerSettings& settings, const TlsOptions& tls, ServerConfig& config) {
   const ServerSecurity security{.first_listener = config.listeners.front(),
-                                .tls = config.tls.value_or(tls_files(settings)),
+                                .tls = config.tls.value_or(tls),
                                 .users_file = settings.users_file,
                                 .sasl_mechanisms = config.sasl_mechanisms,
                                 .super_users = config.broker.super_users,
@@ -287,25 +324,36 @@ Result<ServerConfig> ServerConfig::parse(const ServerOptions& options,
                                          const ClusterOptions& cluster) {
   std::map<std::string, std::string> own;
   std::map<std::string, std::string> of_http;
+  const std::vector<ServerProperty> properties = all_server_properties();
+  std::vector<std::string> problems;
   for (const auto& [name, value] : options.properties) {
-    (name.starts_with(kHttpSettings) ? of_http : own).emplace(name, value);
+    const bool is_known = std::ranges::count(properties, name, &ServerProperty::name) > 0;
+    if (name.starts_with(kHttpSettings)) {
+      of_http.emplace(name, value);
+    } else if (auto advice = is_known ? std::nullopt : advice_for_setting(name)) {
+      problems.push_back(std::move(*advice));
+    } else {
+      own.emplace(name, value);
+    }
   }
-  WEIR_TRY_ASSIGN(ServerSettings settings,
-                  parse_settings<ServerSettings>("server", all_server_properties(), own));
+  WEIR_TRY_ASSIGN(ServerSettings settings, parse_settings<ServerSettings>("server", properties, own,
+                                                                          {}, std::move(problems)));
   if (cluster.is_set() && options.listen.empty() && list_items(settings.listeners, ',').empty()) {
     WEIR_TRY_ASSIGN(settings.listeners, default_node_listener(cluster, settings));
   }
   ServerConfig config;
   WEIR_TRY_ASSIGN(config.http, parse_http_settings(of_http));
   WEIR_TRY(configure_listeners(options, settings, config));
-  WEIR_TRY(configure_tls(settings, config));
+  WEIR_TRY_ASSIGN(const TlsOptions tls, tls_options(settings));
+  WEIR_TRY(configure_tls(settings, tls, config));
   WEIR_TRY(configure_sasl(settings, config));
   WEIR_TRY(configure_limits(settings, config));
   WEIR_TRY(configure_broker(settings, config.broker));
   if (cluster.is_set()) {
-    WEIR_TRY(configure_node(options, cluster, settings, config));
-    describe_node_settings(settings, config.broker);
+    WEIR_TRY(configure_node(options, cluster, settings, tls, config));
+    describe_node_settings(cluster, settings, config);
   }
+  describe_given_settings(options, config);
   return config;
 }
 

@@ -115,11 +115,14 @@ Status SocketServer::open_listeners() {
                    fmt::format("weir.sasl.users.file: {}", users.error().message()));
     }
   }
+  std::string bound;
   for (const ListenerConfig& wanted : config_.listeners) {
     WEIR_TRY_ASSIGN(auto listener, Listener::open_tcp(*loop_, wanted, tls_.get()));
     addresses_.push_back(listener->address());
+    bound += fmt::format("{}{}://{}", bound.empty() ? "" : ",", wanted.name, addresses_.back());
     listeners_.push_back(std::move(listener));
   }
+  config_.broker.described_settings["listeners"] = bound;
   return {};
 }
 

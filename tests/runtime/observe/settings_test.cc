@@ -69,17 +69,18 @@ TEST(DescribeSettings, TellsDefaultRangeAndMeaningOfEach) {
 }
 
 TEST(ParseSettings, ReportsAllProblemsAtOnceOneALine) {
-  EXPECT_EQ(message_of({{"segment.byte", "1"},
-                        {"segment.bytes", "13"},
-                        {"preallocate", "yes"},
-                        {"cleanup.policy", "compacted"},
-                        {"zookeeper.connect", "x"}}),
-            "topic orders: 5 settings are not valid\n"
-            "  \"segment.byte\" is not a setting; did you mean \"segment.bytes\"?\n"
-            "  \"zookeeper.connect\" is not a setting; remove it\n"
-            "  segment.bytes=\"13\" is out of range; give 14 to 2147483647\n"
-            "  preallocate=\"yes\" is not a flag; give true or false\n"
-            "  cleanup.policy=\"compacted\" is not one of delete,compact");
+  EXPECT_EQ(
+      message_of({{"segment.byte", "1"},
+                  {"segment.bytes", "13"},
+                  {"preallocate", "yes"},
+                  {"cleanup.policy", "compacted"},
+                  {"zookeeper.connect", "x"}}),
+      "topic orders: 5 settings are not valid\n"
+      "  \"segment.byte\" is not a setting; did you mean \"segment.bytes\"?\n"
+      "  \"zookeeper.connect\" is not a setting; look for its counterpart in: weir config list\n"
+      "  segment.bytes=\"13\" is out of range; give 14 to 2147483647\n"
+      "  preallocate=\"yes\" is not a flag; give true or false\n"
+      "  cleanup.policy=\"compacted\" is not one of delete,compact");
 }
 
 TEST(ParseSettings, ReportsOneProblemOnOneLine) {
