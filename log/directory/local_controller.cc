@@ -3,6 +3,7 @@
 #include "log/directory/directory_owner.h"
 #include "log/directory/kafka_files.h"
 #include "log/directory/topic_rules.h"
+#include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
 
 #include <fmt/core.h>
@@ -244,6 +245,24 @@ Status LocalController::alter_topic(const std::string& name, const TopicConfig& 
   }
   warn_of_ineffective_settings(name, changed.config);
   Status done = set_all(partitions, after);
+  cache_.topics_changed();
+  return done;
+}
+
+Status LocalController::alter_topic_defaults(const TopicConfig& set,
+                                             const std::vector<std::string>& remove) {
+  WEIR_TRY(context_.check_standalone("change the defaults of topics"));
+  const MutexLock change(mutex_);
+  // No partition may open with settings that are about to change.
+  const MutexLock opening(logs_.open_mutex());
+  WEIR_TRY(begin_change("change the defaults of topics"));
+  std::vector<MetadataRecord> records =
+      TopicDefaultsChange{set, remove}.records(cache_.topic_defaults());
+  if (records.empty()) {
+    return {};
+  }
+  WEIR_TRY(commit(std::move(records)));
+  Status done = apply_current_settings(logs_);
   cache_.topics_changed();
   return done;
 }

@@ -34,6 +34,7 @@ class LocalController {
   Status grow_topic(const std::string& name, std::int32_t partitions, OrderedGrowth ordered);
   Status alter_topic(const std::string& name, const TopicConfig& set,
                      const std::vector<std::string>& remove);
+  Status alter_topic_defaults(const TopicConfig& set, const std::vector<std::string>& remove);
   Status create_acls(const std::vector<Acl>& acls);
   Status delete_acls(const std::vector<Acl>& acls);
   Result<std::shared_ptr<Partition>> partition_for_append(const TopicPartition& name);

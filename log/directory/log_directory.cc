@@ -68,7 +68,7 @@ Result<TopicDescription> LogDirectory::describe_topic(const std::string& name) {
 
 Result<std::vector<TopicSetting>> LogDirectory::topic_settings(const std::string& name) const {
   WEIR_TRY_ASSIGN(const TopicImage topic, cache_.topic(name));
-  return list_topic_settings(topic.config);
+  return list_topic_settings(topic.config, topic.inherited_config());
 }
 
 Status LogDirectory::delete_topic(const std::string& name) {

@@ -60,6 +60,10 @@ class LogDirectory {
                      const std::vector<std::string>& remove) {
     return controller_.alter_topic(name, set, remove);
   }
+  // The values are not validated; see parse_default_settings().
+  Status alter_topic_defaults(const TopicConfig& set, const std::vector<std::string>& remove) {
+    return controller_.alter_topic_defaults(set, remove);
+  }
   Result<std::vector<TopicSetting>> topic_settings(const std::string& name) const;
 
   // Each call is one atomic change, durable on return. ACLs that exist (create) or do not exist

@@ -59,7 +59,7 @@ TopicDescription description_of(const TopicImage& topic) {
 
 PartitionSettings partition_settings_of(const TopicImage& topic) {
   PartitionSettings result;
-  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.config);
+  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.effective_config());
   if (settings.ok()) {
     result = partition_settings(*settings);
   } else {
@@ -148,7 +148,7 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
 }
 
 Status check_policy_deletes(const TopicImage& topic) {
-  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.config);
+  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.effective_config());
   if (settings.ok() && settings->cleanup_policy == "compact") {
     return Error(
         Errc::kInvalidConfig,

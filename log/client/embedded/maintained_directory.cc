@@ -1,6 +1,7 @@
 #include "log/client/embedded/maintained_directory.h"
 
 #include "log/coordinator/group/offset_expiry.h"
+#include "log/storage/partition/default_settings.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
@@ -71,6 +72,7 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
     given.clock = &system_clock();
   }
   std::unique_ptr<MaintainedDirectory> owner(new MaintainedDirectory(given));
+  WEIR_TRY_ASSIGN(owner->given_defaults_, parse_default_settings(given.topic_defaults));
   LogDirectoryOptions wanted = directory_options(given);
   wanted.membership = membership;
   if (given.background) {
@@ -79,9 +81,26 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
   WEIR_TRY_ASSIGN(owner->directory_, LogDirectory::open(path, wanted));
   owner->recovery_ = owner->directory_->recovery();
   if (!given.read_only) {
+    WEIR_TRY(owner->adopt_defaults());
     owner->start(!membership.has_value());
   }
   return owner;
+}
+
+Status MaintainedDirectory::adopt_defaults() {
+  const TopicConfig before = directory_->metadata().topic_defaults();
+  const TopicConfig after = given_defaults_.applied_to(before);
+  if (directory_->options().membership) {
+    awaits_defaults_ = after != before;
+    return {};
+  }
+  if (after == before) {
+    return {};
+  }
+  WEIR_TRY(directory_->alter_topic_defaults(given_defaults_.set, given_defaults_.remove));
+  WEIR_INFO(R"(the topic defaults changed from="{}" to="{}")", defaults_text(before),
+            defaults_text(after));
+  return {};
 }
 
 MaintainedDirectory::~MaintainedDirectory() {
@@ -118,6 +137,10 @@ void MaintainedDirectory::start(bool has_coordinators) {
     offset_expiry_.start(executor, milliseconds(options_.offsets_check_interval_ms));
     group_timers_.start(executor, std::chrono::hours(1));  // woken by the first deadline
   }
+}
+
+Duration MaintainedDirectory::clean() {
+  return awaits_defaults_ ? std::chrono::milliseconds(100) : directory_->cleaner_step();
 }
 
 Duration MaintainedDirectory::checkpoint() {

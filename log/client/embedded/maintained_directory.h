@@ -2,9 +2,11 @@
 
 #include "log/client/embedded/periodic_task.h"
 #include "log/directory/log_directory.h"
+#include "log/format/metadata/topic_defaults.h"
 
 #include <weir/log/embedded_log.h>
 
+#include <atomic>
 #include <memory>
 #include <optional>
 
@@ -26,24 +28,33 @@ class MaintainedDirectory {
   const EmbeddedLogOptions& options() const { return options_; }
   const RecoveryResult& recovery() const { return recovery_; }
   Result<std::size_t> expire_offsets() const;
+  // A cluster node sends the topic defaults of its options to the controller. Until they are stored,
+  // nothing is cleaned, because the previous ones may delete more.
+  const TopicDefaultsChange& given_defaults() const { return given_defaults_; }
+  bool awaits_defaults() const { return awaits_defaults_; }
+  void note_defaults_stored() { awaits_defaults_ = false; }
   Status close();
 
  private:
   explicit MaintainedDirectory(const EmbeddedLogOptions& given) : options_(given) {}
+  Status adopt_defaults();
   void start(bool has_coordinators);
   // These return the delay before their next run.
   Duration checkpoint();
+  Duration clean();
   Duration check_transactions();
   Duration check_offsets();
   void stop_background();
 
   const EmbeddedLogOptions options_;
   RecoveryResult recovery_;
+  TopicDefaultsChange given_defaults_;
+  std::atomic<bool> awaits_defaults_ = false;
   std::unique_ptr<Executor> own_executor_;
 
   PeriodicTask checkpoints_{[this] { return checkpoint(); }};
   PeriodicTask scrubber_{[this] { return directory_->scrub_step(); }};
-  PeriodicTask cleaner_{[this] { return directory_->cleaner_step(); }};
+  PeriodicTask cleaner_{[this] { return clean(); }};
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
   PeriodicTask group_timers_{[this] { return directory_->groups().tick(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};

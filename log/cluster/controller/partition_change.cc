@@ -74,7 +74,7 @@ bool PartitionChange::write_step() {
 
   choose_leader();
   next_.elr = without(std::move(next_.elr), next_.isr);
-  if (is_unclean_ || next_.isr.size() >= min_isr_of(topic_.config, next_)) {
+  if (is_unclean_ || next_.isr.size() >= min_isr_of(topic_.effective_config(), next_)) {
     next_.elr.clear();
   }
   if (next_.leader != kNoNode) {
@@ -115,8 +115,8 @@ void PartitionChange::choose_leader() {
     if (next_.elr.empty()) {
       next_.leader = best_of(next_.last_known_elr);
     }
-    if (next_.leader == kNoNode &&
-        (election_ == ElectionType::kUnclean || allows_unclean_election(topic_.config))) {
+    if (next_.leader == kNoNode && (election_ == ElectionType::kUnclean ||
+                                    allows_unclean_election(topic_.effective_config()))) {
       next_.leader = best_of(next_.replicas);
     }
     is_unclean_ = next_.leader != kNoNode;

@@ -8,6 +8,8 @@
 #include "log/directory/directory_layout.h"
 #include "log/directory/topic_rules.h"
 #include "log/format/metadata/min_isr.h"
+#include "log/format/metadata/topic_defaults.h"
+#include "log/storage/partition/default_settings.h"
 #include "log/storage/partition/topic_settings.h"
 
 #include <fmt/format.h>
@@ -143,6 +145,35 @@ void clear_outdated_elrs(ControllerState& state, const TopicImage& altered,
       });
 }
 
+// New settings may allow an unclean election.
+void elect_missing_leaders(ControllerState& state, const TopicImage& altered) {
+  state.for_each_partition(
+      altered, [&](const TopicImage& topic, PartitionId index, const PartitionImage& current) {
+        if (current.leader == kNoNode) {
+          PartitionChange(state, topic, index).commit();
+        }
+      });
+}
+
+ControllerResult alter_topic_defaults(ControllerState& state, const TopicDefaultsChange& change) {
+  const TopicConfig before = state.image().topic_defaults();
+  const TopicConfig after = change.applied_to(before);
+  if (after == before) {
+    return {};
+  }
+  for (const auto& [name, topic] : state.image().topics()) {
+    clear_outdated_elrs(state, topic, with_defaults(name, topic.config, after));
+  }
+  ControllerResult result = state.write_atomically(change.records(before));
+  state.notify(before.empty() ? Notice::Kind::kInfo : Notice::Kind::kWarning,
+               fmt::format(R"(a starting node changed the topic defaults from="{}" to="{}")",
+                           defaults_text(before), defaults_text(after)));
+  for (const auto& [name, topic] : state.image().topics()) {
+    elect_missing_leaders(state, topic);
+  }
+  return result;
+}
+
 }  // namespace
 
 ControllerResult create_topic(ControllerState& state, TopicSpec spec, const Uuid& id,
@@ -171,8 +202,9 @@ ControllerResult create_topic(ControllerState& state, TopicSpec spec, const Uuid
   if (ControllerResult assigned = assign_partitions(state, wanted); !assigned.ok()) {
     return assigned;
   }
+  const TopicConfig config = with_defaults(spec.name, spec.config, state.image().topic_defaults());
   return state.write_atomically(
-      creation_records(spec, id, first_states(state, spec.config, wanted.assignment)), flags);
+      creation_records(spec, id, first_states(state, config, wanted.assignment)), flags);
 }
 
 ControllerResult create_internal_topic(ControllerState& state, const std::string& name,
@@ -214,7 +246,8 @@ ControllerResult grow_topic(ControllerState& state, const std::string& name,
     return assigned;
   }
   return state.write_atomically(
-      growth_records(*topic, first_states(state, topic->config, wanted.assignment)), flags);
+      growth_records(*topic, first_states(state, topic->effective_config(), wanted.assignment)),
+      flags);
 }
 
 ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags flags) {
@@ -235,6 +268,9 @@ ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags 
 ControllerResult alter_topic(ControllerState& state, const std::string& name,
                              const TopicConfig& set, const std::vector<std::string>& remove,
                              CallFlags flags) {
+  if (name == kAllTopics) {
+    return alter_topic_defaults(state, {set, remove});
+  }
   const TopicImage* altered = state.image().find(name);
   if (altered == nullptr) {
     return unknown_topic(name);
@@ -250,15 +286,9 @@ ControllerResult alter_topic(ControllerState& state, const std::string& name,
   for (const std::string& key : remove) {
     config.erase(key);
   }
-  clear_outdated_elrs(state, *altered, config);
+  clear_outdated_elrs(state, *altered, with_defaults(name, config, state.image().topic_defaults()));
   ControllerResult result = state.write_atomically(config_change_records(*altered, set, remove));
-  // The new settings may allow an unclean election.
-  state.for_each_partition(
-      *altered, [&](const TopicImage& topic, PartitionId index, const PartitionImage& current) {
-        if (current.leader == kNoNode) {
-          PartitionChange(state, topic, index).commit();
-        }
-      });
+  elect_missing_leaders(state, *altered);
   return result;
 }
 

@@ -74,7 +74,7 @@ Status StoredAdmin::alter_topic(const std::string& name, const TopicConfig& /*se
 
 Result<std::vector<TopicSetting>> StoredAdmin::topic_settings(const std::string& name) {
   WEIR_TRY_ASSIGN(const StoredTopic* topic, topics_.find(name));
-  return list_topic_settings(topic->config);
+  return list_topic_settings(topic->config, topic->inherited);
 }
 
 Result<std::vector<std::string>> StoredAdmin::list_groups() {

@@ -183,6 +183,7 @@ class FolderReader {
       topic.id = image.id;
       topic.partitions = image.partitions;
       topic.config = image.config;
+      topic.inherited = image.inherited_config();
       for (const PartitionImage& partition : image_.partitions(image.id)) {
         topic.leader_epochs.push_back(partition.leader_epoch);
       }

@@ -16,6 +16,7 @@ struct StoredTopic {
   Uuid id;
   std::int32_t partitions = 0;
   TopicConfig config;
+  TopicConfig inherited;                       // the broker-wide defaults that apply
   std::vector<LeaderEpoch> leader_epochs;      // by partition; empty when they are not known
   std::map<PartitionId, std::string> folders;  // paths of those that are there
 };

@@ -80,10 +80,12 @@ Result<std::shared_ptr<StoredPartition>> StoredTopics::open_partition(const Topi
   if (index < topic.leader_epochs.size()) {
     options.leader_epoch = topic.leader_epochs[index];
   }
-  const auto policy = topic.config.find("cleanup.policy");
+  const TopicConfig& config =
+      topic.config.contains("cleanup.policy") ? topic.config : topic.inherited;
+  const auto policy = config.find("cleanup.policy");
   options.compacted =
       folder_.checkpoints.cleaned.contains(name) ||
-      (policy != topic.config.end() && policy->second.find("compact") != std::string::npos);
+      (policy != config.end() && policy->second.find("compact") != std::string::npos);
   Result<std::shared_ptr<StoredPartition>> opened =
       StoredPartition::open(files_, std::move(options));
   if (!opened.ok()) {

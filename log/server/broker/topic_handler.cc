@@ -145,9 +145,10 @@ void TopicHandler::describe_created(const TopicSpec& spec, const Authorizer& acc
   result.num_partitions = spec.partitions;
   result.replication_factor = static_cast<std::int16_t>(factor);
   result.configs.emplace();
-  for (const TopicSetting& setting : effective_settings(spec.config, factor)) {
+  for (const auto& setting :
+       ConfigDescription(options_, mode_).of_topic(spec.name, spec.config, factor)) {
     result.configs->push_back(
-        {.name = setting.name, .value = setting.value, .config_source = config_source_of(setting)});
+        {.name = setting.name, .value = setting.value, .config_source = setting.config_source});
   }
 }
 
