@@ -97,6 +97,24 @@ TEST(TokenCache, RenewsAtHalfTheLifetimeAndKeepsAValidTokenInAnOutage) {
   EXPECT_TRUE(fails(cache.get(3000), Errc::kInvalidArgument, "milliseconds"));
 }
 
+TEST(TokenCache, ServesAValidTokenDuringARenewalAndFetchesNoneOnceClosed) {
+  int fetches = 0;
+  log::kafka::TokenCache* self = nullptr;
+  log::kafka::TokenCache cache([&]() -> Result<log::OAuthToken> {
+    if (++fetches == 1) {
+      return log::OAuthToken{"first", "me", 2000};
+    }
+    EXPECT_EQ(must(self->get(1600)).value, "first");  // stands for another client
+    return log::OAuthToken{"second", "me", 3000};
+  });
+  self = &cache;
+  EXPECT_EQ(must(cache.get(1000)).value, "first");
+  EXPECT_EQ(must(cache.get(1500)).value, "second");
+  cache.close();
+  EXPECT_TRUE(fails(cache.get(3000), Errc::kUnavailable, "closed"));
+  EXPECT_EQ(fetches, 2);
+}
+
 TEST(OptionalSettings, TakesOnlyAValidSettingThatTheBrokerNames) {
   using log::kafka::take_refused_settings;
   const std::string after = "message.timestamp.after.max.ms";

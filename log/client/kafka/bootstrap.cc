@@ -54,12 +54,18 @@ Result<std::unique_ptr<Client>> connect_first_client(const std::shared_ptr<Clien
     return client;
   }
   context->prefer_servers(listed);
-  std::erase_if(others, [&](const std::string& address) {
-    return address == responder || !listed.contains(address);
-  });
+  others.erase(responder);
+  const auto is_unlisted = [&listed](const std::string& address) {
+    return !listed.contains(address);
+  };
+  const bool has_unlisted = std::erase_if(others, is_unlisted) > 0;
   const BrokerAddresses current = second_opinion(context, others);
-  if (current.size() >= 2 && !current.contains(responder)) {
+  const bool is_outdated = current.size() >= 2 && !current.contains(responder);
+  if (is_outdated) {
     context->prefer_servers(current);
+  }
+  // The client may also have connected to an unlisted server, and would send requests to it.
+  if (is_outdated || has_unlisted) {
     WEIR_TRY_ASSIGN(client, Client::create(context, spec));
     WEIR_TRY(client->connect(timeout));
   }

@@ -6,6 +6,7 @@ namespace {
 constexpr Duration kWatchInterval = std::chrono::milliseconds(500);
 constexpr Duration kWatchTimeoutMin = std::chrono::seconds(1);
 constexpr Duration kWatchTimeoutMax = std::chrono::seconds(3);
+constexpr const char* kWatchTopicFallback = "weir-broker-watcher";  // need not exist
 
 }  // namespace
 
@@ -42,18 +43,30 @@ bool BrokerWatcher::pause() {
 
 Status BrokerWatcher::ask(const BrokerAddresses& witnesses) {
   if (!client_) {
-    const Properties required = {{"bootstrap.servers", server_list(witnesses)},
+    const Properties required = {{"allow.auto.create.topics", "false"},
+                                 {"bootstrap.servers", server_list(witnesses)},
                                  {"enable.sparse.connections", "true"}};
     WEIR_TRY_ASSIGN(client_, Client::create(context_, {.required = required}));
   }
+  // Without a topic, librdkafka asks for all topics of the cluster. Naming one that the backend
+  // uses avoids a denied request in the broker's authorization log.
+  const std::string sample = context_->sample_topic();
+  WEIR_TRY_ASSIGN(TopicPtr topic, client_->topic(sample.empty() ? kWatchTopicFallback : sample));
   const rd_kafka_metadata_t* response = nullptr;
-  const Code code = rd_kafka_metadata(client_->get(), 0, nullptr, &response, to_ms(timeout_));
+  Code code = rd_kafka_metadata(client_->get(), 0, topic.get(), &response, to_ms(timeout_));
+  topic.reset();  // before the client
   const MetadataPtr metadata(response);
+  // A Weir node that is still catching up responds like this, with an incomplete list of brokers.
+  const bool is_catching_up = code == kNoError && metadata->topic_cnt == 1 &&
+                              metadata->topics->err == RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+  if (is_catching_up) {
+    code = RD_KAFKA_RESP_ERR_LEADER_NOT_AVAILABLE;
+  }
   Status status = client_->check(code, "list the brokers");
   if (status.ok()) {
     timeout_ = kWatchTimeoutMin;
     context_->connections().drop_dead(brokers_of(*metadata));
-  } else if (code == RD_KAFKA_RESP_ERR__TIMED_OUT) {
+  } else if (code == RD_KAFKA_RESP_ERR__TIMED_OUT || is_catching_up) {
     // The client would keep asking the same broker, which may be the silent one.
     client_.reset();
     timeout_ = std::min(2 * timeout_, kWatchTimeoutMax);

@@ -106,6 +106,18 @@ void ClientContext::prefer_servers(const BrokerAddresses& servers) {
   preferred_until_ = Deadline(std::chrono::seconds(30));
 }
 
+std::string ClientContext::sample_topic() {
+  const MutexLock lock(mutex_);
+  return sample_topic_;
+}
+
+void ClientContext::note_topic(const std::string& name) {
+  const MutexLock lock(mutex_);
+  if (sample_topic_.empty()) {
+    sample_topic_ = name;
+  }
+}
+
 void ClientContext::warn_of_outage(const std::string& cause) {
   const MonotonicTime now = system_clock().monotonic();
   MonotonicTime due = next_warning_;
@@ -343,6 +355,7 @@ Result<MetadataPtr> Client::fetch_metadata(const std::string& name, Duration tim
                                                   name, config().location()));
   }
   WEIR_TRY(check(code, "describe topic " + name));
+  context_->note_topic(name);
   return metadata;
 }
 

@@ -22,6 +22,9 @@ class ClientContext {
   std::string bootstrap_servers();
   // Replaces the configured bootstrap servers for half a minute.
   void prefer_servers(const BrokerAddresses& servers);
+  // The first topic that a client described, for requests that must name one. Empty until then.
+  std::string sample_topic();
+  void note_topic(const std::string& name);
   TokenCache& tokens() { return tokens_; }
   // Whether a broker has accepted a login with this configuration.
   bool has_logged_in() const { return has_logged_in_; }
@@ -40,6 +43,7 @@ class ClientContext {
   Mutex mutex_;
   std::string preferred_servers_ WEIR_GUARDED_BY(mutex_);
   Deadline preferred_until_ WEIR_GUARDED_BY(mutex_){Duration::zero()};
+  std::string sample_topic_ WEIR_GUARDED_BY(mutex_);
 };
 
 struct ClientSpec {
@@ -64,7 +68,8 @@ class Client {
   Result<TopicPtr> topic(const std::string& name);
   // Requests the metadata of one topic, which also updates the handle's own view of it.
   Result<MetadataPtr> fetch_metadata(const std::string& name, Duration timeout);
-  // One request for the metadata of the brokers and of the topics that this handle has opened.
+  // One request for the metadata of the brokers and of the topics that this handle has opened, or
+  // of all topics if it has opened none.
   Result<MetadataPtr> list_brokers(Duration timeout);
   // Repeats that until a broker responds.
   Result<MetadataPtr> await_brokers(Duration timeout);

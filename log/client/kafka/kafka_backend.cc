@@ -49,7 +49,11 @@ Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& boot
 }
 
 KafkaBackend::KafkaBackend(std::unique_ptr<State> state) : state_(std::move(state)) {}
-KafkaBackend::~KafkaBackend() = default;
+
+// A client that ~GroupMember abandoned outlives the backend and keeps refreshing its token.
+KafkaBackend::~KafkaBackend() {
+  state_->context->tokens().close();
+}
 
 Admin& KafkaBackend::admin() {
   return state_->admin;

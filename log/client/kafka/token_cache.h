@@ -8,7 +8,8 @@
 namespace weir::log::kafka {
 
 // Shares one OAUTHBEARER token among the clients of a backend.
-// Threading: thread-safe. The lock is held during the callback, so that one call serves all clients.
+// Threading: thread-safe. One callback runs at a time. Other callers wait for it only if there is
+// no valid token.
 class TokenCache {
  public:
   explicit TokenCache(std::function<Result<OAuthToken>()> fetch) : fetch_(std::move(fetch)) {}
@@ -16,10 +17,17 @@ class TokenCache {
   // Fetches a new token after half of the lifetime. If that fails, the old one is used until it
   // expires.
   Result<OAuthToken> get(Timestamp now);
+  // Waits for a running callback. It is not called afterwards.
+  void close();
 
  private:
-  const std::function<Result<OAuthToken>()> fetch_;
+  // The token, unless the caller has to fetch a new one or to wait for it.
+  std::optional<OAuthToken> cached(Timestamp now);
+
+  Mutex fetch_mutex_;  // locked before mutex_
+  std::function<Result<OAuthToken>()> fetch_ WEIR_GUARDED_BY(fetch_mutex_);
   Mutex mutex_;
+  bool is_fetching_ WEIR_GUARDED_BY(mutex_) = false;
   std::optional<OAuthToken> token_ WEIR_GUARDED_BY(mutex_);
   Timestamp renew_at_ WEIR_GUARDED_BY(mutex_) = 0;
 };

@@ -30,7 +30,7 @@ struct KafkaOptions {
   std::string unix_socket = {};
   // Supplies the tokens for sasl.mechanism=OAUTHBEARER. It runs on a background thread, one call at
   // a time, and must not throw. It is called again after half of a token's lifetime at the earliest,
-  // and after a failure.
+  // and after a failure, but never once the backend is destroyed.
   std::function<Result<OAuthToken>()> oauth_token = {};
 };
 
