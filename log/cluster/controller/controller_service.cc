@@ -230,6 +230,7 @@ void ControllerService::propose() {
       }
       return;  // until the next commit or tick
     }
+    WEIR_ASSERT(*end > quorum_.applied_offset());
     state.pop_batch(*end);
     term_->proposals.push_back({state.written() - state.queued(), *end});
   }
@@ -248,6 +249,7 @@ void ControllerService::propose() {
 void ControllerService::release_committed() {
   Term& term = *term_;
   while (!term.proposals.empty() && term.proposals.front().end <= quorum_.applied_offset()) {
+    WEIR_ASSERT(term.proposals.front().position > term.committed);
     term.committed = term.proposals.front().position;
     term.proposals.pop_front();
   }

@@ -84,6 +84,7 @@ bool PartitionChange::write_step() {
     return false;
   }
   state_.write(record());
+  check_invariants();
   if (is_unclean_) {
     state_.notify(Notice::Kind::kUncleanElection,
                   fmt::format("unclean leader election: acknowledged records may be lost "
@@ -92,6 +93,18 @@ bool PartitionChange::write_step() {
                               before_.leader_epoch.value(), before_.leader_epoch.next().value()));
   }
   return true;
+}
+
+void PartitionChange::check_invariants() const {
+  const PartitionImage& after =
+      state_.image().partitions(topic_.id)[static_cast<std::size_t>(index_.value())];
+  WEIR_ASSERT(after.leader == kNoNode ||
+              (has_node(after.isr, after.leader) && state_.is_active(after.leader)));
+  WEIR_ASSERT(without(after.isr, after.replicas).empty());
+  WEIR_ASSERT(among(after.elr, after.isr).empty());
+  WEIR_ASSERT(after.partition_epoch > before_.partition_epoch);
+  WEIR_ASSERT(after.leader_epoch > before_.leader_epoch ||
+              (after.leader_epoch == before_.leader_epoch && after.leader == before_.leader));
 }
 
 // KAFKA-15665: every target replica must be in sync, not only the added ones.

@@ -31,6 +31,8 @@ class PartitionChange {
 
  private:
   bool write_step();
+  // Of the record just written. They hold whatever the caller has asked for.
+  void check_invariants() const;
   void complete_reassignment();
   void choose_leader();
   NodeId best_of(const NodeIds& candidates) const;

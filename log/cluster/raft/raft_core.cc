@@ -87,6 +87,14 @@ void RaftCore::announce() {
   }
 }
 
+void RaftCore::check_invariants() {
+  WEIR_ASSERT(state_.commit >= checked_commit_);
+  WEIR_ASSERT(state_.commit <= state_.log.end());
+  WEIR_ASSERT(state_.election.epoch >= state_.log.last_epoch());
+  WEIR_ASSERT(!leader_ || (!follower_ && state_.election.voted == state_.config.self));
+  checked_commit_ = state_.commit;
+}
+
 void RaftCore::settle() {
   if (leader_ && !leader_->must_resign()) {
     leader_->advance();
@@ -97,6 +105,7 @@ void RaftCore::settle() {
   if (follower_ && follower_->has_news()) {
     follower_->acknowledge(is_retired_);
   }
+  check_invariants();
 }
 
 Result<Offset> RaftCore::propose(SharedBytes batch) {
@@ -129,6 +138,10 @@ bool RaftCore::retire() {
 // --- Epochs
 
 bool RaftCore::adopt(const ElectionState& election) {
+  const ElectionState& present = state_.election;
+  WEIR_ASSERT(election.epoch >= present.epoch);
+  WEIR_ASSERT(election.epoch > present.epoch || present.voted.id == kNoNode ||
+              election.voted == present.voted);
   if (election != state_.election && !state_.succeeded(state_.storage.save(election))) {
     return false;
   }

@@ -88,6 +88,8 @@ class RaftCore {
   void count_votes();
   void announce();
   void settle();
+  // They hold whatever other nodes send.
+  void check_invariants();
 
   RaftState state_;
   Rng rng_;
@@ -100,6 +102,7 @@ class RaftCore {
   std::map<NodeId, MonotonicTime> contacts_;
   std::optional<Voter> leader_hint_;
   bool is_retired_ = false;
+  Offset checked_commit_;
 };
 
 }  // namespace weir::log

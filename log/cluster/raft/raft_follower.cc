@@ -42,6 +42,7 @@ bool RaftFollower::store(const RaftEntry& entry) {
     return false;  // no correct leader sends this
   }
   if (entry.base < log.end()) {
+    WEIR_ASSERT(entry.base >= state_.commit);
     if (!state_.succeeded(state_.storage.truncate(entry.base))) {
       return false;
     }
@@ -53,7 +54,8 @@ bool RaftFollower::store(const RaftEntry& entry) {
 bool RaftFollower::receive(const protocol::RaftSnapshot& snapshot) {
   const SnapshotId id{Offset(snapshot.end), LeaderEpoch(snapshot.last_epoch)};
   if (!has(id.end, id.epoch)) {
-    if (id < incoming_id_ || std::cmp_greater(snapshot.size, kSnapshotBytesMax)) {
+    if (id < incoming_id_ || id.epoch > state_.election.epoch ||
+        std::cmp_greater(snapshot.size, kSnapshotBytesMax)) {
       return false;
     }
     if (std::exchange(incoming_id_, id) != id) {
@@ -78,6 +80,7 @@ bool RaftFollower::install(const SnapshotId& id) {
   Result<VoterSet> voters = state_.storage.install_snapshot(id, incoming_);
   if (voters.ok()) {
     state_.log.reset(id, *std::move(voters));
+    matched_ = id.end;
   } else if (voters.error().code() != Errc::kInvalidRecord) {
     return state_.succeeded(voters.status());
   }

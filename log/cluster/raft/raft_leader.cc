@@ -31,6 +31,7 @@ RaftLeader::RaftLeader(RaftState& state, const VoterSet& voters, const NodeIds& 
 }
 
 bool RaftLeader::append(SharedBytes batch, VoterSet voters) {
+  WEIR_ASSERT(state_.election.epoch >= state_.log.last_epoch());
   const Offset base = state_.log.end();
   stamp_offset(batch.data(), base, state_.election.epoch);
   const ByteView bytes = batch.view();
