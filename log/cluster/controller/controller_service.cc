@@ -273,16 +273,25 @@ void ControllerService::collect(std::vector<MetricSample>& samples) const {
                        MetricKind kind = MetricKind::kGauge) {
     samples.push_back({name, "", static_cast<double>(value), kind, help});
   };
-  add("weir_controller_active_controller_count", active_controllers_,
-      "1 if this node is the active controller (ActiveControllerCount).");
-  add("weir_controller_offline_partitions_count", offline_partitions_,
-      "Partitions without a leader (OfflinePartitionsCount).");
-  add("weir_controller_preferred_replica_imbalance_count", imbalanced_partitions_,
+  // Prometheus reserves the suffix of the earlier names for histograms and summaries.
+  const auto add_twice = [&](const char* name, const char* earlier_name, std::size_t value,
+                             std::string_view help) {
+    add(name, value, help);
+    add(earlier_name, value, help);
+  };
+  add_twice("weir_controller_active_controllers", "weir_controller_active_controller_count",
+            active_controllers_,
+            "1 if this node is the active controller (ActiveControllerCount).");
+  add_twice("weir_controller_offline_partitions", "weir_controller_offline_partitions_count",
+            offline_partitions_, "Partitions without a leader (OfflinePartitionsCount).");
+  add_twice(
+      "weir_controller_imbalanced_partitions", "weir_controller_preferred_replica_imbalance_count",
+      imbalanced_partitions_,
       "Partitions that their preferred replica does not lead (PreferredReplicaImbalanceCount).");
-  add("weir_controller_fenced_broker_count", fenced_brokers_,
-      "Registered nodes that are fenced (FencedBrokerCount).");
-  add("weir_controller_active_broker_count", active_brokers_,
-      "Registered nodes that are not fenced (ActiveBrokerCount).");
+  add_twice("weir_controller_fenced_brokers", "weir_controller_fenced_broker_count",
+            fenced_brokers_, "Registered nodes that are fenced (FencedBrokerCount).");
+  add_twice("weir_controller_active_brokers", "weir_controller_active_broker_count",
+            active_brokers_, "Registered nodes that are not fenced (ActiveBrokerCount).");
   add("weir_controller_unclean_leader_elections_total", unclean_elections_,
       "Elections that may have lost acknowledged records (UncleanLeaderElectionsPerSec).",
       MetricKind::kCounter);
