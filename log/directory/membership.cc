@@ -137,13 +137,27 @@ Status renew_directory_id(DirectoryContext& context, Rng& ids) {
   while (start.directory_id == old) {
     start.directory_id = ids.uuid();
   }
-  WEIR_TRY(
-      write_identity(context, {start.cluster_id, start.node_id, start.directory_id, start.role}));
+  WEIR_TRY(write_directory_id(context, start.directory_id));
   WEIR_WARN(
       "the write-ahead log is damaged, so this node rejoins its cluster as a new replica "
       "directory={} old_id={} new_id={}",
       context.layout.root, old.to_string(), start.directory_id.to_string());
   return {};
+}
+
+Status write_directory_id(const DirectoryContext& context, const Uuid& id) {
+  WEIR_TRY_ASSIGN(MetaProperties identity, read_identity(context.files, context.layout));
+  identity.directory_id = id;
+  return write_identity(context, identity);
+}
+
+Result<std::optional<Membership>> read_membership(FileSystem& files,
+                                                  const DirectoryLayout& layout) {
+  WEIR_TRY_ASSIGN(const MetaProperties identity, read_identity(files, layout));
+  if (identity.role == ClusterRole::kNone) {
+    return std::optional<Membership>();
+  }
+  return std::optional(Membership{identity.cluster_id, identity.node_id});
 }
 
 Status found_cluster(const DirectoryContext& context, Offset end) {

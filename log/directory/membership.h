@@ -13,6 +13,11 @@ namespace weir::log {
 Status establish_identity(DirectoryContext& context, Rng& ids);
 // The node may have lost what it acknowledged, so it must return as a new replica.
 Status renew_directory_id(DirectoryContext& context, Rng& ids);
+// The same for a running node, which keeps its present id until it stops.
+Status write_directory_id(const DirectoryContext& context, const Uuid& id);
+// What a tool needs to open the directory of a stopped node; nullopt if it is not in a cluster.
+// Errors: kCorrupt, kNotFound, kIo.
+Result<std::optional<Membership>> read_membership(FileSystem& files, const DirectoryLayout& layout);
 // Makes a directory that was used without a cluster a member, for good. `end` is that of its
 // metadata log.
 Status found_cluster(const DirectoryContext& context, Offset end);

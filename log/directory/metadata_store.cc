@@ -140,12 +140,27 @@ Result<MetadataDelta> MetadataStore::apply(Offset end) {
     metadata_.note_applied(*batch);
   }
   committed_.erase(committed_.begin(), last);
+  note_unfencing(records);
   log_->advance_high_watermark(delta.end);
   cache_.read([&](const MetadataImage& image) { describe_changes(image, records, delta); });
   if (change.must_be_recorded || !delta.changed.empty() || delta.brokers) {
     cache_.topics_changed();
   }
   return delta;
+}
+
+void MetadataStore::note_unfencing(const std::vector<MetadataRecord>& records) {
+  for (const MetadataRecord& record : records) {
+    const auto* change = std::get_if<BrokerChangeMetadataRecord>(&record);
+    if (change != nullptr && change->broker_id == context_.start.node_id &&
+        !change->fenced.value_or(true)) {
+      unfenced_epoch_ = change->broker_epoch;
+    }
+  }
+}
+
+Status MetadataStore::renew_directory_id(const Uuid& id) const {
+  return write_directory_id(context_, id);
 }
 
 void MetadataStore::maintain() {

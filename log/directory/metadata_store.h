@@ -37,6 +37,10 @@ class MetadataStore {
   // Sets the broker epoch for the next clean-shutdown marker. Until then it is the previous one.
   void set_broker_epoch(std::int64_t epoch) { broker_epoch_ = epoch; }
   std::int64_t broker_epoch() const { return broker_epoch_; }  // thread-safe
+  // The broker epoch of this node that apply() has last seen unfenced; -1 if there is none.
+  std::int64_t unfenced_epoch() const { return unfenced_epoch_; }
+  // Durably gives the directory another id, so that its next start is that of a new replica.
+  Status renew_directory_id(const Uuid& id) const;
   // The directory was used without a cluster before.
   bool is_founder() const { return context_.start.role != ClusterRole::kMember; }
 
@@ -69,6 +73,7 @@ class MetadataStore {
 
  private:
   Status prepare_append();
+  void note_unfencing(const std::vector<MetadataRecord>& records);
   Status read_committed(Offset end);
   Result<bool> continues_snapshot() const;
 
@@ -83,6 +88,7 @@ class MetadataStore {
   bool is_member_ = false;
   bool must_restart_ = false;  // the log still has what an installed snapshot replaced
   std::atomic<std::int64_t> broker_epoch_ = -1;
+  std::int64_t unfenced_epoch_ = -1;
 };
 
 }  // namespace weir::log

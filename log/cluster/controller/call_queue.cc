@@ -16,6 +16,10 @@ protocol::ControllerAnswer timeout_answer(std::string message) {
 }
 
 std::string why_no_leader(NodeId self, const QuorumStatus& status) {
+  if (!status.obstacle.empty()) {
+    return fmt::format("the metadata quorum has no leader, as node {} reports: {}", self,
+                       status.obstacle);
+  }
   if (std::ranges::all_of(status.members, &Uuid::is_zero, &QuorumStatus::Member::directory)) {
     return fmt::format(
         "the cluster has not formed yet: node {} waits for the voters [{}]; start all voters with "

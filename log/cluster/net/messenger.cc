@@ -33,6 +33,22 @@ void Messenger::send(NodeId to, std::int16_t type, std::vector<SharedSlice> body
   }
 }
 
+void Messenger::set_address(NodeId node, const std::string& address) {
+  std::string target = address;
+  {
+    const MutexLock lock(mutex_);
+    if (const auto found = redirects_.find({node, address}); found != redirects_.end()) {
+      target = found->second;
+    }
+  }
+  transport_.set_address(node, target);
+}
+
+void Messenger::redirect(NodeId node, const std::string& former, const std::string& current) {
+  const MutexLock lock(mutex_);
+  redirects_[{node, former}] = current;
+}
+
 void Messenger::set_formation(const Uuid& formation) {
   transport_.set_formation(formation);
   const MutexLock lock(mutex_);

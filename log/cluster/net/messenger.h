@@ -22,9 +22,9 @@ class Messenger {
   Messenger(Transport& transport, Peer self) : transport_(transport), self_(std::move(self)) {}
 
   const Peer& self() const { return self_; }
-  void set_address(NodeId node, const std::string& address) {
-    transport_.set_address(node, address);
-  }
+  void set_address(NodeId node, const std::string& address);
+  // The node has left `former`: set_address() uses `current` in its place.
+  void redirect(NodeId node, const std::string& former, const std::string& current);
   // Only the quorum gets messages from nodes of another formation, or of none.
   void set_formation(const Uuid& formation);
 
@@ -69,6 +69,7 @@ class Messenger {
   std::map<std::int16_t, std::unique_ptr<Route>> routes_;
   mutable Mutex mutex_;
   Uuid formation_ WEIR_GUARDED_BY(mutex_);
+  std::map<std::pair<NodeId, std::string>, std::string> redirects_ WEIR_GUARDED_BY(mutex_);
 };
 
 // The slices in one buffer.

@@ -60,13 +60,14 @@ void ClusterNode::start_parts() {
       {.on_message = [this](const Peer& from, std::int16_t type,
                             SharedSlice body) { messenger_.dispatch(from, type, std::move(body)); },
        .on_refused = [this](const Error& cause) { fail(cause); }});
-  distribute(context_.directory.metadata_store().everything());
-  for (const auto& [id, endpoint] : context_.config.voters) {
-    messenger_.set_address(id, endpoint.address());
-  }
+  // First, because the quorum finds out which recorded addresses are outdated.
   if (const Status started = quorum_.start(); !started.ok()) {
     fail(started.error());
     return;
+  }
+  distribute(context_.directory.metadata_store().everything());
+  for (const auto& [id, endpoint] : context_.config.voters) {
+    messenger_.set_address(id, endpoint.address());
   }
   controller_service_.start();
   lifecycle_.start();

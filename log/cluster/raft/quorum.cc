@@ -1,8 +1,11 @@
 #include "log/cluster/raft/quorum.h"
 
 #include "log/cluster/raft/formation.h"
+#include "log/cluster/raft/leaderless_report.h"
+#include "log/cluster/raft/outdated_copy_check.h"
 #include "log/cluster/raft/quorum_disk.h"
 #include "log/cluster/raft/raft_core.h"
+#include "log/cluster/raft/voter_addresses.h"
 
 #include <weir/runtime/logger.h>
 
@@ -45,6 +48,10 @@ Quorum::Quorum(NodeContext& context, Listener listener)
       store_(context.directory.metadata_store()),
       disk_(std::make_unique<QuorumDisk>(*context.directory.options().files, store_)),
       census_(std::make_unique<FormationCensus>(context.config, context.id())),
+      addresses_(std::make_unique<VoterAddresses>(context)),
+      leaderless_(std::make_unique<LeaderlessReport>(
+          VoterKey{context.id(), context.directory.directory_id()},
+          2 * context.config.election_timeout)),
       on_durable_(std::make_shared<Notifier>([this] { schedule_step(); })) {
   route_raft_messages(
       context_,
@@ -56,6 +63,7 @@ Quorum::Quorum(NodeContext& context, Listener listener)
                               std::holds_alternative<protocol::RaftSnapshot>(message))) {
           disk_->expect_first_write(from.formation);
         }
+        leaderless_->note(from, core_->voters(), context_.clock.monotonic());
         core_->receive({from.id, from.directory}, message);
         step();
       },
@@ -76,6 +84,9 @@ Status Quorum::start() {
   WEIR_TRY_ASSIGN(RaftLog log, disk_->load_log());
   WEIR_TRY_ASSIGN(const ElectionState election, disk_->load_election(log));
   const MonotonicTime now = context_.clock.monotonic();
+  addresses_->start(log.voters());
+  copy_check_ = std::make_unique<OutdatedCopyCheck>(context_.messenger.self(), log.end(),
+                                                    store_.clean_shutdown_epoch());
   core_ = std::make_unique<RaftCore>(RaftState{raft_config_of(context_), *disk_, std::move(log),
                                                election, store_.applied_offset(), now});
   published_.epoch = core_->epoch();
@@ -112,7 +123,22 @@ void Quorum::publish_formation() {
 bool Quorum::admit(const Peer& from, bool answers) {
   const MonotonicTime now = context_.clock.monotonic();
   const bool is_foreign = has_joined() && !from.formation.is_zero() && from.formation != formation_;
-  if (census_->note(from, is_foreign, now)) {
+  if (is_foreign && supersedes(from.formation, formation_) && census_->is_configured(from)) {
+    fail(Error(Errc::kInvalidConfig,
+               fmt::format("the cluster was recovered without {} (see `weir cluster recover`), as "
+                           "node {} reports; save any records that only this directory has with "
+                           "`weir mirror`, then start this node on an empty directory",
+                           context_.directory.layout().root, from.id)));
+    return false;
+  }
+  if (is_foreign && supersedes(formation_, from.formation)) {
+    if (census_->is_news(from)) {
+      WEIR_WARN(
+          "node {} at {:?} has a directory from before the recovery of this cluster, and is "
+          "ignored; start it on an empty directory",
+          from.id, from.address);
+    }
+  } else if (census_->note(from, is_foreign, now)) {
     WEIR_WARN(
         "node {} at {:?} belongs to another cluster with the same cluster id, and is ignored; "
         "start "
@@ -173,27 +199,55 @@ void Quorum::fail(const Error& cause) {
   context_.fail(cause);
 }
 
+// With its old id, the directory could vote and lead as if it had everything that it acknowledged.
+void Quorum::fail_as_outdated_copy() {
+  constexpr std::uint64_t kSalt = 0x636f7079;
+  const Status renewed = store_.renew_directory_id(Rng(context_.seed ^ kSalt).uuid());
+  fail(Error(Errc::kInvalidConfig,
+             fmt::format("{} is an outdated copy: node {} has run since it was taken. If the other "
+                         "nodes have their current data, {}. If they were restored too, stop all "
+                         "nodes and run `weir cluster recover` on the newest copy",
+                         context_.directory.layout().root, context_.id(),
+                         renewed.ok() ? "start this node again, and it rejoins as a new replica"
+                                      : "start this node on an empty directory")));
+}
+
+bool Quorum::report_applied(MetadataDelta delta) {
+  if (context_.directory.metadata().read([this](const MetadataImage& image) {
+        return copy_check_->is_outdated(image, store_.unfenced_epoch());
+      })) {
+    fail_as_outdated_copy();
+    return false;
+  }
+  listener_.on_applied(std::move(delta));
+  return true;
+}
+
 void Quorum::send_messages() {
   if (core_->failure()) {
     fail(*core_->failure());
     return;
   }
+  if (core_->mismatch() == DiskMismatch::kLostEntries) {
+    fail_as_outdated_copy();
+    return;
+  }
+  if (core_->mismatch() == DiskMismatch::kLeaderLacks) {
+    fail(Error(Errc::kInvalidConfig,
+               fmt::format("{} has committed metadata that the leader, node {}, lacks: the nodes "
+                           "were restored from copies of different times. Stop all nodes and run "
+                           "`weir cluster recover` on the newest copy, or give up the data of this "
+                           "directory and start this node on an empty one",
+                           context_.directory.layout().root, core_->leader())));
+    return;
+  }
   publish_formation();
-  const auto note_address = [this](const Voter& voter) {
-    context_.messenger.set_address(voter.key.id, Endpoint{"", voter.host, voter.port}.address());
-  };
-  if (core_->voters() != addressed_) {
-    addressed_ = core_->voters();
-    std::ranges::for_each(addressed_, note_address);
+  if (addresses_->update(core_->voters(), core_->leader_hint())) {
     const MutexLock lock(voter_ids_mutex_);
     voter_ids_.clear();
-    for (const Voter& voter : addressed_) {
+    for (const Voter& voter : core_->voters()) {
       voter_ids_.push_back(voter.key.id);
     }
-  }
-  if (const std::optional<Voter>& hint = core_->leader_hint(); hint && hint != addressed_hint_) {
-    addressed_hint_ = hint;
-    note_address(*hint);
   }
   for (const RaftOutput& output : core_->take_outbox()) {
     std::visit([&](const auto& message) { context_.messenger.send(output.to, message); },
@@ -208,8 +262,9 @@ void Quorum::step() {
     return;
   }
   publish_leadership();
-  if (std::optional<MetadataDelta> installed = disk_->take_installed()) {
-    listener_.on_applied(*std::move(installed));
+  if (std::optional<MetadataDelta> installed = disk_->take_installed();
+      installed && !report_applied(*std::move(installed))) {
+    return;
   }
   const Offset end = std::min(core_->commit(), disk_->durable_end());
   if (applied_offset() >= end) {
@@ -222,7 +277,9 @@ void Quorum::step() {
     }
     return;
   }
-  listener_.on_applied(*std::move(delta));
+  if (!report_applied(*std::move(delta))) {
+    return;
+  }
   publish_leadership();
   if (applied_offset() < end) {
     schedule_step();
@@ -244,18 +301,6 @@ void Quorum::publish_leadership() {
   listener_.on_leadership();
 }
 
-NodeIds Quorum::silent_voters() const {
-  const MonotonicTime since = context_.clock.monotonic() - 2 * context_.config.election_timeout;
-  NodeIds silent;
-  for (const Voter& voter : core_->voters()) {
-    const std::optional<MonotonicTime> contact = core_->last_contact(voter.key.id);
-    if (voter.key.id != context_.id() && (!contact || *contact < since)) {
-      silent.push_back(voter.key.id);
-    }
-  }
-  return silent;
-}
-
 void Quorum::report_waiting() {
   const MonotonicTime now = context_.clock.monotonic();
   if (leader() == kNoNode && now < next_wait_report_) {
@@ -265,18 +310,16 @@ void Quorum::report_waiting() {
   if (leader() != kNoNode) {
     return;
   }
-  const VoterSet& recorded = core_->log().voters();
-  const Voter* own = find_voter(recorded, context_.id());
-  std::string_view need = "a majority of the voters must be running";
-  if (recorded.empty()) {
-    need = "a new cluster forms when all nodes in this node's --voters are running";
-  } else if (own != nullptr && own->key.directory != context_.directory.directory_id()) {
-    need =
-        "this node has a new directory id and cannot vote, so a majority of the voters must be "
-        "running without it";
+  const NodeIds silent = leaderless_->silent(core_->voters(), now);
+  std::string need = leaderless_->obstacle(core_->voters(), now);
+  if (need.empty()) {
+    need = core_->log().voters().empty()
+               ? "a new cluster forms when all nodes in this node's --voters are running"
+               : "a majority of the voters must be running";
   }
   WEIR_WARN("the metadata quorum has no leader: {} node={} waiting_for=[{}]", need, context_.id(),
-            fmt::join(silent_voters(), ","));
+            fmt::join(silent, ","));
+  addresses_->try_others(silent);
 }
 
 Offset Quorum::applied_offset() const {
@@ -323,7 +366,8 @@ QuorumStatus Quorum::status() const {
     status.members.push_back(member);
   }
   if (leader() == kNoNode) {
-    status.waiting_for = silent_voters();
+    status.waiting_for = leaderless_->silent(core_->voters(), now);
+    status.obstacle = leaderless_->obstacle(core_->voters(), now);
   }
   return status;
 }

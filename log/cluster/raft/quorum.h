@@ -7,13 +7,17 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 namespace weir::log {
 
 class FormationCensus;
+class LeaderlessReport;
+class OutdatedCopyCheck;
 class QuorumDisk;
 class RaftCore;
+class VoterAddresses;
 
 struct QuorumStatus {
   struct Member {
@@ -28,6 +32,7 @@ struct QuorumStatus {
   Offset high_watermark;
   std::vector<Member> members;  // by id: the voters and, on the leader, the observers
   NodeIds waiting_for = {};     // while there is no leader: the voters that do not answer
+  std::string obstacle = {};    // why there is no leader, if that is not only because of those
 };
 
 // Replicates `__cluster_metadata` with Raft, and applies what is committed and durable here to the
@@ -101,21 +106,25 @@ class Quorum {
   void step();
   void send_messages();
   void publish_leadership();
-  NodeIds silent_voters() const;
   void report_waiting();
+  // Reports the delta, unless it shows that the directory is an outdated copy.
+  bool report_applied(MetadataDelta delta);
   void fail(const Error& cause);
+  void fail_as_outdated_copy();
 
   NodeContext& context_;
   const Listener listener_;
   MetadataStore& store_;
   const std::unique_ptr<QuorumDisk> disk_;
   const std::unique_ptr<FormationCensus> census_;
+  const std::unique_ptr<VoterAddresses> addresses_;
+  const std::unique_ptr<LeaderlessReport> leaderless_;
   const std::shared_ptr<Notifier> on_durable_;
-  std::unique_ptr<RaftCore> core_;  // null before start()
+  // Both are null before start().
+  std::unique_ptr<RaftCore> core_;
+  std::unique_ptr<OutdatedCopyCheck> copy_check_;
   Leadership published_;
-  Uuid formation_;      // zero unless has_joined()
-  VoterSet addressed_;  // the transport knows their addresses
-  std::optional<Voter> addressed_hint_;
+  Uuid formation_;  // zero unless has_joined()
   mutable Mutex voter_ids_mutex_;
   NodeIds voter_ids_ WEIR_GUARDED_BY(voter_ids_mutex_);
   MonotonicTime next_wait_report_{};

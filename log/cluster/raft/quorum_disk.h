@@ -30,6 +30,9 @@ class QuorumDisk final : public RaftStorage {
   // The effect of the snapshot that was installed since the last call.
   std::optional<MetadataDelta> take_installed() { return std::exchange(installed_, std::nullopt); }
 
+  // Durably makes the log one of this formation.
+  Status join(const Uuid& formation);
+
   Status save(const ElectionState& state) override;
   Status append(const SharedSlice& batch) override;
   Status truncate(Offset end) override { return store_.truncate(end); }
@@ -41,8 +44,6 @@ class QuorumDisk final : public RaftStorage {
   Result<VoterSet> install_snapshot(const SnapshotId& id, ByteView bytes) override;
 
  private:
-  Status join(const Uuid& formation);
-
   FileSystem& files_;
   MetadataStore& store_;
   const std::string state_path_;

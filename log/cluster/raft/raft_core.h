@@ -43,6 +43,8 @@ class RaftCore {
   std::vector<RaftOutput> take_outbox() { return std::exchange(state_.outbox, {}); }
   // Once it is set, the owner must stop the node without sending anything more.
   const std::optional<Error>& failure() const { return state_.failure; }
+  // The same holds once this is not kNone.
+  DiskMismatch mismatch() const { return state_.mismatch; }
   Offset commit() const { return state_.commit; }
   LeaderEpoch epoch() const { return state_.election.epoch; }
   NodeId leader() const;

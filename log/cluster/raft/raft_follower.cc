@@ -10,7 +10,27 @@ bool RaftFollower::has(Offset end, LeaderEpoch epoch) const {
   return end <= state_.commit || (end <= state_.log.end() && state_.log.epoch_before(end) == epoch);
 }
 
+bool RaftFollower::contradicts_commit(Offset end, LeaderEpoch epoch) const {
+  return end > state_.log.start() && end <= state_.commit && state_.log.epoch_before(end) != epoch;
+}
+
+// A delayed message proves as much as a new one: only a later leader could have shortened this log.
+DiskMismatch RaftFollower::mismatch_of(const protocol::RaftAppend& append) const {
+  if (Offset(append.acknowledged) > state_.log.end()) {
+    return DiskMismatch::kLostEntries;
+  }
+  const bool is_ahead = append.unknown_end > 0 && Offset(append.unknown_end) <= state_.commit;
+  return is_ahead ||
+                 contradicts_commit(Offset(append.previous_end), LeaderEpoch(append.previous_epoch))
+             ? DiskMismatch::kLeaderLacks
+             : DiskMismatch::kNone;
+}
+
 bool RaftFollower::receive(const protocol::RaftAppend& append) {
+  if (const DiskMismatch mismatch = mismatch_of(append); mismatch != DiskMismatch::kNone) {
+    state_.mismatch = mismatch;
+    return false;
+  }
   const Offset previous_end(append.previous_end);
   const LeaderEpoch previous_epoch(append.previous_epoch);
   if (!has(previous_end, previous_epoch)) {
@@ -25,6 +45,10 @@ bool RaftFollower::receive(const protocol::RaftAppend& append) {
   }
   matched_ = std::max(matched_, previous_end);
   for (const RaftEntry& entry : *entries) {
+    if (contradicts_commit(entry.end, entry.epoch)) {
+      state_.mismatch = DiskMismatch::kLeaderLacks;
+      return false;
+    }
     if (!has(entry.end, entry.epoch) && !store(entry)) {
       break;
     }
@@ -91,6 +115,9 @@ bool RaftFollower::install(const SnapshotId& id) {
 void RaftFollower::acknowledge(bool is_retired) {
   acknowledged_ = durable();
   protocol::RaftAck ack{state_.epoch(), matched_.value(), acknowledged_.value(), is_retired};
+  if (matched_ > state_.log.start()) {
+    ack.matched_epoch = state_.log.epoch_before(matched_).value();
+  }
   if (const Voter* listed = find_voter(state_.config.initial_voters, state_.config.self.id)) {
     ack.host = listed->host;
     ack.port = listed->port;

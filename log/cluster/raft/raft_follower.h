@@ -25,6 +25,8 @@ class RaftFollower {
  private:
   Offset durable() const { return std::min(matched_, state_.storage.durable_end()); }
   bool has(Offset end, LeaderEpoch epoch) const;
+  bool contradicts_commit(Offset end, LeaderEpoch epoch) const;
+  DiskMismatch mismatch_of(const protocol::RaftAppend& append) const;
   bool store(const RaftEntry& entry);
   bool install(const SnapshotId& id);
 

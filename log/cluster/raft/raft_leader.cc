@@ -162,6 +162,14 @@ Status RaftLeader::remove_voter(NodeId id) {
 }
 
 void RaftLeader::admit_voter() {
+  const VoterKey& self = state_.config.self;
+  if (const Voter* listed = find_voter(state_.config.initial_voters, self.id);
+      listed != nullptr && has_voter(state_.log.voters(), self) && may_change_voters()) {
+    const Voter wanted{self, listed->host, listed->port};
+    if (*find_voter(state_.log.voters(), self.id) != wanted) {
+      change_voters(self.id, wanted);  // this node has moved
+    }
+  }
   for (const auto& [key, follower] : followers_) {
     const std::optional<Voter>& wanted = follower.candidacy();
     if (!wanted || !may_change_voters() || !follower.is_responsive() ||

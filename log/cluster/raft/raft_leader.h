@@ -44,7 +44,7 @@ class RaftLeader {
   void advance_commit();
   bool has_majority(const VoterSet& voters) const;
   bool may_change_voters() const;
-  // Adds, replaces or readdresses one voter, if a follower asks for it and is ready.
+  // Adds, replaces or readdresses one voter, if this node or a follower that is ready asks for it.
   void admit_voter();
   void change_voters(NodeId id, const std::optional<Voter>& replacement);
   bool can_take_over(const VoterKey& key, const RaftProgress& follower) const;

@@ -7,7 +7,12 @@ namespace weir::log {
 
 void RaftProgress::receive(const protocol::RaftAck& ack) {
   const Offset matched(ack.matched);
-  if (ack.durable < 0 || ack.durable > ack.matched || matched > state_.log.end()) {
+  // A follower takes what it has committed to match without a comparison.
+  const bool is_unknown = matched > state_.log.end() ||
+                          (ack.matched_epoch > 0 && matched > state_.log.start() &&
+                           state_.log.epoch_before(matched) != LeaderEpoch(ack.matched_epoch));
+  unknown_end_ = is_unknown ? matched : Offset(0);
+  if (ack.durable < 0 || ack.durable > ack.matched || is_unknown) {
     return;
   }
   heard_ = state_.now;
@@ -89,7 +94,9 @@ void RaftProgress::send_append(std::vector<SharedSlice> batches) {
                                    .previous_end = next_.value(),
                                    .previous_epoch = state_.log.epoch_before(next_).value(),
                                    .commit = state_.commit.value(),
-                                   .batches = {std::move(batches)}});
+                                   .batches = {std::move(batches)},
+                                   .acknowledged = std::max(match_, Offset(0)).value(),
+                                   .unknown_end = unknown_end_.value()});
 }
 
 // A follower that does not answer gets empty chunks, which cost nothing while it is down.

@@ -44,6 +44,7 @@ class RaftProgress {
   const VoterKey key_;
   Offset next_;
   Offset match_ = kNoOffset;
+  Offset unknown_end_;  // zero unless the follower's last answer did not fit this log
   Offset sent_commit_;
   bool is_probing_ = false;
   std::deque<Offset> in_flight_;  // the end of each message

@@ -35,6 +35,13 @@ struct RaftConfig {
   Duration heartbeat_interval() const { return election_timeout / 8; }
 };
 
+// Proof that the disks of a quorum are from different times, which Raft does not tolerate.
+enum class DiskMismatch {
+  kNone,
+  kLostEntries,  // this node lacks entries that it has acknowledged
+  kLeaderLacks,  // the leader lacks entries that this node knows to be committed
+};
+
 // What the roles of a Raft node share.
 struct RaftState {
   const RaftConfig config;
@@ -46,6 +53,7 @@ struct RaftState {
   Timestamp wall_time = 0;
   std::vector<RaftOutput> outbox = {};
   std::optional<Error> failure = {};
+  DiskMismatch mismatch = DiskMismatch::kNone;
 
   std::int32_t epoch() const { return election.epoch.value(); }
   void send(NodeId to, RaftMessage message) { outbox.push_back({to, std::move(message)}); }
