@@ -129,10 +129,7 @@ bool is_damaged(const log::PartitionRecovery& recovery) {
 // Opens the directory as its holder and closes it cleanly; what the start found.
 Result<log::RecoveryResult> open_and_close(const CommonOptions& common, const std::string& data) {
   const Progress progress(common, counted_reading());
-  WEIR_TRY_ASSIGN(const auto log, LogHandle::open({data}, Access::kExclusive));
-  log::RecoveryResult recovery = log->embedded()->recovery();
-  WEIR_TRY(log->close());
-  return recovery;
+  return log::seal_log(data);
 }
 
 void write_recovery(const CommonOptions& common, const log::RecoveryResult& recovery, Output& out) {

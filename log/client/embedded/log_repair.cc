@@ -1,5 +1,7 @@
 #include "log/directory/directory_owner.h"
+#include "log/directory/latest_image.h"
 #include "log/directory/log_directory.h"
+#include "log/directory/membership.h"
 #include "log/format/record/segment_names.h"
 #include "log/storage/partition/leader_epoch_cache.h"
 #include "log/storage/partition/partition_folder.h"
@@ -31,8 +33,14 @@ class DirectoryRepair {
         layout_(path),
         accept_loss_(options.accept_loss) {}
 
+  Result<RecoveryResult> seal() {
+    WEIR_TRY(identify());
+    WEIR_TRY(recover());
+    return std::move(result_.recovery);
+  }
+
   Result<RepairResult> run() {
-    WEIR_TRY(check_owner(files_, layout_, /*read_only=*/true));
+    WEIR_TRY(identify());
     // First, because a quarantined range of the metadata log prevents opening.
     WEIR_TRY(release_restored_ranges());
     WEIR_TRY(recover());
@@ -47,10 +55,42 @@ class DirectoryRepair {
       }
     }
     std::ranges::copy_if(findings_, std::back_inserter(result_.damage), is_damage_finding);
+    for (VerifyFinding& finding : result_.damage) {
+      add_advice_for_replica(finding);
+    }
     return std::move(result_);
   }
 
  private:
+  Status identify() {
+    WEIR_TRY(check_owner(files_, layout_, /*read_only=*/true));
+    WEIR_TRY_ASSIGN(membership_, read_membership(files_, layout_));
+    return {};
+  }
+
+  // A node's directory is opened as that node. It then commits nothing, starts no leader epoch, and
+  // keeps for the controller whether it had crashed.
+  Result<std::unique_ptr<LogDirectory>> open_directory() const {
+    LogDirectoryOptions options;
+    options.files = &files_;
+    options.clock = &system_clock();
+    options.seed = entropy_seed();
+    options.rebuild_producer_files = stale_producer_files_;
+    options.membership = membership_;
+    return LogDirectory::open(layout_.root, options);
+  }
+
+  void add_advice_for_replica(VerifyFinding& finding) const {
+    if (const std::optional<TopicPartition> name = partition_of(finding.file);
+        name && replicated_.contains(*name)) {
+      finding.what +=
+          name->topic == kMetadataTopic
+              ? "; start this node on an empty directory"
+              : "; start this node, and it copies the records from another replica. --accept-loss "
+                "applies only if the partition is reassigned to this node alone";
+    }
+  }
+
   Result<std::vector<VerifyFinding>> verify(const std::string& path) {
     std::vector<VerifyFinding> found;
     WEIR_TRY(verify_log(files_, path, [&found](const VerifyFinding& one) {
@@ -67,7 +107,8 @@ class DirectoryRepair {
     path.remove_prefix(layout_.log.size() + 1);
     const auto name = parse_partition_folder(path.substr(0, path.find('/')));
     const auto count = name ? partition_counts_.find(name->topic) : partition_counts_.end();
-    return count != partition_counts_.end() && name->partition.value() < count->second
+    return count != partition_counts_.end() && name->partition.value() < count->second &&
+                   !elsewhere_.contains(*name)
                ? name
                : std::nullopt;
   }
@@ -109,7 +150,34 @@ class DirectoryRepair {
     return {};
   }
 
+  Status recover_node() {
+    WEIR_TRY_ASSIGN(const auto directory, open_directory());
+    result_.recovery = directory->recovery();
+    replicated_.insert(metadata_partition());
+    const NodeId node = directory->node_id();
+    // If the metadata log is damaged, the verification reports that, and no loss is accepted.
+    const Result<MetadataImage> latest = read_latest_image(*directory);
+    const MetadataImage applied =
+        directory->metadata().read([](const MetadataImage& image) { return image; });
+    for (const auto& [topic_name, topic] : applied.topics()) {
+      partition_counts_[topic_name] = topic.partitions;
+      for (std::int32_t i = 0; i < topic.partitions; ++i) {
+        const TopicPartition name{topic_name, PartitionId(i)};
+        const PartitionImage* const state = latest.ok() ? latest->partition(name) : nullptr;
+        if (!has_node(applied.partition(name)->replicas, node)) {
+          elsewhere_.insert(name);
+        } else if (state == nullptr || state->replicas != NodeIds{node}) {
+          replicated_.insert(name);
+        }
+      }
+    }
+    return directory->close();
+  }
+
   Status recover() {
+    if (membership_) {
+      return recover_node();
+    }
     EmbeddedLogOptions options;
     options.files = &files_;
     options.background = false;
@@ -145,7 +213,9 @@ class DirectoryRepair {
   Status cover_missing_offsets() {
     for (const VerifyFinding& finding : findings_) {
       const std::optional<TopicPartition> name = partition_of(finding.file);
-      if (!finding.offsets_missing || !is_damage_finding(finding) || !name) {
+      // Empty batches in one replica would hide records that the others still have.
+      if (!finding.offsets_missing || !is_damage_finding(finding) || !name ||
+          replicated_.contains(*name)) {
         continue;
       }
       const std::string folder = join_path(layout_.log, name->to_string());
@@ -182,12 +252,7 @@ class DirectoryRepair {
   }
 
   Status rebuild() {
-    LogDirectoryOptions options;
-    options.files = &files_;
-    options.clock = &system_clock();
-    options.seed = entropy_seed();
-    options.rebuild_producer_files = stale_producer_files_;
-    WEIR_TRY_ASSIGN(const auto directory, LogDirectory::open(layout_.root, options));
+    WEIR_TRY_ASSIGN(const auto directory, open_directory());
     for (const std::string& file : discarded_) {
       const std::optional<TopicPartition> name = partition_of(file);
       if (!name) {
@@ -208,8 +273,11 @@ class DirectoryRepair {
   FileSystem& files_;
   const DirectoryLayout layout_;
   const bool accept_loss_;
-  std::vector<VerifyFinding> findings_;  // of the latest verification
-  std::set<TopicPartition> incomplete_;  // with damaged or missing batches
+  std::optional<Membership> membership_;  // of a cluster node
+  std::set<TopicPartition> replicated_;   // on this node and on others
+  std::set<TopicPartition> elsewhere_;    // only on other nodes
+  std::vector<VerifyFinding> findings_;   // of the latest verification
+  std::set<TopicPartition> incomplete_;   // with damaged or missing batches
   std::set<TopicPartition> stale_producer_files_;
   std::set<std::string> discarded_;
   std::map<std::string, std::int32_t> partition_counts_{{std::string(kMetadataTopic), 1}};
@@ -217,6 +285,10 @@ class DirectoryRepair {
 };
 
 }  // namespace
+
+Result<RecoveryResult> seal_log(const std::string& path, FileSystem* files) {
+  return DirectoryRepair(path, {.files = files}).seal();
+}
 
 Result<RepairResult> repair_log(const std::string& path, const RepairOptions& options) {
   return DirectoryRepair(path, options).run();

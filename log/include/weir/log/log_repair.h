@@ -10,7 +10,8 @@ namespace weir::log {
 
 struct RepairOptions {
   FileSystem* files = nullptr;  // null: the machine's disk
-  // Covers offsets that no file holds with empty batches, so that readers skip them.
+  // Covers offsets that no file holds with empty batches, so that readers skip them. On a cluster
+  // node, only in partitions that have no other replica.
   bool accept_loss = false;
 };
 
@@ -32,5 +33,9 @@ struct RepairResult {
 // Threading: any thread; blocks. The directory must not be open for writing.
 // Errors:    kNotFound (not a data directory), and those of EmbeddedLog::open().
 Result<RepairResult> repair_log(const std::string& path, const RepairOptions& options = {});
+
+// Completes any crash recovery and closes the directory cleanly, so that `log/` is self-contained.
+// Both functions also accept the directory of a stopped cluster node. Otherwise as repair_log().
+Result<RecoveryResult> seal_log(const std::string& path, FileSystem* files = nullptr);
 
 }  // namespace weir::log
