@@ -25,6 +25,11 @@ Result<std::vector<TopicPartition>> partitions_to_elect(log::ClusterAdmin& admin
     names.push_back({options.topic, PartitionId(*options.partition)});
     return names;
   }
+  // Without a controller the states are stale, and may show no need for an election.
+  if (const Result<std::string> server = admin.find_current_server();
+      !server.ok() && server.error().code() == Errc::kUnavailable) {
+    return server.error();
+  }
   WEIR_TRY_ASSIGN(const std::vector<log::PartitionState> states, admin.partitions(options.topic));
   for (const log::PartitionState& state : states) {
     if (state.is_offline() ||

@@ -15,6 +15,7 @@ struct ClusterStatusOptions {
   bool check = false;
   bool wait = false;
   std::uint32_t timeout_seconds = 300;
+  std::vector<std::int32_t> excluded_nodes;
 };
 int cluster_status(const CommonOptions& common, const ClusterStatusOptions& options);
 
@@ -41,6 +42,12 @@ struct ClusterRebalanceOptions {
 int cluster_rebalance(const CommonOptions& common, const ClusterRebalanceOptions& options);
 
 int cluster_remove_node(const CommonOptions& common, const std::int32_t& node);
+
+struct ClusterRecoverOptions {
+  std::string directory;  // empty: --data
+  bool execute = false;
+};
+int cluster_recover(const CommonOptions& common, const ClusterRecoverOptions& options);
 
 // Runs `command`, which returns the exit code, on the cluster that the options select. Reports errors.
 int with_cluster(const CommonOptions& common,

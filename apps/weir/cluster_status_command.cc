@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <map>
 
 namespace weir::cli {
@@ -33,7 +34,22 @@ struct ClusterReport {
   }
 };
 
-Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin) {
+log::ClusterHealth health_of(log::ClusterState cluster, std::span<const log::PartitionState> states,
+                             const ClusterStatusOptions& options) {
+  std::erase_if(cluster.nodes, [&options](const log::NodeState& node) {
+    return std::ranges::count(options.excluded_nodes, node.id) > 0;
+  });
+  log::ClusterHealth health = log::assess_health(cluster, states);
+  if (cluster.controller < 0) {
+    health.problems.emplace_back(
+        "the nodes' logs say why there is no controller; if a majority of the voters' disks is "
+        "lost, see `weir cluster recover --help`");
+  }
+  return health;
+}
+
+Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin,
+                                          const ClusterStatusOptions& options) {
   ClusterReport found;
   WEIR_TRY_ASSIGN(found.cluster, admin.cluster());
   for (const log::NodeState& node : found.cluster.nodes) {
@@ -41,11 +57,11 @@ Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin) {
   }
   const Result<std::vector<log::PartitionState>> states = admin.partitions("");
   if (!states.ok()) {
-    found.health = log::assess_health(found.cluster, {});
+    found.health = health_of(found.cluster, {}, options);
     found.health.problems.push_back(states.error().message());
     return found;
   }
-  found.health = log::assess_health(found.cluster, *states);
+  found.health = health_of(found.cluster, *states, options);
   found.partitions = states->size();
   for (const log::PartitionState& state : *states) {
     ++found.hosted[state.leader].leaders;
@@ -56,10 +72,12 @@ Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin) {
   return found;
 }
 
-Result<ClusterReport> await_healthy_cluster(log::ClusterAdmin& admin, Duration timeout) {
-  const MonotonicTime end = system_clock().monotonic() + timeout;
+Result<ClusterReport> await_healthy_cluster(log::ClusterAdmin& admin,
+                                            const ClusterStatusOptions& options) {
+  const MonotonicTime end =
+      system_clock().monotonic() + std::chrono::seconds(options.timeout_seconds);
   for (;;) {
-    Result<ClusterReport> found = read_cluster_report(admin);
+    Result<ClusterReport> found = read_cluster_report(admin, options);
     const bool is_final =
         found.ok() ? found->health.problems.empty() : exit_code(found.error()) != kTimedOut;
     if (is_final || system_clock().monotonic() >= end) {
@@ -83,7 +101,10 @@ const char* node_state_name(const log::NodeState& node) {
   if (!node.is_broker()) {
     return "unregistered";
   }
-  return node.is_fenced ? "fenced" : "active";
+  if (node.is_fenced) {
+    return "fenced";
+  }
+  return node.problem.empty() ? "active" : "unconfirmed";
 }
 
 std::string cluster_json(const ClusterReport& found) {
@@ -151,10 +172,8 @@ void print_cluster(const ClusterReport& found, Output& out) {
 
 int cluster_status(const CommonOptions& common, const ClusterStatusOptions& options) {
   return with_cluster(common, [&](log::ClusterAdmin& admin) -> Result<int> {
-    WEIR_TRY_ASSIGN(
-        const ClusterReport found,
-        options.wait ? await_healthy_cluster(admin, std::chrono::seconds(options.timeout_seconds))
-                     : read_cluster_report(admin));
+    WEIR_TRY_ASSIGN(const ClusterReport found, options.wait ? await_healthy_cluster(admin, options)
+                                                            : read_cluster_report(admin, options));
     Output out;
     if (common.format == Format::kJson) {
       out.line(cluster_json(found));

@@ -10,9 +10,9 @@ void define_cluster_status(CommandLine& line, CLI::App& cluster) {
                                       "Show the nodes, the controller and the state of replication",
                                       {"weir cluster status --bootstrap-server node1:9092",
                                        "weir cluster status --data DIR --wait"},
-                                      "A cluster is healthy if it has a controller, no node is "
-                                      "fenced, and no partition is offline,\n"
-                                      "under-replicated or being reassigned."},
+                                      "A cluster is healthy if it has a controller, every node "
+                                      "answers and is active, and no partition is\n"
+                                      "offline, under-replicated or being reassigned."},
                                      cluster_status);
   command.add_flag("--check", options.check, "Exit with 1 if the cluster is not healthy");
   CLI::Option* wait = command.add_flag("--wait", options.wait, "Wait until the cluster is healthy");
@@ -20,6 +20,9 @@ void define_cluster_status(CommandLine& line, CLI::App& cluster) {
       .add_option("--timeout", options.timeout_seconds, "Seconds after which --wait exits with 4")
       ->capture_default_str()
       ->needs(wait);
+  repeatable(command.add_option("--exclude", options.excluded_nodes,
+                                "Node that may be down because it is being removed"),
+             "NODE");
 }
 
 void define_cluster_elect(CommandLine& line, CLI::App& cluster) {
@@ -73,6 +76,19 @@ void define_cluster_rebalance(CommandLine& line, CLI::App& cluster) {
   command.add_flag("--execute", options.execute, "Start the reassignments");
 }
 
+void define_cluster_recover(CommandLine& line, CLI::App& cluster) {
+  auto [command, options] = line.add(
+      cluster,
+      {"recover",
+       "Make a cluster from the directory of one stopped node",
+       {"weir cluster recover node1", "weir cluster recover node1 --execute"},
+       "For when a majority of the voters' disks is lost. Records that only other nodes had are "
+       "lost too.\nShows what the directory has, and changes the cluster only with --execute."},
+      cluster_recover);
+  command.add_option("dir", options.directory, "Data directory (default: --data)");
+  command.add_flag("--execute", options.execute, "Make this node the only voter");
+}
+
 }  // namespace
 
 void define_cluster_commands(CommandLine& line) {
@@ -82,6 +98,7 @@ void define_cluster_commands(CommandLine& line) {
   define_cluster_elect(line, cluster);
   define_cluster_reassign(line, cluster);
   define_cluster_rebalance(line, cluster);
+  define_cluster_recover(line, cluster);
   auto [command, node] = line.add(
       cluster,
       {"remove-node",

@@ -14,7 +14,8 @@ from support import BIN, DATA, GPL, SEED, Case, table
 
 USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
-CLUSTER_COMMANDS = {("cluster", verb) for verb in ("status", "elect", "reassign", "rebalance", "remove-node")}
+CLUSTER_COMMANDS = {("cluster", verb)
+                    for verb in ("status", "elect", "reassign", "rebalance", "recover", "remove-node")}
 
 
 class Verb:

@@ -1,10 +1,12 @@
 #include "log/format/protocol/error_codes.h"
 #include "log/server/admin/queries.h"
+#include "log/server/admin/roll_call.h"
 
 #include <weir/log/cluster_admin.h>
 
 #include <set>
 #include <sstream>
+#include <utility>
 
 namespace weir::log::admin {
 namespace {
@@ -74,25 +76,26 @@ class RemoteClusterAdmin final : public ClusterAdmin {
 
   Result<ClusterState> cluster() override {
     const Deadline deadline(timeout_);
-    // Another server may be on the side of a network partition that has the quorum.
-    std::optional<ClusterState> best;
-    const Status asked = with_server([&](ServerSession& server) -> Status {
-      WEIR_TRY_ASSIGN(ClusterState state, query_cluster(server));
-      if (!best || state.controller >= 0 || state.nodes.size() > best->nodes.size()) {
-        best = std::move(state);
+    WEIR_TRY_ASSIGN(ClusterState first, describe(deadline));
+    if (first.controller < 0) {
+      for (NodeState& node : first.nodes) {
+        if (node.is_broker() && !deadline.expired()) {
+          const Deadline brief(std::min<Duration>(deadline.left(), std::chrono::seconds(1)));
+          node.is_reachable = Channel::connect(node.address, nullptr, brief).ok();
+        }
       }
-      return best->controller >= 0 ? Status() : Error(Errc::kUnavailable, best->quorum_problem);
-    });
-    if (!best) {
-      return asked.error();
+      return first;
     }
-    for (NodeState& node : best->nodes) {
-      if (best->controller < 0 && node.is_broker() && !deadline.expired()) {
-        const Deadline brief(std::min<Duration>(deadline.left(), std::chrono::seconds(1)));
-        node.is_reachable = Channel::connect(node.address, nullptr, brief).ok();
-      }
-    }
-    return *std::move(best);
+    const RollCall roll_call(first, security_, std::min(share(), deadline.left() / 2));
+    // A process may have registered since the first answer, and left the ISRs with that.
+    WEIR_TRY_ASSIGN(ClusterState second, describe(deadline));
+    roll_call.add_to(second);
+    return second;
+  }
+
+  Result<std::string> find_current_server() override {
+    WEIR_TRY(select_server(Deadline(timeout_)));
+    return addresses_[current_];
   }
 
   Result<std::vector<PartitionState>> partitions(const std::string& topic) override {
@@ -117,24 +120,71 @@ class RemoteClusterAdmin final : public ClusterAdmin {
   }
 
  private:
+  // A server that hangs must leave time for the others.
+  Duration share() const { return timeout_ / std::min<std::int64_t>(std::ssize(addresses_), 5); }
+
   Status connect(const Deadline& deadline) {
     if (session_ == nullptr) {
-      // A server that hangs must leave time for the others.
-      const Duration share = timeout_ / std::min<std::int64_t>(std::ssize(addresses_), 5);
       WEIR_TRY_ASSIGN(session_, ServerSession::open(addresses_[current_], security_,
-                                                    std::min(share, deadline.left())));
+                                                    std::min(share(), deadline.left())));
     }
     session_->set_timeout(deadline.left());
     return {};
   }
 
-  // Tries each server until one can answer. Repeats that until the timeout while none is reachable.
+  // Another server may be on the side of a network partition that has the quorum.
+  Result<ClusterState> describe(const Deadline& deadline) {
+    std::optional<ClusterState> best;
+    const Status asked = with_any_server(deadline, [&](ServerSession& server) -> Status {
+      server.set_timeout(std::min(share(), deadline.left()));
+      WEIR_TRY_ASSIGN(ClusterState state, query_cluster(server));
+      if (!best || state.controller >= 0 || state.nodes.size() > best->nodes.size()) {
+        best = std::move(state);
+      }
+      return best->controller >= 0 ? Status() : Error(Errc::kUnavailable, best->quorum_problem);
+    });
+    if (!best) {
+      return asked.error();
+    }
+    is_described_ = true;
+    return *std::move(best);
+  }
+
+  // Moves on to a server that is in contact with the controller. Errors: as find_current_server().
+  Status select_server(const Deadline& deadline) {
+    Status failure = Error(Errc::kTimedOut, "no bootstrap server responded in time");
+    for (std::size_t tried = 0; tried < addresses_.size() && !deadline.expired(); ++tried) {
+      const Deadline turn(std::min(share(), deadline.left()));
+      Status contact = connect(turn);
+      contact = contact.ok() ? check_controller_contact(*session_) : contact;
+      if (contact.ok() || !is_transient(contact.error())) {
+        return contact;
+      }
+      if (session_ != nullptr && session_->is_usable()) {
+        failure = Error(Errc::kUnavailable, contact.error().message());
+      }
+      give_up_server({}).ignore("it has no error to report");
+    }
+    return failure;
+  }
+
+  // A server that is cut off from the controller would give stale answers, or use up the timeout.
   template <class Action>
   std::invoke_result_t<Action, ServerSession&> with_server(const Action& action) {
-    using Answer = std::invoke_result_t<Action, ServerSession&>;
     const Deadline deadline(timeout_);
+    if (!std::exchange(is_described_, false) && addresses_.size() > 1) {
+      select_server(Deadline(timeout_ / 2)).ignore("any server is better than none");
+    }
+    return with_any_server(deadline, action);
+  }
+
+  // Tries each server until one can answer. Repeats that until the timeout while none is reachable.
+  template <class Action>
+  std::invoke_result_t<Action, ServerSession&> with_any_server(const Deadline& deadline,
+                                                               const Action& action) {
+    using Answer = std::invoke_result_t<Action, ServerSession&>;
     std::optional<Answer> answer;
-    const Status reached = kafka::with_retries(timeout_, [&](Duration /*attempt*/) {
+    const Status reached = kafka::with_retries(deadline.left(), [&](Duration /*attempt*/) {
       Status failure = Error(Errc::kTimedOut, "no bootstrap server responded in time");
       for (std::size_t tried = 0; tried < addresses_.size() && !deadline.expired(); ++tried) {
         failure = connect(deadline);
@@ -177,6 +227,7 @@ class RemoteClusterAdmin final : public ClusterAdmin {
   std::vector<std::string> addresses_;
   std::size_t current_ = 0;
   std::unique_ptr<ServerSession> session_;  // to addresses_[current_]
+  bool is_described_ = false;               // the previous call has selected the best server
 };
 
 }  // namespace

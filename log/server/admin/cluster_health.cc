@@ -19,6 +19,8 @@ ClusterHealth assess_health(const ClusterState& cluster,
       // A dedicated Kafka controller is not a broker either, but it is never fenced.
       health.problems.push_back(
           fmt::format("node {} {}", node.id, node.is_broker() ? "is fenced" : "has not joined"));
+    } else if (!node.problem.empty()) {
+      health.problems.push_back(fmt::format("node {} {}", node.id, node.problem));
     }
   }
   const auto count = [&](bool (PartitionState::*is_counted)() const, const char* what) {

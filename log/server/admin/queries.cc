@@ -3,6 +3,7 @@
 #include "log/format/metadata/endpoint.h"
 #include "log/format/protocol/error_codes.h"
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 
@@ -34,16 +35,37 @@ void add_members(const Members& members, NodeState::Role role,
   }
 }
 
-Status add_quorum(ServerSession& server, ClusterState& cluster,
-                  std::map<std::int32_t, NodeState>& nodes) {
-  constexpr std::string_view kAction = "describe the quorum";
+using QuorumView = protocol::DescribeQuorumResponse::Partition;
+constexpr std::string_view kDescribeQuorum = "describe the quorum";
+
+Result<QuorumView> query_quorum(ServerSession& server) {
   WEIR_TRY_ASSIGN(const auto response,
                   server.call(protocol::DescribeQuorumRequest{{{"__cluster_metadata", {{0}}}}}));
-  WEIR_TRY(check_code(response.error_code, response.error_message, kAction));
+  WEIR_TRY(check_code(response.error_code, response.error_message, kDescribeQuorum));
   if (response.topics.empty() || response.topics[0].partitions.empty()) {
-    return check_code(protocol::error::kNotLeaderOrFollower, {}, kAction);
+    return check_code(protocol::error::kNotLeaderOrFollower, {}, kDescribeQuorum).error();
   }
-  const auto& quorum = response.topics[0].partitions[0];
+  return response.topics[0].partitions[0];
+}
+
+// A node with a new disk follows the log as an observer until it has replaced the voter of its id.
+// Afterwards the old disk is listed as an observer for a while.
+void add_voter_problems(const QuorumView& quorum, std::map<std::int32_t, NodeState>& nodes) {
+  for (const auto& voter : quorum.current_voters) {
+    NodeState& node = nodes[voter.replica_id];
+    if (std::ranges::any_of(quorum.observers, [&voter](const auto& observer) {
+          return observer.replica_id == voter.replica_id &&
+                 observer.last_fetch_timestamp > voter.last_fetch_timestamp;
+        })) {
+      node.problem = "has a new directory, which is not a voter yet";
+    } else if (!node.metadata_lag) {
+      node.problem = "is a voter, but does not follow the controller";
+    }
+  }
+}
+
+Status add_quorum(const QuorumView& quorum, ClusterState& cluster,
+                  std::map<std::int32_t, NodeState>& nodes) {
   std::optional<std::int64_t> committed;
   if (quorum.error_code == protocol::error::kNone) {
     cluster.controller = quorum.leader_id;
@@ -56,7 +78,10 @@ Status add_quorum(ServerSession& server, ClusterState& cluster,
   }
   add_members(quorum.observers, NodeState::Role::kObserver, committed, now_ms, nodes);
   add_members(quorum.current_voters, NodeState::Role::kVoter, committed, now_ms, nodes);
-  return check_code(quorum.error_code, quorum.error_message, kAction);
+  if (committed) {
+    add_voter_problems(quorum, nodes);
+  }
+  return check_code(quorum.error_code, quorum.error_message, kDescribeQuorum);
 }
 
 // For the topics of Metadata and of DescribeTopicPartitions.
@@ -150,7 +175,17 @@ Status add_min_isr(ServerSession& server, PartitionStates& states) {
 
 }  // namespace
 
+Status check_controller_contact(ServerSession& server) {
+  WEIR_TRY_ASSIGN(const QuorumView quorum, query_quorum(server));
+  return check_code(quorum.error_code, quorum.error_message, kDescribeQuorum);
+}
+
+// The quorum comes first, so that the brokers are at least as recent.
 Result<ClusterState> query_cluster(ServerSession& server) {
+  const Result<QuorumView> quorum = query_quorum(server);
+  if (!server.is_usable()) {
+    return quorum.error();
+  }
   WEIR_TRY_ASSIGN(const auto response,
                   server.call(protocol::DescribeClusterRequest{.include_fenced_brokers = true}));
   WEIR_TRY(check_code(response.error_code, response.error_message, "describe the cluster"));
@@ -161,7 +196,8 @@ Result<ClusterState> query_cluster(ServerSession& server) {
     nodes[broker.broker_id] = {broker.broker_id, broker.port < 0 ? "" : endpoint.address(),
                                broker.rack.value_or(""), broker.is_fenced};
   }
-  if (const Status described = add_quorum(server, cluster, nodes); !described.ok()) {
+  if (const Status described = quorum.ok() ? add_quorum(*quorum, cluster, nodes) : quorum.status();
+      !described.ok()) {
     if (described.error().code() == Errc::kUnauthorized) {
       return described.error();
     }

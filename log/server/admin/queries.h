@@ -8,6 +8,9 @@
 
 namespace weir::log::admin {
 
+// Succeeds if the controller answers through this server. A Weir node does that only when its
+// process is registered and its metadata has caught up.
+Status check_controller_contact(ServerSession& server);
 Result<ClusterState> query_cluster(ServerSession& server);
 // Of all topics if `topic` is empty.
 Result<std::vector<PartitionState>> query_partitions(ServerSession& server,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/log/kafka_backend.h>
+#include <weir/runtime/file_system.h>
 
 #include <cstdint>
 #include <memory>
@@ -23,9 +24,11 @@ struct NodeState {
   Role role = Role::kUnknown;
   // How many committed metadata records it lacks, if the controller has heard from it lately.
   std::optional<std::int64_t> metadata_lag = {};
-  // Whether it accepts connections. It is tested only without a controller, since nobody updates
-  // `is_fenced` then.
+  // Without a controller, nobody updates `is_fenced`, and this is whether it accepts connections.
+  // With one, it is set only if the node is not fenced and does not answer.
   std::optional<bool> is_reachable = {};
+  // What else is wrong, such as that the process that answers has not registered; usually empty.
+  std::string problem = {};
 
   bool is_broker() const { return !address.empty(); }
 };
@@ -72,7 +75,8 @@ struct PartitionResult {
 };
 
 // A blocking client for a Weir cluster or for Apache Kafka 3.3 or later. It uses the first bootstrap
-// server that can answer. A call takes at most the API timeout, except for host name lookups.
+// server that is in contact with the controller, or else the first that can answer. A call takes at
+// most the API timeout, except for host name lookups.
 // Errors of every call: kUnavailable, kTimedOut, kUnauthorized, kUnsupported (an older server).
 // Threading: confined to one thread at a time.
 class ClusterAdmin {
@@ -88,7 +92,8 @@ class ClusterAdmin {
                                                     const KafkaOptions& options = {});
   virtual ~ClusterAdmin() = default;
 
-  // Also succeeds if the cluster has no controller.
+  // Also succeeds if the cluster has no controller. It asks every node that is not fenced, because
+  // the controller notices a failure only after a session timeout.
   virtual Result<ClusterState> cluster() = 0;
   // Sorted. Of all topics if `topic` is empty. Errors: kUnknownTopic.
   virtual Result<std::vector<PartitionState>> partitions(const std::string& topic) = 0;
@@ -99,6 +104,11 @@ class ClusterAdmin {
   virtual Result<std::vector<PartitionResult>> reassign(std::span<const ReplicaMove> moves) = 0;
   // Forgets a stopped node. Errors: kNotFound; kInvalidArgument if it runs or hosts replicas.
   virtual Status remove_node(std::int32_t id) = 0;
+  // The address of a bootstrap server that is in contact with the controller. Each is asked once.
+  // Errors: kUnavailable (those that answer have no controller), kTimedOut (none answers).
+  virtual Result<std::string> find_current_server() {
+    return Error(Errc::kUnsupported, "this client cannot select a server");
+  }
 };
 
 struct ClusterHealth {
@@ -123,5 +133,41 @@ struct RebalanceOptions {
 Result<std::vector<ReplicaMove>> plan_rebalance(std::span<const NodeState> nodes,
                                                 std::span<const PartitionState> partitions,
                                                 const RebalanceOptions& options);
+
+struct ClusterRecoveryOptions {
+  FileSystem* files = nullptr;  // null: the machine's disk
+  bool execute = false;         // otherwise the directory stays a member of its cluster
+};
+
+struct SurvivingPartition {
+  enum class Copy {
+    kInSync,   // it had every committed record, as far as the node last knew
+    kBehind,   // it may lack committed records
+    kMissing,  // the node has no replica
+  };
+  TopicPartition name = {};
+  Copy copy = Copy::kMissing;
+  Offset end = kNoOffset;
+};
+
+struct ClusterRecovery {
+  std::string cluster_id = {};
+  std::int32_t node_id = -1;
+  // The end of the node's metadata log. Of two directories, the one with the higher epoch, or else
+  // the higher offset, is the newer.
+  std::int32_t metadata_epoch = 0;
+  Offset metadata_offset = Offset(0);
+  std::vector<SurvivingPartition> partitions = {};  // sorted
+};
+
+// Makes the stopped node the only voter, and the only source of every partition that it has. Records
+// that only other nodes had are lost. Those nodes can join with empty directories, and are refused
+// with their old ones. An interrupted recovery can be run again.
+//
+// Threading: any thread; blocks.
+// Errors:    kNotFound (not a data directory), kInvalidArgument (not that of a cluster node),
+//            kLocked, kCorrupt, kIo, kNoSpace.
+Result<ClusterRecovery> recover_cluster(const std::string& path,
+                                        const ClusterRecoveryOptions& options = {});
 
 }  // namespace weir::log
