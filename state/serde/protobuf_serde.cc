@@ -51,11 +51,13 @@ void write_protobuf(const google::protobuf::MessageLite& message, std::string& o
 Status read_protobuf(ByteView bytes, google::protobuf::MessageLite& message) {
   if (bytes.size() > static_cast<std::size_t>(std::numeric_limits<int>::max()) ||
       !message.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
-    return Error(
-        Errc::kCorrupt,
-        fmt::format("{} bytes are not a valid protobuf message {}: they were written with another "
-                    "type, a string field is not UTF-8, or a required field is missing",
-                    bytes.size(), message.GetTypeName()));
+    const std::string hint = registry_prefix_hint(bytes);
+    return Error(Errc::kCorrupt,
+                 fmt::format("{} bytes are not a valid protobuf message {}: {}", bytes.size(),
+                             message.GetTypeName(),
+                             hint.empty() ? "they were written with another type, a string field "
+                                            "is not UTF-8, or a required field is missing"
+                                          : hint));
   }
   return {};
 }

@@ -29,6 +29,16 @@ Error malformed_value(std::string_view type, ByteView bytes) {
                   bytes.size(), type));
 }
 
+std::string registry_prefix_hint(ByteView bytes) {
+  if (bytes.size() <= 1 + sizeof(std::int32_t) || bytes.front() != '\0') {
+    return {};
+  }
+  return fmt::format(
+      "the bytes start like a schema registry's prefix (byte 0, then schema id {}): write the "
+      "records without it, or remove it in a weir::Serde of your own",
+      load_be<std::int32_t>(bytes.data() + 1));
+}
+
 void throw_serde_error(const std::string& message) {
   throw SerdeError(message);
 }
@@ -74,7 +84,7 @@ Result<NullableBytes> take_element(ByteView& rest) {
   const char* const end = rest.data() + rest.size();
   const char* const data = read_uvarint64(rest.data(), end, &length);
   if (data == nullptr || length > static_cast<std::uint64_t>(end - data) + 1) {
-    return malformed_value("element of a vector, map or pair", rest);
+    return malformed_value("element of a container", rest);
   }
   const NullableBytes element =
       length == 0 ? NullableBytes() : NullableBytes(ByteView(data, length - 1));
@@ -123,6 +133,12 @@ bool MemberReader::bytes(ByteView& out) {
 }
 
 Error damaged_aggregate(ByteView bytes) {
+  if (bytes.starts_with('{') || bytes.starts_with('[')) {
+    return Error(Errc::kCorrupt,
+                 "the bytes look like JSON, but the type has the binary serde of a plain struct: "
+                 "include <weir/state/json_serde.h> and declare `template <> struct "
+                 "weir::Serde<T> : weir::JsonSerde<T> {};`");
+  }
   if (!bytes.empty() && bytes.front() != 1) {
     return Error(Errc::kCorrupt,
                  fmt::format("aggregate has format byte {}, this serde reads 1; was it written by "

@@ -1,3 +1,5 @@
+#include "state/serde/protobuf_text.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/json_serde.h>
@@ -249,8 +251,12 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     const Decoded members = render_members(type, type.arguments.size(), in);
     return in.rest.empty() ? members : std::nullopt;
   }
-  if (type.is("vector", 1) || type.is("pair", 2) || type.is("map", 2)) {
+  if (type.is("vector", 1) || type.is("set", 1) || type.is("pair", 2) || type.is("map", 2) ||
+      (type.name == "tuple" && !type.arguments.empty())) {
     return render_container(type, bytes);
+  }
+  if (type.name == "protobuf") {
+    return protobuf_fields_json(bytes);
   }
   if (type.name == "json") {
     const Result<nlohmann::json> document = JsonSerde<nlohmann::json>::read(bytes);
@@ -266,6 +272,9 @@ std::string render_json(const TypeLayout& type, ByteView bytes) {
     return is_literal ? *text : json_bytes(ByteView(*text));
   }
   const Decoded json = render_composite(type, bytes);
+  if (json && type.name == "protobuf") {  // keeps the key that version 0.2 printed
+    return fmt::format(R"({{"hex":"{}","decoded":{}}})", hex_text(bytes), *json);
+  }
   return json ? *json : fmt::format(R"({{"hex":"{}"}})", hex_text(bytes));
 }
 

@@ -107,7 +107,8 @@ struct JsonSerde {
       }
       return value;
     } catch (const std::exception& cause) {
-      return Error(Errc::kCorrupt, std::string("cannot read JSON: ").append(cause.what()));
+      const std::string hint = internal::registry_prefix_hint(bytes);
+      return Error(Errc::kCorrupt, "cannot read JSON: " + (hint.empty() ? cause.what() : hint));
     }
   }
 };

@@ -10,9 +10,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <type_traits>
 #include <utility>
 #include <vector>
@@ -33,8 +35,9 @@ struct DefaultSerde;
 //   };
 //
 // Built in: std::string, Bytes, bool, integers, float, double, system_clock time points, and
-// std::optional, std::vector, std::map and std::pair of types with a serde. Plain structs, JSON and
-// protobuf each have a header: <weir/state/aggregate_serde.h>, json_serde.h and protobuf_serde.h.
+// std::optional, std::vector, std::set, std::map, std::pair and std::tuple of types with a serde.
+// Plain structs, JSON and protobuf each have a header: <weir/state/aggregate_serde.h>, json_serde.h
+// and protobuf_serde.h.
 // Byte layouts: docs/formats/serde.md.
 //
 // An application records the types of its state and compares them when it starts. Declare
@@ -83,6 +86,8 @@ namespace internal {
 Error wrong_size(std::string_view type, std::size_t expected, std::size_t actual);
 Error unexpected_null(std::string_view type);
 Error malformed_value(std::string_view type, ByteView bytes);
+// What to do about bytes that start with a schema registry's prefix; empty for other bytes.
+std::string registry_prefix_hint(ByteView bytes);
 [[noreturn]] void throw_serde_error(const std::string& message);
 
 template <class T, class Bits>
@@ -191,9 +196,18 @@ namespace internal {
 template <class T>
 constexpr bool require_serde() {
   constexpr bool kHasSerde = Serdeable<T>;
-  static_assert(kHasSerde,
-                "weir::Serde<T> is missing: include <weir/state/aggregate_serde.h> for a plain "
-                "struct, or specialise weir::Serde<T>");
+  if constexpr (std::is_aggregate_v<T> && std::is_class_v<T>) {
+    static_assert(kHasSerde,
+                  "weir::Serde<T> is missing for this struct: it needs 1 to 16 members that all "
+                  "have a serde, no base class or array member, and <weir/state/aggregate_serde.h> "
+                  "(part of <weir/weir.h>). Change the member, or specialise weir::Serde for the "
+                  "member or the struct");
+  } else {
+    static_assert(kHasSerde,
+                  "weir::Serde<T> is missing: use numbers, strings, time points, plain structs, or "
+                  "a std::optional, vector, set, map, pair or tuple of those, or specialise "
+                  "weir::Serde<T>");
+  }
   return true;
 }
 
@@ -328,6 +342,28 @@ struct DefaultSerde<std::vector<T>> {
   }
 };
 
+template <Serdeable T, class Compare>
+struct DefaultSerde<std::set<T, Compare>> {
+  static constexpr std::string_view kName = "set";
+  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()}); }
+  static void write(const std::set<T, Compare>& values, std::string& out) {
+    std::string scratch;
+    for (const T& value : values) {
+      append_element(write_nullable(value, scratch), out);
+    }
+  }
+  static Result<std::set<T, Compare>> read(ByteView bytes) {
+    std::set<T, Compare> values;
+    for (ByteView rest = bytes; !rest.empty();) {
+      WEIR_TRY_ASSIGN(T value, read_element<T>(rest));
+      if (!values.insert(std::move(value)).second) {
+        return malformed_value(kName, bytes);
+      }
+    }
+    return values;
+  }
+};
+
 template <Serdeable K, Serdeable V, class Compare>
 struct DefaultSerde<std::map<K, V, Compare>> {
   static constexpr std::string_view kName = "map";
@@ -373,6 +409,36 @@ struct DefaultSerde<std::pair<A, B>> {
       return malformed_value(kName, bytes);
     }
     return std::pair<A, B>(std::move(first), std::move(second));
+  }
+};
+
+template <Serdeable... T>
+  requires(sizeof...(T) > 0)
+struct DefaultSerde<std::tuple<T...>> {
+  using Tuple = std::tuple<T...>;
+  static constexpr std::string_view kName = "tuple";
+  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()...}); }
+  static void write(const Tuple& value, std::string& out) {
+    std::string scratch;
+    std::apply([&](const T&... part) { (append_element(write_nullable(part, scratch), out), ...); },
+               value);
+  }
+  static Result<Tuple> read(ByteView bytes) { return read_after(bytes, bytes); }
+
+ private:
+  // Reads the elements that follow `earlier`. No element needs a default constructor.
+  template <class... Earlier>
+  static Result<Tuple> read_after(ByteView bytes, ByteView rest, Earlier&&... earlier) {
+    if constexpr (sizeof...(Earlier) < sizeof...(T)) {
+      using Next = std::tuple_element_t<sizeof...(Earlier), Tuple>;
+      WEIR_TRY_ASSIGN(Next next, read_element<Next>(rest));
+      return read_after(bytes, rest, std::forward<Earlier>(earlier)..., std::move(next));
+    } else {
+      if (!rest.empty()) {
+        return malformed_value(kName, bytes);
+      }
+      return Tuple(std::forward<Earlier>(earlier)...);
+    }
   }
 };
 

@@ -11,8 +11,9 @@
 
 namespace weir::state {
 
-// Numbers, booleans and strings as themselves, time points in ISO 8601, structs, vectors and pairs
-// as arrays, maps as objects. {"hex":"..."} if the type is unknown or the bytes do not match it.
+// Numbers, booleans and strings as themselves, time points in ISO 8601, maps as objects, structs and
+// other containers as arrays. {"hex":"..."} if the type is unknown or the bytes do not match it.
+// A protobuf message has "hex" and "decoded", an object of its fields by number.
 std::string value_json(std::string_view layout, ByteView bytes);
 // Like value_json(), but top-level text and hex have no quotes. Control characters are not escaped.
 std::string value_text(std::string_view layout, ByteView bytes);
