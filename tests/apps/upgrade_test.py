@@ -97,6 +97,26 @@ class SerdeCompilation(support.Case):
             self.assertIn("both sides of a join need the same key type", line)
         self.assertLess(len(messages.splitlines()), 15 * len(errors), messages)
 
+    def test_a_wrong_function_or_member_is_explained(self):
+        messages = self.compile("""
+            #include <deque>
+            #include <weir/operators/stream_builder.h>
+            #include <weir/state/aggregate_serde.h>
+            struct Bid { int cents; };
+            struct Queue { std::deque<int> bids; };
+            weir::KvStore<int, Queue> queues;
+            void f(weir::Stream<int, Bid> bids, weir::Table<int, std::optional<Bid>> table) {
+              table.to_stream().map_values([](const Bid& bid) { return bid.cents; });
+              bids.group_by_key().aggregate(weir::KvStore<int, long>{"sums"}, [] { return 0L; },
+                                            [](long sum, const Bid& bid) { return sum + bid.cents; });
+              bids.group_by_key().reduce([](const Bid& bid) { return bid; });
+            }
+        """)
+        for hint in ("members that all have a serde", "V is a std::optional if values can be null",
+                     "the aggregate last", "a reducer takes"):
+            self.assertIn(hint, messages)
+        self.assertNotIn("disjunction", messages)
+
     def test_own_serdes_for_standard_types_take_precedence(self):
         self.assertEqual(self.compile("""
             #include <weir/operators/stream_builder.h>

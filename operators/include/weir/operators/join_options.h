@@ -1,6 +1,9 @@
 #pragma once
 
+#include <weir/operators/grace.h>
+
 #include <chrono>
+#include <concepts>
 #include <optional>
 #include <string_view>
 
@@ -12,6 +15,11 @@ struct JoinWindows {
   constexpr JoinWindows(std::chrono::milliseconds before_left, std::chrono::milliseconds after_left,
                         std::chrono::milliseconds grace_period)
       : before(before_left), after(after_left), grace(grace_period) {}
+  // A template, so that `{}` as the last argument still selects the constructor above.
+  template <std::same_as<Grace> G>
+  constexpr JoinWindows(std::chrono::milliseconds before_left, std::chrono::milliseconds after_left,
+                        G grace_period)
+      : JoinWindows(before_left, after_left, grace_period.period) {}
 
   std::chrono::milliseconds before;
   std::chrono::milliseconds after;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/grace.h>
 #include <weir/operators/store_handles.h>
 #include <weir/operators/windowed.h>
 #include <weir/runtime/result.h>
@@ -19,12 +20,6 @@ struct WindowShape;
 // Shared by the plan and all its tasks.
 using WindowShapePtr = std::shared_ptr<const WindowShape>;
 }  // namespace internal
-
-// How long after its end, in event time, a window still accepts records.
-struct Grace {
-  std::chrono::milliseconds period;
-};
-inline constexpr Grace kNoGrace{};
 
 enum class Emit {
   kOnUpdate,  // every change, thinned out by the record cache

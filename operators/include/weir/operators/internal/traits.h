@@ -100,6 +100,12 @@ decltype(auto) invoke_users(F& function, Args&&... args) {
 template <class F, class... Args>
 using UsersResult = decltype(invoke_users(std::declval<F&>(), std::declval<Args>()...));
 
+// For a constraint. Compilers quote the failed expression, and so the hint. Unlike a static_assert,
+// it lets a requires-expression test whether a call compiles.
+constexpr bool expect(bool holds, const char* /*hint*/) {
+  return holds;
+}
+
 // Functions take (value), (key, value) or (key, value, context): the first form that compiles.
 template <class F, class K, class V>
 concept TakesValue = std::invocable<F&, const V&>;
@@ -109,9 +115,13 @@ template <class F, class K, class V>
 concept TakesContext = !TakesValue<F, K, V> && !TakesKeyAndValue<F, K, V> &&
                        std::invocable<F&, const K&, const V&, const RecordContext&>;
 template <class F, class K, class V>
+concept TakesRecord = TakesValue<F, K, V> || TakesKeyAndValue<F, K, V> || TakesContext<F, K, V>;
+template <class F, class K, class V>
 concept RecordFunction =
     std::copy_constructible<F> &&
-    (TakesValue<F, K, V> || TakesKeyAndValue<F, K, V> || TakesContext<F, K, V>);
+    (expect(TakesRecord<F, K, V>,
+            "the function takes (const V&), (const K&, const V&) or (const K&, const V&, const "
+            "RecordContext&); V is a std::optional if values can be null, as after to_stream()"));
 
 // Whether the function must be given a key; a record whose (plain) key is null then has no call.
 template <class F, class K, class V>
@@ -169,9 +179,14 @@ concept PairFunction = RecordFunction<F, K, V> && PairLike<ResultOf<F, K, V>>;
 // A reducer combines the stored and the new value into V, or into std::optional<V>, where no value
 // deletes the entry.
 template <class F, class V>
-concept Reducer = std::copy_constructible<F> && std::invocable<F&, const V&, const V&> &&
+concept Reduces = std::invocable<F&, const V&, const V&> &&
                   (std::same_as<Owned<UsersResult<F, const V&, const V&>>, V> ||
                    std::same_as<Owned<UsersResult<F, const V&, const V&>>, std::optional<V>>);
+template <class F, class V>
+concept Reducer =
+    std::copy_constructible<F> &&
+    (expect(Reduces<F, V>,
+            "a reducer takes (const V&, const V&) and returns V or std::optional<V>"));
 template <class F, class V>
 using ReducedTo = Owned<UsersResult<F, const V&, const V&>>;
 
@@ -202,10 +217,15 @@ struct AggregatorResult<F, K, V, A> {
 template <class F, class K, class V, class A>
 using AggregatedTo = Owned<typename AggregatorResult<F, K, V, A>::Type>;
 template <class F, class K, class V, class A>
-concept Aggregator = std::copy_constructible<F> &&
-                     (kAggregatorTakesKey<F, K, V, A> || std::invocable<F&, const V&, A&&>) &&
+concept Aggregates = (kAggregatorTakesKey<F, K, V, A> || std::invocable<F&, const V&, A&&>) &&
                      (std::same_as<AggregatedTo<F, K, V, A>, A> ||
                       std::same_as<AggregatedTo<F, K, V, A>, std::optional<A>>);
+template <class F, class K, class V, class A>
+concept Aggregator =
+    std::copy_constructible<F> &&
+    (expect(Aggregates<F, K, V, A>,
+            "an aggregator takes ([const K&,] const V&, A), the aggregate last, and returns A or "
+            "std::optional<A>"));
 template <class F, class A>
 concept Initializer =
     std::copy_constructible<F> && std::invocable<F&> && std::convertible_to<UsersResult<F>, A>;
