@@ -57,7 +57,9 @@ BANS = [
         folders=LIBRARIES, homes=("runtime/observe/", "runtime/base/assert.cc",
                                   "runtime/include/weir/runtime/assert.h",
                                   "runtime/base/result.cc")),
-    Ban(r"\bgetenv\s*\(", "settings are passed down; only programs read the environment", folders=LIBRARIES, homes=()),
+    Ban(r"\bgetenv\s*\(", "settings are passed down; only programs read the environment", folders=LIBRARIES,
+        # TZDIR locates the system's time zone files, as for the C library.
+        homes=("operators/window/time_zone.cc",)),
     Ban(r"\busing\s+namespace\b", "name what you use", folders=CODE, homes=()),
     Ban(r"#\s*include\s*<(iostream|regex)>", "slow to compile and not needed in a library", folders=LIBRARIES, homes=()),
 ]

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -23,7 +24,7 @@ const CalendarUnitInfo& info_of(CalendarUnit unit) {
   return kUnits.at(static_cast<std::size_t>(unit));
 }
 
-// cctz also accepts paths and "localtime", which may mean something else on each instance.
+// Paths and "localtime" may mean something else on each instance.
 bool is_zone_name(std::string_view name) {
   return !name.empty() && name.front() >= 'A' && name.front() <= 'Z' &&
          name.find('.') == std::string_view::npos;
@@ -32,17 +33,22 @@ bool is_zone_name(std::string_view name) {
 }  // namespace
 
 Calendar::Calendar(CalendarUnit unit, std::string_view time_zone)
-    : unit_(unit),
-      zone_name_(time_zone),
-      is_known_(is_zone_name(time_zone) && cctz::load_time_zone(zone_name_, &zone_)) {}
+    : unit_(unit), zone_name_(time_zone) {
+  if (auto zone = is_zone_name(time_zone) ? TimeZone::load(zone_name_) : std::nullopt) {
+    zone_ = *std::move(zone);
+    is_known_ = true;
+  }
+}
 
 Status Calendar::validate() const {
   if (is_known_) {
     return {};
   }
   return Error(Errc::kInvalidArgument,
-               fmt::format("time zone '{}' is unknown: use an IANA name such as 'Europe/Berlin' "
-                           "and check that the tzdata package is installed",
+               fmt::format("time zone '{}' is unknown or its file is damaged: use an IANA name "
+                           "such as 'Europe/Berlin' "
+                           "and check that the tzdata package is installed (tzdata-legacy for old "
+                           "names such as 'US/Eastern')",
                            zone_name_));
 }
 
@@ -57,12 +63,12 @@ cctz::civil_day Calendar::first_day(cctz::civil_day day, std::int64_t periods) c
 }
 
 Timestamp Calendar::first_instant(cctz::civil_day day) const {
-  return std::chrono::milliseconds(cctz::convert(day, zone_).time_since_epoch()).count();
+  return 1000 * zone_.first_time_at(cctz::civil_second(day) - cctz::civil_second());
 }
 
 Calendar::Period Calendar::period_of(Timestamp time) const {
-  const cctz::time_point<cctz::seconds> instant{cctz::seconds(time / 1000)};
-  const cctz::civil_day day(cctz::convert(instant, zone_));
+  const std::int64_t seconds = time / 1000;
+  const cctz::civil_day day(cctz::civil_second() + seconds + zone_.offset_at(seconds));
   const Timestamp next = first_instant(first_day(day, 1));
   if (time >= next) {  // the clocks were set back across midnight
     return {next, first_instant(first_day(day, 2))};

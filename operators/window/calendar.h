@@ -1,8 +1,10 @@
 #pragma once
 
+#include "operators/window/time_zone.h"
+
 #include <weir/operators/windows.h>
 
-#include <cctz/time_zone.h>
+#include <cctz/civil_time.h>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -35,8 +37,8 @@ class Calendar {
 
   CalendarUnit unit_;
   std::string zone_name_;
-  cctz::time_zone zone_;
-  bool is_known_;
+  TimeZone zone_;
+  bool is_known_ = false;
 };
 
 }  // namespace weir::internal

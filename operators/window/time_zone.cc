@@ -1,0 +1,115 @@
+#include "operators/window/time_zone.h"
+
+#include <weir/runtime/endian.h>
+#include <weir/runtime/file_system.h>
+
+#include <algorithm>
+#include <cctz/time_zone.h>
+#include <cstdlib>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::size_t kTzifHeaderSize = 44;
+constexpr std::size_t kTzifTypeSize = 6;
+
+struct TzifBlock {
+  std::size_t transitions = 0;
+  std::size_t types = 0;
+  std::string_view data;
+};
+
+// Removes a header and its data from the front of `rest`.
+std::optional<TzifBlock> take_tzif_block(std::string_view& rest, std::size_t time_size) {
+  if (rest.size() < kTzifHeaderSize || !rest.starts_with("TZif")) {
+    return std::nullopt;
+  }
+  const auto count = [&](std::size_t index) -> std::size_t {
+    return load_be<std::uint32_t>(rest.data() + 20 + (4 * index));
+  };
+  const std::size_t size = count(0) + count(1) + (count(2) * (time_size + 4)) +
+                           (count(3) * (time_size + 1)) + (count(4) * kTzifTypeSize) + count(5);
+  if (count(4) == 0 || size > rest.size() - kTzifHeaderSize) {
+    return std::nullopt;
+  }
+  const TzifBlock block{count(3), count(4), rest.substr(kTzifHeaderSize, size)};
+  rest.remove_prefix(kTzifHeaderSize + size);
+  return block;
+}
+
+}  // namespace
+
+std::optional<TimeZone> TimeZone::load(const std::string& name) {
+  if (cctz::time_zone fixed;
+      (name == "UTC" || name.starts_with("Fixed/")) && cctz::load_time_zone(name, &fixed)) {
+    TimeZone zone;
+    zone.offsets_ = {fixed.lookup(cctz::time_point<cctz::seconds>()).offset};
+    return zone;
+  }
+  const char* directory = std::getenv("TZDIR");  // NOLINT(concurrency-mt-unsafe): never set by Weir
+  const bool is_set = directory != nullptr && *directory != '\0';
+  const Result<std::string> file =
+      read_file(posix_file_system(), join_path(is_set ? directory : "/usr/share/zoneinfo", name));
+  return file.ok() ? parse(*file) : std::nullopt;
+}
+
+// The first block, with 32-bit times, is only for readers of version 1.
+std::optional<TimeZone> TimeZone::parse(std::string_view tzif) {
+  const std::optional<TzifBlock> block =
+      take_tzif_block(tzif, 4) ? take_tzif_block(tzif, 8) : std::nullopt;
+  if (!block || tzif.size() < 2 || tzif.front() != '\n' || tzif.back() != '\n') {
+    return std::nullopt;
+  }
+  const char* indexes = block->data.data() + (8 * block->transitions);
+  const char* types = indexes + block->transitions;
+  TimeZone zone;
+  zone.offsets_ = {load_be<std::int32_t>(types)};
+  for (std::size_t i = 0; i < block->transitions; ++i) {
+    const auto type = static_cast<unsigned char>(indexes[i]);
+    if (type >= block->types) {
+      return std::nullopt;
+    }
+    zone.transitions_.push_back(load_be<std::int64_t>(block->data.data() + (8 * i)));
+    zone.offsets_.push_back(load_be<std::int32_t>(types + (type * kTzifTypeSize)));
+  }
+  const std::string_view footer = tzif.substr(1, tzif.size() - 2);
+  zone.rule_ = YearlyRule::parse(footer);
+  if ((!zone.rule_ && !footer.empty()) || !std::ranges::is_sorted(zone.transitions_)) {
+    return std::nullopt;
+  }
+  // Some versions of zic write a rule that contradicts the last transition.
+  const bool is_consistent =
+      zone.transitions_.empty() || zone.offset_at(zone.transitions_.back()) == zone.offsets_.back();
+  return is_consistent ? std::optional(std::move(zone)) : std::nullopt;
+}
+
+std::int64_t TimeZone::offset_at(std::int64_t time) const {
+  const auto next = std::ranges::upper_bound(transitions_, time);
+  return next == transitions_.end() && rule_
+             ? rule_->offset_at(time)
+             : offsets_[static_cast<std::size_t>(next - transitions_.begin())];
+}
+
+// No offset exceeds a day, and no zone changes twice within two days.
+std::int64_t TimeZone::first_time_at(std::int64_t local) const {
+  constexpr std::int64_t kDay = 86'400;
+  const std::int64_t before = offset_at(local - kDay);
+  std::int64_t high = local - before;
+  if (offset_at(high) == before) {
+    return high;
+  }
+  // The offset has changed by then. If the clocks skipped `local`, the change is the answer.
+  std::int64_t low = local - offset_at(high);
+  while (low < high) {
+    const std::int64_t middle = low + ((high - low) / 2);
+    if (offset_at(middle) == before) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+}  // namespace weir::internal
