@@ -12,6 +12,10 @@ class HeldLog final : public SharedLog {
   // Errors: kLocked if another process holds the directory.
   static Result<std::unique_ptr<HeldLog>> hold(const std::string& path,
                                                const SharedLogOptions& options);
+  // Closes the directory, so that a program that returns early leaves it clean.
+  ~HeldLog() override { close().ignore("the next start recovers the directory"); }
+  HeldLog(const HeldLog&) = delete;
+  HeldLog& operator=(const HeldLog&) = delete;
 
   Admin& admin() override { return log_->admin(); }
   Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {

@@ -65,7 +65,8 @@ class SharedLog : public Backend {
   // As Server::addresses().
   virtual std::vector<std::string> addresses() const = 0;
   // If this process holds the directory, stops serving and closes it cleanly. A node first hands
-  // its leaderships over; stop its applications before. Idempotent.
+  // its leaderships over; stop its applications before. Idempotent. Except on a node, the
+  // destructor closes too, but cannot report an error.
   virtual Status close() = 0;
 
   // As Server::http_address().
