@@ -111,7 +111,11 @@ Status check_group_may_move(LogHandle& log, const std::string& group) {
     }
     return Error(Errc::kInvalidArgument,
                  fmt::format("group {} belongs to application {}, whose stores ({}) would no "
-                             "longer match its offsets; reset both with: weir app reset {}",
+                             "longer match its offsets. To skip a record that stops it, start it "
+                             "with the deserialization.exception.handler, "
+                             "processing.exception.handler or production.exception.handler that "
+                             "its error names set to continue; or reset both with: weir app reset "
+                             "{}",
                              group, group, fmt::join(stores, ", "), group));
   }
   WEIR_TRY_ASSIGN(const std::optional<std::string> holder,

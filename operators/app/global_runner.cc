@@ -1,5 +1,7 @@
 #include "operators/app/global_runner.h"
 
+#include "operators/app/drop_metrics.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -29,9 +31,9 @@ Result<std::vector<state::KeyValueStore*>> GlobalRunner::load() {
       return std::move(loaded).error().with_context("load global store " + table.store.name);
     }
     registry_.publish(replica->store(), PartitionId(0), 1);
-    metrics_.push_back(core_.metrics_registry().add(
-        "weir_task_dropped_records_total", fmt::format("task=\"global_{}\"", table.store.name),
-        replica->context().dropped_counter(), "Records that a task has dropped."));
+    register_drop_metrics(core_.metrics_registry(),
+                          fmt::format("task=\"global_{}\"", table.store.name), replica->context(),
+                          metrics_);
     stores.push_back(&replica->store());
     replicas_.push_back(std::move(replica));
   }

@@ -1,5 +1,6 @@
 #include "operators/app/task_manager.h"
 
+#include "operators/app/drop_metrics.h"
 #include "operators/commit/guarantee.h"
 
 #include <weir/runtime/logger.h>
@@ -135,8 +136,7 @@ void TaskManager::register_metrics(Owned& owned) {
   };
   add("weir_task_processed_records_total", task.processed_counter(),
       "Records that a task has processed.");
-  add("weir_task_dropped_records_total", task.dropped_counter(),
-      "Records that a task has dropped.");
+  register_drop_metrics(core_.metrics_registry(), labels, task.context(), owned.metrics);
   add("weir_task_enforced_processing_total", task.enforced_counter(),
       "Times that a task continued although an input had no record (max.task.idle.ms).");
   for (const state::KeyValueStore* store : task.stores()) {

@@ -37,6 +37,8 @@ class Collector {
       gauge("kafka_consumergroup_lag_sum",
             consumer_group_ + "," + metric_labels({{"topic", topic}}), static_cast<double>(lag),
             "Records between the group's positions and the ends of a topic's partitions.");
+      gauge("weir_lag_records", group_ + "," + metric_labels({{"topic", topic}}), lag,
+            "The same as kafka_consumergroup_lag_sum, under a name that promtool accepts.");
     }
   }
 

@@ -105,7 +105,7 @@ class Task final : private ProcessorHost {
   const std::vector<state::KeyValueStore*>& stores() const { return parts_.stores; }
   std::uint64_t processed() const { return processed_.value(); }
   const Counter& processed_counter() const { return processed_; }
-  const Counter& dropped_counter() const { return context_.dropped_counter(); }
+  const TaskContext& context() const { return context_; }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
   // There are records or results since the last commit.

@@ -14,25 +14,6 @@ namespace weir::internal {
 
 namespace {
 
-const char* reason_text(DropReason reason) {
-  switch (reason) {
-    case DropReason::kNullKey:
-      return "null_key";
-    case DropReason::kNullValue:
-      return "null_value";
-    case DropReason::kInvalidTimestamp:
-      return "invalid_timestamp";
-    case DropReason::kFutureTimestamp:
-      return "future_timestamp";
-    case DropReason::kLate:
-      return "late";
-    case DropReason::kError:
-    case DropReason::kCount:
-      break;
-  }
-  return "error";
-}
-
 // An error that a user's function returned.
 struct ReturnedError {
   Error error;
@@ -61,19 +42,27 @@ Thrown describe_exception() {
   }
 }
 
-const char* stage_text(ErrorStage stage) {
+// Its name is also the prefix of the stage's exception handler setting.
+DropReason reason_of(ErrorStage stage) {
   switch (stage) {
     case ErrorStage::kDeserialization:
-      return "deserialization";
+      return DropReason::kDeserialization;
     case ErrorStage::kProcessing:
-      return "processing";
+      return DropReason::kProcessing;
     case ErrorStage::kProduction:
       break;
   }
-  return "production";
+  return DropReason::kProduction;
 }
 
 }  // namespace
+
+std::string_view drop_reason_name(DropReason reason) {
+  static constexpr std::array<std::string_view, kDropReasons> kNames{
+      "null_key", "null_value",      "invalid_timestamp", "future_timestamp",
+      "late",     "deserialization", "processing",        "production"};
+  return kNames.at(static_cast<std::size_t>(reason));
+}
 
 void throw_returned(Error error) {
   // NOLINTNEXTLINE(hicpp-exception-baseclass): must pass a processor's catch (std::exception&)
@@ -91,13 +80,13 @@ void TaskContext::fail(Error error, FailureKind kind) {
 
 void TaskContext::drop(DropReason reason, const Flow& flow) {
   dropped_.add(1);
-  bool& warned = warned_[static_cast<std::size_t>(reason)];
-  if (!warned) {
-    warned = true;
+  Counter& of_reason = dropped_by_reason_.at(static_cast<std::size_t>(reason));
+  of_reason.add(1);
+  if (of_reason.value() == 1) {
     WEIR_WARN(
         "record dropped reason={} topic={} partition={} offset={} (the first of its kind; "
         "later ones are only counted)",
-        reason_text(reason), flow.record.topic, flow.record.partition.value(),
+        drop_reason_name(reason), flow.record.topic, flow.record.partition.value(),
         flow.record.offset.value());
   }
 }
@@ -147,14 +136,17 @@ void TaskContext::follow_policy(ErrorStage stage, Error error, const Flow& flow)
         fmt::format("{} (of this record)", status_.error().message()));
     return;
   }
+  const DropReason reason = reason_of(stage);
   if (response(stage) == ErrorResponse::kFail) {
-    fail(std::move(error));
+    fail(Error(error.code(),
+               fmt::format("{}; to skip such records, set {}.exception.handler=continue",
+                           error.message(), drop_reason_name(reason))));
     return;
   }
-  if (!warned_[static_cast<std::size_t>(DropReason::kError)]) {
-    WEIR_WARN("record skipped stage={} error=\"{}\"", stage_text(stage), error.to_string());
+  if (dropped_counter(reason).value() == 0) {
+    WEIR_WARN("record skipped stage={} error=\"{}\"", drop_reason_name(reason), error.to_string());
   }
-  drop(DropReason::kError, flow);
+  drop(reason, flow);
 }
 
 void TaskContext::write_dead_letter(ErrorStage stage, const Error& error, const Flow& flow,

@@ -353,7 +353,7 @@ std::vector<TopologyTestDriver::StoreRow> TopologyTestDriver::rows(std::string_v
 std::uint64_t TopologyTestDriver::dropped() const {
   std::uint64_t dropped = 0;
   for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
-    dropped += task->dropped_counter().value();
+    dropped += task->context().dropped();
   }
   for (const std::unique_ptr<LanesTestStage>& stage : state_->lanes) {
     dropped += stage->dropped();

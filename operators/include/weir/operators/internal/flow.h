@@ -7,6 +7,7 @@
 #include <weir/runtime/record.h>
 #include <weir/runtime/result.h>
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -49,10 +50,16 @@ enum class DropReason : std::uint8_t {
   kNullValue,  // a null value where the type has no null
   kInvalidTimestamp,
   kFutureTimestamp,
-  kLate,   // after the grace period
-  kError,  // ErrorResponse::kContinue
+  kLate,  // after the grace period
+  // Skipped by ErrorResponse::kContinue.
+  kDeserialization,
+  kProcessing,
+  kProduction,
   kCount,
 };
+inline constexpr std::size_t kDropReasons = static_cast<std::size_t>(DropReason::kCount);
+// As in logs and metrics: "null_key".
+std::string_view drop_reason_name(DropReason reason);
 
 // Whose fault an error is decides what happens: a record stops the application, a log or a disk is
 // tried again.
@@ -91,6 +98,9 @@ class TaskContext {
   void divert(DropReason reason, const Error& cause, const Flow& flow);
   std::uint64_t dropped() const { return dropped_.value(); }
   const Counter& dropped_counter() const { return dropped_; }
+  const Counter& dropped_counter(DropReason reason) const {
+    return dropped_by_reason_.at(static_cast<std::size_t>(reason));
+  }
 
   // `dead_letters` is null without a dead-letter topic.
   void set_error_policies(const ErrorPolicies& policies, SinkBuffer* dead_letters) {
@@ -117,6 +127,7 @@ class TaskContext {
   void follow_policy(ErrorStage stage, Error error, const Flow& flow);
 
   Counter dropped_;  // first: it fills a cache line
+  std::array<Counter, kDropReasons> dropped_by_reason_;
   Status status_;
   ErrorPolicies policies_;
   SinkBuffer* dead_letters_ = nullptr;
@@ -126,7 +137,6 @@ class TaskContext {
   bool exposes_aborted_output_ = false;
   bool awaits_commit_ = false;
   FailureKind kind_ = FailureKind::kRecord;
-  bool warned_[static_cast<std::size_t>(DropReason::kCount)] = {};
 };
 
 // The flow is now about this record of a source.

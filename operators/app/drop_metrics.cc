@@ -1,0 +1,20 @@
+#include "operators/app/drop_metrics.h"
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+
+void register_drop_metrics(MetricsRegistry& registry, const std::string& labels,
+                           const TaskContext& task, std::vector<MetricsRegistry::Handle>& handles) {
+  handles.push_back(registry.add("weir_task_dropped_records_total", labels, task.dropped_counter(),
+                                 "Records that a task has dropped."));
+  for (std::size_t i = 0; i < kDropReasons; ++i) {
+    const auto reason = static_cast<DropReason>(i);
+    handles.push_back(
+        registry.add("weir_task_dropped_records_by_reason_total",
+                     fmt::format("{},reason=\"{}\"", labels, drop_reason_name(reason)),
+                     task.dropped_counter(reason), "Records that a task has dropped, by reason."));
+  }
+}
+
+}  // namespace weir::internal
