@@ -108,6 +108,7 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
         [] { say("{}: finishing the redrive; interrupt again to exit immediately\n", kProgram); });
   }
   Output out;
+  bool has_pipeline_records = false;
   const RedriveOptions redriving{.topic = options.topic,
                                  .filter = filter_of(options),
                                  .redrives_max = options.redrives_max,
@@ -116,12 +117,19 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
       const RedriveResult result,
       redrive_dead_letters(
           log.backend(), redriving, [&](const StoredDeadLetter& letter, std::string_view held) {
+            has_pipeline_records =
+                has_pipeline_records || (held.empty() && letter.is_from_pipeline);
             if (!held.empty()) {
               say("{}: the record at offset {} of partition {} is held back (session {}): {}\n",
                   kProgram, letter.record.offset.value(), letter.partition.partition.value(),
                   session_text(letter), held);
             }
           }));
+  if (has_pipeline_records) {
+    say("{}: warning: a pipeline processes a redriven record from its source again, including the "
+        "operators before the one that failed\n",
+        kProgram);
+  }
   if (common.format == Format::kJson) {
     out.line(fmt::format(R"({{"topic":{},"redriven":{},"already":{},"held":{},"executed":{}}})",
                          json_string(options.topic), result.redriven, result.already, result.held,

@@ -16,10 +16,24 @@ namespace {
 
 constexpr Duration kPoll = std::chrono::milliseconds(100);
 
-std::string_view header(const RecordView& record, std::string_view name) {
+constexpr std::string_view kPipelinePrefix = "__streams.errors.";
+
+std::string_view header(const RecordView& record, std::string_view name,
+                        std::string_view prefix = kDeadLetterPrefix) {
   const std::optional<NullableBytes> value =
-      record.headers.last(ByteView(fmt::format("{}{}", kDeadLetterPrefix, name)));
+      record.headers.last(ByteView(fmt::format("{}{}", prefix, name)));
   return value.has_value() ? value->view_or_empty() : std::string_view();
+}
+
+// A redriven record keeps the headers of its earlier failure, so the last family counts. Session
+// processors can write __streams.errors.* too, but without a stack trace.
+bool is_from_pipeline(const RecordView& record) {
+  bool is_pipeline = false;
+  for (const HeaderView& one : record.headers) {
+    is_pipeline = one.name == "__streams.errors.stacktrace" ||
+                  (is_pipeline && one.name != "__session.dlq.topic");
+  }
+  return is_pipeline;
 }
 
 template <class T>
@@ -30,28 +44,48 @@ std::optional<T> number(std::string_view text) {
                                                                   : std::nullopt;
 }
 
+std::optional<TopicPartition> source_of(const RecordView& record, std::string_view prefix) {
+  const std::string_view topic = header(record, "topic", prefix);
+  const auto partition = number<std::int32_t>(header(record, "partition", prefix));
+  if (topic.empty() || !partition.has_value() || *partition < 0) {
+    return std::nullopt;
+  }
+  return TopicPartition{std::string(topic), PartitionId(*partition)};
+}
+
+// A pipeline tries each record once.
+StoredDeadLetter parse_of_pipeline(const TopicPartition& partition, const RecordView& record) {
+  return {.partition = partition,
+          .record = record,
+          .source = source_of(record, kPipelinePrefix),
+          .source_offset = header(record, "offset", kPipelinePrefix),
+          .event_id = header(record, kEventId, ""),
+          .session = record.key,
+          .reason = dead_letter_reason_name(DeadLetterReason::kPermanent),
+          .attempts = "1",
+          .error_class = header(record, "exception", kPipelinePrefix),
+          .error_message = header(record, "message", kPipelinePrefix),
+          .is_from_pipeline = true};
+}
+
+StoredDeadLetter parse_of_session(const TopicPartition& partition, const RecordView& record) {
+  return {.partition = partition,
+          .record = record,
+          .source = source_of(record, kDeadLetterPrefix),
+          .source_offset = header(record, "offset"),
+          .event_id = header(record, "event.id"),
+          .session = record.headers.last("__session.dlq.session").value_or(record.key),
+          .reason = header(record, "reason"),
+          .attempts = header(record, "attempts"),
+          .error_class = header(record, "error.class"),
+          .error_message = header(record, "error.message"),
+          .is_value_omitted = header(record, "value.omitted") == "true"};
+}
+
 StoredDeadLetter parse(const TopicPartition& partition, const RecordView& record) {
-  StoredDeadLetter letter{.partition = partition,
-                          .record = record,
-                          .source = {},
-                          .source_offset = header(record, "offset"),
-                          .event_id = header(record, "event.id"),
-                          .session = record.key,
-                          .reason = header(record, "reason"),
-                          .attempts = header(record, "attempts"),
-                          .error_class = header(record, "error.class"),
-                          .error_message = header(record, "error.message")};
-  const std::string_view topic = header(record, "topic");
-  const auto source = number<std::int32_t>(header(record, "partition"));
-  if (!topic.empty() && source.has_value() && *source >= 0) {
-    letter.source = {std::string(topic), PartitionId(*source)};
-  }
-  const std::optional<NullableBytes> session = record.headers.last("__session.dlq.session");
-  if (session.has_value()) {
-    letter.session = *session;
-  }
+  StoredDeadLetter letter = is_from_pipeline(record) ? parse_of_pipeline(partition, record)
+                                                     : parse_of_session(partition, record);
   letter.redrive_count = number<std::uint32_t>(header(record, "redrive.count")).value_or(0);
-  letter.is_value_omitted = header(record, "value.omitted") == "true";
   return letter;
 }
 

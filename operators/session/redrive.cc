@@ -93,11 +93,24 @@ class Redrive {
     return letter.session.is_null() ? fmt::format("-{}", letter.partition.partition.value())
                                     : fmt::format("+{}", letter.session.view());
   }
-  void hold(const StoredDeadLetter& letter) { held_sessions_.insert(session_of(letter)); }
+  // Written for an error in a punctuator or behind the record cache.
+  static bool lacks_record(const StoredDeadLetter& letter) {
+    return letter.is_from_pipeline && letter.record.key.is_null() && letter.record.value.is_null();
+  }
+  void hold(const StoredDeadLetter& letter) {
+    if (!lacks_record(letter)) {
+      held_sessions_.insert(session_of(letter));
+    }
+  }
 
   Result<std::string> why_held(const StoredDeadLetter& letter) {
+    if (lacks_record(letter)) {
+      return std::string("it reports an error that had no input record");
+    }
     if (!letter.source.has_value()) {
-      return std::string("it has no __session.dlq.topic and .partition to go back to");
+      return std::string(
+          "it has no __session.dlq.topic and .partition to go back to, nor those of "
+          "__streams.errors");
     }
     if (letter.is_value_omitted) {
       return std::string("its value was too large for the dead-letter topic and is not in it");
@@ -133,7 +146,7 @@ class Redrive {
     Headers headers(letter.record.headers);
     headers.remove(kRedriveCount);
     headers.add(kRedriveCount, ByteView(std::to_string(letter.redrive_count + 1)));
-    if (!letter.record.headers.last(kEventId).has_value()) {
+    if (!letter.is_from_pipeline && !letter.record.headers.last(kEventId).has_value()) {
       headers.add(kEventId, letter.event_id);
     }
     const RecordRef record{.key = letter.record.key,

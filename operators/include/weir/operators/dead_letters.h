@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-// Reading the dead letters of sessions, and sending them again.
+// Reading the dead letters of sessions and pipelines, and sending them again.
 
 namespace weir {
 
@@ -17,7 +17,7 @@ namespace weir {
 struct StoredDeadLetter {
   const TopicPartition& partition;  // of the letter
   const RecordView& record;
-  std::optional<TopicPartition> source;  // nullopt: it is not of a session processor
+  std::optional<TopicPartition> source;  // nullopt: its headers name none
   std::string_view source_offset;
   std::string_view event_id;
   NullableBytes session;  // the key where it is not told
@@ -27,7 +27,8 @@ struct StoredDeadLetter {
   std::string_view error_message;
   std::uint32_t redrive_count = 0;  // how often it had been redriven before it came here
   bool is_value_omitted = false;
-  bool is_redriven = false;  // from here
+  bool is_redriven = false;       // from here
+  bool is_from_pipeline = false;  // described by __streams.errors.* headers
 };
 
 struct DeadLetterFilter {
