@@ -28,6 +28,10 @@ class TimedPage {
       times.to =
           std::min(times.to, std::max(times.from, state::TimedStore::load_time(range_.to->data())));
     }
+    if (kind_ == state::StoreKind::kSession && !times.includes_expired) {
+      times.from = std::max(times.from, first_visible_time());
+      times.includes_expired = true;
+    }
     const auto add_any = [this](const auto& row) { return this->add(row); };
     return kind_ == state::StoreKind::kVersioned ? versions_.history(key, times, add_any)
                                                  : rows_.fetch(key, times, add_any);
@@ -36,7 +40,7 @@ class TimedPage {
   Status read_all(const state::TimeRange& times) {
     const bool is_versioned = kind_ == state::StoreKind::kVersioned;
     if (!is_versioned && !times.includes_expired) {
-      range_.from = std::max(range_.from, state::row_keys_in({.from = rows_.visible_from()}).from);
+      range_.from = std::max(range_.from, state::row_keys_in({.from = first_visible_time()}).from);
     }
     WEIR_TRY_ASSIGN(const auto found, rows_.rows().scan_range(range_, state::ReadView::kCommitted));
     for (; found->valid() && page_.size() < limit_; found->next()) {
@@ -59,6 +63,15 @@ class TimedPage {
   std::vector<ReadOnlyByteStore::Row> take() { return std::move(page_); }
 
  private:
+  // The gap of a session aggregation is inclusive, so with the default retention its oldest open
+  // session ends exactly one retention period before the latest. That row is never deleted.
+  Timestamp first_visible_time() const {
+    const state::StoreSchema& schema = rows_.schema();
+    return kind_ == state::StoreKind::kSession && !schema.parameters.empty()
+               ? state::time_before(rows_.observed_time(), schema.retention_ms)
+               : rows_.visible_from();
+  }
+
   // These return false when the page is full.
   bool add(const state::Version& version) {
     return add({.key = version.key,
