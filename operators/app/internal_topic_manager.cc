@@ -1,6 +1,7 @@
 #include "operators/app/internal_topic_manager.h"
 
 #include "operators/app/lanes_setup.h"
+#include "operators/commit/internal_topic_settings.h"
 #include "operators/session/dead_letter_writer.h"
 
 #include <weir/runtime/commit_metadata.h>
@@ -65,6 +66,36 @@ Status check_repartition_sizes(const RecordedPlan& next, const KnownTopics& know
                       "ask for {1}, or run `weir topic delete {0}` once it has no unread records",
                       wanted.topic, found->second.partitions, wanted.partitions));
     }
+  }
+  return {};
+}
+
+// Covers the existing topics whose records the next plan uses.
+Status correct_settings(Admin& admin, const RecordedPlan& next, const KnownTopics& known,
+                        const Migration& migration, const RecordedPlan& recorded) {
+  const auto is_kept = [&](const std::string& topic) {
+    return known.contains(topic) && !migration.dropped_topics.contains(topic) &&
+           !recorded.obsolete_topics.contains(topic);
+  };
+  std::vector<RecordedState> states = states_of(next);
+  for (const Migration::State& state : migration.states) {
+    states.push_back(state.before);  // a renamed changelog is copied with its settings
+  }
+  for (const RecordedState& state : states) {
+    if (is_kept(state.changelog)) {
+      WEIR_TRY(correct_changelog_settings(admin, state.changelog, state.schema));
+    }
+  }
+  for (const RecordedPlan::Repartition& repartition : next.repartitions) {
+    if (is_kept(repartition.topic)) {
+      WEIR_TRY(correct_repartition_settings(admin, repartition.topic));
+    }
+  }
+  // The state directory has a copy of the plan, so this topic does not prevent a start.
+  if (const Status plans =
+          is_kept(kPlansTopic) ? correct_changelog_settings(admin, kPlansTopic) : Status();
+      !plans.ok()) {
+    WEIR_WARN("recorded plans can be lost error=\"{}\"", plans.error().to_string());
   }
   return {};
 }
@@ -212,6 +243,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare() {
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
+  WEIR_TRY(correct_settings(log_.admin(), next, known, migration, migrator_.recorded()));
   WEIR_TRY(rewind_recreated_inputs(topics, known));
   WEIR_TRY(migrator_.apply(migration, std::move(next)));
   WEIR_TRY(create_topics(topics));

@@ -1,5 +1,6 @@
 #include "operators/app/topic_plan.h"
 
+#include "operators/commit/internal_topic_settings.h"
 #include "operators/commit/state_topics.h"
 
 #include <fmt/core.h>
@@ -130,15 +131,6 @@ class Counts {
   std::map<std::string, std::int32_t> counts_;
 };
 
-// The versions of a key share a changelog key, so compaction must wait until they have expired.
-void protect_history(const state::StoreSchema& schema, TopicConfig& config) {
-  constexpr std::int64_t kMarginMs = 86'400'000;
-  if (schema.kind == state::StoreKind::kVersioned) {
-    const std::int64_t lag_ms = std::min(schema.retention_ms, INT64_MAX - kMarginMs) + kMarginMs;
-    config.emplace("min.compaction.lag.ms", std::to_string(lag_ms));
-  }
-}
-
 class Planner {
  public:
   Planner(const Plan& plan, const std::string& application_id, const KnownTopics& known,
@@ -167,9 +159,8 @@ class Planner {
  private:
   void add_internal(const std::string& name, std::int32_t partitions, TopicConfig config) {
     config.emplace("message.timestamp.type", "CreateTime");
-    config.emplace("weir.durability", durability_);
-    out_.internal_topics.push_back(
-        {internal_topic_name(application_id_, name), partitions, std::move(config)});
+    out_.internal_topics.push_back({internal_topic_name(application_id_, name), partitions,
+                                    with_durability(std::move(config), durability_)});
   }
 
   Status add_sub_topology(const SubTopology& sub_topology) {
@@ -201,7 +192,7 @@ class Planner {
         out_.internal_topics.push_back(
             changelog_spec(internal_topic_name(application_id_, changelog_name(store)),
                            ChangelogKind::kStore, tasks, durability_));
-        protect_history(plan_.store(store).schema, out_.internal_topics.back().config);
+        out_.internal_topics.back().config.merge(history_settings(plan_.store(store).schema));
       }
     }
     out_.tasks.push_back(tasks);

@@ -1,18 +1,27 @@
 #include "operators/commit/state_topics.h"
 
+#include "operators/commit/internal_topic_settings.h"
 #include "operators/commit/lane_map_topic.h"
 
 #include <weir/runtime/logger.h>
 
+#include <fmt/core.h>
+
 namespace weir::internal {
+
+TopicConfig with_durability(TopicConfig config, const std::string& durability) {
+  if (durability != "fsync") {
+    config.emplace("weir.durability", durability);
+  }
+  return config;
+}
 
 TopicSpec changelog_spec(const std::string& name, ChangelogKind kind, std::int32_t partitions,
                          const std::string& durability) {
-  TopicSpec spec{name,
-                 partitions,
-                 {{"cleanup.policy", "compact"},
-                  {"message.timestamp.type", "CreateTime"},
-                  {"weir.durability", durability}}};
+  TopicSpec spec{
+      name, partitions,
+      with_durability({{"cleanup.policy", "compact"}, {"message.timestamp.type", "CreateTime"}},
+                      durability)};
   if (kind == ChangelogKind::kSessions) {
     // State has the timestamps of its input records, so the topic must accept any.
     spec.config.emplace("message.timestamp.after.max.ms", std::to_string(INT64_MAX));
@@ -25,7 +34,9 @@ Status create_if_missing(Admin& admin, const TopicSpec& spec) {
   if (created.ok()) {
     WEIR_DEBUG("internal topic created topic={} partitions={}", spec.name, spec.partitions);
   } else if (created.error().code() != Errc::kTopicExists) {
-    return Error(created.error()).with_context("create internal topic " + spec.name);
+    return Error(created.error())
+        .with_context(fmt::format("create internal topic {} with {} partition(s) and {}", spec.name,
+                                  spec.partitions, settings_text(spec.config)));
   }
   return {};
 }
@@ -34,6 +45,7 @@ Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t pa
                           const std::string& durability, std::int32_t replication_factor) {
   const Result<TopicDescription> found = admin.describe_topic(name);
   if (found.ok()) {
+    WEIR_TRY(correct_changelog_settings(admin, name));
     return found->partitions < partitions ? admin.grow_topic(name, partitions) : Status();
   }
   if (found.error().code() != Errc::kUnknownTopic) {

@@ -58,8 +58,7 @@ TEST(TopicPlan, GivesARepartitionTopicThePartitionsOfItsSource) {
   const TopicConfig expected = {{"cleanup.policy", "delete"},
                                 {"message.timestamp.type", "CreateTime"},
                                 {"retention.ms", "-1"},
-                                {"segment.bytes", "52428800"},
-                                {"weir.durability", "fsync"}};
+                                {"segment.bytes", "52428800"}};
   EXPECT_EQ(repartition->config, expected);
   const TopicSpec* changelog = find(*plan, "wc-counts-changelog");
   ASSERT_NE(changelog, nullptr);
