@@ -189,6 +189,13 @@ void warn_of_capped_min_isr(const TopicDescription& topic) {
   }
 }
 
+void warn_of_moved_keys(const std::string& topic) {
+  say("{0}: warning: most keys of topic {1} now belong to another partition, and running producers "
+      "use the old count until they refresh their metadata; restart them. If an application with "
+      "state then stops, start it with weir.upgrade.accept=repartition:{1}\n",
+      kProgram, topic);
+}
+
 }  // namespace
 
 int topic_create(const CommonOptions& common, const TopicCreateOptions& options) {
@@ -277,6 +284,7 @@ int topic_alter(const CommonOptions& common, const TopicAlterOptions& options) {
     if (options.partitions) {
       WEIR_TRY(admin.grow_topic(options.name, *options.partitions,
                                 options.force ? OrderedGrowth::kForce : OrderedGrowth::kRefuse));
+      warn_of_moved_keys(options.name);
     }
     WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(options.name));
     Output out;

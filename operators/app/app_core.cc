@@ -74,6 +74,9 @@ Status AppCore::open() {
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
   WEIR_TRY(peers_.open(directory_->process_id()));
   topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
+  for (PlacementScope& scope : placement_scopes(plan(), options_)) {
+    guards_.push_back(std::make_unique<PlacementGuard>(backend_, std::move(scope)));
+  }
   {
     const MutexLock lock(mutex_);
     slots_.resize(watcher_slot() + 1);
@@ -87,6 +90,7 @@ Status AppCore::open() {
 
 Status AppCore::close() {
   topics_.reset();
+  guards_.clear();
   stores_.clear();
   if (directory_ == nullptr) {
     return {};
@@ -372,6 +376,7 @@ void AppCore::supervise() {
     request_rebalance();
   } else {
     check_missing_topics();
+    follow_peers();
   }
   const MutexLock lock(mutex_);
   supervising_ = false;
@@ -444,9 +449,12 @@ std::vector<std::vector<TaskId>> AppCore::spread(const std::vector<TaskId>& task
 void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
   const std::vector<std::vector<TaskId>> by_slot = spread(topics.task_ids());
   std::uint64_t generation = 0;
+  std::set<std::string> newly_missing(topics.missing_inputs.begin(), topics.missing_inputs.end());
   {
     const MutexLock lock(mutex_);
-    missing_ = std::set<std::string>(topics.missing_inputs.begin(), topics.missing_inputs.end());
+    for (const std::string& topic : std::exchange(missing_, newly_missing)) {
+      newly_missing.erase(topic);
+    }
     // A repartition topic may have been recreated; old offsets would purge its unread records.
     std::erase_if(committed_,
                   [this](const auto& entry) { return is_repartition(entry.first.topic); });
@@ -466,6 +474,10 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
     failing_since_.reset();
     changed_.notify_all();
   }
+  for (const std::string& topic : newly_missing) {
+    WEIR_WARN("input topic does not exist; waiting until it is created application={} topic={}",
+              options_.application_id, topic);
+  }
   WEIR_DEBUG("tasks assigned application={} generation={} tasks={} threads={} missing_topics={}",
              options_.application_id, generation, topics.task_ids().size(),
              options_.num_stream_threads, topics.missing_inputs.size());
@@ -482,10 +494,42 @@ Status AppCore::load_states() {
   return {};
 }
 
+PlacementGuard* AppCore::guard_of(const std::string& topic) const {
+  const auto found = std::ranges::find_if(guards_, [&](const auto& guard) {
+    return std::ranges::count(guard->scope().topics, topic) > 0;
+  });
+  return found == guards_.end() ? nullptr : found->get();
+}
+
+Status AppCore::open_guards(const TopicPlan& topics) {
+  for (const std::unique_ptr<PlacementGuard>& guard : guards_) {
+    std::int32_t partitions = 0;  // while the sub-topology waits for an input
+    for (const std::map<std::string, std::int32_t>& inputs : topics.inputs) {
+      if (const auto found = inputs.find(guard->scope().topics.front()); found != inputs.end()) {
+        partitions = found->second;
+      }
+    }
+    WEIR_TRY(guard->open(partitions));
+  }
+  return {};
+}
+
+void AppCore::follow_peers() {
+  if (!peers_.has_groups()) {
+    return;
+  }
+  for (const std::unique_ptr<PlacementGuard>& guard : guards_) {
+    if (Status followed = guard->follow_peers(); !followed.ok()) {
+      fail(std::move(followed).error());
+    }
+  }
+}
+
 Status AppCore::rebalance() {
   WEIR_TRY(stores_.retire_all());
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare());
   WEIR_TRY(load_states());
+  WEIR_TRY(open_guards(prepared.topics));
   assign(prepared.topics, prepared.known);
   return {};
 }

@@ -6,6 +6,7 @@
 #include "operators/instances/peers.h"
 #include "operators/instances/store_pool.h"
 #include "operators/task/task_id.h"
+#include "operators/upgrade/placement_guard.h"
 #include "operators/upgrade/plan_comparison.h"
 
 #include <weir/operators/app.h>
@@ -71,6 +72,8 @@ class AppCore {
   bool is_repartition(const std::string& topic_on_log) const {
     return repartition_topics_.contains(topic_on_log);
   }
+  // Null if no store depends on the partitioning of the topic.
+  PlacementGuard* guard_of(const std::string& topic) const;
   // Sub-topologies that are lanes: slot first_lanes_slot() + i runs the one of index i.
   const std::vector<std::size_t>& lanes() const { return lanes_; }
   std::size_t first_lanes_slot() const {
@@ -148,6 +151,8 @@ class AppCore {
 
   Result<std::unique_ptr<StoreLifecycle>> open_store(const StorePool::Id& id);
   Status load_states();
+  Status open_guards(const TopicPlan& topics);
+  void follow_peers();
   Status rebalance();
   void assign(const TopicPlan& topics, const KnownTopics& known);
   std::optional<Offset> least(const TopicPartition& partition,
@@ -171,6 +176,7 @@ class AppCore {
   std::unique_ptr<StateDirectory> directory_;
   StorePool stores_{[this](const StorePool::Id& id) { return open_store(id); }};
   std::vector<state::KeyValueStore*> global_stores_;
+  std::vector<std::unique_ptr<PlacementGuard>> guards_;  // set by open()
   EndOfInput end_of_input_;
   MetricsRegistry registry_;
 

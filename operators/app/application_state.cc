@@ -183,6 +183,7 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
   }
   for (const internal::RecordedState& state : internal::states_of(*plan)) {
     WEIR_TRY(registry.end_move(state.changelog));
+    WEIR_TRY(registry.erase_placements(state.group, state.sources));
   }
   return registry.reset_plan(folder.application_id, plan->generation);
 }

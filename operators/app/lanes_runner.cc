@@ -3,6 +3,7 @@
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/state_directory.h"
 #include "operators/query/store_registry.h"
+#include "operators/upgrade/accepted_changes.h"
 
 #include <weir/operators/session_status.h>
 #include <weir/runtime/logger.h>
@@ -23,6 +24,13 @@ constexpr Duration kAssignmentWait = std::chrono::seconds(30);
 // healthy record.
 bool has_own_crash_limit(const SessionOptions& options) {
   return options.crashes_max != 0 && options.crashes_max != SessionOptions().crashes_max;
+}
+
+bool accepts_split(const AppOptions& app, const PlanNode& lanes,
+                   const SessionProcessorOptions& options) {
+  const Result<AcceptedChanges> accepted = AcceptedChanges::parse(app.accepted_changes);
+  return accepted.ok() &&
+         (accepted->kept.contains(lanes.name) || accepted->kept.contains(options.topics.front()));
 }
 
 }  // namespace
@@ -110,7 +118,9 @@ Status LanesRunner::open() {
                          .database = core_.directory().database(),
                          .executor = &core_.environment().executor,
                          .registry = registry_.is_lanes(lanes.name) ? &registry_ : nullptr,
-                         .query_name = lanes.name};
+                         .query_name = lanes.name,
+                         .has_repartitioned_input = core_.is_repartition(options.topics.front()),
+                         .accepts_split = accepts_split(core_.options(), lanes, options)};
   WEIR_TRY_ASSIGN(processor_,
                   open_sessions(core_.backend(), core_.environment().clock, std::move(options),
                                 lanes_handlers(lanes, dropped_), host));

@@ -81,6 +81,7 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
   inputs_.push_back({.task = &task,
                      .fifo = fifo,
                      .partition = partition,
+                     .guard = core_.guard_of(partition.topic),
                      .committed = commits_start ? last.offset : start,
                      .end_at_start = log.high_watermark,
                      .fetch_offset = start});
@@ -159,6 +160,9 @@ Status TaskInputs::poll(Duration timeout) {
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
   for (RecordBlock& block : blocks) {
     if (const Input& input = inputs_[block.assignment]; block.status.ok()) {
+      if (input.guard != nullptr) {
+        WEIR_TRY(input.guard->check(input.partition, block.records));
+      }
       input.task->add(input.fifo, std::move(block));
     } else {
       WEIR_TRY(handle_bad_block(block));

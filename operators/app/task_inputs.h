@@ -49,6 +49,7 @@ class TaskInputs {
     Task* task = nullptr;
     std::size_t fifo = 0;
     TopicPartition partition;
+    PlacementGuard* guard = nullptr;  // null: no state depends on its partitioning
     bool paused = false;
     bool gone = false;  // its topic was deleted
     // Since when it has had no record, here or in the log; only with max.task.idle.ms.

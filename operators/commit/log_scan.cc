@@ -32,29 +32,6 @@ Result<bool> visit_blocks(const std::vector<RecordBlock>& blocks, PartitionId pa
   return true;
 }
 
-Result<bool> scan_live_partition(Backend& log, const TopicPartition& changelog,
-                                 const RecordVisitor& visit) {
-  std::unordered_map<std::string, Offset> last;
-  const auto index = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
-    if (record.key.is_null()) {
-      return true;
-    }
-    if (record.value.is_null()) {
-      last.erase(std::string(record.key.view()));
-    } else {
-      last[std::string(record.key.view())] = record.offset;
-    }
-    return true;
-  };
-  WEIR_TRY(scan_committed(log, changelog, Offset(0), index).status());
-  return scan_committed(
-      log, changelog, Offset(0), [&](PartitionId partition, const RecordView& record) {
-        const auto found = last.find(std::string(record.key.view_or_empty()));
-        return found != last.end() && found->second == record.offset ? visit(partition, record)
-                                                                     : Result<bool>(true);
-      });
-}
-
 }  // namespace
 
 Result<std::optional<TopicDescription>> describe_if_exists(Admin& admin, const std::string& topic) {
@@ -106,11 +83,33 @@ Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vecto
   return true;
 }
 
+Result<bool> scan_live_partition(Backend& log, const TopicPartition& changelog, Offset from,
+                                 const RecordVisitor& visit) {
+  std::unordered_map<std::string, Offset> last;
+  const auto index = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+    if (record.key.is_null()) {
+      return true;
+    }
+    if (record.value.is_null()) {
+      last.erase(std::string(record.key.view()));
+    } else {
+      last[std::string(record.key.view())] = record.offset;
+    }
+    return true;
+  };
+  WEIR_TRY(scan_committed(log, changelog, from, index).status());
+  return scan_committed(log, changelog, from, [&](PartitionId partition, const RecordView& record) {
+    const auto found = last.find(std::string(record.key.view_or_empty()));
+    return found != last.end() && found->second == record.offset ? visit(partition, record)
+                                                                 : Result<bool>(true);
+  });
+}
+
 Result<bool> scan_live_entries(Backend& log, const std::string& changelog,
                                const RecordVisitor& visit) {
   WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log.admin(), changelog));
   for (std::int32_t p = 0; topic && p < topic->partitions; ++p) {
-    if (Result<bool> more = scan_live_partition(log, {changelog, PartitionId(p)}, visit);
+    if (Result<bool> more = scan_live_partition(log, {changelog, PartitionId(p)}, Offset(0), visit);
         !more.ok() || !*more) {
       return more;
     }

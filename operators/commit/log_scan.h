@@ -28,6 +28,9 @@ Result<bool> scan_topic(Backend& log, const std::string& topic, const std::vecto
 // Bounds: holds the keys of one partition in memory.
 Result<bool> scan_live_entries(Backend& log, const std::string& changelog,
                                const RecordVisitor& visit);
+// The same for the records of one partition from an offset on.
+Result<bool> scan_live_partition(Backend& log, const TopicPartition& changelog, Offset from,
+                                 const RecordVisitor& visit);
 
 Result<bool> has_live_entries(Backend& log, const std::string& changelog);
 

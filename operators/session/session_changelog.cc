@@ -1,11 +1,10 @@
 #include "operators/session/session_changelog.h"
 
+#include "operators/commit/internal_topic_settings.h"
 #include "operators/session/session_partition.h"
 #include "operators/upgrade/accepted_changes.h"
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"
-
-#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -26,6 +25,7 @@ class SessionChangelog {
 
   Status prepare() {
     WEIR_TRY(inspect());
+    WEIR_TRY(partitions_ > 0 ? correct_changelog_settings(log_.admin(), name_) : Status());
     WEIR_TRY(registry_.load());
     const ChangelogEditor editor(log_, name_, ChangelogKind::kSessions);
     if (partitions_ > 0 && registry_.is_moving(name_)) {
@@ -72,10 +72,10 @@ class SessionChangelog {
   Status inspect() {
     WEIR_TRY_ASSIGN(const AcceptedChanges accepted,
                     AcceptedChanges::parse(options_.accepted_changes));
-    if (!accepted.discarded.empty() || !accepted.renamed.empty() ||
-        !accepted.repartitioned.empty()) {
+    if (!accepted.renamed.empty() || !accepted.repartitioned.empty()) {
       return Error(Errc::kInvalidConfig,
-                   "SessionProcessorOptions::accepted_changes takes only keep:TOPIC entries");
+                   "SessionProcessorOptions::accepted_changes takes only keep:TOPIC and "
+                   "discard:TOPIC entries");
     }
     is_accepted_ = accepted.kept.contains(input_.topic.name);
     WEIR_TRY_ASSIGN(const auto changelog, describe_if_exists(log_.admin(), name_));
@@ -134,15 +134,6 @@ class SessionChangelog {
     WEIR_TRY_ASSIGN(const bool was_smaller, has_smaller_changelog());
     if (was_smaller || registry_.has_grown(input_.topic)) {
       return find_misplaced_key(log_, input_);
-    }
-    if (!options_.extractor && !is_accepted_) {
-      WEIR_TRY_ASSIGN(const std::string found, find_split_key(log_, input_));
-      if (!found.empty()) {
-        WEIR_WARN(
-            "{}, so its session has separate state in each. For one state per session, write each "
-            "key to one partition group={}",
-            found, options_.group);
-      }
     }
     return std::string();
   }

@@ -1,6 +1,7 @@
 #include "operators/session/session_effects.h"
 
 #include "operators/commit/session_keys.h"
+#include "operators/session/session_guards.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/murmur2.h>
@@ -54,17 +55,25 @@ Result<NullableBytes> SessionEffects::Scope::read(std::string key) {
   return reads_.emplace_front(std::move(entry)).ref().value;
 }
 
-Result<NullableBytes> SessionEffects::Scope::get(ByteView name) {
+// A handler that never uses state does not depend on the partition of its session.
+Status SessionEffects::Scope::check_state_use() {
   if (partition_->state == nullptr) {
     return Error(Errc::kUnsupported, "this session processor has no state: set has_state");
   }
+  if (!admission_.has_value()) {
+    SessionGuard* guard = is_revoked() ? nullptr : partition_->guard;
+    admission_ = guard == nullptr ? Outcome::ok() : guard->admit(partition_->source, attempt_);
+  }
+  return admission_->cause;
+}
+
+Result<NullableBytes> SessionEffects::Scope::get(ByteView name) {
+  WEIR_TRY(check_state_use());
   return read(session_key(attempt_.session, SessionKeyKind::kValue, name));
 }
 
 Status SessionEffects::Scope::put(ByteView name, NullableBytes value) {
-  if (partition_->state == nullptr) {
-    return Error(Errc::kUnsupported, "this session processor has no state: set has_state");
-  }
+  WEIR_TRY(check_state_use());
   std::string key = session_key(attempt_.session, SessionKeyKind::kValue, name);
   if (key.size() + value.size() > kStateBytesMax) {
     return Error(Errc::kRecordTooLarge,
@@ -166,7 +175,17 @@ Status SessionEffects::route_outputs(Scope& scope) const {
   return {};
 }
 
+void SessionEffects::discard(const Scope& scope) {
+  if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
+    refusal_ = scope.admission_;
+  }
+}
+
 Status SessionEffects::promote(Scope scope) {
+  if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
+    discard(scope);
+    return scope.admission_->cause;
+  }
   SessionPartition& partition = *scope.partition_;
   const Attempt& attempt = scope.attempt_;
   const Offset offset = attempt.record->offset;

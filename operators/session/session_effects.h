@@ -39,6 +39,7 @@ class SessionEffects {
           const Attempt& attempt)
         : shared_(&shared), partition_(std::move(partition)), attempt_(attempt) {}
     bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
+    Status check_state_use();
     Result<NullableBytes> read(std::string key);
     void write(std::string key, NullableBytes value);
 
@@ -48,6 +49,7 @@ class SessionEffects {
     std::vector<OutputRecord> outputs_;
     std::vector<StateWrite> writes_;       // one per key
     std::forward_list<StateWrite> reads_;  // one per key; get() returns views of them
+    std::optional<Outcome> admission_;     // of the first use of state
     bool is_applied_ = false;              // the mark is not set back
   };
 
@@ -58,7 +60,10 @@ class SessionEffects {
   // Errors: a topic rejects a record or the state is full, and nothing was written; kFenced (the
   // partition was revoked or the record was skipped); those of the sink.
   Status promote(Scope scope);
-  void discard(const Scope& /*scope*/) const {}
+  void discard(const Scope& scope);
+  // Returns, once, the outcome that replaces the handler's for the scope that has just ended: its
+  // session has state in another partition.
+  std::optional<Outcome> take_refusal() { return std::exchange(refusal_, std::nullopt); }
   // Returns, once, the attempt whose effects have reached pending_bytes_max.
   std::optional<Attempt> take_overflow() { return std::exchange(overflow_, std::nullopt); }
   // Call before the worker becomes idle, so that it keeps no revoked store in memory.
@@ -71,6 +76,7 @@ class SessionEffects {
   SessionShared& shared_;
   std::vector<std::shared_ptr<SessionPartition>> cached_;  // by number
   std::optional<Attempt> overflow_;
+  std::optional<Outcome> refusal_;
 };
 static_assert(EffectScope<SessionEffects>);
 

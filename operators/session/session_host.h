@@ -19,6 +19,8 @@ struct SessionHost {
   Executor* executor = nullptr;                   // null: the polling thread builds checkpoints
   StoreRegistry* registry = nullptr;              // serves the state as `query_name`
   std::string query_name = {};
+  bool has_repartitioned_input = false;  // so its keys need no PlacementGuard
+  bool accepts_split = false;            // keep: in the application's weir.upgrade.accept
 };
 
 // Exactly one of the two is set.

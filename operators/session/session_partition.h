@@ -17,6 +17,8 @@
 
 namespace weir::internal {
 
+class SessionGuard;
+
 // The changelog of the sessions of a topic.
 inline std::string changelog_of(const SessionProcessorOptions& options, const std::string& topic) {
   return options.group + "-" + topic + "-session-changelog";
@@ -35,6 +37,7 @@ struct SessionPartition {
   std::int32_t source_partitions = 0;
   std::unique_ptr<SessionStore> state;  // null without has_state
   SinkTopic changelog = 0;              // in SessionTopics
+  SessionGuard* guard = nullptr;        // null: its producers cannot split a session
   PendingEffects pending;
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};

@@ -1,6 +1,7 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/session_directory.h"
+#include "operators/session/session_guards.h"
 #include "operators/session/session_rows.h"
 #include "operators/session/session_setup.h"
 #include "operators/session/session_transactions.h"
@@ -125,6 +126,7 @@ class SessionProcessorImpl final : public SessionProcessor {
 
   Backend& backend_;
   SessionDirectory directory_;  // unused within an application
+  SessionGuards guards_;
   SessionShared shared_;
   SessionTransactions* transactions_ = nullptr;  // owned by group_; null without transactions
   std::unique_ptr<CheckedGroup> group_;
@@ -186,6 +188,7 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
     const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
     WEIR_TRY_ASSIGN(const SinkTopicInfo known, shared_.topics.open(changelog.topic));
     opened->changelog = known.handle;
+    WEIR_TRY_ASSIGN(opened->guard, guards_.guard_of(topic));
     opened->state = std::make_unique<SessionStore>(options(), shared_.host, shared_.clock);
     WEIR_TRY_ASSIGN(const std::uint64_t records, opened->state->restore(backend_, changelog));
     restored_ += records;
@@ -210,9 +213,11 @@ void SessionProcessorImpl::release_partition(std::uint32_t number) {
 }
 
 Status SessionProcessorImpl::maintain_stores() {
-  for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
+  const std::vector<std::shared_ptr<SessionPartition>> owned = shared_.partitions.with_state();
+  for (const std::shared_ptr<SessionPartition>& partition : owned) {
     WEIR_TRY(partition->state->maintain());
   }
+  WEIR_TRY(guards_.follow_peers(owned.size(), shared_.clock.monotonic()));
   return options().lanes.state_ttl > Duration::zero() ? transactions_->expire_state() : Status();
 }
 
@@ -251,6 +256,7 @@ Status SessionProcessorImpl::start() {
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }
+  WEIR_TRY(guards_.open(backend_, options(), shared_.host));
   WEIR_TRY(make_group());
   WEIR_TRY(open_outputs());
   SessionEngine::Parts parts;

@@ -127,6 +127,9 @@ void SessionWorker::run(LaneRuns& runs) {
     Counting(LaneRuns& runs, SessionWorker& worker) : runs_(runs), worker_(worker) {}
     bool next(Attempt& attempt) override { return runs_.next(attempt); }
     void finish(RunId run, Outcome outcome) override {
+      if (std::optional<Outcome> refusal = worker_.effects_.take_refusal()) {
+        outcome = *std::move(refusal);
+      }
       count_end(worker_.shared_.counters, outcome);
       worker_.spans_.end(run, outcome);
       if (const std::optional<Attempt> overflow = worker_.effects_.take_overflow()) {

@@ -46,13 +46,13 @@ Result<std::unique_ptr<RecordSink>> make_changelog_sink(Backend& log) {
 }  // namespace
 
 // The key format of sessions is in docs/formats/session_state.md.
-ChangelogEditor::Owner ChangelogEditor::owner_of(const RecordView& entry) const {
-  if (kind_ == ChangelogKind::kStore) {
-    return {entry.key.view().substr(0, entry.key.size() - key_suffix_), true};
+EntryOwner entry_owner(ChangelogKind kind, std::size_t key_suffix, const RecordView& entry) {
+  if (kind == ChangelogKind::kStore) {
+    return {entry.key.view().substr(0, entry.key.size() - key_suffix), true};
   }
   ByteView rest = entry.key.view();
   const Result<NullableBytes> session = take_element(rest);
-  return session.ok() ? Owner{*session, rest.starts_with('v')} : Owner{{}, false};
+  return session.ok() ? EntryOwner{*session, rest.starts_with('v')} : EntryOwner{{}, false};
 }
 
 PartitionId ChangelogEditor::home_of(const RecordView& entry, PartitionId current,
@@ -66,7 +66,7 @@ Result<std::string> ChangelogEditor::placement_obstacle(std::int32_t hashed_over
   std::string obstacle;
   std::unordered_map<std::string, PartitionId> seen;
   const auto check = [&](PartitionId partition, const RecordView& entry) -> Result<bool> {
-    const Owner owner = owner_of(entry);
+    const EntryOwner owner = owner_of(entry);
     if (owner.key.is_null() || !owner.is_value) {
       return true;
     }

@@ -10,6 +10,15 @@
 
 namespace weir::internal {
 
+// The key of the input records that a changelog entry belongs to, and whether the entry is a value
+// rather than a session's applied offset.
+struct EntryOwner {
+  NullableBytes key;
+  bool is_value = true;
+};
+// `key_suffix`: the bytes of a window that follow the record key.
+EntryOwner entry_owner(ChangelogKind kind, std::size_t key_suffix, const RecordView& entry);
+
 // Rewrites state by appending to its changelog while nothing else writes it. A checkpoint receives
 // the changes with the changelog's tail. Every edit is durable when ok, also on a `memory` topic,
 // and can be repeated after a crash.
@@ -33,16 +42,12 @@ class ChangelogEditor {
   Status redistribute(std::int32_t partitions, PlanRegistry& registry) const;
 
  private:
-  // The key of the input records that an entry belongs to, and whether the entry is a value rather
-  // than a session's applied offset.
-  struct Owner {
-    NullableBytes key;
-    bool is_value = true;
-  };
   using Send = std::function<Status(PartitionId, const RecordRef&)>;
   using Edit = std::function<Status(PartitionId, const RecordView&, const Send&)>;
 
-  Owner owner_of(const RecordView& entry) const;
+  EntryOwner owner_of(const RecordView& entry) const {
+    return entry_owner(kind_, key_suffix_, entry);
+  }
   PartitionId home_of(const RecordView& entry, PartitionId current, std::int32_t partitions) const;
   bool needs_conversion(const RecordView& entry, const StateUpgrade& upgrade) const;
   Status rewrite(const std::string& target, const Edit& edit) const;
@@ -50,7 +55,7 @@ class ChangelogEditor {
   Backend& log_;
   std::string topic_;
   ChangelogKind kind_;
-  std::size_t key_suffix_;  // the bytes of a window that follow the record key
+  std::size_t key_suffix_;
 };
 
 }  // namespace weir::internal

@@ -311,8 +311,6 @@ Status MigrationPlanner::check_empty_start(const RecordedState& state) {
     std::string found;
     if (parts_.registry.has_grown(topic)) {
       WEIR_TRY_ASSIGN(found, find_misplaced_key(parts_.log, unread(topic, state)));
-    } else if (is_keyed(state)) {
-      WEIR_TRY(warn_of_split_key(topic, state));
     }
     if (!found.empty()) {
       needs_repartition_ = true;
@@ -322,18 +320,6 @@ Status MigrationPlanner::check_empty_start(const RecordedState& state) {
                       state.label(), found, repartition_remedy(inputs), state.name));
       break;
     }
-  }
-  return {};
-}
-
-Status MigrationPlanner::warn_of_split_key(const TopicDescription& topic,
-                                           const RecordedState& state) {
-  WEIR_TRY_ASSIGN(const std::string found, find_split_key(parts_.log, unread(topic, state)));
-  if (!found.empty()) {
-    migration_.warnings.push_back(
-        fmt::format("{}: {}, so it has separate state in each. For one state per key, reset the "
-                    "application and set weir.upgrade.accept=repartition:{}",
-                    state.label(), found, topic.name));
   }
   return {};
 }

@@ -68,7 +68,6 @@ class MigrationPlanner {
   Status carry_state(Migration::State state);
   Status place_state(Migration::State state, std::int32_t partitions);
   Status check_empty_start(const RecordedState& state);
-  Status warn_of_split_key(const TopicDescription& topic, const RecordedState& state);
   Result<std::string> move_obstacle(const Migration::State& state, std::int32_t partitions) const;
   Result<bool> is_only_in_checkpoint(const RecordedState& state) const;
   bool is_keyed(const RecordedState& state) const;

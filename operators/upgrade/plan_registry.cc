@@ -16,6 +16,10 @@ std::string registry_input_key(const std::string& topic, const Uuid& id) {
 
 }  // namespace
 
+std::string placement_key(const std::string& group, const std::string& topic) {
+  return fmt::format("placement/{}/{}", group, topic);
+}
+
 Status PlanRegistry::load() {
   entries_.clear();
   return scan_live_entries(
@@ -156,6 +160,24 @@ Status PlanRegistry::begin_move(const std::string& changelog) {
 
 Status PlanRegistry::end_move(const std::string& changelog) {
   return put("move/" + changelog, std::nullopt);
+}
+
+std::string PlanRegistry::placement(const std::string& group, const std::string& topic) const {
+  const auto found = entries_.find(placement_key(group, topic));
+  return found == entries_.end() ? std::string() : found->second;
+}
+
+Status PlanRegistry::put_placement(const std::string& group, const std::string& topic,
+                                   const std::string& note) {
+  return put(placement_key(group, topic), note);
+}
+
+Status PlanRegistry::erase_placements(const std::string& group,
+                                      const std::vector<std::string>& topics) {
+  for (const std::string& topic : topics) {
+    WEIR_TRY(put(placement_key(group, topic), std::nullopt));
+  }
+  return {};
 }
 
 }  // namespace weir::internal

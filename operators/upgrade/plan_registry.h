@@ -13,6 +13,9 @@ namespace weir::internal {
 
 inline constexpr const char* kPlansTopic = "__weir_plans";
 
+// The key of a placement note in that topic.
+std::string placement_key(const std::string& group, const std::string& topic);
+
 // The compacted topic that describes the state in a log, so that the description outlives a state
 // directory (docs/formats/recorded_plan.md). Writes are durable when ok; the first creates the topic.
 //
@@ -50,6 +53,12 @@ class PlanRegistry {
   bool is_moving(const std::string& changelog) const;
   Status begin_move(const std::string& changelog);
   Status end_move(const std::string& changelog);
+
+  // What a PlacementGuard has noted about an input of a group; empty if nothing.
+  std::string placement(const std::string& group, const std::string& topic) const;
+  Status put_placement(const std::string& group, const std::string& topic, const std::string& note);
+  // For state that is moved or deleted.
+  Status erase_placements(const std::string& group, const std::vector<std::string>& topics);
 
  private:
   Status put(const std::string& key, const std::optional<std::string>& value);

@@ -344,6 +344,15 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
     }
   }
   WEIR_TRY(delete_obsolete_topics());
+  for (const RecordedState& state : states_of(recorded_)) {
+    const auto is_moved = [&](const Migration::State& one) {
+      return one.redistributes && one.before.changelog == state.changelog;
+    };
+    if (migration.dropped_topics.contains(state.changelog) ||
+        std::ranges::any_of(migration.states, is_moved)) {
+      WEIR_TRY(registry_.erase_placements(state.group, state.sources));
+    }
+  }
   for (const Migration::State& state : migration.states) {
     WEIR_TRY(migrate(state));
   }

@@ -166,8 +166,8 @@ struct SessionProcessorOptions {
   // Outputs join the transaction of state and offsets under at-least-once too. For topics that
   // feed other state, such as the repartition topic after in_lanes().
   bool has_transactional_outputs = false;
-  // "keep:TOPIC": start although partitions were added to TOPIC and the state of its sessions
-  // cannot follow (docs/upgrading.md).
+  // For a session whose state is in another partition of TOPIC than its record (docs/upgrading.md).
+  // "keep:TOPIC" gives it separate state there; "discard:TOPIC" dead-letters the record.
   std::string accepted_changes = {};
 
   // A checkpoint of a partition's state starts after this time or this many changelog bytes.

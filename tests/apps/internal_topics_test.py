@@ -1,0 +1,43 @@
+"""Inputs and internal topics that would give an application wrong state, as a user meets them."""
+import json
+import subprocess
+
+import support
+
+
+class WrongState(support.Case):
+    def test_a_stale_producer_stops_a_running_application_until_it_repartitions(self):
+        def produce(line, *arguments):
+            self.weir("produce", "quotes", "--key-separator", "=", *arguments, stdin=line)
+
+        def changelog_partitions():
+            return len(json.loads(self.weir("topic", "describe", "averages-means-changelog", "-o", "json"))["partitions"])
+
+        self.weir("topic", "create", "quotes")
+        produce(b"D=10\n")
+        self.run_program("averages", "-q", "--until-end")
+        with subprocess.Popen(self.command("averages", "-q"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                              stderr=subprocess.PIPE) as app:
+            try:
+                self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")
+                self.assertIn("warning: most keys of topic quotes now belong to another partition", self.stderr)
+                support.wait_until(lambda: changelog_partitions() == 2)
+                produce(b"D=20\n", "--partition", "0")
+                error = app.communicate(timeout=support.TIMEOUT)[1].decode()
+            finally:
+                app.kill()
+        self.assertNotEqual(app.returncode, 0)
+        self.assertIn("weir.upgrade.accept=repartition:quotes", error)
+        produce(b"D=60\n")
+        table = self.run_program("averages", "-q", "--until-end", "--config", "weir.upgrade.accept=repartition:quotes")
+        self.assertEqual(table, b"D\t30\t3\n")
+
+    def test_a_changelog_that_was_created_by_hand_is_compacted(self):
+        self.weir("topic", "create", "pb-counts-changelog")
+        self.word_count("--text", "-", "--application-id", "pb", stdin=b"a b a\n")
+        self.assertIn(b"Configs: cleanup.policy=compact\n", self.weir("topic", "describe", "pb-counts-changelog"))
+
+    def test_a_refused_reset_says_how_to_skip_a_record(self):
+        self.word_count("--text", "-", "--application-id", "pb", "--input", "pin", stdin=b"a\n")
+        self.weir("group", "reset", "pb", "--topic", "pin", "--to-latest", code=2)
+        self.assertIn("processing.exception.handler", self.stderr)
