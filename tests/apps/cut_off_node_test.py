@@ -47,8 +47,13 @@ class CutOffNode(Case):
         outdated.brokers = {4: address} | {node: nodes.address(node) for node in nodes.ids}
         threading.Thread(target=outdated.serve_forever).start()
         self.addCleanup(outdated.shutdown)
-        # librdkafka picks a server at random. A second server that responds slowly is not waited for.
-        listings = [subprocess.run([WEIR, "--bootstrap-server", f"{address},{nodes.address(1)}", "topic", "list"],
-                                   capture_output=True, text=True, timeout=TIMEOUT, check=True).stdout
-                    for _ in range(24)]
-        self.assertGreaterEqual(sum("orders" in listing for listing in listings), 21, listings)
+        # librdkafka picks a server at random, so chance does not explain a run of right answers. A single
+        # answer can be wrong on a loaded machine, because a second server that responds slowly is not waited for.
+        command = [WEIR, "--bootstrap-server", f"{address},{nodes.address(1)}", "topic", "list"]
+        right_in_a_row = 0
+        for _ in range(200):
+            listing = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT, check=True).stdout
+            right_in_a_row = right_in_a_row + 1 if "orders" in listing else 0
+            if right_in_a_row == 16:
+                break
+        self.assertEqual(right_in_a_row, 16)

@@ -72,6 +72,9 @@ std::vector<ConnectionActivity> BrokerLiveness::judge(
   std::erase_if(brokers_, [now](const auto& entry) {
     return now - entry.second.removed_at.value_or(now) > kRemovalAgeMax;
   });
+  if (now - last_removal_.value_or(now) > kRemovalAgeMax) {
+    last_removal_.reset();
+  }
 
   std::vector<ConnectionActivity> dead;
   for (const ConnectionActivity& connection : connections) {
