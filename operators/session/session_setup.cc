@@ -62,10 +62,13 @@ Status prepare_session_topics(Backend& backend, const SessionProcessorOptions& o
                       is_exactly_once(options) ? "exactly_once_v2" : "skips_applied", topic));
     }
     WEIR_TRY(prepare_session_changelog(backend, options, input));
+    // Set explicitly, because a broker's defaults could remove records before they are redriven.
+    const TopicConfig keep_all = {
+        {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
     WEIR_TRY(create_if_missing(
-        backend.admin(), {dead_letter_topic_of(options, topic), input.partitions,
-                          with_durability({{"retention.ms", "-1"}}, options.internal_durability),
-                          options.replication_factor}));
+        backend.admin(),
+        {dead_letter_topic_of(options, topic), input.partitions,
+         with_durability(keep_all, options.internal_durability), options.replication_factor}));
     WEIR_TRY(prepare_state_topics(backend, options, input));
     changelogs.push_back(changelog_of(options, topic));
   }
