@@ -224,6 +224,15 @@ class DirectoryRepair {
       result_.repairs.push_back(
           {folder, fmt::format("offsets {} to {} marked as lost", finding.first_offset->value(),
                                finding.next_offset->value() - 1)});
+      WEIR_TRY_ASSIGN(const std::vector<Offset> undecided,
+                      transactions_without_outcome(files_, folder, *finding.next_offset));
+      if (!undecided.empty()) {
+        result_.repairs.back().what += fmt::format(
+            "; warning: transactions that may have ended there now count as committed ({} in "
+            "all, the first from offset {}); if a .txnindex file was lost too, they may have "
+            "been aborted, so check their records",
+            undecided.size(), undecided.front().value());
+      }
     }
     return {};
   }

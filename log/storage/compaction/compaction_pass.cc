@@ -124,6 +124,14 @@ Result<std::optional<BatchHeader>> CompactionPass::peek() {
   }
   // An aborted record that is taken as committed would replace a committed one for good.
   if (plan_.may_lack_aborted && (*header)->is_transactional()) {
+    if (!std::ranges::all_of(partition_->segments(), &Segment::trusts_aborted)) {
+      return Error(
+          Errc::kCorrupt,
+          fmt::format("the outcome of the transaction at offset {} is unknown because a "
+                      "transaction index is unverified; restart this process to verify it, and "
+                      "run `weir log verify` if that does not help",
+                      (*header)->base_offset.value()));
+    }
     return Error(Errc::kCorrupt,
                  fmt::format("the outcome of the transaction at offset {} is unknown while the log "
                              "lacks offsets; `weir log verify` lists them",

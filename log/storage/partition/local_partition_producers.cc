@@ -22,6 +22,23 @@ constexpr std::size_t kProducerIdAt = 43;
 constexpr std::int64_t kExpireIntervalMsMax = 600'000;
 constexpr std::int64_t kExpireIntervalMsMin = 1000;
 
+// Whether the index entry of the same ABORT marker has a later first offset than `found`.
+bool is_indexed_as_shorter(const std::vector<std::shared_ptr<Segment>>& segments,
+                           const AbortedTransaction& found) {
+  const auto above =
+      std::ranges::upper_bound(segments, found.last_offset, {}, &Segment::base_offset);
+  if (above == segments.begin()) {
+    return false;
+  }
+  const Result<AbortedTransactions> entries = (*std::prev(above))->aborted_transactions();
+  if (!entries.ok()) {
+    return false;
+  }
+  const auto entry =
+      std::ranges::find(*entries, found.last_offset, &AbortedTransaction::last_offset);
+  return entry != entries->end() && entry->first_offset > found.first_offset;
+}
+
 }  // namespace
 
 bool LocalPartition::has_producer(const SharedBytes& batch) {
@@ -201,11 +218,23 @@ Status LocalPartition::collect_aborted(FetchResult& result) {
     const MutexLock lock(mutex_);
     changes = segment_changes_;
   }
-  return decide_by_markers(result, marker_cache_, changes, [this](Offset from) {
+  const auto read_from = [this](Offset from) {
     constexpr std::size_t kSearchBytes = 256U << 10U;
     std::uint64_t seen = 0;
     return read_or_suspect(from, kSearchBytes, FetchIsolation::kLogEnd, seen);
-  });
+  };
+  const AbortedTransactions indexed = result.aborted;
+  WEIR_TRY(decide_by_markers(result, marker_cache_, changes, read_from));
+  if (options_.read_only && result.aborted.size() > indexed.size()) {
+    // An accepted loss removes COMMIT markers, so the search may have found the ABORT marker of the
+    // producer's next transaction. The index entry of that marker shows it.
+    const Segments all = segments();
+    std::erase_if(result.aborted, [&](const AbortedTransaction& found) {
+      return std::ranges::find(indexed, found) == indexed.end() &&
+             is_indexed_as_shorter(all, found);
+    });
+  }
+  return Status();
 }
 
 bool LocalPartition::trusts_transaction_indexes(Offset from) const {

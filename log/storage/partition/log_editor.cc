@@ -236,6 +236,7 @@ Status LogEditor::swap(const Repaired& repaired) {
     WEIR_TRY(log_.commit_cleaned(repaired.segment));
   }
   log_.awaits_rebuild_ = !repaired.is_last;
+  options.awaits_rebuild = !repaired.is_last;
   retire_segments();
   if (has_segment && !options.checksum_folder.empty()) {
     files
@@ -266,6 +267,7 @@ Partition::OpenOptions LogEditor::current_options() const {
   options.clean = false;
   options.log_start_known = true;
   options.rebuild_producer_files = false;
+  options.awaits_rebuild = log_.awaits_rebuild();
   const MutexLock lock(log_.mutex_);
   options.settings = log_.settings_;
   options.log_start = log_.offsets_.start();

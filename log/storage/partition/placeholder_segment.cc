@@ -6,11 +6,13 @@
 #include "log/storage/partition/leader_epoch_cache.h"
 #include "log/storage/partition/producer_snapshot.h"
 #include "log/storage/segment/aborted_transactions.h"
+#include "log/storage/segment/batch_scanner.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <utility>
 
 namespace weir::log {
@@ -121,6 +123,46 @@ std::string placeholder_batches(FileSystem& files, const std::string& folder, Of
   return batches;
 }
 
+using TransactionStarts = std::map<ProducerId, Offset>;
+
+// The transactions that are open at `at`; nullopt if there is no usable snapshot.
+std::optional<TransactionStarts> starts_in_snapshot(FileSystem& files, const std::string& folder,
+                                                    Offset at) {
+  const Result<std::string> file =
+      read_file(files, join_path(folder, segment_file_name(at, kSnapshotSuffix)));
+  const auto producers = parse_producer_snapshot(file.ok() ? *file : "");
+  if (!producers.ok()) {
+    return std::nullopt;
+  }
+  TransactionStarts starts;
+  for (const ProducerEntry& producer : *producers) {
+    if (producer.transaction_first_offset != kNoOffset) {
+      starts.emplace(producer.id, producer.transaction_first_offset);
+    }
+  }
+  return starts;
+}
+
+// Applies the batches of one segment to `starts`. Stops at damage, which verification reports.
+Status follow_transactions(FileSystem& files, const std::string& path, TransactionStarts& starts) {
+  WEIR_TRY_ASSIGN(const std::shared_ptr<File> file, files.open(path, OpenMode::kRead));
+  WEIR_TRY_ASSIGN(const std::uint64_t size, file->size());
+  BatchScanner scanner(*file, 0, size);
+  while (true) {
+    const Result<std::optional<BatchHeader>> next = scanner.peek();
+    if (!next.ok() || !next->has_value()) {
+      return Status();
+    }
+    const BatchHeader& header = **next;
+    if (header.is_control()) {
+      starts.erase(header.producer_id);
+    } else if (header.is_transactional() && header.records_count > 0) {
+      starts.try_emplace(header.producer_id, header.base_offset);
+    }
+    scanner.skip(header);
+  }
+}
+
 }  // namespace
 
 Status write_placeholder_segments(FileSystem& files, const std::string& folder, Offset from,
@@ -140,6 +182,41 @@ Status write_placeholder_segments(FileSystem& files, const std::string& folder, 
     from = end;
   }
   return {};
+}
+
+Result<std::vector<Offset>> transactions_without_outcome(FileSystem& files,
+                                                         const std::string& folder, Offset to) {
+  WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> names, files.list(folder));
+  std::vector<Offset> bases;
+  for (const DirectoryEntry& name : names) {
+    const std::optional<Offset> base = parse_segment_file_name(name.name, kLogSuffix);
+    if (base && *base < to) {
+      bases.push_back(*base);
+    }
+  }
+  std::sort(bases.begin(), bases.end());
+  std::optional<TransactionStarts> known;
+  std::size_t at = bases.size();
+  while (at > 0 && !known) {
+    --at;
+    known = starts_in_snapshot(files, folder, bases[at]);
+  }
+  TransactionStarts starts = known.value_or(TransactionStarts());
+  for (; at < bases.size(); ++at) {
+    const std::string path = join_path(folder, segment_file_name(bases[at], kLogSuffix));
+    WEIR_TRY(follow_transactions(files, path, starts));
+  }
+  const TransactionStarts continued =
+      starts_in_snapshot(files, folder, to).value_or(TransactionStarts());
+  std::vector<Offset> ended;
+  for (const auto& [producer, first] : starts) {
+    const auto later = continued.find(producer);
+    if (later == continued.end() || later->second != first) {
+      ended.push_back(first);
+    }
+  }
+  std::sort(ended.begin(), ended.end());
+  return ended;
 }
 
 }  // namespace weir::log

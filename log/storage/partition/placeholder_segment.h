@@ -4,6 +4,7 @@
 #include <weir/runtime/types.h>
 
 #include <string>
+#include <vector>
 
 namespace weir::log {
 
@@ -13,5 +14,11 @@ namespace weir::log {
 // Errors: kExists (a file of such a name has data), kIo, kNoSpace.
 Status write_placeholder_segments(FileSystem& files, const std::string& folder, Offset from,
                                   Offset to);
+
+// The first offsets, in ascending order, of the transactions that ended among the lost offsets
+// below `to` without a known ABORT marker. Readers take their records as committed. Call it after
+// write_placeholder_segments(). Errors: kIo.
+Result<std::vector<Offset>> transactions_without_outcome(FileSystem& files,
+                                                         const std::string& folder, Offset to);
 
 }  // namespace weir::log
