@@ -5,9 +5,9 @@
 namespace weir::cli {
 
 // Settings of a topic for historical records: old timestamps neither expire records nor roll
-// segments.
+// segments, and the broker's log.retention.bytes does not apply.
 inline TopicConfig history_config() {
-  return {{"retention.ms", "-1"}, {"segment.ms", "3155760000000000"}};
+  return {{"retention.ms", "-1"}, {"retention.bytes", "-1"}, {"segment.ms", "3155760000000000"}};
 }
 
 }  // namespace weir::cli

@@ -58,6 +58,9 @@ class SettingsCopy {
   Result<TopicDescription> create_topic(std::int32_t partitions) {
     TopicConfig config = history_config();
     config[kMessageLimit] = std::to_string(INT32_MAX);
+    // The target's defaults could compact or restamp the copy. finish() applies the source's values.
+    config["cleanup.policy"] = "delete";
+    config["message.timestamp.type"] = "CreateTime";
     WEIR_TRY_ASSIGN(TopicDescription created, admin_.create_topic({topic_, partitions, config}));
     for (const auto& [key, value] : source_) {
       if (key.starts_with(kCompression)) {

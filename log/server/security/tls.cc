@@ -241,6 +241,11 @@ Result<std::optional<TlsPrincipal>> TlsSession::peer_principal() const {
     return mapped.error();
   }
   const std::string& user = mapped.ok() ? *mapped : subject.name;
+  if (!is_own && own != nullptr && user == subject_of(own)) {
+    return Error(Errc::kUnauthorized,
+                 "ssl.principal.mapping.rules maps a client certificate to this server's own "
+                 "subject, which has all privileges; change the rules");
+  }
   TlsPrincipal principal{.name = fmt::format("User:{}", user)};
   if (user == subject.name) {
     for (const std::string& alias : subject.aliases) {
