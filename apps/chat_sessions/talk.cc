@@ -24,6 +24,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <map>
 #include <thread>
 #include <unordered_map>
 
@@ -58,7 +59,8 @@ class Talk {
   }
 
   bool is_right() const {
-    return violations() == 0 && (is_interrupted_ || verdict_.unanswered == 0);
+    return violations() == 0 &&
+           (is_interrupted_ || has_later_messages_ || verdict_.unanswered == 0);
   }
 
  private:
@@ -95,6 +97,7 @@ class Talk {
                                                       .owns = [this](ByteView session) {
                                                         return owner_.owns(session);
                                                       }}));
+    WEIR_TRY(note_later_messages());
     print();
     return {};
   }
@@ -239,18 +242,43 @@ class Talk {
     return {};
   }
 
+  // Partitions of other members of the group are judged by their committed offsets. A member
+  // without partitions waits until the others leave.
   Result<bool> has_ended() {
-    const auto positions = processor_->positions();
-    if (positions.size() != static_cast<std::size_t>(partition_count())) {
+    const auto owned = processor_->positions();
+    const std::int32_t count = partition_count();
+    if (owned.empty() || count == 0) {
       return false;
     }
-    for (const auto& [partition, offset] : positions) {
-      WEIR_TRY_ASSIGN(const PartitionOffsets at, log_->admin().offsets(partition));
-      if (offset < at.high_watermark) {
-        return false;
+    std::map<TopicPartition, Offset> positions(owned.begin(), owned.end());
+    if (std::ssize(owned) < count) {
+      const auto committed = log_->admin().group_offsets(options_.group);
+      if (!committed.ok()) {
+        return is_retriable(committed.error().code()) ? Result<bool>(false) : committed.error();
+      }
+      for (const auto& [partition, at] : *committed) {
+        positions.emplace(partition, at.offset);
       }
     }
+    handled_ends_.clear();
+    for (std::int32_t i = 0; i < count; ++i) {
+      const TopicPartition partition{options_.topic, PartitionId(i)};
+      WEIR_TRY_ASSIGN(const PartitionOffsets at, log_->admin().offsets(partition));
+      if (positions.emplace(partition, at.log_start).first->second < at.high_watermark) {
+        return false;
+      }
+      handled_ends_.emplace(partition, at.high_watermark);
+    }
     return true;
+  }
+
+  // Messages that another process sent after has_ended() need not be answered yet.
+  Status note_later_messages() {
+    for (const auto& [partition, end] : handled_ends_) {
+      WEIR_TRY_ASSIGN(const PartitionOffsets at, log_->admin().offsets(partition));
+      has_later_messages_ = has_later_messages_ || at.high_watermark > end;
+    }
+    return {};
   }
 
   std::int32_t partition_count() {
@@ -310,6 +338,8 @@ class Talk {
   CondVar ended_;
   Status sent_ WEIR_GUARDED_BY(mutex_);
   bool is_interrupted_ = false;
+  bool has_later_messages_ = false;
+  std::map<TopicPartition, Offset> handled_ends_;
   Duration took_{};
   SessionCounts counts_;
   SessionSignals signals_;

@@ -26,7 +26,7 @@ class AfterAnError(Case):
         self.check_closed("chat_bot")
 
 
-class Interrupted(Case):
+class TwoProcesses(Case):
     def start(self, program, *arguments):
         process = self.enterContext(subprocess.Popen(self.command(program, *arguments), stdout=subprocess.PIPE,
                                                      stderr=subprocess.PIPE, text=True))
@@ -43,3 +43,13 @@ class Interrupted(Case):
         second.terminate()
         output, errors = second.communicate(timeout=TIMEOUT)
         self.assertEqual((second.returncode, json.loads(output)["orderViolations"]), (0, 0), errors)
+
+    def test_two_members_of_one_group_both_finish(self):
+        self.start("weir", "serve", "--listen", "127.0.0.1:0").stdout.readline()
+        members = [self.start("chat_sessions", "--seed", seed, "--messages", "500", "--rate", "100", "--state-dir",
+                              os.path.join(self.folder, seed), "-o", "json") for seed in "12"]
+        for member in members:
+            output, errors = member.communicate(timeout=TIMEOUT)
+            self.assertEqual(member.returncode, 0, errors)
+            report = json.loads(output)
+            self.assertEqual((report["messages"], report["unanswered"], report["orderViolations"]), (500, 0, 0))
