@@ -20,6 +20,7 @@ constexpr std::uint64_t kStepBytesMin = 64U << 10U;
 constexpr std::size_t kRetainedInAStep = 64;  // partitions
 // A look at the clock when nothing else is to be done; a clock may be set.
 constexpr auto kIdleWait = std::chrono::hours(1);
+constexpr std::int64_t kCheckpointPollMs = 1000;
 
 PartitionKey key_of(const CleanupTarget& target) {
   return {target.topic_id, target.name.partition};
@@ -70,7 +71,7 @@ Duration Cleaner::step() {
     return Duration::zero();
   }
   if (!running_ && options_.compacts &&
-      (looked_ == kNoTimestamp || passed(looked_, clock_.now()) >= options_.backoff_ms)) {
+      (looked_ == kNoTimestamp || passed(looked_, clock_.now()) >= backoff_ms())) {
     Status failure;
     if (std::optional<Candidate> next = dirtiest(&failure)) {
       const CleanupTarget target = next->target;
@@ -97,11 +98,17 @@ Duration Cleaner::time_for(std::uint64_t bytes) const {
   return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
 }
 
+// Otherwise the wait for the checkpoint and the backoff would add up.
+std::int64_t Cleaner::backoff_ms() const {
+  return awaits_checkpoint_ ? std::min(options_.backoff_ms, kCheckpointPollMs)
+                            : options_.backoff_ms;
+}
+
 Duration Cleaner::until_work() const {
   const Timestamp now = clock_.now();
   std::int64_t left = options_.retention_check_interval_ms - passed(retained_, now);
   if (options_.compacts) {
-    left = std::min(left, options_.backoff_ms - passed(looked_, now));
+    left = std::min(left, backoff_ms() - passed(looked_, now));
   }
   return std::min<Duration>(std::chrono::milliseconds(std::max<std::int64_t>(left, 0)), kIdleWait);
 }
@@ -188,9 +195,11 @@ void Cleaner::forget(const Uuid& topic_id) {
     running_.reset();
   }
   std::erase_if(failed_, is_its);
+  const MutexLock no_write(horizons_file_mutex_);
   const MutexLock lock(mutex_);
   std::erase_if(clean_ends_, is_its);
   std::erase_if(horizons_, is_its);
+  std::erase_if(guards_, is_its);
 }
 
 Status Cleaner::while_paused(const PartitionKey& key, const std::function<Status()>& change) {
@@ -298,7 +307,8 @@ Result<std::optional<Cleaner::Candidate>> Cleaner::examine(const CleanupTarget& 
   }
   const PartitionOffsets at = partition->offsets();
   // Read before the list, so that no segment is sealed in between.
-  const Offset limit = std::min({at.last_stable, at.high_watermark, partition->recovery_point()});
+  const Offset stable = std::min(at.last_stable, at.high_watermark);
+  const Offset limit = std::min(stable, partition->recovery_point());
   const std::vector<std::shared_ptr<Segment>> all = partition->segments();
   std::vector<SegmentFacts> facts;
   for (std::size_t i = 0; i + 1 < all.size(); ++i) {
@@ -312,14 +322,18 @@ Result<std::optional<Cleaner::Candidate>> Cleaner::examine(const CleanupTarget& 
     }
     facts.push_back(one);
   }
-  Candidate candidate{
-      target, partition,
-      cleanable_range(facts, target.settings, limit, clean_end(key_of(target)), clock_.now())};
+  const auto range_below = [&, this](Offset end) {
+    return cleanable_range(facts, target.settings, end, clean_end(key_of(target)), clock_.now());
+  };
+  Candidate candidate{target, partition, range_below(limit)};
+  candidate.awaits_checkpoint =
+      !candidate.range.is_due && limit < stable && range_below(stable).is_due;
   return std::optional(std::move(candidate));
 }
 
 std::optional<Cleaner::Candidate> Cleaner::dirtiest(Status* first) {
   std::optional<Candidate> best;
+  awaits_checkpoint_ = false;
   for (const CleanupTarget& target : host_.targets()) {
     if (!target.settings.compacts || rests(key_of(target))) {
       continue;
@@ -330,6 +344,8 @@ std::optional<Cleaner::Candidate> Cleaner::dirtiest(Status* first) {
       if (first->ok()) {
         *first = candidate.status();
       }
+    } else if (*candidate && (*candidate)->awaits_checkpoint) {
+      awaits_checkpoint_ = true;
     } else if (*candidate && (*candidate)->range.is_due &&
                (!best || (*candidate)->range.dirty_ratio() > best->range.dirty_ratio())) {
       best = *std::move(candidate);
@@ -357,6 +373,7 @@ Status Cleaner::begin_pass(Candidate candidate) {
   plan.may_lack_aborted = survey.may_lack_aborted;
   plan.producers = std::move(survey.producers);
   const PartitionKey key = key_of(candidate.target);
+  plan.guard = candidate.partition->options().replicated ? guard_of(key) : nullptr;
   running_ = Running{std::move(candidate.target),
                      std::make_unique<CompactionPass>(
                          files_, std::move(candidate.partition), std::move(plan),
@@ -455,20 +472,34 @@ void Cleaner::note_failure(const CleanupTarget& target, const Error& error) {
 }
 
 Status Cleaner::raise_horizon(const PartitionKey& key, Offset horizon) {
+  if (horizon <= tombstone_horizon(key)) {
+    return Status();
+  }
+  const MutexLock writing(horizons_file_mutex_);
   TombstoneHorizons raised;
   {
     const MutexLock lock(mutex_);
-    const auto known = horizons_.find(key);
-    if (horizon <= (known == horizons_.end() ? Offset(0) : known->second)) {
-      return Status();
-    }
     raised = horizons_;
   }
-  raised[key] = horizon;
+  raised[key] = std::max(raised[key], horizon);
   WEIR_TRY(write_tombstone_horizons(files_, horizons_path_, raised));
   const MutexLock lock(mutex_);
   horizons_ = std::move(raised);
+  if (const auto guard = guards_.find(key); guard != guards_.end()) {
+    guard->second->raise_horizon(horizon);
+  }
   return Status();
+}
+
+std::shared_ptr<DeletionGuard> Cleaner::guard_of(const PartitionKey& key) {
+  const MutexLock lock(mutex_);
+  std::shared_ptr<DeletionGuard>& guard = guards_[key];
+  if (guard == nullptr) {
+    const auto known = horizons_.find(key);
+    guard = std::make_shared<DeletionGuard>(clock_,
+                                            known == horizons_.end() ? Offset(0) : known->second);
+  }
+  return guard;
 }
 
 // --- What is known
@@ -488,6 +519,10 @@ Offset Cleaner::tombstone_horizon(const PartitionKey& key) const {
   const MutexLock lock(mutex_);
   const auto found = horizons_.find(key);
   return found == horizons_.end() ? Offset(0) : found->second;
+}
+
+CompactionState Cleaner::state_of(const PartitionKey& key) const {
+  return {tombstone_horizon(key), clean_end(key).value_or(Offset(0))};
 }
 
 CleanerProgress Cleaner::progress() const {

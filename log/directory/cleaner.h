@@ -2,6 +2,7 @@
 
 #include "log/directory/cleaner_memory.h"
 #include "log/storage/compaction/compaction_pass.h"
+#include "log/storage/compaction/compaction_state.h"
 #include "log/storage/partition/cleanup_settings.h"
 
 #include <weir/log/embedded_log.h>
@@ -91,6 +92,12 @@ class Cleaner {
   std::map<PartitionKey, Offset> clean_ends() const WEIR_EXCLUDES(mutex_);
   // Below it tombstones of the partition may be gone; 0: none is.
   Offset tombstone_horizon(const PartitionKey& key) const WEIR_EXCLUDES(mutex_);
+  CompactionState state_of(const PartitionKey& key) const WEIR_EXCLUDES(mutex_);
+  // Durable on return. Errors: kIo, kNoSpace.
+  Status raise_horizon(const PartitionKey& key, Offset horizon)
+      WEIR_EXCLUDES(horizons_file_mutex_, mutex_);
+  // The guard that all passes over this replicated partition obey. Never null.
+  std::shared_ptr<DeletionGuard> guard_of(const PartitionKey& key) WEIR_EXCLUDES(mutex_);
   CleanerProgress progress() const WEIR_EXCLUDES(mutex_);
 
  private:
@@ -98,6 +105,7 @@ class Cleaner {
     CleanupTarget target;
     std::shared_ptr<Partition> partition;
     CleanableRange range;
+    bool awaits_checkpoint = false;  // it will be due when its sealed segments are flushed
   };
   struct Running {
     CleanupTarget target;
@@ -126,9 +134,9 @@ class Cleaner {
   // Whether a partition is left alone for now.
   bool rests(const PartitionKey& key) const WEIR_REQUIRES(step_mutex_);
   void note_failure(const CleanupTarget& target, const Error& error) WEIR_REQUIRES(step_mutex_);
-  Status raise_horizon(const PartitionKey& key, Offset horizon) WEIR_EXCLUDES(mutex_);
   std::optional<Offset> clean_end(const PartitionKey& key) const WEIR_EXCLUDES(mutex_);
   Duration time_for(std::uint64_t bytes) const;
+  std::int64_t backoff_ms() const WEIR_REQUIRES(step_mutex_);
   Duration until_work() const WEIR_REQUIRES(step_mutex_);
 
   FileSystem& files_;
@@ -144,13 +152,16 @@ class Cleaner {
   Timestamp retained_ WEIR_GUARDED_BY(step_mutex_) = kNoTimestamp;  // the last round began
   Timestamp looked_ WEIR_GUARDED_BY(step_mutex_) = kNoTimestamp;    // nothing was due
   std::vector<CleanupTarget> todo_ WEIR_GUARDED_BY(step_mutex_);    // of the round, the last first
+  bool awaits_checkpoint_ WEIR_GUARDED_BY(step_mutex_) = false;     // of any candidate
   std::optional<Running> running_ WEIR_GUARDED_BY(step_mutex_);
   std::uint64_t passes_begun_ WEIR_GUARDED_BY(step_mutex_) = 0;
   std::map<PartitionKey, Failure> failed_ WEIR_GUARDED_BY(step_mutex_);
 
+  Mutex horizons_file_mutex_;  // held while the file is written; before mutex_
   mutable Mutex mutex_;
   std::map<PartitionKey, Offset> clean_ends_ WEIR_GUARDED_BY(mutex_);
   TombstoneHorizons horizons_ WEIR_GUARDED_BY(mutex_);
+  std::map<PartitionKey, std::shared_ptr<DeletionGuard>> guards_ WEIR_GUARDED_BY(mutex_);
   CleanerProgress progress_ WEIR_GUARDED_BY(mutex_);
 };
 

@@ -140,6 +140,29 @@ Status ReplicaStore::save_log_starts(const std::vector<std::shared_ptr<ReplicaLo
   return checkpointer_.save_log_starts(healthy);
 }
 
+std::shared_ptr<DeletionGuard> ReplicaStore::deletion_guard(const ReplicaLog& log) {
+  return cleaning_.cleaner().guard_of(partition_key_of(log));
+}
+
+CompactionState ReplicaStore::compaction_state(const ReplicaLog& log) const {
+  return cleaning_.cleaner().state_of(partition_key_of(log));
+}
+
+Status ReplicaStore::inherit_horizon(const ReplicaLog& log, Offset horizon) {
+  return cleaning_.cleaner().raise_horizon(partition_key_of(log), horizon);
+}
+
+Status ReplicaStore::adopt_compaction(const ReplicaLog& log, Range range,
+                                      const CompactionState& source) {
+  // The batches may have records that this log has already compacted away.
+  if (cleaning_.cleaner().rewind(partition_key_of(log),
+                                 std::max(range.from, source.applied_end()))) {
+    WEIR_TRY(cleaning_.write_checkpoint());
+  }
+  return source.horizon > range.from ? inherit_horizon(log, std::min(source.horizon, range.to))
+                                     : Status();
+}
+
 Status ReplicaStore::inspect(ReplicaLog& log, Offset offset) {
   WEIR_TRY(log.health());
   const ReaderGate::Writing no_steps(background_gate_);
@@ -167,13 +190,15 @@ std::vector<ReplicaStore::Range> ReplicaStore::damaged_ranges(ReplicaLog& log) c
   return ranges;
 }
 
-Status ReplicaStore::repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches) {
+Status ReplicaStore::repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches,
+                            const CompactionState& source) {
   ReplicatedBatches received;
   for (const SharedSlice& slice : batches) {
     WEIR_TRY(split_batches(slice, received));
   }
   const ReaderGate::Writing no_steps(background_gate_);
   WEIR_TRY(while_paused(log, [] { return Status(); }));  // drops a compaction of this log
+  WEIR_TRY(adopt_compaction(log, range, source));
   if (Status replaced = replace_range(log, range, received); !replaced.ok()) {
     WEIR_TRY(log.health());  // a removed replica loses its folder, which is no disk failure
     return replaced;

@@ -38,6 +38,13 @@ class ReplicaStore {
   // overlap a truncation.
   Status save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs);
 
+  // These two do no I/O, and may overlap other calls.
+  std::shared_ptr<DeletionGuard> deletion_guard(const ReplicaLog& log);
+  CompactionState compaction_state(const ReplicaLog& log) const;
+  // Call it before appending batches from a log that lacks deletions below `horizon`. It may overlap
+  // other calls. Errors: kNoSpace, kIo.
+  Status inherit_horizon(const ReplicaLog& log, Offset horizon);
+
   struct Range {
     Offset from;
     Offset to;
@@ -54,8 +61,10 @@ class ReplicaStore {
   Status inspect(ReplicaLog& log, Offset offset);
   // Replaces the damage in a prefix [from, to) of such a range with another replica's batches.
   // Each slice is a sequence of whole batches; compacted offsets may be missing. Atomic.
+  // Requires: can_splice() with the state of their `source`.
   // Errors: kCorrupt (the batches are invalid), kNotFound (not damaged any more), kNoSpace, kIo.
-  Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches);
+  Status repair(ReplicaLog& log, Range range, const std::vector<SharedSlice>& batches,
+                const CompactionState& source = {});
   // Rebuilds the producers and the transaction indexes after a repair whose remaining damage has
   // since been truncated or deleted. Requires: damaged_ranges() is empty. Errors: kNoSpace, kIo.
   Status finish_repairs(ReplicaLog& log);
@@ -71,6 +80,8 @@ class ReplicaStore {
   Status save_damage(const ReplicaLog& log, std::vector<SegmentDamage> damage);
   // Saves the rebuilt producer state and removes the rebuild marker.
   Status finish_rebuild(Partition& log);
+  // Before `range` is replaced with the batches of `source`.
+  Status adopt_compaction(const ReplicaLog& log, Range range, const CompactionState& source);
   Status write_repair_marker(const std::string& path) const;
   Status replace_range(ReplicaLog& log, Range range, const std::vector<FetchedBatch>& batches);
 

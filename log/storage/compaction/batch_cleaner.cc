@@ -147,8 +147,9 @@ Result<Offset> add_to_map(OffsetMap& map, Offset from, const BatchHeader& header
   }
 }
 
-bool BatchCleaner::horizon_passed(const BatchHeader& header) const {
-  return header.has_delete_horizon() && header.base_timestamp <= rules_.now;
+bool BatchCleaner::has_expired(const BatchHeader& header) const {
+  return header.has_delete_horizon() && header.base_timestamp <= rules_.now &&
+         (!rules_.held_from || header.last_offset() < *rules_.held_from);
 }
 
 bool BatchCleaner::is_last_of_producer(const BatchHeader& header) const {
@@ -170,7 +171,10 @@ Result<BatchCleaner::Verdict> BatchCleaner::judge(const BatchHeader& header, Byt
   }
   WEIR_TRY_ASSIGN(const std::optional<ControlType> type, marker_type(header, batch));
   verdict.is_done_marker = !type || transactions_.marker_is_done(header, *type);
-  verdict.drops_records = verdict.is_done_marker && (!type || horizon_passed(header));
+  verdict.drops_records = verdict.is_done_marker && (!type || has_expired(header));
+  if (verdict.drops_records && type) {
+    marker_end_ = header.next_offset();
+  }
   return verdict;
 }
 
@@ -186,7 +190,7 @@ bool BatchCleaner::keeps(const BatchHeader& header, const BatchRecords::One& rec
   if (latest && record.offset < *latest) {
     return false;
   }
-  if (!record.raw.value.is_null() || !horizon_passed(header)) {
+  if (!record.raw.value.is_null() || !has_expired(header)) {
     return true;
   }
   ++counts_.tombstones_removed;

@@ -50,6 +50,7 @@ class BatchCleaner {
     Timestamp now = 0;
     std::int64_t delete_retention_ms = 0;
     std::size_t decompressed_bytes_max = 256U << 20U;
+    std::optional<Offset> held_from = {};  // tombstones and markers from it on do not expire
   };
   BatchCleaner(const OffsetMap& map, const LastOfProducers& producers, AbortedTransactions aborted,
                const Rules& rules)
@@ -67,6 +68,8 @@ class BatchCleaner {
   const CompactionCounts& counts() const { return counts_; }
   // Behind the last tombstone that went because its time was over; 0 when none did.
   Offset tombstone_end() const { return tombstone_end_; }
+  // The same for markers.
+  Offset marker_end() const { return marker_end_; }
   AbortedTransactions take_transaction_index() { return transactions_.take_index(); }
 
  private:
@@ -82,7 +85,7 @@ class BatchCleaner {
   };
   Result<Verdict> judge(const BatchHeader& header, ByteView batch);
   bool is_last_of_producer(const BatchHeader& header) const;
-  bool horizon_passed(const BatchHeader& header) const;
+  bool has_expired(const BatchHeader& header) const;
   bool keeps(const BatchHeader& header, const BatchRecords::One& record);
   Outcome without_records(const BatchHeader& header, ByteView batch, bool keeps_producer,
                           bool keeps_end);
@@ -93,6 +96,7 @@ class BatchCleaner {
   const Rules rules_;
   CompactionCounts counts_;
   Offset tombstone_end_;
+  Offset marker_end_;
 };
 
 // The map's side of a pass: notes the keys of a batch that is no control batch and not aborted,

@@ -225,6 +225,7 @@ Status CompactionPass::begin_cleaning() {
   rules.now = plan_.now;
   rules.delete_retention_ms = settings.cleanup.delete_retention_ms;
   rules.decompressed_bytes_max = kDecompressedBytesMax;
+  rules.held_from = plan_.guard ? plan_.guard->held_from() : std::nullopt;
   cleaner_ = std::make_unique<BatchCleaner>(map_, plan_.producers, std::move(plan_.aborted), rules);
   return Status();
 }
@@ -308,7 +309,25 @@ Status CompactionPass::end_group() {
     return Status();
   }
   WEIR_TRY(writer_->finish(index));
-  WEIR_TRY(raise_horizon_(cleaner_->tombstone_end()));
+  if (plan_.guard == nullptr) {
+    return replace_group(index, cleaner_->tombstone_end());
+  }
+  const Offset end = std::max(cleaner_->tombstone_end(), cleaner_->marker_end());
+  if (std::exchange(removed_end_, end) == end) {
+    return replace_group(index, end);
+  }
+  if (!plan_.guard->begin_removal(end)) {
+    return Error(Errc::kNotFound,
+                 fmt::format("a follower has begun to copy the offsets below {}; compact again",
+                             end.value()));
+  }
+  Status replaced = replace_group(index, end);
+  plan_.guard->end_removal();
+  return replaced;
+}
+
+Status CompactionPass::replace_group(const AbortedTransactions& index, Offset horizon) {
+  WEIR_TRY(raise_horizon_(horizon));
   const CleanedSegment cleaned{group_.front()->base_offset(), group_.back()->next_offset(),
                                writer_->size_bytes(), index};
   if (Status replaced = partition_->replace_segments(group_, cleaned); !replaced.ok()) {

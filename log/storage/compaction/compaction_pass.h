@@ -3,6 +3,7 @@
 #include "log/storage/compaction/batch_cleaner.h"
 #include "log/storage/compaction/cleanable_range.h"
 #include "log/storage/compaction/cleaned_writer.h"
+#include "log/storage/compaction/deletion_guard.h"
 #include "log/storage/partition/partition.h"
 #include "log/storage/segment/batch_scanner.h"
 #include "log/storage/segment/segment.h"
@@ -23,6 +24,7 @@ struct CompactionPlan {
   AbortedTransactions aborted;              // all with a batch in the log
   LastOfProducers producers;                // that may go on
   bool may_lack_aborted = false;            // then the pass fails at a transactional batch
+  std::shared_ptr<DeletionGuard> guard;     // of a replicated log
 };
 
 // One pass over a partition (Kafka's Cleaner.doClean): notes the last offset of each key of the
@@ -38,7 +40,7 @@ struct CompactionPlan {
 class CompactionPass {
  public:
   // Told before tombstones below this offset are gone for good: when it returns ok that is on
-  // record, durably.
+  // record, durably. In a replicated log, this includes transaction markers.
   using RaiseHorizon = std::function<Status(Offset)>;
   CompactionPass(FileSystem& files, std::shared_ptr<Partition> partition, CompactionPlan plan,
                  RaiseHorizon raise_horizon);
@@ -48,7 +50,8 @@ class CompactionPass {
 
   // Reads and writes about `bytes`, or one batch. Returns how many it were; 0: the pass is done.
   // Errors, after which no step may follow: kCorrupt (a batch that is damaged: nothing of its
-  // segment was changed), kNoSpace, kIo, kNotFound (segments are gone), kClosed.
+  // segment was changed), kNoSpace, kIo, kNotFound (segments are gone, or a new follower needs
+  // what the pass has removed from its copy), kClosed.
   Result<std::uint64_t> step(std::uint64_t bytes);
 
   // Below it everything was compacted. Once the pass is done.
@@ -66,6 +69,7 @@ class CompactionPass {
   Result<std::uint64_t> clean_one();
   Status begin_group();
   Status end_group();
+  Status replace_group(const AbortedTransactions& index, Offset horizon);
   Error damaged(const Error& error) const;
 
   FileSystem& files_;
@@ -90,6 +94,7 @@ class CompactionPass {
   std::vector<std::shared_ptr<Segment>> group_;
   std::shared_ptr<Segment> last_filled_;  // the last one that has batches
   std::optional<CleanedWriter> writer_;
+  Offset removed_end_;  // as announced to the guard
   bool group_is_changed_ = false;
   bool is_done_ = false;
 };
