@@ -6,6 +6,7 @@
 #include "log/directory/checkpointer.h"
 #include "log/directory/cleaner_service.h"
 #include "log/directory/directory_context.h"
+#include "log/directory/disk_watch.h"
 #include "log/directory/internal_topics.h"
 #include "log/directory/local_controller.h"
 #include "log/directory/log_manager.h"
@@ -114,7 +115,9 @@ class LogDirectory {
   // Requires: not read-only.
   WriteAheadLog::Metrics wal_metrics() const { return logs_.wal().metrics(); }
   // Not ok while the disk is full or after it has failed. Requires: open and not read-only.
-  Status write_status() const { return logs_.wal().admit(); }
+  Status write_status() const { return disk_watch_.status(); }
+  // See DiskWatch::note_refusal.
+  void note_no_space() { disk_watch_.note_refusal(); }
   bool read_only() const { return context_.options.read_only; }
   const Clock& clock() const { return context_.clock; }
 
@@ -172,6 +175,7 @@ class LogDirectory {
   Mutex background_step_mutex_;  // held during a scrub or compaction step; before partition locks
   MetadataCache cache_;
   LogManager logs_;
+  mutable DiskWatch disk_watch_{context_, logs_};
   Checkpointer checkpointer_;
   ScrubService scrubbing_;
   CleanerService cleaning_;
