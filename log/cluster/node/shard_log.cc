@@ -3,6 +3,7 @@
 #include "log/format/record/batch_builder.h"
 #include "log/storage/partition/replay.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -36,7 +37,9 @@ ShardLog::ShardLog(const ShardContext& context, std::shared_ptr<ReplicaView> vie
       elected_wall_(context.clock.now()),
       elected_at_(context.clock.monotonic()),
       position_(view->offsets().log_start),
-      watch_(context.queue, std::move(view), [this] { advance(); }) {}
+      watch_(context.queue, std::move(view), [this] { advance(); }) {
+  WEIR_ASSERT(watch_.view().is_leader());
+}
 
 ErrorCode ShardLog::status() const {
   if (is_closed_ || has_ended(view())) {
@@ -88,6 +91,7 @@ void ShardLog::catch_up(Done<> done) {
 }
 
 void ShardLog::wait_for(Offset end, std::optional<Duration> timeout, Done<> done) {
+  WEIR_ASSERT(waiters_.empty() || waiters_.back().end <= end);
   waiters_.push_back({end, timeout ? context_.clock.monotonic() + *timeout : MonotonicTime::max(),
                       std::move(done)});
 }
@@ -130,6 +134,8 @@ void ShardLog::advance() {
     }
     return;
   }
+  // A coordinator answers only from committed records.
+  WEIR_ASSERT(position_ <= view().offsets().high_watermark);
   if (position_ < high_watermark) {
     watch_.wake();
   }
