@@ -1,5 +1,7 @@
 #include "log/cluster/replica/epoch_view.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -25,15 +27,30 @@ Status drop_damaged_batches(FetchResult& read) {
   return {};
 }
 
+// nullopt unless a client has sent the batch with sequence numbers.
+std::optional<RefusedBatches::Batch> sequences_of(ByteView batch, const AppendOptions& options) {
+  if (options.origin != AppendOrigin::kClient || batch.size() < kBatchHeaderBytes) {
+    return std::nullopt;
+  }
+  const Result<BatchHeader> header = read_batch_header(batch);
+  if (!header.ok() || header->producer_id.value() < 0 || header->base_sequence < 0 ||
+      header->last_offset_delta < 0) {
+    return std::nullopt;
+  }
+  return RefusedBatches::Batch{header->producer_id, header->producer_epoch, header->base_sequence,
+                               last_sequence_of(*header)};
+}
+
 }  // namespace
 
 EpochView::EpochView(Node node, ReplicaKey key, std::shared_ptr<ReplicaLog> log, LeaderEpoch epoch,
-                     Role role)
+                     Role role, std::shared_ptr<RefusedBatches> refused)
     : node_(std::move(node)),
       key_(key),
       log_(std::move(log)),
       epoch_(epoch),
       role_(role),
+      refused_(std::move(refused)),
       epoch_start_(log_->offsets().log_end),
       started_(node_.clock.monotonic()),
       log_waiter_(std::make_shared<Notifier>([this] {
@@ -110,6 +127,20 @@ std::int32_t EpochView::preferred_read_replica(const std::string& rack, Offset o
 }
 
 Result<Partition::Appended> EpochView::append(SharedBytes batch, AppendOptions options) {
+  const std::optional<RefusedBatches::Batch> sequences = sequences_of(batch.view(), options);
+  if (!sequences) {
+    return append_in_epoch(std::move(batch), options);
+  }
+  WEIR_TRY(refused_->check(*sequences));
+  Result<Appended> appended = append_in_epoch(std::move(batch), options);
+  if (!appended.ok()) {
+    return refused_->note_refused(*sequences, std::move(appended).error());
+  }
+  refused_->note_appended(*sequences);
+  return appended;
+}
+
+Result<Partition::Appended> EpochView::append_in_epoch(SharedBytes batch, AppendOptions options) {
   WEIR_TRY(check_leader());
   if (options.leader_epoch != kNoLeaderEpoch && options.leader_epoch != epoch_) {
     return Error(Errc::kClosed,
@@ -124,8 +155,11 @@ Result<Partition::Appended> EpochView::append(SharedBytes batch, AppendOptions o
   const std::size_t bytes = batch.size();
   Result<Appended> appended = log_->append(std::move(batch), options);
   if (appended.ok()) {
+    WEIR_ASSERT(appended->duplicate || appended->leader_epoch == epoch_);
     bytes_in_ += appended->duplicate ? 0 : bytes;
     report_change();
+  } else if (appended.error().code() == Errc::kNoSpace) {
+    has_no_space_ = true;
   }
   return appended;
 }

@@ -3,6 +3,7 @@
 #include "log/cluster/net/quorum_lease.h"
 #include "log/cluster/replica/change_queue.h"
 #include "log/cluster/replica/leader_state.h"
+#include "log/cluster/replica/refused_batches.h"
 #include "log/cluster/replica/replica_view.h"
 #include "log/storage/partition/replica_log.h"
 
@@ -30,8 +31,9 @@ class EpochView final : public ReplicaView {
   };
   enum class Role { kLeader, kFollower };
 
+  // `refused` is shared by the successive views of a replica.
   EpochView(Node node, ReplicaKey key, std::shared_ptr<ReplicaLog> log, LeaderEpoch epoch,
-            Role role);
+            Role role, std::shared_ptr<RefusedBatches> refused);
   ~EpochView() override { end(); }
 
   // These three are for the owner, on one thread.
@@ -41,6 +43,8 @@ class EpochView final : public ReplicaView {
   std::optional<Offset> take_change();
 
   void report_damage(Offset offset);
+  // Whether an append has failed with kNoSpace since the last call.
+  bool take_no_space() { return has_no_space_.exchange(false); }
   ReplicaLog& log() const { return *log_; }
   // Of the batches that were appended through this view.
   std::uint64_t bytes_in() const { return bytes_in_; }
@@ -113,6 +117,7 @@ class EpochView final : public ReplicaView {
     Offset end;
   };
 
+  Result<Appended> append_in_epoch(SharedBytes batch, AppendOptions options);
   Error ended() const;
   Error unsupported() const;
   Status check_leader() const;
@@ -127,6 +132,7 @@ class EpochView final : public ReplicaView {
   const std::shared_ptr<ReplicaLog> log_;
   const LeaderEpoch epoch_;
   const Role role_;
+  const std::shared_ptr<RefusedBatches> refused_;
   const Offset epoch_start_;
   const MonotonicTime started_;
   const std::shared_ptr<Notifier> log_waiter_;
@@ -140,6 +146,7 @@ class EpochView final : public ReplicaView {
   std::atomic<std::int64_t> damaged_offset_ = -1;
   std::atomic<std::uint64_t> bytes_in_ = 0;
   std::atomic<bool> has_followers_ = false;
+  std::atomic<bool> has_no_space_ = false;
 
   mutable Mutex isr_mutex_;
   std::vector<InSync> in_sync_followers_ WEIR_GUARDED_BY(isr_mutex_);

@@ -15,9 +15,21 @@ constexpr Duration kNewsDelay = std::chrono::milliseconds(2);
 // Smaller reads cost more than their fairness is worth.
 constexpr std::size_t kShareBytesMin = 256U << 10U;
 
+using FetchData = protocol::ReplicaFetchResponse::ReplicaFetchData;
+
 bool is_news(const PartitionOffsets& offsets, const FetchPosition& position) {
   return !position.is_validated || offsets.high_watermark.value() > position.high_watermark ||
          offsets.log_start.value() > position.log_start;
+}
+
+// A follower of version 0.2 ignores `must_recopy`, and truncates its log to the same effect.
+FetchData recopy_verdict(FetchData data, Offset horizon) {
+  data.records = {};
+  data.error_code = protocol::error::kNone;
+  data.diverging_end = data.log_start;
+  data.deletion_horizon = horizon.value();
+  data.must_recopy = true;
+  return data;
 }
 
 }  // namespace
@@ -98,6 +110,10 @@ Replica* FetchService::leader_for(NodeId node, const FetchPosition& position) {
   return replica != nullptr && has_node(replica->state().replicas, node) ? replica : nullptr;
 }
 
+bool FetchService::admit(Replica& replica, NodeId node, const FetchPosition& position) const {
+  return replica.admit_follower(node, position, deletion_hold_time(context_.config));
+}
+
 // Counts the follower's position once, and queues the partition if it has something to send.
 void FetchService::examine(NodeId node, FetchSession& session, const ReplicaKey& key,
                            MonotonicTime now) {
@@ -108,7 +124,8 @@ void FetchService::examine(NodeId node, FetchSession& session, const ReplicaKey&
   }
   const FetchPosition& position = entry->position;
   if (!entry->is_counted) {
-    if (match_logs(EpochHistory::of(replica->log()), position).kind != LogMatch::Kind::kPrefix) {
+    if (match_logs(EpochHistory::of(replica->log()), position).kind != LogMatch::Kind::kPrefix ||
+        !admit(*replica, node, position)) {
       session.queue_data(*entry);  // its offsets say nothing about this log (KAFKA-13141)
       return;
     }
@@ -217,22 +234,37 @@ std::optional<FetchService::Data> FetchService::answer(NodeId node, FetchPositio
     data.error_code = is_behind ? protocol::error::kOffsetOutOfRange : protocol::error::kNone;
     return data;
   }
-  if (bytes_max > 0 && position.log_end < data.log_end) {
-    Result<CopiedBatches> read =
-        read_for_replica(*replica, Offset(position.log_end), kOffsetMax, bytes_max);
-    if (read.ok()) {
-      data.records = std::move(read->records);
-    } else {
-      replicas_.fail_if_fatal(read.error());
-      data.error_code = protocol::error::kKafkaStorageError;
-    }
-  } else if (!is_news(offsets, position)) {
+  const bool reads = bytes_max > 0 && position.log_end < data.log_end;
+  if (!admit(*replica, node, position) ||
+      (reads && !add_records(*replica, node, position, bytes_max, data))) {
+    return recopy_verdict(std::move(data), replica->deletion_horizon());
+  }
+  if (!reads && !is_news(offsets, position)) {
     return std::nullopt;
   }
   position.is_validated = true;
   position.high_watermark = std::max(position.high_watermark, data.high_watermark);
   position.log_start = std::max(position.log_start, data.log_start);
   return data;
+}
+
+bool FetchService::add_records(Replica& replica, NodeId node, FetchPosition position,
+                               std::size_t bytes_max, Data& data) {
+  const Offset from(position.log_end);
+  Result<CopiedBatches> read = read_for_replica(replica, from, kOffsetMax, bytes_max);
+  if (!read.ok()) {
+    replicas_.fail_if_fatal(read.error());
+    data.error_code = protocol::error::kKafkaStorageError;
+    return true;
+  }
+  data.records = std::move(read->records);
+  const Offset horizon = replica.deletion_horizon();
+  if (horizon <= from) {
+    return true;
+  }
+  data.deletion_horizon = horizon.value();
+  position.last_epoch = position.leader_epoch;  // with these records, its log is not empty
+  return admit(replica, node, position);
 }
 
 void FetchService::tick(MonotonicTime now) {

@@ -44,10 +44,14 @@ class FetchService {
   void on_ack(const Peer& from, const protocol::ReplicaAck& ack);
   void refuse(NodeId node, const protocol::ReplicaFetchRequest& request, std::int16_t code);
   Replica* leader_for(NodeId node, const FetchPosition& position);
+  bool admit(Replica& replica, NodeId node, const FetchPosition& position) const;
   void examine(NodeId node, FetchSession& session, const ReplicaKey& key, MonotonicTime now);
   void serve(NodeId node, Follower& follower);
   void respond(NodeId node, FetchSession& session, Reply reply);
   std::optional<Data> answer(NodeId node, FetchPosition& position, std::size_t bytes_max);
+  // Returns false if the follower may have lost its hold on deletions during the read.
+  bool add_records(Replica& replica, NodeId node, FetchPosition position, std::size_t bytes_max,
+                   Data& data);
 
   NodeContext& context_;
   ReplicaSet& replicas_;

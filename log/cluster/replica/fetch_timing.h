@@ -14,6 +14,11 @@ inline Duration fetch_wait(const NodeConfig& config) {
       std::min({config.fetch_wait_max, config.session_timeout / 4, config.replica_lag_max / 4}));
 }
 
+// How long a leader keeps tombstones and transaction markers for a follower that makes no progress.
+inline Duration deletion_hold_time(const NodeConfig& config) {
+  return 3 * config.replica_lag_max;
+}
+
 // The resolution of the timeouts of fetches and repairs.
 inline Duration fetch_tick(const NodeConfig& config) {
   return fetch_wait(config) / 5;

@@ -2,6 +2,7 @@
 
 #include "log/cluster/replica/fetch_timing.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -186,6 +187,9 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
   if (data.diverging_end >= 0) {
     state.is_validated = false;
     client.mark_changed(replica.key());
+    if (data.must_recopy) {
+      return recopy(replica, data);
+    }
     return replicas_.truncate_to(
         replica, truncation_point(EpochHistory::of(log),
                                   {LeaderEpoch(data.diverging_epoch), Offset(data.diverging_end)}));
@@ -202,7 +206,7 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
   state.is_validated = true;
   if (data.records.size_bytes() > 0) {
     client.mark_changed(replica.key());
-    WEIR_TRY(append(replica, data.records));
+    WEIR_TRY(append(replica, data));
   } else {
     on_change(replica);  // it may have synced while it was not validated
   }
@@ -218,7 +222,26 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
   return {};
 }
 
-Status Fetcher::append(Replica& replica, const protocol::Records& records) {
+Status Fetcher::recopy(Replica& replica, const Data& data) {
+  const PartitionOffsets offsets = replica.log().offsets();
+  if (offsets.log_start == offsets.log_end) {
+    // The leader is replacing segments.
+    leader_of(replica).client.pause(replica.key(),
+                                    context_.clock.monotonic() + fetch_tick(context_.config));
+    return {};
+  }
+  WEIR_TRY(replicas_.restart_at(replica, Offset(data.log_start)));
+  ++recopy_count_;
+  WEIR_WARN(
+      "copying the partition again, because the leader has removed tombstones or transaction "
+      "markers that this replica lacks partition={} leader={} log_end={} deletion_horizon={}",
+      replica.name().to_string(), replica.state().leader, offsets.log_end.value(),
+      data.deletion_horizon);
+  return {};
+}
+
+Status Fetcher::append(Replica& replica, const Data& data) {
+  WEIR_ASSERT(replica.is_validated());
   if (replica.log().is_installing_repair()) {
     return Error(Errc::kUnavailable, "the log is being repaired");
   }
@@ -228,7 +251,11 @@ Status Fetcher::append(Replica& replica, const protocol::Records& records) {
   if (history.epoch_of_last_batch() != history.last_epoch) {
     WEIR_TRY(replicas_.truncate_to(replica, history.log_end));
   }
-  for (const SharedSlice& batches : records.slices) {
+  if (data.deletion_horizon > data.fetch_offset) {
+    WEIR_TRY(context_.directory.replica_store().inherit_horizon(replica.log(),
+                                                                Offset(data.deletion_horizon)));
+  }
+  for (const SharedSlice& batches : data.records.slices) {
     WEIR_TRY(replica.log().append_replicated(batches));
     replica.follower()->bytes_in += batches.bytes.size();
     bytes_in_ += batches.bytes.size();
@@ -238,6 +265,9 @@ Status Fetcher::append(Replica& replica, const protocol::Records& records) {
 
 void Fetcher::back_off(Replica& replica, const Error& cause) {
   replicas_.fail_if_fatal(cause);
+  if (cause.code() == Errc::kNoSpace) {
+    context_.directory.note_no_space();
+  }
   if (!replicas_.check_unreserved(replica.log()).ok()) {
     leader_of(replica).client.pause(replica.key(),
                                     context_.clock.monotonic() + fetch_tick(context_.config));

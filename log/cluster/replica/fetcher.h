@@ -28,6 +28,7 @@ class Fetcher {
   void advance_log_starts();
 
   std::uint64_t bytes_in() const { return bytes_in_; }
+  std::uint64_t recopy_count() const { return recopy_count_; }
 
  private:
   using Data = protocol::ReplicaFetchResponse::ReplicaFetchData;
@@ -45,7 +46,8 @@ class Fetcher {
   void defer_cut(Replica& replica, const Data& data);
   void apply_next_cut();
   Status apply(Replica& replica, const Data& data);
-  Status append(Replica& replica, const protocol::Records& records);
+  Status recopy(Replica& replica, const Data& data);
+  Status append(Replica& replica, const Data& data);
   void back_off(Replica& replica, const Error& cause);
   void on_starts_saved(const std::vector<ReplicaKey>& keys, const Status& saved);
 
@@ -57,6 +59,7 @@ class Fetcher {
   std::set<ReplicaKey> late_starts_;
   bool is_saving_starts_ = false;
   std::uint64_t bytes_in_ = 0;
+  std::uint64_t recopy_count_ = 0;
 };
 
 }  // namespace weir::log

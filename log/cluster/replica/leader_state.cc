@@ -1,5 +1,7 @@
 #include "log/cluster/replica/leader_state.h"
 
+#include <weir/runtime/assert.h>
+
 #include <utility>
 
 namespace weir::log {
@@ -100,6 +102,7 @@ LeaderState::Decision LeaderState::review(const Progress& own, const PeerTable& 
     if (follower.broker_epoch >= 0 && follower.broker_epoch != peer.broker_epoch) {
       follower = fresh_follower(follower.id, now);
     }
+    follower.has_full_disk = now < peer.disk_full_until;
     track_lag(follower, own.log_end, peer.last_heard, now);
   }
   Decision decision{.high_watermark = high_watermark(own, peers, now)};
@@ -108,6 +111,7 @@ LeaderState::Decision LeaderState::review(const Progress& own, const PeerTable& 
   }
   decision.proposal = pending_ ? pending_->isr : wanted_isr(decision.high_watermark, peers, now);
   if (decision.proposal) {
+    WEIR_ASSERT(decision.proposal->front().id == settings_.self);
     pending_ = Pending{.isr = *decision.proposal};
   }
   return decision;
@@ -125,11 +129,30 @@ bool LeaderState::is_lagging(const Follower& follower, MonotonicTime now) const 
 
 bool LeaderState::may_join(const Follower& follower, const PeerTable& peers,
                            MonotonicTime now) const {
-  if (follower.broker_epoch < 0 || is_lagging(follower, now)) {
+  if (follower.broker_epoch < 0 || is_lagging(follower, now) ||
+      (follower.has_full_disk && state_.isr.size() >= min_isr_)) {
     return false;
   }
   const PeerTable::State peer = peers.state(follower.id);
   return peer.is_active && now - peer.last_heard <= settings_.session_timeout;
+}
+
+// A member with a full disk would delay all commits until it lags. It stays if min ISR needs it,
+// because internal topics can still use its disk reserve.
+NodeIds LeaderState::leaving_members(MonotonicTime now) const {
+  NodeIds leaving;
+  for (const Follower& follower : followers_) {
+    if (has_node(state_.isr, follower.id) && is_lagging(follower, now)) {
+      leaving.push_back(follower.id);
+    }
+  }
+  for (const Follower& follower : followers_) {
+    if (follower.has_full_disk && has_node(state_.isr, follower.id) &&
+        !has_node(leaving, follower.id) && state_.isr.size() > min_isr_ + leaving.size()) {
+      leaving.push_back(follower.id);
+    }
+  }
+  return leaving;
 }
 
 // A replica that leaves an ISR which is then below min ISR becomes eligible for leadership
@@ -155,19 +178,18 @@ std::optional<std::vector<IsrChange::Member>> LeaderState::wanted_isr(Offset com
                                                                       const PeerTable& peers,
                                                                       MonotonicTime now) const {
   const auto is_member = [this](const Follower& one) { return has_node(state_.isr, one.id); };
-  // An earlier leader may have committed anything below the start of the epoch (KAFKA-7128).
   const auto joins = [&](const Follower& one) {
-    return !is_member(one) && one.acknowledged() >= std::max(committed_end, epoch_start_) &&
+    return !is_member(one) && one.acknowledged() >= committed_bound(committed_end) &&
            may_join(one, peers, now);
   };
-  const auto leaves = [&](const Follower& one) { return is_member(one) && is_lagging(one, now); };
+  const NodeIds leaving = leaving_members(now);
   const bool expands = std::ranges::any_of(followers_, joins);
-  if (!expands && std::ranges::none_of(followers_, leaves)) {
+  if (!expands && leaving.empty()) {
     return std::nullopt;
   }
   std::vector<IsrChange::Member> isr = {{settings_.self, peers.state(settings_.self).broker_epoch}};
   for (const Follower& follower : followers_) {
-    if (is_member(follower) ? expands || !leaves(follower) : joins(follower)) {
+    if (is_member(follower) ? expands || !has_node(leaving, follower.id) : joins(follower)) {
       isr.push_back({follower.id, follower.broker_epoch});
     }
   }

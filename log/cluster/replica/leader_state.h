@@ -29,6 +29,7 @@ class LeaderState {
     Offset durable_end = kNoOffset;
     MonotonicTime caught_up = kLongAgo;  // it has all that the leader had at that time
     bool was_at_end = false;
+    bool has_full_disk = false;
     // Once it acknowledges `target`, it has caught up with `target_time`.
     Offset target = Offset(0);
     MonotonicTime target_time = kLongAgo;
@@ -67,6 +68,15 @@ class LeaderState {
   const std::vector<Follower>& followers() const { return followers_; }
   // Whether a follower is known to lack records below `end`.
   bool is_needed_below(Offset end) const;
+  // Whether the controller can elect the node without an unclean election.
+  bool may_be_elected(NodeId node) const {
+    return is_in_maximal_isr(node) || has_node(state_.elr, node);
+  }
+  // No record from this offset on is committed. An earlier leader may have committed anything below
+  // the start of the epoch (KAFKA-7128).
+  Offset committed_bound(Offset high_watermark) const {
+    return std::max(high_watermark, epoch_start_);
+  }
 
  private:
   struct Pending {
@@ -79,6 +89,7 @@ class LeaderState {
   bool is_in_maximal_isr(NodeId node) const;
   bool is_lagging(const Follower& follower, MonotonicTime now) const;
   bool may_join(const Follower& follower, const PeerTable& peers, MonotonicTime now) const;
+  NodeIds leaving_members(MonotonicTime now) const;
   Offset high_watermark(const Progress& own, const PeerTable& peers, MonotonicTime now) const;
   std::optional<std::vector<IsrChange::Member>> wanted_isr(Offset committed_end,
                                                            const PeerTable& peers,

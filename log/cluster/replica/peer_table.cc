@@ -21,6 +21,22 @@ void PeerTable::note_contact(NodeId node, MonotonicTime now) {
   }
 }
 
+void PeerTable::note_disk_full(NodeId node, MonotonicTime until) {
+  const MutexLock lock(mutex_);
+  if (const auto found = nodes_.find(node); found != nodes_.end()) {
+    found->second.state.disk_full_until = until;
+  }
+}
+
+NodeIds PeerTable::nodes() const {
+  const MutexLock lock(mutex_);
+  NodeIds ids;
+  for (const auto& [id, entry] : nodes_) {
+    ids.push_back(id);
+  }
+  return ids;
+}
+
 PeerTable::State PeerTable::state(NodeId node) const {
   const MutexLock lock(mutex_);
   const auto found = nodes_.find(node);

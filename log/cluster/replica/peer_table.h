@@ -23,11 +23,14 @@ class PeerTable {
     std::int64_t broker_epoch = -1;  // -1: not registered
     bool is_active = false;
     MonotonicTime last_heard = kLongAgo;
+    MonotonicTime disk_full_until = kLongAgo;
   };
 
   void set_brokers(const std::map<NodeId, BrokerImage>& brokers);
   void note_contact(NodeId node, MonotonicTime now);
+  void note_disk_full(NodeId node, MonotonicTime until);
 
+  NodeIds nodes() const;
   State state(NodeId node) const;
   // The broker epoch of this process; -1 unless it is the registered incarnation of its node.
   std::int64_t epoch_of(const Peer& peer) const;

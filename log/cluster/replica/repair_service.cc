@@ -153,8 +153,12 @@ void RepairService::on_request(const Peer& from, const protocol::ReplicaRepairRe
       has_node(replica->state().replicas, from.id) && request.from_offset < request.to_offset) {
     response.validated_epoch = replica->is_validated() ? replica->epoch().value() : -1;
     response.log_start = replica->log().offsets().log_start.value();
+    // The cleaner may run meanwhile. These two values are safe in this order.
+    const ReplicaStore& store = context_.directory.replica_store();
+    response.clean_end = store.compaction_state(replica->log()).clean_end.value();
     Result<CopiedBatches> read = read_for_replica(*replica, Offset(request.from_offset),
                                                   Offset(request.to_offset), kPieceBytes);
+    response.deletion_horizon = store.compaction_state(replica->log()).horizon.value();
     if (read.ok()) {
       response.end_offset = read->end.value();
       response.records = std::move(read->records);
@@ -187,6 +191,14 @@ void RepairService::on_response(const Peer& from, const protocol::ReplicaRepairR
       job.deleted_below = Offset(response.log_start);
       enqueue(found->first, job);
     }
+  } else if (!fits(*replica, piece)) {
+    if (!std::exchange(job.is_mismatch_logged, true)) {
+      WEIR_WARN(
+          "a repair waits, because it could bring back deleted records; if this lasts, reassign "
+          "the partition away from this node and back partition={} source={} from_offset={}",
+          replica->name().to_string(), from.id, piece.request.from_offset);
+    }
+    ++job.failures;
   } else {
     job.pieces.push_back(std::move(piece));
     if (rest.from < rest.to && job.pieces.size() < kPiecesPerRewrite) {
@@ -212,15 +224,23 @@ Offset RepairService::proven_end(const Replica& replica, const Piece& piece) {
   return std::min(proven, Offset(piece.request.to_offset));
 }
 
+bool RepairService::fits(const Replica& replica, const Piece& piece) const {
+  return can_splice(context_.directory.replica_store().compaction_state(replica.log()),
+                    piece.source(), Offset(piece.request.from_offset), proven_end(replica, piece));
+}
+
 // The log may have been truncated since the pieces arrived, so they are proven again.
-void RepairService::take_pieces(const Replica& replica, Job& job, DiskWork& work) {
+void RepairService::take_pieces(const Replica& replica, Job& job, DiskWork& work) const {
+  work.source = job.pieces.front().source();
   const Offset start(job.pieces.front().request.from_offset);
   Offset end = start;
   for (const Piece& piece : std::exchange(job.pieces, {})) {
     const Offset proven = proven_end(replica, piece);
-    if (Offset(piece.request.from_offset) != end || proven <= end) {
+    if (Offset(piece.request.from_offset) != end || proven <= end || !fits(replica, piece)) {
       break;
     }
+    work.source = {std::max(work.source.horizon, piece.source().horizon),
+                   std::min(work.source.clean_end, piece.source().clean_end)};
     end = proven;
     const std::vector<SharedSlice>& slices = piece.response.records.slices;
     work.batches.insert(work.batches.end(), slices.begin(), slices.end());
@@ -265,7 +285,7 @@ void RepairService::start_disk_work() {
 
 void RepairService::DiskWork::run(ReplicaStore& store) {
   if (repairs) {
-    status = store.repair(*log, *repairs, std::exchange(batches, {}));
+    status = store.repair(*log, *repairs, std::exchange(batches, {}), source);
   }
   if (status.ok()) {
     status = store.advance_log_start(*log, deleted_below);

@@ -38,6 +38,10 @@ class RepairService {
   struct Piece {
     protocol::ReplicaRepairRequest request;
     protocol::ReplicaRepairResponse response;
+
+    CompactionState source() const {
+      return {Offset(response.deletion_horizon), Offset(response.clean_end)};
+    }
   };
   struct Job {
     std::vector<ReplicaStore::Range> ranges;                // as the last disk work found them
@@ -50,6 +54,7 @@ class RepairService {
     std::size_t failures = 0;  // selects the range and the source
     bool is_queued = false;    // its disk work is waiting or running
     bool is_logged = false;
+    bool is_mismatch_logged = false;
   };
   // What one task on NodeContext::maintenance does, and its results.
   struct DiskWork {
@@ -59,6 +64,7 @@ class RepairService {
     Offset deleted_below;
     std::optional<ReplicaStore::Range> repairs;
     std::vector<SharedSlice> batches;
+    CompactionState source;  // the highest horizon and the lowest clean end of the pieces
     Status status;
     std::vector<ReplicaStore::Range> ranges;
 
@@ -71,7 +77,9 @@ class RepairService {
   void on_response(const Peer& from, const protocol::ReplicaRepairResponse& response);
   // Up to where the piece is known to belong to the replica's log.
   static Offset proven_end(const Replica& replica, const Piece& piece);
-  static void take_pieces(const Replica& replica, Job& job, DiskWork& work);
+  // Whether the two replicas' compaction allows the piece to be used.
+  bool fits(const Replica& replica, const Piece& piece) const;
+  void take_pieces(const Replica& replica, Job& job, DiskWork& work) const;
   void enqueue(const ReplicaKey& key, Job& job);
   void start_disk_work();
   void on_disk_work(DiskWork& work);

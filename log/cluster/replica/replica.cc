@@ -1,10 +1,14 @@
 #include "log/cluster/replica/replica.h"
 
+#include <weir/runtime/assert.h>
+
+#include <algorithm>
 #include <utility>
 
 namespace weir::log {
 
 void Replica::set_metadata(const MetadataDelta::Changed& metadata, MonotonicTime now) {
+  WEIR_ASSERT(view_ == nullptr || metadata.state.leader_epoch == epoch());
   metadata_ = metadata;
   if (leader_) {
     leader_->set_metadata(metadata.state, metadata.min_isr, now);
@@ -12,16 +16,23 @@ void Replica::set_metadata(const MetadataDelta::Changed& metadata, MonotonicTime
   }
 }
 
-Status Replica::take_role(std::shared_ptr<ReplicaLog> log, const EpochView::Node& node,
-                          const LeaderState::Settings& settings) {
+Status Replica::take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<DeletionGuard> guard,
+                          const EpochView::Node& node, const LeaderState::Settings& settings) {
+  WEIR_ASSERT(view_ == nullptr);
   const bool leads = state().leader == node.id;
   if (leads) {
     WEIR_TRY(log->set_leader_epoch(epoch()));
   }
   log_ = std::move(log);
-  view_ = std::make_shared<EpochView>(
-      node, key_, log_, epoch(), leads ? EpochView::Role::kLeader : EpochView::Role::kFollower);
+  guard_ = std::move(guard);
+  if (refused_ == nullptr) {
+    refused_ = std::make_shared<RefusedBatches>(node.clock);
+  }
+  view_ = std::make_shared<EpochView>(node, key_, log_, epoch(),
+                                      leads ? EpochView::Role::kLeader : EpochView::Role::kFollower,
+                                      refused_);
   if (leads) {
+    reviewed_high_watermark_ = Offset(0);
     leader_.emplace(settings, state(), metadata_.min_isr, log_->offsets().log_end,
                     node.clock.monotonic());
     view_->set_in_sync(*leader_);
@@ -34,8 +45,10 @@ Status Replica::take_role(std::shared_ptr<ReplicaLog> log, const EpochView::Node
 void Replica::end_role() {
   if (view_ != nullptr) {
     view_->end();
+    guard_->release_all();
   }
   view_.reset();
+  guard_.reset();
   log_.reset();
   leader_.reset();
   follower_.reset();
@@ -43,11 +56,18 @@ void Replica::end_role() {
 
 std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime now) {
   const PartitionOffsets offsets = log_->offsets();
+  WEIR_ASSERT(offsets.log_start <= offsets.high_watermark &&
+              offsets.high_watermark <= offsets.log_end);
+  WEIR_ASSERT(offsets.last_stable <= offsets.high_watermark);
+  WEIR_ASSERT(offsets.high_watermark >= reviewed_high_watermark_);
+  reviewed_high_watermark_ = offsets.high_watermark;
   LeaderState::Decision decision = leader_->review(
       {offsets.log_start, offsets.high_watermark, log_->durable_end(), offsets.log_end}, peers,
       now);
   view_->set_in_sync(*leader_);
   if (decision.high_watermark > offsets.high_watermark) {
+    WEIR_ASSERT(decision.high_watermark <= log_->durable_end());
+    WEIR_ASSERT(leader_->committed().isr.size() >= leader_->min_isr());
     log_->advance_high_watermark(decision.high_watermark);
   }
   if (!decision.proposal) {
@@ -57,10 +77,30 @@ std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime n
                    *std::move(decision.proposal)};
 }
 
+// The horizon is too high after an unclean election, or if its file was damaged. That must not empty
+// a replica that the ISR counts on, or that can join it.
+bool Replica::admit_follower(NodeId node, const FetchPosition& position, Duration patience) {
+  const Offset end(position.log_end);
+  return guard_->admit(
+      {.id = node,
+       .durable_end = Offset(position.durable_end),
+       .log_end = end,
+       .is_empty = position.last_epoch < 0 && position.log_start >= position.log_end,
+       .has_all_committed = leader_->may_be_elected(node) ||
+                            end >= leader_->committed_bound(log_->offsets().high_watermark)},
+      patience);
+}
+
+Offset Replica::deletion_horizon() const {
+  return std::min(guard_->horizon(), leader_->committed_bound(log_->offsets().high_watermark));
+}
+
 Status Replica::renew_view(const EpochView::Node& node, const std::function<Status()>& change) {
+  WEIR_ASSERT(follower_.has_value());
   view_->end();
   Status changed = change();
-  view_ = std::make_shared<EpochView>(node, key_, log_, epoch(), EpochView::Role::kFollower);
+  view_ =
+      std::make_shared<EpochView>(node, key_, log_, epoch(), EpochView::Role::kFollower, refused_);
   return changed;
 }
 

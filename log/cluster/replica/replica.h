@@ -2,7 +2,9 @@
 
 #include "log/cluster/replica/epoch_view.h"
 #include "log/cluster/replica/leader_state.h"
+#include "log/cluster/replica/log_matching.h"
 #include "log/format/metadata/metadata_delta.h"
+#include "log/storage/compaction/deletion_guard.h"
 
 #include <functional>
 #include <memory>
@@ -40,8 +42,8 @@ class Replica {
   // Requires: no role, unless the leader epoch is the same.
   void set_metadata(const MetadataDelta::Changed& metadata, MonotonicTime now);
   // Leads or follows, as the metadata says. Requires: no role. Errors: as set_leader_epoch().
-  Status take_role(std::shared_ptr<ReplicaLog> log, const EpochView::Node& node,
-                   const LeaderState::Settings& settings);
+  Status take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<DeletionGuard> guard,
+                   const EpochView::Node& node, const LeaderState::Settings& settings);
   void end_role();
 
   // Each is null without that role.
@@ -56,6 +58,10 @@ class Replica {
   bool is_validated() const { return leader_ || follower_->is_validated; }
   // On a leader: advances the high watermark. Returns the ISR change to send, if one is due.
   std::optional<IsrChange> review(const PeerTable& peers, MonotonicTime now);
+  // On a leader: DeletionGuard::admit() for a follower whose log is a prefix of this one.
+  bool admit_follower(NodeId node, const FetchPosition& position, Duration patience);
+  // On a leader: its log may lack tombstones and transaction markers below this offset.
+  Offset deletion_horizon() const;
   // On a follower: replaces the view, and runs `change` while there is none.
   Status renew_view(const EpochView::Node& node, const std::function<Status()>& change);
 
@@ -64,7 +70,10 @@ class Replica {
   MetadataDelta::Changed metadata_;
   std::shared_ptr<ReplicaLog> log_;
   std::shared_ptr<EpochView> view_;  // shared with requests, which may outlive the epoch
+  std::shared_ptr<DeletionGuard> guard_;
+  std::shared_ptr<RefusedBatches> refused_;  // outlasts the roles
   std::optional<LeaderState> leader_;
+  Offset reviewed_high_watermark_;  // in this leader epoch
   std::optional<FollowerState> follower_;
 };
 

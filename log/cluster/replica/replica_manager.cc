@@ -3,6 +3,7 @@
 #include "log/cluster/replica/fetch_service.h"
 #include "log/cluster/replica/fetch_timing.h"
 #include "log/cluster/replica/fetcher.h"
+#include "log/cluster/replica/full_disk_service.h"
 #include "log/cluster/replica/repair_service.h"
 #include "log/cluster/replica/replica_metrics.h"
 #include "log/directory/topic_rules.h"
@@ -28,7 +29,8 @@ class ReplicaManager::Parts {
         isr_(context, controller, replicas_),
         fetch_service_(context, replicas_, isr_),
         fetcher_(context, replicas_),
-        repairs_(context, replicas_) {}
+        repairs_(context, replicas_),
+        full_disk_(context, replicas_) {}
 
   void start();
   void apply(const MetadataDelta& delta);
@@ -60,6 +62,7 @@ class ReplicaManager::Parts {
   FetchService fetch_service_;
   Fetcher fetcher_;
   RepairService repairs_;
+  FullDiskService full_disk_;
   std::set<ReplicaKey> unopened_;
   std::vector<TopicPartition> unfit_;
   ReplicaMetrics::Totals totals_;
@@ -229,13 +232,15 @@ void ReplicaManager::Parts::tick() {
   repairs_.tick(now);
 }
 
-// The only recurring work that visits every replica. It touches no file.
+// The only recurring work that visits every replica. It touches none of their files.
 void ReplicaManager::Parts::sweep() {
   constexpr std::uint64_t kSweepsPerDamageCheck = 5;
   std::uint64_t turn = sweeps_++;
   const MonotonicTime now = context_.clock.monotonic();
   auto snapshot = std::make_shared<ReplicaMetrics>();
   std::vector<TopicPartition> unfit;
+  std::vector<TopicPartition> followed_on_full_disk;
+  const bool is_disk_full = full_disk_.check();
   for (auto& [key, replica] : replicas_.all()) {
     if (replica.leader() != nullptr) {
       isr_.review(replica, now);
@@ -246,11 +251,16 @@ void ReplicaManager::Parts::sweep() {
     } else if (checks_damage) {
       take_role(replica, now);
     }
-    if (unopened_.contains(key) || repairs_.blocks_followers(replica)) {
+    if (unopened_.contains(key) || repairs_.blocks_followers(replica) ||
+        (is_disk_full && replica.leader() != nullptr)) {
       unfit.push_back(replica.name());
+    } else if (is_disk_full) {
+      followed_on_full_disk.push_back(replica.name());
     }
     snapshot->count(replica);
   }
+  // These come last, because a heartbeat carries only the start of a long list.
+  unfit.insert(unfit.end(), followed_on_full_disk.begin(), followed_on_full_disk.end());
   if (unfit != unfit_) {
     unfit_ = unfit;
     on_unfit_(std::move(unfit));
@@ -258,7 +268,9 @@ void ReplicaManager::Parts::sweep() {
   totals_.bytes_in = fetcher_.bytes_in();
   totals_.bytes_out = fetch_service_.bytes_out();
   totals_.repaired_ranges = repairs_.repaired_count();
+  totals_.recopies = fetcher_.recopy_count();
   snapshot->set_totals(totals_);
+  snapshot->set_disk_full(is_disk_full);
   const MutexLock lock(metrics_mutex_);
   metrics_ = std::move(snapshot);
 }

@@ -39,18 +39,31 @@ void ReplicaMetrics::collect(std::vector<MetricSample>& samples) const {
   const auto counter = [&](const char* name, std::uint64_t value, std::string_view help) {
     samples.push_back({name, labels, static_cast<double>(value), MetricKind::kCounter, help});
   };
-  gauge("weir_replica_partition_count", partitions_, "Replicas on this node (PartitionCount).");
-  gauge("weir_replica_leader_count", leaders_, "Partitions that this node leads (LeaderCount).");
-  gauge("weir_replica_offline_replica_count", offline_,
-        "Replicas on this node that neither lead nor follow (OfflineReplicaCount).");
+  // Prometheus reserves the suffix _count, which these gauges had first.
+  const auto renamed = [&](const char* name, const char* earlier_name, std::uint64_t value,
+                           std::string_view help) {
+    gauge(name, value, help);
+    gauge(earlier_name, value, help);
+  };
+  renamed("weir_replica_partitions", "weir_replica_partition_count", partitions_,
+          "Replicas on this node (PartitionCount).");
+  renamed("weir_replica_leaders", "weir_replica_leader_count", leaders_,
+          "Partitions that this node leads (LeaderCount).");
+  renamed("weir_replica_offline_replicas", "weir_replica_offline_replica_count", offline_,
+          "Replicas on this node that neither lead nor follow (OfflineReplicaCount).");
   gauge("weir_replica_under_replicated_partitions", under_replicated_,
         "Led partitions with fewer in-sync replicas than replicas (UnderReplicatedPartitions).");
-  gauge("weir_replica_under_min_isr_partition_count", under_min_isr_,
-        "Led partitions with an ISR below min.insync.replicas (UnderMinIsrPartitionCount).");
-  gauge("weir_replica_at_min_isr_partition_count", at_min_isr_,
-        "Led partitions with an ISR of exactly min.insync.replicas (AtMinIsrPartitionCount).");
+  renamed("weir_replica_under_min_isr_partitions", "weir_replica_under_min_isr_partition_count",
+          under_min_isr_,
+          "Led partitions with an ISR below min.insync.replicas (UnderMinIsrPartitionCount).");
+  renamed("weir_replica_at_min_isr_partitions", "weir_replica_at_min_isr_partition_count",
+          at_min_isr_,
+          "Led partitions with an ISR of exactly min.insync.replicas (AtMinIsrPartitionCount).");
   gauge("weir_replica_fetcher_max_lag", lag_max_,
         "The largest lag of a follower on this node, in offsets (MaxLag).");
+  gauge("weir_replica_disk_full", is_disk_full_ ? 1U : 0U, "1 while this node's disk is full.");
+  counter("weir_replica_recopies_total", totals_.recopies,
+          "Replicas that were copied again because they had missed tombstones or markers.");
   counter("weir_replica_isr_shrinks_total", totals_.isr_shrinks,
           "Changes that removed replicas from the ISR of a led partition (IsrShrinksPerSec).");
   counter("weir_replica_isr_expands_total", totals_.isr_expands,

@@ -18,10 +18,12 @@ class ReplicaMetrics {
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;
     std::uint64_t repaired_ranges = 0;
+    std::uint64_t recopies = 0;
   };
 
   void count(Replica& replica);
   void set_totals(const Totals& totals) { totals_ = totals; }
+  void set_disk_full(bool is_full) { is_disk_full_ = is_full; }
   void collect(std::vector<MetricSample>& samples) const;
 
  private:
@@ -32,6 +34,7 @@ class ReplicaMetrics {
   };
 
   Totals totals_;
+  bool is_disk_full_ = false;
   std::uint64_t partitions_ = 0;
   std::uint64_t offline_ = 0;
   std::uint64_t leaders_ = 0;

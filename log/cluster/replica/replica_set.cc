@@ -1,9 +1,11 @@
 #include "log/cluster/replica/replica_set.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::log {
@@ -35,10 +37,12 @@ Replica* ReplicaSet::find_leader(const ReplicaKey& key, LeaderEpoch epoch) {
 }
 
 Status ReplicaSet::take_role(Replica& replica) {
-  WEIR_TRY_ASSIGN(std::shared_ptr<ReplicaLog> log,
-                  context_.directory.replica_store().open(replica.name(), replica.key().topic_id));
+  WEIR_ASSERT(broker_epoch_ >= 0);
+  ReplicaStore& store = context_.directory.replica_store();
+  WEIR_TRY_ASSIGN(const std::shared_ptr<ReplicaLog> log,
+                  store.open(replica.name(), replica.key().topic_id));
   const NodeConfig& config = context_.config;
-  WEIR_TRY(replica.take_role(std::move(log), node_,
+  WEIR_TRY(replica.take_role(log, store.deletion_guard(*log), node_,
                              {.self = context_.id(),
                               .lag_max = config.replica_lag_max,
                               .session_timeout = config.session_timeout,
@@ -64,16 +68,24 @@ void ReplicaSet::publish(const Replica& replica) {
 }
 
 Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
+  WEIR_ASSERT(replica.follower() != nullptr);
   WEIR_TRY(check_unreserved(replica.log()));
   const auto truncate = [&](ReplicaStore& store) { return store.truncate_to(replica.log(), end); };
   const PartitionOffsets offsets = replica.log().offsets();
-  if (end < offsets.high_watermark) {
+  // After a restart, the high watermark can be below what was compacted.
+  const Offset clean_end =
+      context_.directory.replica_store().compaction_state(replica.log()).clean_end;
+  if (end < offsets.high_watermark || end < std::min(clean_end, offsets.log_end)) {
     WEIR_WARN(
-        "removing committed records after an unclean leader election partition={} leader={} "
+        "removing committed records that the leader lacks, after an unclean leader election or "
+        "because it was restored from an older copy partition={} leader={} "
         "leader_epoch={} from_offset={} high_watermark={}",
         replica.name().to_string(), replica.state().leader, replica.epoch().value(), end.value(),
         offsets.high_watermark.value());
-    return renew_view(replica, truncate);
+    // The lost records may have replaced earlier ones, which the leader still has.
+    return replica.log().settings().cleanup.compacts
+               ? restart_at(replica, std::min(end, offsets.log_start))
+               : renew_view(replica, truncate);
   }
   if (end < offsets.log_end) {
     WEIR_INFO("truncating to the leader's log partition={} leader_epoch={} offset={} log_end={}",
@@ -85,7 +97,7 @@ Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
 
 Status ReplicaSet::restart_at(Replica& replica, Offset start) {
   WEIR_TRY(check_unreserved(replica.log()));
-  WEIR_INFO("restarting at the leader's log start partition={} offset={} log_end={}",
+  WEIR_INFO("restarting with an empty log partition={} offset={} log_end={}",
             replica.name().to_string(), start.value(), replica.log().offsets().log_end.value());
   return renew_view(replica,
                     [&](ReplicaStore& store) { return store.restart_at(replica.log(), start); });

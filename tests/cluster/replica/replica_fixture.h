@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/cluster/replica/replica_manager.h"
+#include "log/format/metadata/config_records.h"
 #include "log/format/record/batch_builder.h"
 #include "tests/support/succeeds.h"
 
@@ -10,6 +11,7 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <set>
@@ -97,11 +99,14 @@ struct ThreeReplicas : ::testing::Test {
   }
 
   // Node 1 leads.
-  void create_topic(std::int32_t count = 1) {
+  void create_topic(std::int32_t count = 1, const TopicConfig& config = {}) {
     partitions = count;
     std::vector<MetadataRecord> records = {TopicMetadataRecord{"orders", topic_id}};
     for (std::int32_t index = 0; index < count; ++index) {
       records.emplace_back(PartitionMetadataRecord{PartitionId(index), topic_id, image});
+    }
+    for (const auto& [name, value] : config) {
+      std::ranges::move(config_records("orders", {}, name, value), std::back_inserter(records));
     }
     SharedBytes bytes = *encode_metadata_batch(records, clock.now());
     stamp_offset(bytes.data(), Offset(0), LeaderEpoch(1));
@@ -183,6 +188,14 @@ struct ThreeReplicas : ::testing::Test {
     return bytes;
   }
   std::int64_t high_watermark(NodeId id) { return view(id)->offsets().high_watermark.value(); }
+
+  // Of weir_replica_<name>; -1 if there is no such sample.
+  double metric(NodeId id, const std::string& name) {
+    std::vector<MetricSample> samples;
+    nodes[id]->replicas.collect(samples);
+    const auto found = std::ranges::find(samples, "weir_replica_" + name, &MetricSample::name);
+    return found == samples.end() ? -1 : found->value;
+  }
 
   testing::ManualClock clock;
   testing::ManualExecutor executor{clock};

@@ -12,12 +12,6 @@ namespace {
 using testing::succeeds;
 
 struct ReplicaManagerTest : replica_fixture::ThreeReplicas {
-  double metric(NodeId id, const std::string& name) {
-    std::vector<MetricSample> samples;
-    nodes[id]->replicas.collect(samples);
-    const auto found = std::ranges::find(samples, "weir_replica_" + name, &MetricSample::name);
-    return found == samples.end() ? -1 : found->value;
-  }
   // Damages the first batch, and evicts it from memory.
   void damage(NodeId id, std::size_t position = kBatchHeaderBytes + 7) {
     const std::shared_ptr<Partition> log = *nodes[id]->directory->partition(orders);
@@ -198,7 +192,7 @@ TEST_F(ReplicaManagerTest, WarnsWhenAnUncleanElectionRemovesCommittedRecords) {
   elect(3, {3});
   pass(1000);
   EXPECT_EQ(view(2)->offsets().log_end, Offset(0));
-  EXPECT_NE(captured.text().find("unclean leader election partition=orders-0"), std::string::npos);
+  EXPECT_NE(captured.text().find("after an unclean leader election"), std::string::npos);
 }
 
 TEST_F(ReplicaManagerTest, RefusesWritesWhileTooFewMembersAreReachable) {

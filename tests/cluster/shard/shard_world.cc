@@ -85,7 +85,8 @@ void ShardWorld::elect(const std::string& topic, NodeId leader, NodeId unaware) 
   const auto changes = std::make_shared<ChangeQueue>(queue, [](const std::vector<ReplicaKey>&) {});
   nodes.at(leader)->views[topic] = std::make_shared<EpochView>(
       EpochView::Node{leader, clock, {}, std::make_shared<PeerTable>(), changes, lease},
-      ReplicaKey{}, replica, epoch, EpochView::Role::kLeader);
+      ReplicaKey{}, replica, epoch, EpochView::Role::kLeader,
+      std::make_shared<RefusedBatches>(clock));
   MetadataDelta delta;
   delta.changed.push_back(
       {replica->options().name, topic_id, {.leader = leader, .leader_epoch = epoch}});
