@@ -37,16 +37,6 @@ constexpr auto kDrainTime = std::chrono::seconds(60);
 constexpr auto kLingerTime = std::chrono::seconds(5);
 constexpr std::size_t kRowsOnTerminal = 20;
 
-// A value that a source cannot deserialize stops the application.
-Error with_next_step(const Error& error) {
-  std::string message = escaped(error.message());
-  if (error.code() == Errc::kCorrupt && message.find(": value: ") != std::string::npos &&
-      message.find("exception.handler") == std::string::npos) {
-    message += "; to skip such records, use --config deserialization.exception.handler=continue";
-  }
-  return {error.code(), std::move(message)};
-}
-
 class Run {
  public:
   Run(StreamProgram program, const StreamOptions& options)
@@ -418,7 +408,7 @@ int run_stream_program(StreamProgram program, const StreamOptions& options) {
     return kDrainDeadline;
   }
   if (!done.ok()) {
-    return report(name.c_str(), with_next_step(done.error()));
+    return report(name.c_str(), Error(done.error().code(), escaped(done.error().message())));
   }
   if (run.refused_input()) {
     return kRuntimeFailure;
