@@ -209,9 +209,16 @@ class BatchAppender {
     stamp_offset(bytes.data(), Offset(0), kNoLeaderEpoch);
     const Result<Partition::Appended> appended = batch.partition->append(std::move(bytes), options);
     const std::size_t used = granted - budget.bytes_left;
+    const bool is_crowded_out = decompressed_bytes_ > 0 && budget.bytes_left == 0;
     decompressed_bytes_ += used;
     batch.result->log_start_offset = batch.partition->offsets().log_start.value();
     if (!appended.ok()) {
+      if (is_crowded_out && is_over_budget(appended.error(), batch)) {
+        // Clients retry this code. The first batch of a request has the whole budget.
+        return {error::kRequestTimedOut,
+                "the batches before this one have used up what a request may decompress to; "
+                "send it again"};
+      }
       return explain(appended.error(), batch, {.decompressed_bytes_max = used});
     }
     batch.result->base_offset = appended->base_offset.value();
@@ -251,6 +258,13 @@ class BatchAppender {
     const std::size_t total =
         std::max(kDecompressedBytesBase, message_bytes) + kCompressionRatioMax * request_bytes_;
     return total - std::min(total, decompressed_bytes_);
+  }
+
+  static bool is_over_budget(const Error& failure, const IncomingBatch& batch) {
+    const PartitionSettings settings = batch.partition->settings();
+    const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
+    return failure.code() == Errc::kRecordTooLarge && batch.header.codec_bits() != 0 &&
+           size <= settings.max_message_bytes && size <= settings.segment_bytes;
   }
 
   // `limits`: what the append has decompressed, so that this at most doubles its cost.

@@ -93,8 +93,9 @@ TEST_P(RequestLimits, MetadataCreatesAtMost100Topics) {
 
 TEST_P(RequestLimits, TheBatchesOfARequestShareADecompressionBudget) {
   create_topic("three", {}, 3);
-  EXPECT_THAT(produce("three", compressed_batch(7 * kMiB), {0, 1, 2}), ElementsAre(0, 0, 10));
+  EXPECT_THAT(produce("three", compressed_batch(7 * kMiB), {0, 1, 2}), ElementsAre(0, 0, 7));
   EXPECT_THAT(produce("three", compressed_batch(7 * kMiB), {2}), ElementsAre(0));
+  EXPECT_THAT(produce("three", compressed_batch(20 * kMiB), {0, 1}), ElementsAre(10, 7));
 
   const std::string large = compressed_batch(20 * kMiB);
   EXPECT_THAT(client.produce("lines", large).error_message.value(), HasSubstr("max.message.bytes"));
