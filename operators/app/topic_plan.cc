@@ -145,9 +145,11 @@ class Planner {
     for (const RepartitionTopic& topic : plan_.repartition_topics) {
       const std::optional<std::int32_t> count = counts_.of(topic.name);
       if (count.has_value()) {
-        add_internal(
-            topic.name, *count,
-            {{"cleanup.policy", "delete"}, {"segment.bytes", "52428800"}, {"retention.ms", "-1"}});
+        add_internal(topic.name, *count,
+                     {{"cleanup.policy", "delete"},
+                      {"segment.bytes", "52428800"},
+                      {"retention.bytes", "-1"},
+                      {"retention.ms", "-1"}});
       }
     }
     for (const SubTopology& sub_topology : plan_.sub_topologies) {

@@ -331,6 +331,7 @@ Handle add_foreign_key_join(const JoinInput& left, const JoinInput& right, const
   const TopicEnds responses = add_message_topic(
       planner, {lookup, responder}, spec.response_topic, "-subscription-response",
       {left.rows.layout.key, compose_layout("response", {right.rows.layout.value})});
+  planner.node(responses.source).follows_left_rows = true;
 
   const NodeId resolver =
       planner.add_step({responses.source},

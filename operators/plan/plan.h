@@ -57,6 +57,7 @@ struct PlanNode {
   std::vector<std::string> read_stores;  // stores of other nodes
   bool keeps_null_keys = false;          // a repartition sink upstream of a left or outer join
   bool feeds_joined_table = false;       // kSource
+  bool follows_left_rows = false;        // kSource: its records are sent to their row's partition
 };
 
 struct RepartitionTopic {

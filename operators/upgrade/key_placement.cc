@@ -1,5 +1,7 @@
 #include "operators/upgrade/key_placement.h"
 
+#include "operators/upgrade/placement_survey.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/murmur2.h>
 
@@ -44,8 +46,9 @@ Result<std::string> find_split_key(Backend& log, const UnreadInput& input) {
   std::string found;
   std::int32_t remaining = 0;
   const auto check = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
-    const PartitionId first =
-        record.key.is_null() ? partition : seen.emplace(record.key.view(), partition).first->second;
+    const PartitionId first = has_placement(record.key)
+                                  ? seen.emplace(record.key.view(), partition).first->second
+                                  : partition;
     if (first != partition) {
       found = fmt::format("key {} has records in partitions {} and {} of topic {}",
                           json_bytes(record.key), first.value(), partition.value(), topic.name);

@@ -247,15 +247,27 @@ Status PlacementGuard::check(const TopicPartition& source, std::span<const Recor
     return {};
   }
   const auto is_placed = [&](const RecordView& record) {
-    return record.key.is_null() ||
-           (count > 0 && is_placed_by(placement, record.key.view(), source.partition, count));
+    if (record.key.is_null() ||
+        (count > 0 && is_placed_by(placement, record.key.view(), source.partition, count))) {
+      return true;
+    }
+    if (has_placement(record.key)) {
+      return false;
+    }
+    if (!has_reported_empty_key_.exchange(true)) {
+      WEIR_WARN(
+          "the empty key may be in several partitions, each with its own state; give such records "
+          "a key, or filter them out topic={} partition={} offset={}",
+          source.topic, source.partition.value(), record.offset.value());
+    }
+    return true;
   };
   if (std::ranges::all_of(records, is_placed)) {
     return {};
   }
   const MutexLock lock(mutex_);
   for (const RecordView& record : records) {
-    WEIR_TRY(record.key.is_null() ? Status() : check_slowly(source, record));
+    WEIR_TRY(has_placement(record.key) ? check_slowly(source, record) : Status());
   }
   return {};
 }

@@ -58,6 +58,7 @@ class PlacementGuard {
   std::atomic<std::int32_t> partitions_{0};
   // Equals placement_, but is kCustom during a survey. Read without the lock.
   std::atomic<Placement> fast_placement_{Placement::kSplit};
+  std::atomic<bool> has_reported_empty_key_{false};
 
   Mutex mutex_;
   Placement placement_ WEIR_GUARDED_BY(mutex_) = Placement::kSplit;

@@ -82,7 +82,7 @@ PlacementScope scope_of(const Plan& plan, const SourceGroup& group, const AppOpt
     key_serdes.insert(plan.nodes[id].key.serde);
     for (const std::string& topic : plan.nodes[id].topics) {
       if (plan.is_repartition_topic(topic)) {
-        scope.requires_murmur2 = true;
+        scope.requires_murmur2 = scope.requires_murmur2 || !plan.nodes[id].follows_left_rows;
       } else {
         scope.topics.push_back(topic);
         scope.accepts_split = scope.accepts_split || accepted.kept.contains(topic);

@@ -50,7 +50,7 @@ NullableBytes key_with_state(const PlacementScope::Changelog& changelog, const R
     return {};
   }
   const EntryOwner owner = entry_owner(changelog.kind, changelog.key_suffix, record);
-  return owner.is_value ? owner.key : NullableBytes();
+  return owner.is_value && has_placement(owner.key) ? owner.key : NullableBytes();
 }
 
 void PlacementSurvey::consider(ByteView key, PartitionId partition) {
@@ -114,7 +114,7 @@ Status PlacementSurvey::read_state_and_input(std::int64_t offsets_max, Placement
   WEIR_TRY(read_state(offsets_max));
   std::int64_t remaining = 0;
   const auto add = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
-    if (!record.key.is_null() &&
+    if (has_placement(record.key) &&
         is_placed_by(admitted, record.key.view(), partition, partitions_)) {
       consider(record.key.view(), partition);
       keys_.claim(record.key.view(), partition);

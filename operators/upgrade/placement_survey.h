@@ -20,6 +20,11 @@ enum class Placement : std::uint8_t {
   kSplit,    // a key may be in several partitions
 };
 
+// False for null and empty keys, which librdkafka's default partitioner spreads at random.
+inline bool has_placement(NullableBytes key) {
+  return !key.view_or_empty().empty();
+}
+
 // Whether a hash partitioner puts the key into `partition`. False for the other placements.
 bool is_placed_by(Placement placement, ByteView key, PartitionId partition,
                   std::int32_t partitions);

@@ -57,6 +57,7 @@ TEST(TopicPlan, GivesARepartitionTopicThePartitionsOfItsSource) {
   EXPECT_EQ(repartition->partitions, 3);
   const TopicConfig expected = {{"cleanup.policy", "delete"},
                                 {"message.timestamp.type", "CreateTime"},
+                                {"retention.bytes", "-1"},
                                 {"retention.ms", "-1"},
                                 {"segment.bytes", "52428800"}};
   EXPECT_EQ(repartition->config, expected);

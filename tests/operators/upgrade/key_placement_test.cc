@@ -263,6 +263,45 @@ TEST(KeyPlacement, AnInputThatMeetsARepartitionNeedsMurmur2) {
   EXPECT_EQ(world.run(table_join(true), "repartition:other"), each_has(kKeys, 1));
 }
 
+Text own_value(const Text& value) {
+  return value;
+}
+
+TEST(KeyPlacement, TheLeftTableOfAForeignKeyJoinMayUseAnyPartitioner) {
+  for (const Partitioner of_left : {by_crc32, by_letter}) {
+    StreamBuilder b;
+    const auto right = b.table_from(kOther, KvStore<Text, Text>{"right"});
+    b.table_from(UpgradeWorld::kIn, KvStore<Text, Text>{"left"})
+        .join_on(right, own_value, one, "j")
+        .to_stream()
+        .to(UpgradeWorld::kOut);
+    PlacementWorld world;
+    world.send_by(by_murmur2, kKeys, "other");
+    const std::unique_ptr<App> app = world.started(std::move(b).build());
+    world.send_by(of_left);
+    EXPECT_EQ(world.error_of(*app), "no error");
+    EXPECT_EQ(world.last_counts("out"), each_has(kKeys, 1));
+  }
+}
+
+TEST(KeyPlacement, EmptyKeysAreNotChecked) {
+  PlacementWorld world;
+  const auto send_empty_keys = [&] {
+    for (std::int32_t p = 0; p < kPartitions; ++p) {
+      world.produce(
+          "in", p,
+          {{.key = ByteView(""), .value = ByteView("x"), .timestamp = 1000, .headers = {}}});
+    }
+  };
+  send_empty_keys();
+  const std::unique_ptr<App> app = world.started(counter());
+  send_empty_keys();
+  world.send_by(by_crc32);
+  EXPECT_EQ(world.error_of(*app), "no error");
+  world.send_by(by_murmur2);  // the other keys are still checked
+  EXPECT_THAT(world.error_of(*app), HasSubstr("repartition:in"));
+}
+
 TEST(KeyPlacement, InputsWithoutCommonStateAreIndependent) {
   StreamBuilder b;
   const auto counts = b.from(UpgradeWorld::kIn).group_by_key().count(kCounts).to_stream();
