@@ -181,7 +181,8 @@ def dump_tables(records: list[Node]) -> list[str]:
     for kind, rows in kinds.items():
         lines += [f"std::span<const MessageSchema> {kind}_schemas() {{",
                   "  static constexpr MessageSchema kSchemas[] = {", *rows, "  };\n  return kSchemas;\n}"]
-    return ['#include "log/inspect/dump/message_schemas.h"', "namespace weir::log {", *lines, "}  // namespace weir::log\n"]
+    include = '#include "log/inspect/dump/message_schemas.h"'
+    return [include, "namespace weir::log {", *lines, "}  // namespace weir::log\n"]
 
 
 def main() -> None:

@@ -11,7 +11,8 @@ class WrongState(support.Case):
             self.weir("produce", "quotes", "--key-separator", "=", *arguments, stdin=line)
 
         def changelog_partitions():
-            return len(json.loads(self.weir("topic", "describe", "averages-means-changelog", "-o", "json"))["partitions"])
+            described = self.weir("topic", "describe", "averages-means-changelog", "-o", "json")
+            return len(json.loads(described)["partitions"])
 
         self.weir("topic", "create", "quotes")
         produce(b"D=10\n")

@@ -85,7 +85,8 @@ class CheckLayers(unittest.TestCase):
             self.assert_allowed(public, f"#include <{header}>")
 
     def test_public_headers_include_no_internal_ones(self):
-        self.assert_refused("log/include/weir/log/x.h", '#include "log/storage/segment/segment.h"', "public headers only")
+        self.assert_refused("log/include/weir/log/x.h", '#include "log/storage/segment/segment.h"',
+                            "public headers only")
 
     def test_libraries_know_only_their_third_parties(self):
         self.assert_refused("log/storage/segment/x.cc", "#include <rocksdb/db.h>", "must not know RocksDB")
