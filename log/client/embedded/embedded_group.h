@@ -30,7 +30,7 @@ namespace weir::log {
 // Read-only: through a log that was opened for reading there is no group; it reads every partition
 //            of its topics and commits nothing.
 // Threading: confined to one thread at a time. Ownership: `directory` outlives it.
-class EmbeddedGroup : public Group {
+class EmbeddedGroup final : public Group {
  public:
   // Errors: kInvalidConfig.
   static Result<std::unique_ptr<Group>> make(LogDirectory& directory, std::string group_id,

@@ -36,7 +36,7 @@ class MaintainedDirectory {
   Status close();
 
  private:
-  explicit MaintainedDirectory(const EmbeddedLogOptions& given) : options_(given) {}
+  explicit MaintainedDirectory(EmbeddedLogOptions given) : options_(std::move(given)) {}
   Status adopt_defaults();
   void start(bool has_coordinators);
   // These return the delay before their next run.

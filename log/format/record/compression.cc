@@ -103,7 +103,7 @@ struct FreeContext {
 
 // What the first frame says that it holds, as far as its bytes can carry it, else a guess.
 std::size_t zstd_bytes_expected(ByteView in, std::size_t bytes_max) {
-  const unsigned long long claim = ZSTD_getFrameContentSize(in.data(), in.size());
+  const std::uint64_t claim = ZSTD_getFrameContentSize(in.data(), in.size());
   if (claim == ZSTD_CONTENTSIZE_UNKNOWN || claim == ZSTD_CONTENTSIZE_ERROR) {
     return std::min(std::max<std::size_t>(8 * in.size(), 4000), bytes_max);
   }
@@ -258,7 +258,7 @@ SharedBytes compress(const Compression& compression, ByteView plain, std::size_t
   const std::size_t room = compressed_bytes_max(compression.codec, plain.size());
   SharedBytes result = SharedBytes::allocate(front_bytes + room);
   char* const out = result.data() + front_bytes;
-  char* end = out;
+  char* end = nullptr;
   const std::int32_t level = compression.level_in_force();
   switch (compression.codec) {
     case Codec::kGzip:
