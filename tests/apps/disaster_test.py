@@ -4,11 +4,13 @@ import os
 import shutil
 import signal
 import subprocess
+import unittest
 
 from nodes import Nodes
 from support import BIN, FULL, TIMEOUT, Case
 
 WEIR = os.path.join(BIN, "weir")
+full_run_only = unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
 
 
 def numbers(first, end):
@@ -90,6 +92,7 @@ class Replacement(DisasterCase):
         self.produce(100, 200)
         self.assert_has(200)
 
+    @full_run_only
     def test_a_dead_voter_is_replaced_under_a_new_id(self):
         self.start()
         self.nodes.kill(3)
@@ -149,6 +152,7 @@ class Recovery(DisasterCase):
         self.nodes.kill(1)
         self.assertEqual(self.nodes.weir("consume", "orders", "--group", "readers"), numbers(60, 200))
 
+    @full_run_only
     def test_a_survivor_reports_what_it_lacks_and_can_continue_alone(self):
         self.start()
         self.nodes.weir("topic", "create", "elsewhere", "--replication-factor", "1")
@@ -210,6 +214,7 @@ class Copies(DisasterCase):
         self.nodes.start(node)
         self.wait()
 
+    @full_run_only
     def test_a_node_from_an_old_copy_is_detected_and_rejoins(self):
         self.start()
         self.nodes.kill(3)
@@ -226,6 +231,7 @@ class Copies(DisasterCase):
         self.produce(200, 300)
         self.assert_has(300)
 
+    @full_run_only
     def test_a_copy_of_a_running_node_is_detected(self):
         self.start()
         node = self.controller() % 3 + 1
@@ -305,6 +311,7 @@ class Repairs(DisasterCase):
 
 
 class CutOff(DisasterCase):
+    @full_run_only
     def test_commands_avoid_a_node_without_a_controller(self):
         self.start()
         self.nodes.stop(1)
@@ -331,6 +338,7 @@ class Credentials(DisasterCase):
             self.nodes.start(node)
             self.wait()
 
+    @full_run_only
     def test_the_protocol_and_the_password_between_nodes_are_changed(self):
         self.start()
         users = os.path.join(self.folder, "users")
