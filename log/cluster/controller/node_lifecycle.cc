@@ -87,9 +87,6 @@ void NodeLifecycle::contact_controller() {
 }
 
 void NodeLifecycle::send_registration() {
-  // This registration may replace the previous one even if this process never learns of it. A
-  // clean-shutdown marker with the previous epoch would then look like that of a restored copy.
-  context_.directory.metadata_store().set_broker_epoch(-1);
   protocol::NodeRegistration message{quorum_.epoch().value(),
                                      replaced_broker_epoch_,
                                      context_.directory.metadata_store().clean_shutdown_epoch(),

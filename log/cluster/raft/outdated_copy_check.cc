@@ -2,9 +2,9 @@
 
 namespace weir::log {
 
-// A registration that the log lacks proves nothing by itself: the previous process may have crashed
-// before it received the record. It does if that process left a clean-shutdown marker, or if the
-// registration had a heartbeat, which a node sends only when the record is on its disk.
+// A registration that the log lacks proves nothing by itself: the previous process may have stopped
+// before it received the record. It does if it had a heartbeat, which a node sends only when the
+// record is on its disk.
 bool OutdatedCopyCheck::is_outdated(const MetadataImage& image, std::int64_t unfenced_epoch) {
   const BrokerImage* const registered = image.broker(self_.id);
   if (registered != nullptr && registered->incarnation_id == self_.incarnation) {
@@ -13,11 +13,11 @@ bool OutdatedCopyCheck::is_outdated(const MetadataImage& image, std::int64_t unf
   if (!has_registered_ && registered != nullptr && registered->directory == self_.directory &&
       registered->broker_epoch >= log_end_.value()) {
     unknown_epoch_ = registered->broker_epoch;
-    if (clean_shutdown_epoch_ != -1 || !registered->fenced || registered->in_controlled_shutdown) {
+    if (!registered->fenced || registered->in_controlled_shutdown) {
       return true;
     }
   }
-  return unknown_epoch_ != -1 && unknown_epoch_ == unfenced_epoch;
+  return unfenced_epoch >= log_end_.value() && unfenced_epoch <= unknown_epoch_;
 }
 
 }  // namespace weir::log

@@ -9,9 +9,8 @@ namespace weir::log {
 // process ran on it after the state that it has now. Pure.
 class OutdatedCopyCheck {
  public:
-  // What the directory had at startup. `clean_shutdown_epoch` is -1 after a crash.
-  OutdatedCopyCheck(Peer self, Offset log_end, std::int64_t clean_shutdown_epoch)
-      : self_(std::move(self)), log_end_(log_end), clean_shutdown_epoch_(clean_shutdown_epoch) {}
+  // `log_end` is that of the directory's metadata log at startup.
+  OutdatedCopyCheck(Peer self, Offset log_end) : self_(std::move(self)), log_end_(log_end) {}
 
   // Call it whenever metadata has been applied. See MetadataStore::unfenced_epoch().
   bool is_outdated(const MetadataImage& image, std::int64_t unfenced_epoch);
@@ -19,7 +18,6 @@ class OutdatedCopyCheck {
  private:
   const Peer self_;
   const Offset log_end_;
-  const std::int64_t clean_shutdown_epoch_;
   std::int64_t unknown_epoch_ = -1;  // of a registration of this directory that its log lacked
   bool has_registered_ = false;
 };

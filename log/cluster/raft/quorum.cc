@@ -85,8 +85,7 @@ Status Quorum::start() {
   WEIR_TRY_ASSIGN(const ElectionState election, disk_->load_election(log));
   const MonotonicTime now = context_.clock.monotonic();
   addresses_->start(log.voters());
-  copy_check_ = std::make_unique<OutdatedCopyCheck>(context_.messenger.self(), log.end(),
-                                                    store_.clean_shutdown_epoch());
+  copy_check_ = std::make_unique<OutdatedCopyCheck>(context_.messenger.self(), log.end());
   core_ = std::make_unique<RaftCore>(RaftState{raft_config_of(context_), *disk_, std::move(log),
                                                election, store_.applied_offset(), now});
   published_.epoch = core_->epoch();

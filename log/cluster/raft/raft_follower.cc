@@ -61,12 +61,15 @@ bool RaftFollower::receive(const protocol::RaftAppend& append) {
 // Only a conflicting entry truncates the log; a short or delayed message never does.
 bool RaftFollower::store(const RaftEntry& entry) {
   RaftLog& log = state_.log;
+  if (entry.base < state_.commit) {  // the logs differ although their epochs agree
+    state_.mismatch = DiskMismatch::kLeaderLacks;
+    return false;
+  }
   if (entry.base != matched_ || entry.epoch > state_.election.epoch ||
       entry.epoch < log.epoch_before(entry.base)) {
     return false;  // no correct leader sends this
   }
   if (entry.base < log.end()) {
-    WEIR_ASSERT(entry.base >= state_.commit);
     if (!state_.succeeded(state_.storage.truncate(entry.base))) {
       return false;
     }

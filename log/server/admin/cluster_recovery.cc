@@ -77,8 +77,8 @@ class ClusterRecoverer {
     }
     const LeaderEpoch epoch =
         std::max(log.last_epoch(), election.ok() ? election->epoch : LeaderEpoch(0)).next();
-    WEIR_TRY(disk_.save({epoch}));
     WEIR_TRY(disk_.join(election.ok() ? successor_of(disk_.formation(), rng) : rng.uuid()));
+    WEIR_TRY(disk_.save({epoch}));
     const Timestamp now = directory_.clock().now();
     return store_
         .install_snapshot({log.end().next(), epoch},

@@ -83,22 +83,22 @@ struct OutdatedCopy : ::testing::Test {
   Rng rng{1};
   const Peer self{1, rng.uuid(), rng.uuid(), ""};
   const Uuid other = rng.uuid();
-  OutdatedCopyCheck after_crash{self, Offset(10), -1};
-  OutdatedCopyCheck after_shutdown{self, Offset(10), 5};
+  OutdatedCopyCheck check{self, Offset(10)};
 };
 
 TEST_F(OutdatedCopy, KnownAndOwnRegistrationsAreNoEvidence) {
-  EXPECT_FALSE(after_shutdown.is_outdated(registered(5, other, false), 5));
-  EXPECT_FALSE(after_shutdown.is_outdated(registered(20, self.incarnation, false), 20));
+  EXPECT_FALSE(check.is_outdated(registered(5, other, false), 5));
+  EXPECT_FALSE(check.is_outdated(registered(20, self.incarnation, false), 20));
 }
 
-TEST_F(OutdatedCopy, ACleanShutdownRulesOutALaterRegistration) {
-  EXPECT_TRUE(after_shutdown.is_outdated(registered(20, other, true), -1));
+TEST_F(OutdatedCopy, AnyLaterActiveRegistrationIsEvidence) {
+  EXPECT_TRUE(check.is_outdated(registered(20, other, false), -1));
+  EXPECT_TRUE(check.is_outdated(registered(25, other, true), 20));
 }
 
-TEST_F(OutdatedCopy, AfterACrashTheLaterRegistrationMustHaveBeenActive) {
-  EXPECT_FALSE(after_crash.is_outdated(registered(20, other, true), 5));
-  EXPECT_TRUE(after_crash.is_outdated(registered(30, self.incarnation, true), 20));
+TEST_F(OutdatedCopy, TheLaterRegistrationMustHaveBeenActive) {
+  EXPECT_FALSE(check.is_outdated(registered(20, other, true), 5));
+  EXPECT_TRUE(check.is_outdated(registered(30, self.incarnation, true), 20));
 }
 
 TEST(RecoveredFormation, SupersedesOnlyItsAncestors) {
