@@ -74,6 +74,7 @@ Duration Cleaner::step() {
       (looked_ == kNoTimestamp || passed(looked_, clock_.now()) >= backoff_ms())) {
     Status failure;
     if (std::optional<Candidate> next = dirtiest(&failure)) {
+      looked_ = kNoTimestamp;  // others may be due too
       const CleanupTarget target = next->target;
       if (Status begun = begin_pass(*std::move(next)); !begun.ok()) {
         note_failure(target, begun.error());

@@ -18,7 +18,7 @@ TEST(Cleaner, DoesNotAddItsBackoffToTheWaitForACheckpoint) {
   weir::testing::ManualClock clock;
   const auto directory = *LogDirectory::open("/data", {.files = &files, .clock = &clock});
   ASSERT_TRUE(succeeds(
-      directory->create_topic({"t", 1, {{"cleanup.policy", "compact"}, {"segment.bytes", "100"}}})
+      directory->create_topic({"t", 2, {{"cleanup.policy", "compact"}, {"segment.bytes", "100"}}})
           .status()));
   const auto work = [&] {
     Duration wait = directory->cleaner_step();
@@ -27,8 +27,8 @@ TEST(Cleaner, DoesNotAddItsBackoffToTheWaitForACheckpoint) {
     }
     return wait;
   };
-  const auto partition = *directory->partition_for_append({"t", PartitionId(0)});
-  for (int i = 0; i < 3; ++i) {
+  for (int i = 0; i < 6; ++i) {
+    const auto partition = *directory->partition_for_append({"t", PartitionId(i % 2)});
     BatchBuilder builder(100);
     builder.append({ByteView("key"), ByteView("value"), clock.now(), {}});
     ASSERT_TRUE(succeeds(partition->append(builder.seal()).status()));
@@ -38,7 +38,7 @@ TEST(Cleaner, DoesNotAddItsBackoffToTheWaitForACheckpoint) {
   ASSERT_TRUE(succeeds(directory->checkpoint()));
   clock.advance(seconds(1));
   EXPECT_EQ(work(), seconds(15));
-  EXPECT_EQ(directory->cleaner_progress().passes, 1);
+  EXPECT_EQ(directory->cleaner_progress().passes, 2);
 }
 
 }  // namespace
