@@ -22,11 +22,18 @@ Status HostedLogs::apply(const StorageChange& change, const std::function<Status
   if (!change.must_be_recorded) {
     return publish();
   }
-  WEIR_TRY(remove(change.removed));
+  // A node that cannot apply metadata misses its changes of role, so this may use the reserve.
+  const auto release_reserve_if_full = [this](Status status) {
+    if (!status.ok() && status.error().code() == Errc::kNoSpace) {
+      logs_.reserve().give_up();  // for the next attempt
+    }
+    return status;
+  };
+  WEIR_TRY(release_reserve_if_full(remove(change.removed)));
   // No partition may open with settings that are about to change.
   const MutexLock opening(logs_.open_mutex());
-  WEIR_TRY(make_durable(change.reconfigured));
-  WEIR_TRY(publish());
+  WEIR_TRY(release_reserve_if_full(make_durable(change.reconfigured)));
+  WEIR_TRY(release_reserve_if_full(publish()));
   logs_.end_removals();
   for (const TopicImage& topic : change.reconfigured) {
     const PartitionSettings settings = partition_settings_of(topic);

@@ -88,6 +88,9 @@ class FullDisk(Case):
             nodes.wait_until(lambda: 1 not in partition()["isr"])
             self.assertTrue(is_full(url))
             self.assertEqual(nodes.run("cluster", "status", "--check").returncode, 1)
+            nodes.weir("topic", "create", "later", "--partitions", "3", "--replication-factor", "3")
+            for index in "012":
+                nodes.weir("produce", "later", "--partition", index, stdin=large)
         nodes.await_healthy()
         nodes.wait_until(lambda: health(url) == "200 ok\n")
         nodes.wait_until(node_1_leads)

@@ -170,6 +170,14 @@ void ControllerService::handle(const Peer& from, const protocol::NodeHeartbeat& 
   for (const auto& name : message.unfit) {
     beat.unfit.insert({name.topic, PartitionId(name.partition)});
   }
+  if (message.has_full_disk) {
+    term_->active.state().for_each_partition(
+        [&](const TopicImage& topic, PartitionId index, const PartitionImage& current) {
+          if (has_node(current.replicas, from.id)) {
+            beat.unfit.insert({topic.name, index});
+          }
+        });
+  }
   const protocol::NodeVerdict verdict = verdict_for(
       from, term_->active.brokers().heartbeat(std::move(beat), context_.clock.monotonic()));
   if (verdict.code == protocol::error::kNone && !verdict.may_stop) {

@@ -112,6 +112,7 @@ void NodeLifecycle::send_heartbeat() {
                                   has_joined_ ? quorum_.applied_offset().value() : -1,
                                   phase_ == Phase::kMovingLeaders,
                                   {}};
+  message.has_full_disk = !context_.directory.write_status().ok();
   for (const TopicPartition& name : unfit_) {
     message.unfit.push_back({name.topic, name.partition.value()});
   }

@@ -239,8 +239,6 @@ void ReplicaManager::Parts::sweep() {
   const MonotonicTime now = context_.clock.monotonic();
   auto snapshot = std::make_shared<ReplicaMetrics>();
   std::vector<TopicPartition> unfit;
-  std::vector<TopicPartition> followed_on_full_disk;
-  const bool is_disk_full = full_disk_.check();
   for (auto& [key, replica] : replicas_.all()) {
     if (replica.leader() != nullptr) {
       isr_.review(replica, now);
@@ -251,16 +249,11 @@ void ReplicaManager::Parts::sweep() {
     } else if (checks_damage) {
       take_role(replica, now);
     }
-    if (unopened_.contains(key) || repairs_.blocks_followers(replica) ||
-        (is_disk_full && replica.leader() != nullptr)) {
+    if (unopened_.contains(key) || repairs_.blocks_followers(replica)) {
       unfit.push_back(replica.name());
-    } else if (is_disk_full) {
-      followed_on_full_disk.push_back(replica.name());
     }
     snapshot->count(replica);
   }
-  // These come last, because a heartbeat carries only the start of a long list.
-  unfit.insert(unfit.end(), followed_on_full_disk.begin(), followed_on_full_disk.end());
   if (unfit != unfit_) {
     unfit_ = unfit;
     on_unfit_(std::move(unfit));
@@ -270,7 +263,7 @@ void ReplicaManager::Parts::sweep() {
   totals_.repaired_ranges = repairs_.repaired_count();
   totals_.recopies = fetcher_.recopy_count();
   snapshot->set_totals(totals_);
-  snapshot->set_disk_full(is_disk_full);
+  snapshot->set_disk_full(full_disk_.check());
   const MutexLock lock(metrics_mutex_);
   metrics_ = std::move(snapshot);
 }

@@ -37,10 +37,10 @@ TEST_F(ReplicaGauges, ShowAFullDiskWhileAppendsAreRefusedForSpace) {
   nodes[1]->files.set_fault(nullptr);
   pass(1100);
   EXPECT_EQ(metric(1, "disk_full"), 1);
-  EXPECT_EQ(nodes[1]->unfit, (std::vector<TopicPartition>{{"orders", PartitionId(0)}}));
+  EXPECT_FALSE(nodes[1]->directory->write_status().ok());
   pass(4000);
   EXPECT_EQ(metric(1, "disk_full"), 0);
-  EXPECT_TRUE(nodes[1]->unfit.empty());
+  EXPECT_TRUE(nodes[1]->directory->write_status().ok());
 }
 
 }  // namespace
