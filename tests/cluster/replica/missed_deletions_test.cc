@@ -55,11 +55,11 @@ struct MissedDeletions : replica_fixture::ThreeReplicas {
     lose_node_3(epoch);
     put("alice", std::nullopt);
     put("carol", "2");
-    pass(2100);  // commits wait for a follower that may rejoin
     ASSERT_EQ(high_watermark(1), 4);
   }
   void lose_node_3(Epoch epoch) {
     isolated = {3};
+    pass(2100);  // or the leader would propose to add it again
     image.isr = {1, 2};
     image.leader_epoch = epoch == Epoch::kNew ? image.leader_epoch.next() : image.leader_epoch;
     ++image.partition_epoch;
