@@ -162,7 +162,8 @@ void FaultInjector::replace_disk() {
 
 // In a sealed segment that is committed and flushed, so that recovery does not rewrite it.
 void FaultInjector::flip_bit(PartitionHistory& partition) {
-  if (partition.is_deleted || partition.may_have_lost || !partition.is_durable) {
+  if (partition.is_deleted || partition.may_have_lost || !partition.is_durable ||
+      partition.expires_deletions) {  // its repair may need an operator
     return;
   }
   SimNode& node = cluster_.node(simulation_.pick(partition.state.replicas));

@@ -76,6 +76,7 @@ PartitionHistory::PartitionHistory(Simulation& simulation, TopicPartition partit
       topic_id(topic.id),
       is_durable(!has_setting(topic, "weir.durability", "memory")),
       is_compacted(has_setting(topic, "cleanup.policy", "compact")),
+      expires_deletions(topic.config.contains("delete.retention.ms")),
       simulation_(simulation) {}
 
 const LoggedRecord* PartitionHistory::at(Offset offset) const {

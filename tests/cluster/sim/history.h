@@ -55,6 +55,7 @@ class PartitionHistory {
   const Uuid topic_id;
   const bool is_durable;
   const bool is_compacted;
+  bool expires_deletions;  // within a run
 
   PartitionImage state;  // the newest that is committed
   std::size_t min_isr = 1;

@@ -28,6 +28,38 @@ Offset read_records(Partition& log, Offset from, Offset to,
   return from;
 }
 
+// A reader of `records` must see each transaction end as it did, and no value that was replaced.
+void check_answers(Simulation& simulation, const PartitionHistory& partition,
+                   const std::vector<LoggedRecord>& records, const std::string& who) {
+  const auto counts = [&](const LoggedRecord& record) {
+    return !record.marker && partition.outcome_at(record.offset) == Outcome::kCommitted;
+  };
+  std::map<std::string, const LoggedRecord*> served;
+  std::map<ProducerId, std::vector<const LoggedRecord*>> open;
+  for (const LoggedRecord& record : records) {
+    if (record.marker) {
+      for (const LoggedRecord* ended : std::exchange(open[record.producer], {})) {
+        WEIR_SIM_CHECK(simulation, partition.outcome_at(ended->offset) == *record.marker,
+                       "a transaction ends alike on every replica", "{}: {} ends {} with {}",
+                       partition.name.to_string(), who, ended->to_string(), record.to_string());
+      }
+    } else if (record.is_transactional) {
+      open[record.producer].push_back(&record);
+    }
+    if (counts(record)) {
+      served[record.key] = &record;
+    }
+  }
+  for (const LoggedRecord& record : partition.records()) {
+    const auto found = served.find(record.key);
+    WEIR_SIM_CHECK(simulation,
+                   found == served.end() || found->second->value.empty() || !counts(record) ||
+                       record.offset <= found->second->offset,
+                   "no replica serves a deleted key", "{}: {} has {} but not {}",
+                   partition.name.to_string(), who, found->second->to_string(), record.to_string());
+  }
+}
+
 }  // namespace
 
 void check_candidates(Simulation& simulation, PartitionHistory& partition) {
@@ -143,6 +175,7 @@ void ReplicaChecker::check(SimNode& node, Watched& watched, Partition& log) {
     return;
   }
   PartitionHistory& partition = *watched.partition;
+  notice_recopy(node.id(), watched, offsets);
   check_offsets(node.id(), watched, offsets);
   watched.offsets = offsets;
   watched.durable = partition.durable[node.id()] = durable;
@@ -168,6 +201,20 @@ void ReplicaChecker::check(SimNode& node, Watched& watched, Partition& log) {
   }
   check_candidates(simulation_, partition);
   verify(node.id(), watched, log);
+}
+
+void ReplicaChecker::notice_recopy(NodeId node, Watched& watched, const PartitionOffsets& offsets) {
+  const PartitionHistory& partition = *watched.partition;
+  if (!partition.expires_deletions || offsets.log_end > Offset(0) ||
+      has_node(partition.state.isr, node) || has_node(partition.state.elr, node)) {
+    return;
+  }
+  if (watched.offsets.log_end > Offset(0)) {
+    simulation_.count("recopied replicas");
+  }
+  kept_.erase(&partition);
+  watched.offsets = offsets;
+  watched.verified = Offset(0);
 }
 
 void ReplicaChecker::check_offsets(NodeId node, const Watched& watched,
@@ -253,6 +300,9 @@ std::optional<std::vector<LoggedRecord>> ReplicaChecker::audit(SimNode& node,
     if (!is_there && record.offset >= offsets.log_start) {
       simulation_.count("compacted records");
     }
+  }
+  if (!simulation_.has_failed()) {
+    check_answers(simulation_, partition, records, who);
   }
   return records;
 }

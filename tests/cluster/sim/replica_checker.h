@@ -38,6 +38,8 @@ class ReplicaChecker {
   void find_replicas(SimNode& node);
   void watch(SimNode& node, const TopicPartition& name, const Uuid& topic_id);
   void check(SimNode& node, Watched& watched, Partition& log);
+  // A replica that cannot be elected may drop a compacted log to copy it again.
+  void notice_recopy(NodeId node, Watched& watched, const PartitionOffsets& offsets);
   void check_offsets(NodeId node, const Watched& watched, const PartitionOffsets& offsets);
   void verify(NodeId node, Watched& watched, Partition& log);
 

@@ -34,8 +34,9 @@ LogDirectoryOptions directory_of(NodeId id, const ClusterShape& shape) {
   options.wal = {
       .file_bytes_min = 64U << 10U, .file_bytes_max = 128U << 10U, .total_bytes_max = 512U << 10U};
   options.scrub.interval_ms = 6000;
-  options.cleaner = {
-      .retention_check_interval_ms = 2000, .backoff_ms = 2000, .dedupe_buffer_bytes = 16U << 10U};
+  options.cleaner = {.retention_check_interval_ms = 2000,
+                     .backoff_ms = shape.cleaner_backoff_ms,
+                     .dedupe_buffer_bytes = 16U << 10U};
   options.metadata_snapshot_bytes = shape.snapshot_bytes;
   return options;
 }
@@ -143,6 +144,20 @@ void SimCluster::settle() {
   simulation_.note("heal");
   heal();
   await("the cluster recovers when the faults end", [this] { return unhealthy_part(); });
+}
+
+void SimCluster::await_handover(NodeId full) {
+  await("a node with a full disk hands its partitions over", [&]() -> std::string {
+    for (const auto& [name, partition] : history_.current) {
+      const PartitionImage& state = partition->state;
+      if ((state.leader == full && state.isr.size() > 1) ||
+          (has_node(state.isr, full) && state.isr.size() > partition->min_isr)) {
+        return describe(*partition);
+      }
+    }
+    return {};
+  });
+  simulation_.count("handovers of a full disk");
 }
 
 std::string SimCluster::unequal_replica() {

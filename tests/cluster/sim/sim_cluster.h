@@ -13,6 +13,7 @@ struct ClusterShape {
   std::uint64_t snapshot_bytes = 4096;
   std::size_t tail_cache_bytes = 4096;
   std::int32_t internal_partitions = 1;
+  std::int64_t cleaner_backoff_ms = 2000;
 };
 
 // Simulated nodes, their network, and the checkers that watch them.
@@ -33,6 +34,9 @@ class SimCluster {
   void heal();
   // Heals, and runs until every node is ready, every voter votes and every ISR is full.
   void settle();
+  // Requires: the only fault is the full disk of `full`. Runs until that node has left its
+  // leaderships and the ISRs that can do without it.
+  void await_handover(NodeId full);
   // Like settle(), but the clients have stopped, so the replicas must become identical.
   void audit();
 

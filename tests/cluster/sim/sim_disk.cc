@@ -46,7 +46,7 @@ void SimDisk::fail_after(std::uint64_t skipped) {
 
 void SimDisk::set_full(bool is_full) {
   is_full_ = is_full;
-  set_capacity(is_full ? 0 : UINT64_MAX);
+  set_capacity(is_full ? 1 : UINT64_MAX);  // 0 would mean that the size is unknown
 }
 
 void SimDisk::heal() {

@@ -7,9 +7,10 @@ namespace weir::log::sim {
 protocol::ProduceRequest Write::request(const BatchBuilder::Producer& producer,
                                         Timestamp now) const {
   BatchBuilder builder(1024);
-  for (const std::string& value : values) {
-    const std::string key = std::to_string(crc32c(value) % 8);
-    builder.append({ByteView(key), ByteView(value), now, {}});
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    const std::string key = keys.empty() ? std::to_string(crc32c(values[i]) % 8) : keys[i];
+    const NullableBytes value = values[i].empty() ? NullableBytes() : ByteView(values[i]);
+    builder.append({ByteView(key), value, now, {}});
   }
   const SharedBytes batch =
       builder.seal({producer.id, producer.epoch, sequence, producer.transactional});
@@ -82,6 +83,24 @@ void SimProducer::initialize() {
                });
 }
 
+void SimProducer::add_record(Write& write) {
+  constexpr std::int64_t kLiveKeys = 10;
+  const std::int64_t number = next_value_++;
+  write.values.push_back(fmt::format("{}:{}", name_, number));
+  if (!options_.deletes) {
+    return;
+  }
+  const std::int64_t old_key = number / 2 - kLiveKeys;
+  if (number % 2 == 0) {
+    write.keys.push_back(fmt::format("key{}", number / 2));
+  } else if (old_key < 0 || old_key % 16 == 0) {
+    write.keys.emplace_back("hot");
+  } else {
+    write.keys.push_back(fmt::format("key{}", old_key));
+    write.values.back().clear();
+  }
+}
+
 void SimProducer::send() {
   // A partition accepts any first sequence number from a producer that it does not know.
   const std::size_t wanted =
@@ -89,7 +108,7 @@ void SimProducer::send() {
   while (window_.size() < wanted && !clients_.are_stopping) {
     Write& write = window_.emplace_back(Write{options_.partition});
     for (std::int64_t left = simulation_.rng().between(1, 3); left > 0; --left) {
-      write.values.push_back(fmt::format("{}:{}", name_, next_value_++));
+      add_record(write);
     }
     if (options_.is_idempotent) {
       write.sequence = next_sequence_;
@@ -159,7 +178,8 @@ void SimProducer::audit() {
   for (const LoggedRecord& record : partition->records()) {
     WEIR_SIM_CHECK(simulation_, !refused_.contains(record.value),
                    "a refused record is never committed", "{}", record.to_string());
-    WEIR_SIM_CHECK(simulation_, record.marker || seen.insert(record.value).second,
+    WEIR_SIM_CHECK(simulation_,
+                   record.marker || record.value.empty() || seen.insert(record.value).second,
                    "no record is committed twice", "{}", record.to_string());
   }
 }

@@ -5,12 +5,13 @@
 
 namespace weir::log::sim {
 
-// One batch. Its values are unique in a run.
+// One batch. Its values are unique in a run, except that an empty one stands for a tombstone.
 struct Write {
   TopicPartition partition;
   std::vector<std::string> values = {};
   std::int32_t sequence = -1;
-  Offset offset = kNoOffset;  // once it is acknowledged
+  Offset offset = kNoOffset;           // once it is acknowledged
+  std::vector<std::string> keys = {};  // if empty, each value selects one of eight
 
   protocol::ProduceRequest request(const BatchBuilder::Producer& producer, Timestamp now) const;
 };
@@ -33,6 +34,7 @@ class SimProducer {
     bool is_idempotent = true;
     std::size_t in_flight_max = 1;
     bool is_checked = true;  // false if the topic is deleted meanwhile
+    bool deletes = false;    // most keys are written once, and deleted a little later
   };
   SimProducer(Clients& clients, std::string name, Options options);
 
@@ -47,6 +49,7 @@ class SimProducer {
  private:
   void step();
   void initialize();
+  void add_record(Write& write);
   void send();
   void on_response(std::size_t index, const protocol::ProduceResponse* response);
   void finish_round();

@@ -188,7 +188,7 @@ void SimTransactor::commit_offsets() {
       {partitions_[0].topic, {{partitions_[0].partition.value(), std::ssize(transactions_) - 1}}});
   client_.call(group_coordinator_, request, [this](const protocol::TxnOffsetCommitResponse* got) {
     const auto code = got == nullptr ? kNoResponse : got->topics.at(0).partitions.at(0).error_code;
-    transactions_.back().asks_commit = code == 0 && simulation_.percent(80);
+    transactions_.back().asks_commit = code == 0 && simulation_.percent(100 - abort_percent_);
     proceed(code, Step::kEnd);
   });
 }

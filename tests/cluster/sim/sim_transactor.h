@@ -12,6 +12,7 @@ class SimTransactor {
   SimTransactor(Clients& clients, std::string name, std::vector<TopicPartition> partitions);
 
   bool is_idle() const { return is_idle_; }
+  void set_abort_percent(std::uint32_t percent) { abort_percent_ = percent; }
   // Requires: the cluster has been audited. It runs the simulation.
   void audit();
 
@@ -47,6 +48,7 @@ class SimTransactor {
   Step step_ = Step::kInitialize;
   std::size_t written_ = 0;
   std::vector<Transaction> transactions_;
+  std::uint32_t abort_percent_ = 20;
   bool is_idle_ = false;
 };
 

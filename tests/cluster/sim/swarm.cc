@@ -3,6 +3,8 @@
 #include "tests/cluster/sim/admin_churn.h"
 #include "tests/cluster/sim/fault_injector.h"
 
+#include <algorithm>
+
 namespace weir::log::sim {
 namespace {
 
@@ -19,6 +21,7 @@ ClusterShape shape_of(Simulation& simulation) {
   shape.timing.session_timeout = simulation.percent(50) ? ms(1000) : ms(2000);
   shape.timing.fetch_bytes_max = simulation.percent(40) ? 400 : 1U << 20U;
   shape.timing.leader_rebalance_interval = simulation.percent(50) ? ms(2000) : ms(0);
+  shape.cleaner_backoff_ms = simulation.percent(50) ? 300 : 2000;
   return shape;
 }
 
@@ -37,7 +40,8 @@ void add_clients(SimCluster& cluster, Workload& work) {
   const auto add_topic = [&](const std::string& name, TopicConfig config, std::size_t in_flight) {
     cluster.create_topic(topic_spec(name, 1, std::move(config)));
     if (!simulation.has_failed()) {
-      work.add_producer({.partition = first_of(name), .in_flight_max = in_flight});
+      work.add_producer(
+          {.partition = first_of(name), .in_flight_max = in_flight, .deletes = name == "users"});
       work.consumers.emplace_back(work.clients, first_of(name), false);
     }
   };
@@ -52,12 +56,16 @@ void add_clients(SimCluster& cluster, Workload& work) {
   if (simulation.percent(40)) {
     add_topic("table", {{"cleanup.policy", "compact"}, {"min.cleanable.dirty.ratio", "0.1"}}, 1);
   }
+  if (simulation.percent(30)) {
+    add_topic("users", expiring_deletions(simulation.percent(50) ? 0 : 500), 1);
+  }
   if (simulation.percent(25)) {
     add_topic("risky", {{"unclean.leader.election.enable", "true"}, {"min.insync.replicas", "1"}},
               1);
   }
   if (simulation.percent(50)) {
-    cluster.create_topic(topic_spec("ledger", 2));
+    cluster.create_topic(
+        topic_spec("ledger", 2, simulation.percent(40) ? expiring_deletions(0) : TopicConfig()));
     const std::vector<TopicPartition> both{first_of("ledger"), {"ledger", PartitionId(1)}};
     work.transactors.emplace_back(work.clients, "t0", both);
     if (simulation.percent(40)) {
@@ -92,6 +100,28 @@ void lose_copy(SimCluster& cluster, FaultInjector& faults) {
   } else {
     faults.replace_disk();
   }
+}
+
+// One node stays away while the others compact. It returns during the next faults.
+void stay_away(SimCluster& cluster, Workload& work) {
+  Simulation& simulation = cluster.simulation();
+  const Duration pause = std::exchange(work.clients.pause, ms(40));
+  simulation.run_for(ms(500));
+  SimNode& node = simulation.pick(cluster.nodes());
+  node.stop(SimNode::Stop::kPowerCut);
+  simulation.run_for(ms(8000));
+  work.clients.pause = pause;
+  simulation.after(simulation.between(ms(1), ms(4000)), [&node] { node.start(); });
+}
+
+// The disk has space again during the next faults.
+void fill_disk(SimCluster& cluster) {
+  Simulation& simulation = cluster.simulation();
+  SimNode& node = simulation.pick(cluster.nodes());
+  simulation.note(fmt::format("fill the disk of node {}", node.id()));
+  node.disk().set_full(true);
+  cluster.await_handover(node.id());
+  simulation.after(simulation.between(ms(1), ms(2000)), [&node] { node.disk().set_full(false); });
 }
 
 // Often, the next fault follows almost at once.
@@ -130,6 +160,13 @@ void run_phases(SimCluster& cluster, Workload& work) {
     }
   };
   simulation.run_for(ms(500));
+  const bool expires =
+      std::ranges::any_of(cluster.history().partitions, &PartitionHistory::expires_deletions);
+  if (expires && simulation.percent(40)) {
+    stay_away(cluster, work);
+  } else if (simulation.percent(25)) {
+    fill_disk(cluster);
+  }
   storm(ms(7000));
   work.clients.loss_percent = 0;
   cluster.settle();
@@ -141,6 +178,13 @@ void run_phases(SimCluster& cluster, Workload& work) {
 }
 
 }  // namespace
+
+TopicConfig expiring_deletions(std::int64_t delete_retention_ms) {
+  return {{"cleanup.policy", "compact"},
+          {"delete.retention.ms", std::to_string(delete_retention_ms)},
+          {"min.cleanable.dirty.ratio", "0.01"},
+          {"segment.bytes", "600"}};
+}
 
 void write_standalone_log(SimCluster& cluster, const TopicPartition& partition, int records) {
   LogDirectoryOptions options = cluster.node(1).directory_options();

@@ -15,6 +15,9 @@ struct RunResult {
 // nodes start.
 RunResult run_seed(std::uint64_t seed, const std::function<void(SimCluster&)>& tamper = nullptr);
 
+// The settings of a topic whose tombstones and transaction markers expire within a run.
+TopicConfig expiring_deletions(std::int64_t delete_retention_ms);
+
 // Gives node 1 the directory of a standalone log, with `records` records in `partition`.
 void write_standalone_log(SimCluster& cluster, const TopicPartition& partition, int records);
 

@@ -43,7 +43,8 @@ TEST_P(SimulatedSwarm, KeepsEveryInvariant) {
        {"acknowledged batches", "committed transactions", "aborted transactions", "offset commits",
         "follower fetches", "controller elections", "partition elections", "elections from the ELR",
         "truncations", "installed snapshots", "compacted records", "repairs", "replaced disks",
-        "crashes", "power cuts", "controlled shutdowns"}) {
+        "crashes", "power cuts", "controlled shutdowns", "recopied replicas",
+        "handovers of a full disk"}) {
     EXPECT_GT(total[what], 0) << what;
   }
 }
