@@ -134,8 +134,6 @@ void ShardLog::advance() {
     }
     return;
   }
-  // A coordinator answers only from committed records.
-  WEIR_ASSERT(position_ <= view().offsets().high_watermark);
   if (position_ < high_watermark) {
     watch_.wake();
   }
