@@ -23,11 +23,19 @@ bool is_news(const PartitionOffsets& offsets, const FetchPosition& position) {
 }
 
 // A follower of version 0.2 ignores `must_recopy`, and truncates its log to the same effect.
-FetchData recopy_verdict(FetchData data, Offset horizon) {
+FetchData recopy_verdict(FetchData data, const Replica& leader) {
   data.records = {};
+  const auto is_in_log = [start = Offset(data.log_start)](const SegmentDamage& damage) {
+    return damage.range.to > start;
+  };
+  if (std::ranges::any_of(leader.log().damage(), is_in_log)) {
+    // The follower may have the only readable copy of those records, so it waits for the repair.
+    data.error_code = protocol::error::kKafkaStorageError;
+    return data;
+  }
   data.error_code = protocol::error::kNone;
   data.diverging_end = data.log_start;
-  data.deletion_horizon = horizon.value();
+  data.deletion_horizon = leader.deletion_horizon().value();
   data.must_recopy = true;
   return data;
 }
@@ -237,7 +245,7 @@ std::optional<FetchService::Data> FetchService::answer(NodeId node, FetchPositio
   const bool reads = bytes_max > 0 && position.log_end < data.log_end;
   if (!admit(*replica, node, position) ||
       (reads && !add_records(*replica, node, position, bytes_max, data))) {
-    return recopy_verdict(std::move(data), replica->deletion_horizon());
+    return recopy_verdict(std::move(data), *replica);
   }
   if (!reads && !is_news(offsets, position)) {
     return std::nullopt;

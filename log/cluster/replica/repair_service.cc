@@ -194,8 +194,9 @@ void RepairService::on_response(const Peer& from, const protocol::ReplicaRepairR
   } else if (!fits(*replica, piece)) {
     if (!std::exchange(job.is_mismatch_logged, true)) {
       WEIR_WARN(
-          "a repair waits, because it could bring back deleted records; if this lasts, reassign "
-          "the partition away from this node and back partition={} source={} from_offset={}",
+          "a repair waits, because it could bring back deleted records; if this lasts, back up the "
+          "source's directory, and reassign the partition away from this node and back "
+          "partition={} source={} from_offset={}",
           replica->name().to_string(), from.id, piece.request.from_offset);
     }
     ++job.failures;

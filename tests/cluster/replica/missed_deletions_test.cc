@@ -197,6 +197,21 @@ TEST_F(MissedDeletions, AHorizonThatIsTooHighEmptiesNoMemberOfTheIsr) {
   EXPECT_EQ(metric(3, "recopies_total"), 0);
 }
 
+TEST_F(MissedDeletions, ADamagedLeaderEmptiesNoFollowerUntilItIsRepaired) {
+  delete_without_node_3(Epoch::kNew);
+  expire_deletions(1);
+  expire_deletions(2);
+  isolated = {2, 3};
+  damage(1, 1);
+  isolated = {2};
+  pass(3000);
+  EXPECT_EQ(metric(3, "recopies_total"), 0);
+  EXPECT_EQ(view(3)->offsets().log_end, Offset(2));
+  reconnect();
+  pass(6000);
+  EXPECT_EQ(table(3), without_alice);
+}
+
 TEST_F(MissedDeletions, AnUncleanElectionRestoresWhatTheLostRecordsHadReplaced) {
   delete_without_node_3(Epoch::kNew);
   compact(1);
