@@ -202,6 +202,10 @@ int version(const CommonOptions& common);
 // Opens the log, runs `command` and closes the log. Reports any error and returns the exit code.
 int with_log(const CommonOptions& common, Access access,
              const std::function<Status(LogHandle&)>& command);
+// The same for a command that transfers records. It keeps all bootstrap servers, because it may
+// outlive the one that with_log() would choose.
+int with_log_for_transfer(const CommonOptions& common, Access access,
+                          const std::function<Status(LogHandle&)>& command);
 
 inline constexpr const char* kProgram = "weir";
 

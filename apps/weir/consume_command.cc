@@ -336,7 +336,7 @@ int consume(const CommonOptions& common, const ConsumeOptions& options) {
     const Status followed = follow_cluster(common, options, *settings, access);
     return followed.ok() ? kOk : report(kProgram, followed.error());
   }
-  return with_log(common, access, [&](LogHandle& log) {
+  return with_log_for_transfer(common, access, [&](LogHandle& log) {
     return ConsumeRun(common, options, *settings, log).execute();
   });
 }

@@ -145,7 +145,7 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
     return report(kProgram, parser.error());
   }
   ProduceRun run(common, options, *parser, producer_options->max_request_size);
-  const int code = with_log(common, Access::kWrite, [&](LogHandle& log) {
+  const int code = with_log_for_transfer(common, Access::kWrite, [&](LogHandle& log) {
     return send_all(log, options, *producer_options, run);
   });
   const Totals& totals = run.totals();

@@ -324,7 +324,7 @@ int replay(const CommonOptions& common, const ReplayOptions& options) {
     }
     return replay.say_totals();
   }
-  const int code = with_log(common, Access::kCreate, [&](LogHandle& log) -> Status {
+  const int code = with_log_for_transfer(common, Access::kCreate, [&](LogHandle& log) -> Status {
     WEIR_TRY_ASSIGN(const std::unique_ptr<Target> target,
                     Copier::open(log.backend(), options.to, replay.topic()));
     return replay.run(*target);

@@ -33,7 +33,12 @@ CommonOptions avoid_stale_servers(const CommonOptions& common) {
 
 int with_log(const CommonOptions& common, Access access,
              const std::function<Status(LogHandle&)>& command) {
-  auto log = LogHandle::open(avoid_stale_servers(common), access);
+  return with_log_for_transfer(avoid_stale_servers(common), access, command);
+}
+
+int with_log_for_transfer(const CommonOptions& common, Access access,
+                          const std::function<Status(LogHandle&)>& command) {
+  auto log = LogHandle::open(common, access);
   if (!log.ok()) {
     return report(kProgram, log.error());
   }

@@ -29,7 +29,7 @@ class LeaderlessReport {
   struct Contact {
     Uuid directory;
     bool has_joined = false;
-    MonotonicTime time;
+    MonotonicTime time{};
   };
   // Null unless it is running.
   const Contact* contact(NodeId node, MonotonicTime now) const;
