@@ -60,7 +60,7 @@ class SettingsReview {
     if (required_.empty()) {
       return {};
     }
-    const Status altered = admin.alter_topic(topic, required_, {});
+    Status altered = admin.alter_topic(topic, required_, {});
     if (altered.ok()) {
       WEIR_WARN("corrected settings that can lose data topic={} from=\"{}\" to=\"{}\"", topic,
                 settings_text(wrong_), settings_text(required_));

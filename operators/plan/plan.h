@@ -26,6 +26,8 @@ struct PlanStore {
   state::StoreSchema schema = {};
   // Holds records that an operator delays, not the rows of a table.
   bool is_buffer = false;
+  // Its keys are pairs whose first element is the key of an input record.
+  bool has_paired_keys = false;
 };
 
 // One node of the logical plan. Topics are named as in describe(): internal ones without the

@@ -22,7 +22,8 @@ struct SourceGroup {
 
 // Windowed aggregations have record keys even if their rows cannot move.
 bool has_record_keys(const PlanStore& store) {
-  return store.is_keyed_by_record || (!store.is_buffer && !store.schema.parameters.empty());
+  return store.is_keyed_by_record || store.has_paired_keys ||
+         (!store.is_buffer && !store.schema.parameters.empty());
 }
 
 // The partitioned stores that the records of a source write or look up.
@@ -96,10 +97,10 @@ PlacementScope scope_of(const Plan& plan, const SourceGroup& group, const AppOpt
       scope.keys = PlacementScope::Keys::kOfRecords;
     }
     // Other keys, such as windowed ones, say nothing about the partition of a record.
-    if (key_serdes.contains(store.key.serde)) {
-      scope.changelogs.push_back({internal_topic_name(scope.group, changelog_name(name)),
-                                  ChangelogKind::kStore,
-                                  state::changelog_suffix_size(store.schema.kind)});
+    if (store.has_paired_keys || key_serdes.contains(store.key.serde)) {
+      scope.changelogs.push_back(
+          {internal_topic_name(scope.group, changelog_name(name)), ChangelogKind::kStore,
+           state::changelog_suffix_size(store.schema.kind), store.has_paired_keys});
     }
   }
   std::ranges::sort(scope.topics);

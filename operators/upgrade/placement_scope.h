@@ -17,6 +17,7 @@ struct PlacementScope {
     std::string topic;
     ChangelogKind kind = ChangelogKind::kStore;
     std::size_t key_suffix = 0;
+    bool has_paired_keys = false;  // as in PlanStore
   };
   enum class Keys {
     kOfRecords,

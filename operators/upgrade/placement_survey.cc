@@ -5,6 +5,7 @@
 
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/murmur2.h>
+#include <weir/state/serde.h>
 
 #include <fmt/core.h>
 
@@ -49,7 +50,12 @@ NullableBytes key_with_state(const PlacementScope::Changelog& changelog, const R
   if (record.key.is_null() || record.value.is_null()) {
     return {};
   }
-  const EntryOwner owner = entry_owner(changelog.kind, changelog.key_suffix, record);
+  EntryOwner owner = entry_owner(changelog.kind, changelog.key_suffix, record);
+  if (changelog.has_paired_keys) {
+    ByteView pair = owner.key.view();
+    const Result<NullableBytes> first = take_element(pair);
+    owner.key = first.ok() ? *first : NullableBytes();
+  }
   return owner.is_value && has_placement(owner.key) ? owner.key : NullableBytes();
 }
 

@@ -284,6 +284,22 @@ TEST(KeyPlacement, TheLeftTableOfAForeignKeyJoinMayUseAnyPartitioner) {
   }
 }
 
+TEST(KeyPlacement, DistinctByIdStopsAtAKeyFromAnotherPartitioner) {
+  for (const Partitioner first : {by_murmur2, by_letter}) {
+    StreamBuilder b;
+    b.from(UpgradeWorld::kIn)
+        .distinct("seen", seconds(600), own_value)
+        .map_values([](const Text& /*value*/) { return Long{1}; })
+        .to(UpgradeWorld::kOut);
+    PlacementWorld world;
+    const std::unique_ptr<App> app = world.started(std::move(b).build());
+    world.send_by(first);
+    EXPECT_EQ(world.error_of(*app), "no error");
+    world.send_by(by_crc32);
+    EXPECT_THAT(world.error_of(*app), HasSubstr("and also in partition"));
+  }
+}
+
 TEST(KeyPlacement, EmptyKeysAreNotChecked) {
   PlacementWorld world;
   const auto send_empty_keys = [&] {
