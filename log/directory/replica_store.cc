@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 namespace weir::log {
@@ -20,6 +21,63 @@ LocalPartition& local_partition_of(ReplicaLog& log) {
 
 PartitionKey partition_key_of(const Partition& log) {
   return {log.options().topic_id, log.options().name.partition};
+}
+
+// The transactions that begin below `horizon` and have no marker in the batches seen so far.
+struct UnendedTransactions {
+  void add(const BatchHeader& batch) {
+    if (!batch.is_transactional() || batch.records_count == 0) {
+      return;
+    }
+    if (batch.is_control()) {
+      first_offsets.erase(batch.producer_id);
+    } else if (batch.base_offset < horizon) {
+      first_offsets.try_emplace(batch.producer_id, batch.base_offset);
+    }
+  }
+
+  // Adds the batches of [from, to), and stops as soon as they cannot change the result.
+  Status read(Partition& log, Offset from, Offset to) {
+    constexpr std::size_t kReadBytes = 1U << 20U;
+    while (from < to && (from < horizon || !first_offsets.empty())) {
+      WEIR_TRY_ASSIGN(const FetchResult more, log.read(from, kReadBytes, FetchIsolation::kLogEnd));
+      for (const FetchedBatch& batch : more.batches) {
+        if (batch.header.base_offset < to) {
+          add(batch.header);
+        }
+      }
+      from = more.next_offset > from ? more.next_offset : to;
+    }
+    return Status();
+  }
+
+  Offset horizon;
+  std::map<ProducerId, Offset> first_offsets = {};
+};
+
+// A replica removes a commit marker once later records have replaced those of its transaction. The
+// other replica may still have them, and the repaired log would then keep the transaction open. Any
+// later marker of the producer is enough, because the outcome of replaced records does not matter.
+// Requires: the log is readable outside `range`.
+Status check_markers(Partition& log, ReplicaStore::Range range, const ReplicatedBatches& batches,
+                     Offset horizon) {
+  const PartitionOffsets at = log.offsets();
+  UnendedTransactions unended{horizon};
+  WEIR_TRY(unended.read(log, at.log_start, range.from));
+  for (const FetchedBatch& batch : batches) {
+    if (batch.header.next_offset() > range.from && batch.header.base_offset < range.to) {
+      unended.add(batch.header);
+    }
+  }
+  WEIR_TRY(unended.read(log, range.to, at.log_end));
+  if (unended.first_offsets.empty()) {
+    return Status();
+  }
+  const auto& [producer, first] = *unended.first_offsets.begin();
+  return Error(Errc::kInvalidTxnState,
+               fmt::format("compaction has removed the marker for the transaction of producer {} "
+                           "at offset {}",
+                           producer.value(), first.value()));
 }
 
 }  // namespace
@@ -198,6 +256,15 @@ Status ReplicaStore::repair(ReplicaLog& log, Range range, const std::vector<Shar
   }
   const ReaderGate::Writing no_steps(background_gate_);
   WEIR_TRY(while_paused(log, [] { return Status(); }));  // drops a compaction of this log
+  const Offset horizon =
+      std::max(compaction_state(log).horizon, std::min(source.horizon, range.to));
+  if (horizon > log.offsets().log_start) {
+    // Until the last repair, a marker may be in the remaining damage.
+    const auto left = find_unreadable(context_.files, local_partition_of(log));
+    if (left.size() == 1 && left.front().to == range.to) {
+      WEIR_TRY(check_markers(log, range, received, horizon));
+    }
+  }
   WEIR_TRY(adopt_compaction(log, range, source));
   if (Status replaced = replace_range(log, range, received); !replaced.ok()) {
     WEIR_TRY(log.health());  // a removed replica loses its folder, which is no disk failure

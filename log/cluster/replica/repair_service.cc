@@ -7,6 +7,7 @@
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 namespace weir::log {
@@ -15,6 +16,7 @@ namespace {
 constexpr std::size_t kPieceBytes = 1U << 20U;
 constexpr std::size_t kPiecesPerRewrite = 32;
 constexpr std::ptrdiff_t kRepairRequestsMax = 4;
+constexpr auto kMarkerCheckBackoff = std::chrono::seconds(30);  // the check reads the whole log
 constexpr std::uint64_t kRepairSalt = 0x726570616972;
 
 // The end of the batches, if `history` has all of them under the same epochs. The two logs are then
@@ -311,6 +313,15 @@ void RepairService::on_disk_work(DiskWork& work) {
                work.status.error().message());
     ++job.failures;
     job.due = now + fetch_wait(context_.config);
+    if (work.status.error().code() == Errc::kInvalidTxnState) {
+      job.due = now + kMarkerCheckBackoff;
+      if (!std::exchange(job.is_mismatch_logged, true)) {
+        WEIR_WARN(
+            "a repair waits, because it would leave a transaction open; if this lasts, reassign "
+            "the partition away from this node and back partition={} error=\"{}\"",
+            work.log->options().name.to_string(), work.status.error().message());
+      }
+    }
   } else if (work.repairs) {
     ++repaired_count_;
   }

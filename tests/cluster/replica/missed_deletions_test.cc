@@ -261,6 +261,58 @@ TEST_F(RepairOfACompactedLog, CompactsTheRestoredRecordsBeforeTheirTombstonesExp
   EXPECT_EQ(table(2), without_alice);
 }
 
+struct RepairOfATransaction : MissedDeletions {
+  RepairOfATransaction() {
+    put("key", "old", {ProducerId(7), ProducerEpoch(0), 0, true});
+    end_transaction(ControlType::kCommit);
+    put("bob", "1");
+  }
+  // The producer's last batch is then outside the transaction, so the marker can expire.
+  void replace_record() {
+    put("key", "new", {ProducerId(7), ProducerEpoch(0), 1, false});
+    put("carol", "2");
+    pass(1000);
+  }
+};
+
+TEST_F(RepairOfATransaction, DoesNotReplaceACommitMarkerWithAGap) {
+  compact(2);
+  replace_record();
+  expire_deletions(1);
+  expire_deletions(3);
+  ASSERT_EQ(horizon(1), Offset(2));
+  damage(2, 1);
+  EXPECT_EQ(metric(2, "repaired_ranges_total"), 0);
+  EXPECT_EQ(view(2)->offsets().last_stable, Offset(5));
+  EXPECT_THAT(captured.text(), HasSubstr("it would leave a transaction open"));
+}
+
+TEST_F(RepairOfATransaction, WaitsForASourceThatHasRemovedTheRecordsOfAnExpiredMarker) {
+  compact(1);
+  compact(3);
+  replace_record();
+  expire_deletions(2);
+  ASSERT_EQ(horizon(2), Offset(2));
+  damage(2, 0);
+  EXPECT_EQ(metric(2, "repaired_ranges_total"), 0);
+  compact(1);
+  compact(3);
+  pass(31'000);
+  EXPECT_EQ(table(2), (Table{{"key", "new"}, {"bob", "1"}, {"carol", "2"}}));
+}
+
+TEST_F(RepairOfATransaction, RestoresAMarkerBelowTheHorizon) {
+  put("bob", std::nullopt);
+  put("carol", "2");
+  pass(1000);
+  for (const NodeId id : {1, 2, 3}) {
+    expire_deletions(id);
+  }
+  ASSERT_EQ(horizon(2), Offset(4));
+  damage(2, 1);
+  EXPECT_EQ(table(2), (Table{{"key", "old"}, {"carol", "2"}}));
+}
+
 constexpr auto kPatience = std::chrono::seconds(30);
 
 DeletionGuard::Follower follower_at(std::int64_t end) {
