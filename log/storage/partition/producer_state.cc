@@ -168,7 +168,8 @@ Status ProducerState::check_room() const {
   if (producers_.size() < limits_.producers_max || open_.size() < producers_.size()) {
     return Status();
   }
-  return Error(Errc::kNoSpace,
+  // Not kNoSpace, which would release the disk reserve and mark the node's disk as full.
+  return Error(Errc::kExhausted,
                fmt::format("{} producers have an open transaction here, no more are taken; end "
                            "some and try again",
                            producers_.size()));

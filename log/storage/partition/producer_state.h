@@ -42,7 +42,7 @@ struct EndedTransaction {
 //
 // Bounds: Limits::producers_max, about 250 bytes each. At the bound the sixteenth whose last batch
 //         or marker is oldest is forgotten, as if it had expired; producers with an open
-//         transaction never are: when there is none to forget, a new one is refused with kNoSpace.
+//         transaction never are: when there is none to forget, a new one is refused with kExhausted.
 // Threading: confined to its owner.
 class ProducerState {
  public:
@@ -83,7 +83,7 @@ class ProducerState {
   // --- Before an append
   // Whether a batch with records may be appended; a batch: it was, as this one, and nothing is to
   // be appended. Of a coordinator's batch the epoch alone is judged. Errors: kInvalidProducerEpoch,
-  // kOutOfOrderSequence, kInvalidTxnState, kNoSpace.
+  // kOutOfOrderSequence, kInvalidTxnState, kExhausted.
   Result<std::optional<Batch>> check(const BatchHeader& header, const AppendOptions& options) const;
   // Whether a marker is to be appended; false: an earlier copy of it has ended the transaction.
   // Errors: kInvalidProducerEpoch; kFenced (a later coordinator has written).
@@ -100,7 +100,7 @@ class ProducerState {
   // --- Verification of a transaction's first write (Kafka's VerificationStateEntry)
   // A number for AppendOptions::verification; nullopt when the transaction is open here already. A
   // marker of the producer or its first batch takes it back, so a verification that an abort
-  // overtook is worth nothing (KAFKA-14884). Errors: kNoSpace.
+  // overtook is worth nothing (KAFKA-14884). Errors: kExhausted.
   Result<std::optional<std::uint64_t>> start_verification(ProducerId id, ProducerEpoch epoch,
                                                           std::int32_t base_sequence,
                                                           Timestamp now);

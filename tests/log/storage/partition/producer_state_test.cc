@@ -231,7 +231,7 @@ TEST(ProducerState, HasABoundAndForgetsTheOldestThere) {
   for (int i = 0; i < 4; ++i) {
     offer(full, header_of({i, 0, 0, true}, 1), end);
   }
-  EXPECT_EQ(offer(full, header_of({9, 0, 0}, 1), end).error, Errc::kNoSpace);
+  EXPECT_EQ(offer(full, header_of({9, 0, 0}, 1), end).error, Errc::kExhausted);
   EXPECT_EQ(offer(full, header_of({2, 0, 1, true}, 1), end).error, std::nullopt);
 }
 
