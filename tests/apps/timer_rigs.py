@@ -1,4 +1,4 @@
-"""The processes on which timers_test.py observes a timer. Each scenario has its own."""
+"""The processes on which timers_test.py and timeouts_test.py observe a timer. Each scenario has its own."""
 import concurrent.futures
 import contextlib
 import json
@@ -122,8 +122,12 @@ class Cluster(Node):
 class TimerCase(unittest.TestCase):
     def run_concurrently(self, rig_class, rows):
         """Each row is a scenario and its settings: a dict for the server, or a string for the program."""
+        self.run_groups_concurrently((rig_class, rows))
 
-        def run(scenario, settings):
+    def run_groups_concurrently(self, *groups):
+        """Each group is a rig class and its rows."""
+
+        def run(rig_class, scenario, settings):
             with contextlib.ExitStack() as stack:
                 rig = rig_class(stack, settings)
                 try:
@@ -133,7 +137,7 @@ class TimerCase(unittest.TestCase):
                     raise AssertionError(f"{error!r}\n{rig.output()[-4000:]}") from error
 
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            results = [(row[0].__name__, pool.submit(run, *row)) for row in rows]
+            results = [(row[0].__name__, pool.submit(run, rig, *row)) for rig, rows in groups for row in rows]
         for name, result in results:
             with self.subTest(name):
                 result.result()

@@ -5,6 +5,7 @@ that differ from the defaults. A new timer needs a row. These are covered elsewh
 
   takeover of a shared directory    sharing_test.py
   following a file                  follow_file_test.py
+  outages, peers, compaction lags   timeouts_test.py
 """
 import json
 import re

@@ -1,5 +1,5 @@
-// The clients, applications and session handlers of timers_test.py. Each reads topic `in`, writes
-// topic `out` and runs until it is killed.
+// The clients, applications and session handlers of the timer tests. Each reads topic `in`, writes
+// topic `out` and runs until it fails or is killed.
 //
 //   timer_program DATA ROLE [SETTING=VALUE]...
 #include <weir/operators/async_session.h>
@@ -9,6 +9,7 @@
 
 #include <atomic>
 #include <chrono>
+#include <csignal>
 #include <iostream>
 #include <map>
 #include <optional>
@@ -40,6 +41,27 @@ Status produce_without_flush(Backend& backend, const Settings& settings) {
   WEIR_TRY_ASSIGN(const auto options, log::ProducerOptions::parse(settings));
   WEIR_TRY_ASSIGN(const auto producer, log::Producer::open(backend, options));
   WEIR_TRY(producer->send(kOut, "key", "lingered"));
+  return stay_silent();
+}
+
+// Suspends itself once it is connected, so that the test can begin an outage. Then sends until a
+// call fails.
+Status produce_until_error(Backend& backend, const std::string& role, const Settings& settings) {
+  WEIR_TRY_ASSIGN(const auto options, log::ProducerOptions::parse(settings));
+  WEIR_TRY_ASSIGN(const auto producer, log::Producer::open(backend, options));
+  while (!producer->send_sync(kOut, "key", "connected").ok()) {
+    block_for(kPeriod);
+  }
+  if (std::raise(SIGSTOP) != 0) {
+    return Error(Errc::kIo, "cannot suspend the process");
+  }
+  const std::string value(500'000, 'v');
+  Status sent;
+  while (sent.ok()) {
+    sent = role == "sync-sender" ? producer->send_sync(kOut, "key", value).status()
+                                 : producer->send(kOut, "key", value);
+  }
+  std::cerr << "send failed: " + sent.error().to_string() + "\n";
   return stay_silent();
 }
 
@@ -78,6 +100,10 @@ Topology topology_of(const std::string& role) {
   } else if (role == "ttl") {
     builder.from(kIn).to_table(kLatest).expire_after(kPeriod).to_stream().to(
         Topic<std::string, std::optional<std::string>>{"out"});
+  } else if (role == "merge") {
+    builder.from(kIn).merge(builder.from(Topic<std::string, std::string>{"empty"})).to(kOut);
+  } else if (role == "global-table") {
+    builder.global_table_from(kIn, kLatest);
   } else {
     builder.from(kIn).to_table(kLatest).to_stream().to(kOut);
   }
@@ -111,9 +137,30 @@ Outcome handle(const SessionRecord& record, SessionContext& session) {
   return reply(session, "done-" + command);
 }
 
+// Ignores requests to stop.
+Outcome hang(const SessionRecord& /*record*/, SessionContext& /*session*/) {
+  std::cerr << "handler hangs\n";
+  return to_outcome(stay_silent());
+}
+
 SessionTask handle_later(const SessionRecord& /*record*/, AsyncSessionContext& session) {
   const bool has_waited = co_await session.wait_for(kPeriod);
   co_return reply(session, has_waited ? "waited" : "interrupted");
+}
+
+// The first of the two records finishes only when a second worker runs the other.
+Status report_worker_exit(SessionProcessor& processor) {
+  while (processor.counts().handled < 2) {
+    WEIR_TRY(processor.run_once(kPeriod));
+  }
+  const Timestamp finished = system_clock().now();
+  SessionReport report;
+  while (report.at <= finished || report.workers > 1) {
+    WEIR_TRY(processor.run_once(kPeriod));
+    report = processor.status({.wait = Duration::zero()}).report;
+  }
+  std::cerr << "one worker left\n";
+  return stay_silent();
 }
 
 Status run_sessions(log::SharedLog& log, const std::string& role, Settings settings) {
@@ -121,15 +168,24 @@ Status run_sessions(log::SharedLog& log, const std::string& role, Settings setti
   options.group = "g";
   options.topics = {"in"};
   options.outputs = {"out"};
-  options.state_dir = log.state_directory();
+  const auto state_dir = settings.extract("state.dir");
+  options.state_dir = state_dir.empty() ? log.state_directory() : state_dir.mapped();
+  const auto worker_idle = settings.extract("worker_idle");
   if (const auto interval = settings.extract("checkpoint_interval"); !interval.empty()) {
     options.checkpoint_interval = milliseconds(std::stoi(interval.mapped()));
   }
   WEIR_TRY_ASSIGN(options.lanes, parse_session_options(settings));
+  if (!worker_idle.empty()) {
+    options.lanes.worker_idle = milliseconds(std::stoi(worker_idle.mapped()));
+  }
+  const auto handler = role == "hanging-sessions" ? hang : handle;
   WEIR_TRY_ASSIGN(const auto processor,
-                  role == "sessions"
-                      ? SessionProcessor::open(log, system_clock(), options, handle)
-                      : open_async_sessions(log, system_clock(), options, handle_later));
+                  role == "async-sessions"
+                      ? open_async_sessions(log, system_clock(), options, handle_later)
+                      : SessionProcessor::open(log, system_clock(), options, handler));
+  if (!worker_idle.empty()) {
+    return report_worker_exit(*processor);
+  }
   if (!settings.contains("session.lane.idle.ms")) {
     return run_until_signal(*processor);
   }
@@ -151,6 +207,9 @@ Status run(const std::vector<std::string>& arguments) {
   if (role == "producer") {
     return produce_without_flush(*log, settings);
   }
+  if (role.ends_with("sender")) {
+    return produce_until_error(*log, role, settings);
+  }
   if (role == "consumer") {
     return consume(*log, settings);
   }
@@ -162,6 +221,10 @@ Status run(const std::vector<std::string>& arguments) {
 }  // namespace weir::timer_program
 
 int main(int argc, char** argv) {
+  // A write beyond the file size limit then fails instead of ending the process.
+  if (std::signal(SIGXFSZ, SIG_IGN) == SIG_ERR) {
+    return 1;
+  }
   const weir::Status done = weir::timer_program::run({argv, argv + argc});
   std::cerr << (done.ok() ? "" : done.error().message() + "\n");
   return done.ok() ? 0 : 1;
