@@ -128,6 +128,11 @@ Outcome read_topic_spec(const CreateTopicsRequest::Topic& topic, TopicSpec& spec
   return parsed.ok() ? read_placement(topic, spec, assignment) : outcome_of(parsed);
 }
 
+// `id` is zero if the client gave a name.
+std::int16_t unknown_topic_code(const Uuid& id) {
+  return id.is_zero() ? error::kUnknownTopicOrPartition : error::kUnknownTopicId;
+}
+
 }  // namespace
 
 void TopicHandler::describe_created(const TopicSpec& spec, const Authorizer& access,
@@ -236,7 +241,7 @@ void TopicHandler::remove(const protocol::DeleteTopicsRequest& request, Call& ca
     const std::optional<TopicDescription> topic = mode_.topic(*entry.name);
     const bool is_by_id = !entry.topic_id.is_zero();
     if (!topic || (is_by_id && topic->id != entry.topic_id)) {
-      entry.error_code = is_by_id ? error::kUnknownTopicId : error::kUnknownTopicOrPartition;
+      entry.error_code = unknown_topic_code(entry.topic_id);
       continue;
     }
     mode_.delete_topic(*topic, change_options(request.timeout_ms),

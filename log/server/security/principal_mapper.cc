@@ -56,11 +56,11 @@ Result<std::string_view> take_rule_part(std::string_view& rest) {
 
 // Boost accepts these constructs, but gives them another meaning than Java does.
 Status check_portable_pattern(const std::string& pattern) {
-  static const boost::regex kDifferent(
+  static const boost::regex unsupported(
       R"(&&|\[:|\\[<>`'hHvV]|\\[pP](?!\{(Alpha|Alnum|Digit|Lower|Upper|Punct|Space)\}))"
       R"(|\[\^?(\\.|[^\]\\])*\[)");
   boost::smatch found;
-  if (boost::regex_search(pattern, found, kDifferent)) {
+  if (boost::regex_search(pattern, found, unsupported)) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("{} is not supported", json_string(found.str())));
   }
