@@ -234,17 +234,22 @@ Status MigrationPlanner::place_state(Migration::State state, std::int32_t partit
   const std::vector<std::string> inputs = direct_inputs(after_, state.after);
   needs_repartition_ = needs_repartition_ ||
                        (!inputs.empty() && state.partitions > partitions && is_keyed(state.after));
+  const std::string difference =
+      state.partitions == partitions
+          ? std::string(
+                "a repartition, or a repartition: entry of weir.upgrade.accept, was added or "
+                "removed")
+          : fmt::format("changelog {} has {} partitions, input {} has {}", state.before.changelog,
+                        partitions, fmt::join(state.after.sources, ", "), state.partitions);
   return refuse_state(
       state,
-      fmt::format("its input is partitioned differently now (changelog {} has {} partitions, input "
-                  "{} has {}) and the state cannot follow: {}. {}{}",
-                  state.before.changelog, partitions, fmt::join(state.after.sources, ", "),
-                  state.partitions, obstacle,
-                  inputs.empty() ? "Restore the previous partitioning" : repartition_remedy(inputs),
-                  can_stay
-                      ? ", or leave every entry in its partition with weir.upgrade.accept=keep:" +
-                            state.before.name
-                      : ""));
+      fmt::format(
+          "its input is partitioned differently now ({}) and the state cannot follow: {}. {}{}",
+          difference, obstacle,
+          inputs.empty() ? "Restore the previous partitioning" : repartition_remedy(inputs),
+          can_stay ? ", or leave every entry in its partition with weir.upgrade.accept=keep:" +
+                         state.before.name
+                   : ""));
 }
 
 Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& state,

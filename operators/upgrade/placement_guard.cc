@@ -229,7 +229,8 @@ Status PlacementGuard::check_slowly(const TopicPartition& source, const RecordVi
   }
   if (const PartitionId first = keys_.claim(key, source.partition); first != source.partition) {
     Status refused = refuse(
-        fmt::format("{}, and also in partition {}", record_text(source, record), first.value()));
+        fmt::format("{}, and also in partition {}{}", record_text(source, record), first.value(),
+                    scope_.topics.size() > 1 ? " of a topic that shares its state" : ""));
     fast_placement_ = placement_;
     return refused;
   }

@@ -32,7 +32,7 @@ struct ApiCoverage {
 };
 
 // Each record of the batch repeats the group ID, and the batch grows by doubling.
-constexpr ApiCoverage kWritesOffsets{.fixed_bytes = 8 * 32 * kKiB * kPartitions};
+constexpr ApiCoverage kWritesOffsets{.fixed_bytes = kKiB * 8 * 32 * kPartitions};
 
 // A new API needs a line here, and in ordinary_values() the values with which it succeeds.
 const std::map<std::string, ApiCoverage>& covered_apis() {
