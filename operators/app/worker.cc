@@ -327,6 +327,14 @@ void Worker::handle(Error error) {
   committer_->settle().status().ignore("create_tasks() retries it");
   const bool is_record = std::ranges::any_of(tasks_.tasks(), &Task::failed_on_record);
   if (!is_record) {
+    if (is_fence(error.code()) && core_.peers().has_groups() && !is_exactly_once(core_.options())) {
+      WEIR_WARN(
+          "if this instance was paused, its output may follow the newer output of the tasks' next "
+          "owner, "
+          "so that the last record of a key is outdated; processing.guarantee=exactly_once_v2 "
+          "prevents this thread={}",
+          index_);
+    }
     was_fenced_ = was_fenced_ || is_fence(error.code());
     error = explain_fence(std::move(error));
   }
