@@ -166,6 +166,12 @@ void print_cluster(const ClusterReport& found, Output& out) {
   for (const std::string& problem : health.problems) {
     out.line(fmt::format("  {}", escaped(problem)));
   }
+  if (cluster.controller < 0) {
+    out.line(
+        "Without a controller, this is one node's view and does not show which disks have the "
+        "data. "
+        "Do not wipe a disk because of it.");
+  }
 }
 
 }  // namespace
