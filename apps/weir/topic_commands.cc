@@ -34,11 +34,13 @@ std::string config_text(const TopicConfig& config) {
   return text.empty() ? "-" : escaped(text);
 }
 
-std::string topic_json(const TopicDescription& topic, const std::string& partitions) {
+std::string topic_json(const TopicDescription& topic, const std::string& partitions,
+                       const TopicConfig& inherited = {}) {
   return fmt::format(
-      R"({{"topic":{},"id":{},"partitions":{},"internal":{},"config":{},"replicationFactor":{}}})",
+      R"({{"topic":{},"id":{},"partitions":{},"internal":{},"config":{},"replicationFactor":{}{}}})",
       json_string(topic.name), topic.id.is_zero() ? "null" : json_string(topic.id.to_string()),
-      partitions, topic.internal, config_json(topic.config), topic.replication_factor);
+      partitions, topic.internal, config_json(topic.config), topic.replication_factor,
+      inherited.empty() ? "" : R"(,"inherited":)" + config_json(inherited));
 }
 
 // What is known of a partition, as the rest of a line and as further JSON members.
@@ -95,6 +97,26 @@ int add_offset_facts(Admin& admin, const TopicPartition& name, const log::Partit
   return kOk;
 }
 
+// The broker-wide defaults that decide which records the topic keeps, where they are not the
+// built-in ones. Empty if the client may not describe the topic's settings.
+TopicConfig inherited_retention(Admin& admin, const std::string& topic) {
+  const TopicConfig built_in = {
+      {"cleanup.policy", "delete"}, {"retention.bytes", "-1"}, {"retention.ms", "604800000"}};
+  const Result<std::vector<TopicSetting>> settings = admin.topic_settings(topic);
+  TopicConfig inherited;
+  if (!settings.ok()) {
+    return inherited;
+  }
+  for (const TopicSetting& setting : *settings) {
+    const auto usual = built_in.find(setting.name);
+    if (setting.source == SettingSource::kDefault && usual != built_in.end() &&
+        usual->second != setting.value) {
+      inherited.emplace(setting.name, setting.value);
+    }
+  }
+  return inherited;
+}
+
 // Reports unreadable partitions and describes the others. Returns the exit code.
 int describe_one(Admin& admin, TopicDescription topic,
                  const std::vector<log::PartitionState>& states, SilentLeaders& silent,
@@ -117,8 +139,12 @@ int describe_one(Admin& admin, TopicDescription topic,
     partitions += fmt::format(R"({}{{"partition":{}{}}})", i == 0 ? "" : ",", i, facts.json);
     lines += fmt::format("  Partition: {}{}\n", i, facts.text);
   }
+  const TopicConfig inherited = inherited_retention(admin, topic.name);
+  if (!inherited.empty()) {
+    lines.insert(0, fmt::format("  Inherited: {}\n", config_text(inherited)));
+  }
   if (format == Format::kJson) {
-    out.line(topic_json(topic, "[" + partitions + "]"));
+    out.line(topic_json(topic, "[" + partitions + "]", inherited));
   } else {
     const std::string factor =
         states.empty() ? "" : fmt::format("\tReplicationFactor: {}", topic.replication_factor);

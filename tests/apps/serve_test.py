@@ -33,6 +33,15 @@ class ServeCase(Case):
 
 
 class Serve(ServeCase):
+    def test_describe_shows_an_inherited_retention(self):
+        address = self.serve("--listen", "0", "--config", self.file("server", log_retention_hours=720))
+        self.client(address, "topic", "create", "inherits")
+        self.client(address, "topic", "create", "own", "--config", "retention.ms=1000")
+        self.assertIn(b"Inherited: retention.ms=2592000000\n", self.client(address, "topic", "describe", "inherits"))
+        self.assertNotIn(b"Inherited", self.client(address, "topic", "describe", "own"))
+        described = json.loads(self.weir("topic", "describe", "inherits", "-o", "json"))
+        self.assertEqual(described["inherited"], {"retention.ms": "2592000000"})
+
     def test_serves_until_a_signal_and_closes_cleanly(self):
         config = self.file("server", log_cleaner_enable="false")
         address = self.serve("--listen", "0", "--http", "0", "--config", config)
