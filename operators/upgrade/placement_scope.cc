@@ -113,7 +113,7 @@ void set_application_remedies(PlacementScope& scope, const std::vector<std::stri
   const std::string setting =
       fmt::format("weir.upgrade.accept=repartition:{}", fmt::join(inputs, ",repartition:"));
   scope.remedy = fmt::format(
-      "Start again with {}, and leave it set, to bring each key's records together. Only if keys "
+      "Start again with {} and leave it set, to bring each key's records together. Only if keys "
       "may have separate state per partition, so that aggregates are partial and joins miss "
       "matches, use weir.upgrade.accept=keep:{}",
       setting, scope.topics.front());
