@@ -31,8 +31,9 @@ struct ApiCoverage {
   bool may_wait = false;  // for records or for other members
 };
 
-// Each record of the batch repeats the group ID, and the batch grows by doubling.
-constexpr ApiCoverage kWritesOffsets{.fixed_bytes = kKiB * 8 * 32 * kPartitions};
+// Each record of the batch repeats the group ID, the batch grows by doubling, and the files in memory
+// copy it again.
+constexpr ApiCoverage kWritesOffsets{.fixed_bytes = kKiB * 16 * 32 * kPartitions};
 
 // A new API needs a line here, and in ordinary_values() the values with which it succeeds.
 const std::map<std::string, ApiCoverage>& covered_apis() {
