@@ -95,6 +95,16 @@ bool matches(const DeadLetterFilter& filter, const StoredDeadLetter& letter) {
          (!filter.reason.has_value() || letter.reason == *filter.reason);
 }
 
+Status take_below(const RecordBlock& block, Offset end,
+                  const std::function<Status(const RecordView&)>& take) {
+  for (const RecordView& record : block.records) {
+    if (record.offset < end) {
+      WEIR_TRY(take(record));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 Status read_range(Backend& log, const TopicPartition& partition, Offset from, Offset end,
@@ -109,11 +119,7 @@ Status read_range(Backend& log, const TopicPartition& partition, Offset from, Of
       if (!block.status.ok()) {
         return Error(block.status.error()).with_context("read " + partition.to_string());
       }
-      for (const RecordView& record : block.records) {
-        if (record.offset < end) {
-          WEIR_TRY(take(record));
-        }
-      }
+      WEIR_TRY(take_below(block, end, take));
     }
   }
   return {};

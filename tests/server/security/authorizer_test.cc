@@ -61,6 +61,19 @@ TEST_F(Authorization, AppliesADenyForAHostInJavasSpelling) {
 }
 
 // The model scans all ACLs, as Kafka's documentation describes the rules.
+bool scan_allows(const std::vector<Acl>& acls, const std::string& topic) {
+  std::set<int> found;  // 0 stands for an ACL about something else
+  for (const Acl& acl : acls) {
+    const bool covers = acl.pattern_type == 4
+                            ? topic.starts_with(acl.resource_name)
+                            : acl.resource_name == topic || acl.resource_name == "*";
+    if (covers && acl.resource_type == kTopic) {
+      found.insert(acl.principal == "User:0" && acl.operation == kRead ? acl.permission_type : 0);
+    }
+  }
+  return found.empty() || (found.contains(kAllow) && !found.contains(kDeny));
+}
+
 TEST_F(Authorization, AgreesWithAScanOfAllAcls) {
   Rng rng(24);
   const auto name = [&rng](std::uint64_t size) {
@@ -78,6 +91,7 @@ TEST_F(Authorization, AgreesWithAScanOfAllAcls) {
   const Authorizer access(*directory, options, peer);
   for (int round = 0; round < 40; ++round) {
     std::vector<Acl> acls;
+    acls.reserve(static_cast<std::size_t>(round));
     for (int i = 0; i < round; ++i) {
       acls.push_back({pick(2), name(1 + (rng.next() % 4)), pick(3),
                       fmt::format("User:{}", rng.next() % 2), "*", pick(3), pick(2)});
@@ -85,18 +99,7 @@ TEST_F(Authorization, AgreesWithAScanOfAllAcls) {
     ASSERT_TRUE(directory->create_acls(acls).ok());
     for (int i = 0; i < 100; ++i) {
       const std::string topic = name(rng.next() % 6);
-      std::set<int> found;  // 0 stands for an ACL about something else
-      for (const Acl& acl : acls) {
-        const bool covers = acl.pattern_type == 4
-                                ? topic.starts_with(acl.resource_name)
-                                : acl.resource_name == topic || acl.resource_name == "*";
-        if (covers && acl.resource_type == kTopic) {
-          found.insert(acl.principal == "User:0" && acl.operation == kRead ? acl.permission_type
-                                                                           : 0);
-        }
-      }
-      ASSERT_EQ(access.allows_topic(Operation::kRead, topic),
-                found.empty() || (found.contains(kAllow) && !found.contains(kDeny)))
+      ASSERT_EQ(access.allows_topic(Operation::kRead, topic), scan_allows(acls, topic))
           << round << " " << topic;
     }
     ASSERT_TRUE(directory->delete_acls(acls).ok());
