@@ -23,7 +23,7 @@ class Copies(Directories):
                          [record | {"topic": "orders", "partition": 2, "offset": 0} for record in expected])
         config = json.loads(self.weir(*self.target, "topic", "describe", "orders", "-o", "json"))["config"]
         self.assertEqual((config["cleanup.policy"], config["retention.ms"]), ("compact", "-1"))
-        self.assertNotIn("retention.bytes", config)
+        self.assertEqual(config["retention.bytes"], "-1")
 
     def test_merges_by_timestamp_across_several_polls(self):
         self.create(self.source, 3)
