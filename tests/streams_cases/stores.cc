@@ -6,6 +6,7 @@
 
 #include <weir/state/headers_value.h>
 #include <weir/state/row_key.h>
+#include <weir/state/timed_store.h>
 
 #include <fmt/format.h>
 
@@ -53,6 +54,18 @@ state::TimeRange listed_versions(testing::TopologyTestDriver& driver,
           .includes_expired = true};
 }
 
+// Kafka hides a session that ended exactly one retention period before the latest, although it is
+// still open. Weir's queries show it.
+state::TimeRange listed_sessions(testing::TopologyTestDriver& driver,
+                                 const internal::PlanStore& store) {
+  const auto rows = driver.rows(store.name);
+  if (store.schema.parameters.empty() || rows.empty()) {
+    return {};
+  }
+  const Timestamp latest = state::TimedStore::load_time(rows.back().key.data());
+  return {.from = std::max<Timestamp>(latest - store.schema.retention_ms + 1, 0)};
+}
+
 Result<Json> timed_rows(testing::TopologyTestDriver& driver, const internal::PlanStore& store,
                         const std::string& kind) {
   Json rows = Json::array();
@@ -68,8 +81,12 @@ Result<Json> timed_rows(testing::TopologyTestDriver& driver, const internal::Pla
     rows.push_back(std::move(line));
     return true;
   };
-  const TimedQuery query{.times = kind == "versioned" ? listed_versions(driver, store)
-                                                      : state::TimeRange()};
+  TimedQuery query;
+  if (kind == "versioned") {
+    query.times = listed_versions(driver, store);
+  } else if (kind == "session") {
+    query.times = listed_sessions(driver, store);
+  }
   WEIR_TRY(driver.store_bytes(store.name).scan_timed(query, add));
   return sorted_rows(std::move(rows));
 }
