@@ -40,7 +40,7 @@ Result<std::string> read_default(const TopicSynonym& synonym, const std::string&
     WEIR_TRY_ASSIGN(value, read_topic_setting(synonym.topic_name, name, text));
   } else {
     WEIR_TRY_ASSIGN(const std::int64_t count,
-                    internal::parse_number(name, text, scaled->min, INT32_MAX));
+                    weir::internal::parse_number(name, text, scaled->min, INT32_MAX));
     value = std::to_string(count < 0 ? -1 : count * scaled->unit_ms);
   }
   if (synonym.topic_name == "retention.ms" && value == "0") {
@@ -81,7 +81,7 @@ std::vector<SettingDescription> describe_default_settings() {
       if (scaled.topic_name == setting.name) {
         all.push_back({std::string(scaled.broker_name),
                        std::to_string(std::stoll(setting.default_value) / scaled.unit_ms),
-                       internal::range_text(scaled.min, INT32_MAX),
+                       weir::internal::range_text(scaled.min, INT32_MAX),
                        fmt::format("{} in another unit; the smallest unit that is set applies.",
                                    synonym->broker_name)});
       }
@@ -127,7 +127,7 @@ Result<TopicDefaultsChange> parse_default_settings(
   std::vector<std::string> problems;
   TopicDefaultsChange change = read_default_settings(given, problems);
   if (!problems.empty()) {
-    return internal::settings_error("log", problems);
+    return weir::internal::settings_error("log", problems);
   }
   return change;
 }
