@@ -117,6 +117,10 @@ TopicConfig inherited_retention(Admin& admin, const std::string& topic) {
   return inherited;
 }
 
+std::string inherited_line(const TopicConfig& inherited) {
+  return inherited.empty() ? "" : fmt::format("  Inherited: {}\n", config_text(inherited));
+}
+
 // Reports unreadable partitions and describes the others. Returns the exit code.
 int describe_one(Admin& admin, TopicDescription topic,
                  const std::vector<log::PartitionState>& states, SilentLeaders& silent,
@@ -140,9 +144,7 @@ int describe_one(Admin& admin, TopicDescription topic,
     lines += fmt::format("  Partition: {}{}\n", i, facts.text);
   }
   const TopicConfig inherited = inherited_retention(admin, topic.name);
-  if (!inherited.empty()) {
-    lines.insert(0, fmt::format("  Inherited: {}\n", config_text(inherited)));
-  }
+  lines.insert(0, inherited_line(inherited));
   if (format == Format::kJson) {
     out.line(topic_json(topic, "[" + partitions + "]", inherited));
   } else {

@@ -35,6 +35,10 @@ void set_epoch(ProducerState::Producer& producer, ProducerEpoch epoch) {
   }
 }
 
+std::int32_t expected_after(std::int32_t last) {
+  return last < 0 ? 0 : sequence_plus(last, 1);
+}
+
 }  // namespace
 
 std::int32_t sequence_plus(std::int32_t sequence, std::int32_t delta) {
@@ -100,7 +104,7 @@ Result<std::optional<ProducerState::Batch>> ProducerState::check(
                  fmt::format("producer {} epoch {}: sequences {} do not follow; {} is expected: a "
                              "batch before this one is missing",
                              id.value(), header.producer_epoch.value(), sequences_text(header),
-                             last < 0 ? 0 : sequence_plus(last, 1)));
+                             expected_after(last)));
   }
   if (known->in_transaction() && (!header.is_transactional() || is_new)) {
     return Error(
