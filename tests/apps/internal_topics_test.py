@@ -14,12 +14,18 @@ class WrongState(support.Case):
             described = self.weir("topic", "describe", "averages-means-changelog", "-o", "json")
             return len(json.loads(described)["partitions"])
 
+        def has_committed():
+            if not support.log_bytes(self.data, "averages"):
+                return False
+            described = self.weir("group", "describe", "averages", "-o", "json")
+            return any(row.get("currentOffset") == 1 for row in map(json.loads, described.splitlines()))
+
         self.weir("topic", "create", "quotes")
         produce(b"D=10\n")
-        self.run_program("averages", "-q", "--until-end")
         with subprocess.Popen(self.command("averages", "-q"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                               stderr=subprocess.PIPE) as app:
             try:
+                support.wait_until(has_committed)
                 self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")
                 self.assertIn("warning: most keys of topic quotes now belong to another partition", self.stderr)
                 support.wait_until(lambda: changelog_partitions() == 2)

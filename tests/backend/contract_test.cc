@@ -130,7 +130,12 @@ TEST_P(BackendContract, FollowsATopicFromCreationToDeletion) {
   const auto source = source_of({{name("t"), PartitionId(0)}});
   EXPECT_TRUE(must(source->poll(std::chrono::milliseconds(50))).empty());
   write(create("t"), {"a"});
-  EXPECT_EQ(drain(*source), Strings{"a"});
+  Strings values;
+  eventually([&] {  // the source can reach the end of the new topic before the record is written
+    values = drain(*source);
+    return !values.empty();
+  });
+  EXPECT_EQ(values, Strings{"a"});
   must(admin().delete_topic(name("t")));
   EXPECT_TRUE(fails(first_error(*source), Errc::kUnknownTopic));
 }
