@@ -10,6 +10,7 @@ namespace {
 
 constexpr std::size_t kBufferedRecordsMax = 32'768;
 constexpr std::uint64_t kRecordsPerServe = 1024;
+constexpr Duration kGrowthPropagationMax = std::chrono::seconds(5);
 // The opaque value of a message is: sequence * kSinkTopicsMax + topic handle.
 constexpr std::uint64_t kSinkTopicsMax = 1U << 16U;
 // Upper bounds of the encoding's overhead.
@@ -186,9 +187,14 @@ Status KafkaSink::attach(Topic& topic) {
   }
   WEIR_TRY_ASSIGN(topic.handle, client_->topic(topic.name));
   // librdkafka would look up a new topic after a second, and new partitions after minutes.
-  client_->fetch_metadata(topic.name, std::chrono::seconds(1))
-      .status()
-      .ignore("the delivery reports tell");
+  // A broker can answer before it has learned of the new partitions.
+  with_retries(kGrowthPropagationMax, [&](Duration) -> Status {
+    const Result<MetadataPtr> metadata =
+        client_->fetch_metadata(topic.name, std::chrono::seconds(1));
+    const bool is_behind =
+        metadata.ok() && (*metadata)->topics->partition_cnt < std::ssize(topic.ends);
+    return is_behind ? Error(Errc::kUnavailable, "") : Status();
+  }).ignore("the delivery reports tell");
   return {};
 }
 
