@@ -57,8 +57,8 @@ weir_library(server DEPENDS log kafka SOURCES ${server_sources}
 foreach(part raft controller replica shard)
   weir_messages(server log/format/protocol/${part}_messages.schema)
 endforeach()
-weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json
-  LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf)
+weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
+  LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf simdjson::simdjson)
 weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
 weir_proto(operators operators/plan/recorded_plan.proto)

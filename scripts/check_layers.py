@@ -59,6 +59,7 @@ THIRD_PARTY = {
     "librdkafka": ("librdkafka", {"log"}),
     "openssl": ("OpenSSL", {"log"}),
     "cctz": ("cctz", {"operators"}),
+    "simdjson": ("simdjson", {"state"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state"}),
 }
@@ -67,7 +68,9 @@ PUBLIC_THIRD_PARTY = {"fmt/core.h"}
 UMBRELLA = pathlib.Path("operators/include/weir/weir.h")
 # Opt-in public headers and the third-party header that each may include.
 OPT_IN = {
-    pathlib.Path("state/include/weir/state/json_serde.h"): "nlohmann/json.hpp",
+    **{pathlib.Path(f"state/include/weir/state/json_{name}.h"): "nlohmann/json.hpp"
+       for name in ("serde", "document", "shape")},
+    pathlib.Path("state/include/weir/state/described_json.h"): "boost/describe.hpp",
     pathlib.Path("operators/include/weir/operators/asio_session.h"): "boost/asio.hpp",
 }
 

@@ -1,8 +1,9 @@
 #include "state/serde/protobuf_text.h"
+#include "state/serde/type_layout.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/aggregate_serde.h>
-#include <weir/state/json_serde.h>
+#include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/core.h>
@@ -19,32 +20,6 @@ namespace {
 
 using weir::internal::MemberReader;
 using Decoded = std::optional<std::string>;  // nullopt: the bytes do not match the type
-
-// Deeper types are shown in hex.
-constexpr int kLayoutDepthMax = 64;
-
-struct TypeLayout {
-  std::string_view name;
-  std::vector<TypeLayout> arguments;
-
-  bool is(std::string_view wanted, std::size_t count) const {
-    return name == wanted && arguments.size() == count;
-  }
-};
-
-TypeLayout take_layout(std::string_view& text, int depth = 0) {
-  TypeLayout type{text.substr(0, text.find_first_of("<>,@")), {}};
-  text.remove_prefix(type.name.size());
-  if (text.starts_with('<') && depth < kLayoutDepthMax) {
-    do {
-      text.remove_prefix(1);
-      type.arguments.push_back(take_layout(text, depth + 1));
-    } while (text.starts_with(','));
-    text.remove_prefix(text.starts_with('>') ? 1 : 0);
-  }
-  text.remove_prefix(std::min(text.size(), text.find_first_of(">,")));  // the version
-  return type;
-}
 
 template <class T>
 std::optional<T> parse_whole(std::string_view text, int base = 10) {
@@ -255,11 +230,17 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
       (type.name == "tuple" && !type.arguments.empty())) {
     return render_container(type, bytes);
   }
+  if (type.name == "variant" && !bytes.empty() &&
+      static_cast<unsigned char>(bytes.front()) < type.arguments.size()) {
+    const TypeLayout alternative{"tuple", {type.arguments[static_cast<unsigned char>(bytes[0])]}};
+    const Decoded list = render_container(alternative, bytes.substr(1));
+    return list && *list != "[]" ? Decoded(list->substr(1, list->size() - 2)) : std::nullopt;
+  }
   if (type.name == "protobuf") {
     return protobuf_fields_json(bytes);
   }
   if (type.name == "json") {
-    const Result<nlohmann::json> document = JsonSerde<nlohmann::json>::read(bytes);
+    const Result<nlohmann::json> document = weir::internal::parse_json_document(bytes);
     return document.ok() ? Decoded(document->dump()) : std::nullopt;
   }
   return std::nullopt;

@@ -9,7 +9,7 @@ struct Sale {
   std::string item;
   std::int64_t cents = 0;
 };
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(Sale, item, cents)
+BOOST_DESCRIBE_STRUCT(Sale, (), (item, cents))
 template <>
 struct weir::Serde<Sale> : weir::JsonSerde<Sale> {};
 

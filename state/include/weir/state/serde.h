@@ -17,6 +17,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <variant>
 #include <vector>
 
 namespace weir {
@@ -35,7 +36,7 @@ struct DefaultSerde;
 //   };
 //
 // Built in: std::string, Bytes, bool, integers, float, double, system_clock time points, and
-// std::optional, std::vector, std::set, std::map, std::pair and std::tuple of types with a serde.
+// std::optional, vector, set, map, pair, tuple and variant of types with a serde.
 // Plain structs, JSON and protobuf each have a header: <weir/state/aggregate_serde.h>, json_serde.h
 // and protobuf_serde.h.
 // Byte layouts: docs/formats/serde.md.
@@ -205,8 +206,8 @@ constexpr bool require_serde() {
   } else {
     static_assert(kHasSerde,
                   "weir::Serde<T> is missing: use numbers, strings, time points, plain structs, or "
-                  "a std::optional, vector, set, map, pair or tuple of those, or specialise "
-                  "weir::Serde<T>");
+                  "a std::optional, vector, set, map, pair, tuple or variant of those, or "
+                  "specialise weir::Serde<T>");
   }
   return true;
 }
@@ -439,6 +440,40 @@ struct DefaultSerde<std::tuple<T...>> {
       }
       return Tuple(std::forward<Earlier>(earlier)...);
     }
+  }
+};
+
+// The index of the alternative as one byte, then the alternative as an element.
+template <Serdeable... T>
+  requires(sizeof...(T) <= UINT8_MAX)
+struct DefaultSerde<std::variant<T...>> {
+  using Variant = std::variant<T...>;
+  static constexpr std::string_view kName = "variant";
+  static std::string type_layout() { return compose_layout(kName, {layout_of<T>()...}); }
+  static void write(const Variant& value, std::string& out) {
+    std::string scratch;
+    const NullableBytes bytes =
+        std::visit([&](const auto& held) { return write_nullable(held, scratch); }, value);
+    out.push_back(static_cast<char>(value.index()));
+    append_element(bytes, out);
+  }
+  static Result<Variant> read(ByteView bytes) { return read_from<0>(bytes); }
+
+ private:
+  template <std::size_t Index>
+  static Result<Variant> read_from(ByteView bytes) {
+    if constexpr (Index < sizeof...(T)) {
+      if (!bytes.starts_with(static_cast<char>(Index))) {
+        return read_from<Index + 1>(bytes);
+      }
+      using Held = std::variant_alternative_t<Index, Variant>;
+      ByteView rest = bytes.substr(1);
+      WEIR_TRY_ASSIGN(Held held, read_element<Held>(rest));
+      if (rest.empty()) {
+        return Variant(std::in_place_index<Index>, std::move(held));
+      }
+    }
+    return malformed_value(kName, bytes);
   }
 };
 

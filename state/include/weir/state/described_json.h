@@ -1,0 +1,302 @@
+#pragma once
+
+#include <weir/state/json_document.h>
+#include <weir/state/json_shape.h>
+#include <weir/state/serde.h>
+
+#include <boost/describe.hpp>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <chrono>
+#include <concepts>
+#include <ranges>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+
+// Builds the JsonShape of a type from its Boost.Describe declaration.
+
+namespace weir::internal {
+
+// Finds a program's from_json() without finding those of nlohmann::json itself.
+struct JsonProbe {
+  operator const nlohmann::json&() const;  // NOLINT(google-explicit-constructor)
+};
+
+template <class T>
+concept DescribedEnum = boost::describe::has_describe_enumerators<T>::value &&
+                        !requires(const JsonProbe& probe, T& value) { from_json(probe, value); };
+
+template <class T>
+concept ConvertedFromJson = requires(const nlohmann::json& document, T& value) {
+  nlohmann::adl_serializer<T>::from_json(document, value);
+} || requires(const nlohmann::json& document) { nlohmann::adl_serializer<T>::from_json(document); };
+
+template <class T>
+concept ConvertedToJson = requires(nlohmann::json& document, const T& value) {
+  nlohmann::adl_serializer<T>::to_json(document, value);
+};
+
+// A conversion that the program defines takes precedence.
+template <class T>
+concept DescribedStruct =
+    boost::describe::has_describe_members<T>::value && !ConvertedFromJson<T> && !ConvertedToJson<T>;
+
+template <class T>
+inline constexpr bool kIsDuration = false;
+template <std::integral Rep, class Period>
+inline constexpr bool kIsDuration<std::chrono::duration<Rep, Period>> = true;
+
+template <class T>
+inline constexpr bool kIsSystemTime = false;
+template <std::signed_integral Rep, class Period>
+inline constexpr bool kIsSystemTime<std::chrono::sys_time<std::chrono::duration<Rep, Period>>> =
+    true;
+
+template <class T>
+inline constexpr bool kIsTupleLike = false;
+template <class... T>
+inline constexpr bool kIsTupleLike<std::tuple<T...>> = true;
+template <class A, class B>
+inline constexpr bool kIsTupleLike<std::pair<A, B>> = true;
+template <class T, std::size_t Size>
+inline constexpr bool kIsTupleLike<std::array<T, Size>> = true;
+
+// A container of the standard library's kind, for which the program defines no conversion.
+template <class T>
+concept JsonContainer = !std::same_as<T, std::string> && !std::same_as<T, nlohmann::json> &&
+                        !std::same_as<T, nlohmann::ordered_json> &&
+                        !requires(const JsonProbe& probe, T& value) { from_json(probe, value); } &&
+                        requires(T& container, typename T::value_type element) {
+                          typename T::allocator_type;
+                          container.clear();
+                          container.insert(container.end(), std::move(element));
+                        };
+
+// Whether T is a described struct, or is composed of standard types and at least one such struct.
+template <class T>
+constexpr bool has_described_struct() {
+  if constexpr (kIsOptional<T> || JsonContainer<T>) {
+    return has_described_struct<typename T::value_type>();
+  } else if constexpr (kIsTupleLike<T>) {
+    return []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
+      return (has_described_struct<std::remove_const_t<std::tuple_element_t<Index, T>>>() || ...);
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+  } else {
+    return DescribedStruct<T>;
+  }
+}
+
+template <class T>
+const JsonShape& json_shape_of();
+
+template <class T>
+constexpr auto json_number_of(const T& value) {
+  if constexpr (kIsSystemTime<T>) {
+    return value.time_since_epoch().count();
+  } else if constexpr (kIsDuration<T>) {
+    return value.count();
+  } else if constexpr (std::is_enum_v<T>) {
+    return static_cast<std::underlying_type_t<T>>(value);
+  } else {
+    return value;
+  }
+}
+
+template <class T>
+constexpr JsonShape json_number_shape(JsonShape::Kind kind) {
+  using Number = decltype(json_number_of(std::declval<T>()));
+  using Wide =
+      std::conditional_t<std::is_floating_point_v<Number>, double,
+                         std::conditional_t<std::is_signed_v<Number>, std::int64_t, std::uint64_t>>;
+  JsonShape shape{.kind = kind, .size = sizeof(Number), .is_signed = std::is_signed_v<Number>};
+  shape.load = [](const void* value) {
+    return std::bit_cast<std::uint64_t>(
+        static_cast<Wide>(json_number_of(*static_cast<const T*>(value))));
+  };
+  shape.store = [](void* value, std::uint64_t bits) {
+    const auto number = static_cast<Number>(std::bit_cast<Wide>(bits));
+    if constexpr (kIsSystemTime<T>) {
+      *static_cast<T*>(value) = T(typename T::duration(number));
+    } else {
+      *static_cast<T*>(value) = static_cast<T>(number);
+    }
+  };
+  if constexpr (kIsSystemTime<T> || kIsDuration<T>) {
+    shape.tick_numerator = T::period::num;
+    shape.tick_denominator = T::period::den;
+  }
+  return shape;
+}
+
+template <template <class...> class List, class... Described>
+constexpr auto json_enumerators(List<Described...> /*enumerators*/) {
+  return std::array<JsonEnumerator, sizeof...(Described)>{JsonEnumerator{
+      Described::name, static_cast<std::uint64_t>(json_number_of(Described::value))}...};
+}
+
+template <class T>
+inline constexpr auto kJsonEnumerators =
+    json_enumerators(boost::describe::describe_enumerators<T>());
+
+template <class T, auto Pointer>
+constexpr JsonMember json_member(std::string_view name) {
+  using Member = std::remove_reference_t<decltype(std::declval<T&>().*Pointer)>;
+  return {name, json_shape_of<Member>,
+          [](void* object) -> void* { return &(static_cast<T*>(object)->*Pointer); }};
+}
+
+template <class T, template <class...> class List, class... Described>
+constexpr auto json_members(List<Described...> /*members*/) {
+  static_assert(sizeof...(Described) <= kJsonMembersMax, "JsonSerde supports at most 256 members");
+  std::array<JsonMember, sizeof...(Described)> members{
+      json_member<T, Described::pointer>(Described::name)...};
+  std::ranges::sort(members, {}, &JsonMember::name);
+  return members;
+}
+
+template <class T>
+inline constexpr auto kJsonMembers =
+    json_members<T>(boost::describe::describe_members<T, boost::describe::mod_any_access |
+                                                             boost::describe::mod_inherited>());
+
+template <class T, std::size_t Index>
+void* locate_tuple_element(void* tuple) {
+  return &std::get<Index>(*static_cast<T*>(tuple));
+}
+
+template <class T>
+inline constexpr auto kJsonTupleElements =
+    []<std::size_t... Index>(std::index_sequence<Index...> /*indexes*/) {
+      return std::array<JsonMember, sizeof...(Index)>{JsonMember{
+          {}, json_shape_of<std::tuple_element_t<Index, T>>, locate_tuple_element<T, Index>}...};
+    }(std::make_index_sequence<std::tuple_size_v<T>>());
+
+template <class T>
+void* without_const(const T& value) {
+  return const_cast<T*>(&value);
+}
+
+template <class T>
+constexpr JsonShape json_optional_shape() {
+  JsonShape shape{.kind = JsonShape::Kind::kOptional,
+                  .element = json_shape_of<typename T::value_type>};
+  shape.clear = [](void* optional) { static_cast<T*>(optional)->reset(); };
+  shape.add = [](void* optional, JsonElementVisitor& visitor) {
+    return visitor.visit(nullptr, &static_cast<T*>(optional)->emplace());
+  };
+  shape.each = [](const void* optional, JsonElementVisitor& visitor) {
+    if (const T& value = *static_cast<const T*>(optional)) {
+      visitor.visit(nullptr, without_const(*value));
+    }
+  };
+  return shape;
+}
+
+template <class T>
+constexpr JsonShape json_sequence_shape() {
+  using Element = typename T::value_type;
+  JsonShape shape{.kind = JsonShape::Kind::kSequence, .element = json_shape_of<Element>};
+  shape.clear = [](void* container) { static_cast<T*>(container)->clear(); };
+  shape.add = [](void* container, JsonElementVisitor& visitor) {
+    T& elements = *static_cast<T*>(container);
+    Element element{};
+    const bool is_read = visitor.visit(nullptr, &element);
+    elements.insert(elements.end(), std::move(element));
+    return is_read;
+  };
+  shape.each = [](const void* container, JsonElementVisitor& visitor) {
+    for (auto&& element : *static_cast<const T*>(container)) {
+      if (!visitor.visit(nullptr, without_const<Element>(element))) {
+        return;
+      }
+    }
+  };
+  return shape;
+}
+
+template <class T>
+constexpr JsonShape json_map_shape() {
+  using Key = typename T::key_type;
+  using Value = typename T::mapped_type;
+  JsonShape shape{
+      .kind = JsonShape::Kind::kMap, .key = json_shape_of<Key>, .element = json_shape_of<Value>};
+  shape.clear = [](void* map) { static_cast<T*>(map)->clear(); };
+  shape.add = [](void* map, JsonElementVisitor& visitor) {
+    Key key{};
+    Value value{};
+    const bool is_read = visitor.visit(&key, &value);
+    static_cast<T*>(map)->insert_or_assign(std::move(key), std::move(value));
+    return is_read;
+  };
+  shape.each = [](const void* map, JsonElementVisitor& visitor) {
+    for (const auto& [key, value] : *static_cast<const T*>(map)) {
+      if (!visitor.visit(without_const(key), without_const(value))) {
+        return;
+      }
+    }
+  };
+  return shape;
+}
+
+template <class T>
+constexpr JsonShape json_converted_shape() {
+  JsonShape shape{.kind = JsonShape::Kind::kConverted};
+  constexpr bool kIsConvertible = ConvertedFromJson<T> && ConvertedToJson<T>;
+  constexpr bool kIsSupported = nlohmann::detail::is_basic_json<T>::value || kIsConvertible;
+  static_assert(kIsSupported,
+                "JsonSerde cannot read and write this member type: declare it with "
+                "BOOST_DESCRIBE_STRUCT, or define to_json() and from_json() for it");
+  if constexpr (kIsSupported) {
+    shape.from_document = [](const nlohmann::json& document, void* value) -> Status {
+      WEIR_TRY_ASSIGN(*static_cast<T*>(value), convert_json_document<T>(document));
+      return {};
+    };
+    shape.to_document = [](const void* value) {
+      return nlohmann::json(*static_cast<const T*>(value));
+    };
+  }
+  return shape;
+}
+
+template <class T>
+constexpr JsonShape make_json_shape() {
+  using Kind = JsonShape::Kind;
+  if constexpr (std::same_as<T, bool>) {
+    return {.kind = Kind::kBool};
+  } else if constexpr (std::same_as<T, std::string>) {
+    return {.kind = Kind::kString};
+  } else if constexpr (std::integral<T> || kIsDuration<T>) {
+    return json_number_shape<T>(Kind::kInteger);
+  } else if constexpr (kIsSystemTime<T>) {
+    return json_number_shape<T>(Kind::kTime);
+  } else if constexpr (std::floating_point<T>) {
+    return json_number_shape<T>(Kind::kFloat);
+  } else if constexpr (DescribedEnum<T>) {
+    JsonShape shape = json_number_shape<T>(Kind::kEnum);
+    shape.enumerators = kJsonEnumerators<T>;
+    return shape;
+  } else if constexpr (kIsOptional<T>) {
+    return json_optional_shape<T>();
+  } else if constexpr (kIsTupleLike<T>) {
+    return {.kind = Kind::kTuple, .members = kJsonTupleElements<T>};
+  } else if constexpr (DescribedStruct<T>) {
+    return {.kind = Kind::kObject, .members = kJsonMembers<T>};
+  } else if constexpr (!JsonContainer<T>) {
+    return json_converted_shape<T>();
+  } else if constexpr (requires { typename T::mapped_type; }) {
+    return json_map_shape<T>();
+  } else {
+    return json_sequence_shape<T>();
+  }
+}
+
+template <class T>
+const JsonShape& json_shape_of() {
+  static constexpr JsonShape kShape = make_json_shape<T>();
+  return kShape;
+}
+
+}  // namespace weir::internal

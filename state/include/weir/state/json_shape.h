@@ -1,0 +1,97 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/result.h>
+
+#include <nlohmann/json.hpp>
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+// Implementation of JsonSerde for described types. A JsonShape is a constant table that describes a
+// C++ type. The reader and the writer are compiled once, in the library, and follow that table.
+
+namespace weir::internal {
+
+struct JsonShape;
+// A function, so that a type can contain itself.
+using JsonShapeOf = const JsonShape& (*)();
+
+// Receives the elements of a container. `key` is null unless the container is a map.
+class JsonElementVisitor {
+ public:
+  // Returns false to stop.
+  virtual bool visit(void* key, void* value) = 0;
+
+ protected:
+  ~JsonElementVisitor() = default;
+};
+
+struct JsonMember {
+  std::string_view name;  // empty in a tuple
+  JsonShapeOf shape = nullptr;
+  void* (*locate)(void* object) = nullptr;
+};
+
+struct JsonEnumerator {
+  std::string_view name;
+  std::uint64_t bits = 0;
+};
+
+inline constexpr std::size_t kJsonMembersMax = 256;
+
+struct JsonShape {
+  enum class Kind {
+    kBool,
+    kInteger,  // also a duration
+    kTime,
+    kFloat,
+    kString,
+    kEnum,
+    kOptional,
+    kSequence,
+    kMap,
+    kTuple,
+    kObject,
+    kConverted,  // by nlohmann::json
+  };
+
+  Kind kind = Kind::kBool;
+
+  // kInteger, kTime, kFloat and kEnum. A value is passed as the bits of an int64_t, a uint64_t or a
+  // double.
+  std::size_t size = 0;
+  bool is_signed = false;
+  std::uint64_t (*load)(const void* value) = nullptr;
+  void (*store)(void* value, std::uint64_t bits) = nullptr;
+  // kTime and durations: the seconds per tick, as a fraction.
+  std::int64_t tick_numerator = 0;
+  std::int64_t tick_denominator = 0;
+  std::span<const JsonEnumerator> enumerators = {};
+
+  // kOptional, kSequence and kMap. add() lets the visitor fill one new element. each() visits all
+  // elements, which the visitor must not change.
+  JsonShapeOf key = nullptr;
+  JsonShapeOf element = nullptr;
+  void (*clear)(void* container) = nullptr;
+  bool (*add)(void* container, JsonElementVisitor& visitor) = nullptr;
+  void (*each)(const void* container, JsonElementVisitor& visitor) = nullptr;
+
+  // kTuple, and kObject, whose members are sorted by name.
+  std::span<const JsonMember> members = {};
+
+  // kConverted. Both can throw.
+  Status (*from_document)(const nlohmann::json& document, void* value) = nullptr;
+  nlohmann::json (*to_document)(const void* value) = nullptr;
+};
+
+// Errors: kCorrupt.
+Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
+// Throws SerdeError and leaves `out` unchanged.
+void write_shaped_json(const JsonShape& shape, const void* value, std::string& out);
+// For example "json<object<item<string>,note<optional<string>>>>" (docs/formats/serde.md).
+std::string json_layout(const JsonShape& shape);
+
+}  // namespace weir::internal

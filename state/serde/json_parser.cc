@@ -1,0 +1,96 @@
+#include "state/serde/json_parser.h"
+
+#include <weir/state/json_document.h>
+
+#include <cstring>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+// The buffers of a larger document are released after use. They take about 15 times its size.
+constexpr std::size_t kKeptDocumentBytesMax = std::size_t{256} << 10U;
+
+bool copy_array(simdjson::dom::array elements, nlohmann::json& document, int depth) {
+  document = nlohmann::json::array();
+  auto& array = document.get_ref<nlohmann::json::array_t&>();
+  array.reserve(elements.size());
+  for (const simdjson::dom::element element : elements) {  // NOLINT(readability-use-anyofallof)
+    if (!copy_to_document(element, array.emplace_back(), depth + 1)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool copy_object(simdjson::dom::object fields, nlohmann::json& document, int depth) {
+  document = nlohmann::json::object();
+  auto& object = document.get_ref<nlohmann::json::object_t&>();
+  for (const simdjson::dom::key_value_pair field : fields) {  // NOLINT(readability-use-anyofallof)
+    if (!copy_to_document(field.value, object[std::string(field.key)], depth + 1)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+std::unique_ptr<JsonParser::Buffers>& JsonParser::spare_buffers() {
+  thread_local std::unique_ptr<Buffers> spare;
+  return spare;
+}
+
+JsonParser::JsonParser() : buffers_(std::move(spare_buffers())) {
+  if (!buffers_) {
+    buffers_ = std::make_unique<Buffers>();
+  }
+}
+
+JsonParser::~JsonParser() {
+  if (buffers_->padded.size() <= kKeptDocumentBytesMax) {
+    spare_buffers() = std::move(buffers_);
+  }
+}
+
+std::optional<simdjson::dom::element> JsonParser::parse(ByteView bytes) {
+  std::string& padded = buffers_->padded;
+  if (padded.size() < bytes.size() + simdjson::SIMDJSON_PADDING) {
+    padded.resize(bytes.size() + simdjson::SIMDJSON_PADDING);
+  }
+  bytes.copy(padded.data(), bytes.size());
+  std::memset(padded.data() + bytes.size(), ' ', simdjson::SIMDJSON_PADDING);
+  simdjson::dom::element root;
+  if (buffers_->parser.parse(padded.data(), bytes.size(), false).get(root) != simdjson::SUCCESS) {
+    return std::nullopt;
+  }
+  return root;
+}
+
+bool copy_to_document(simdjson::dom::element element, nlohmann::json& document, int depth) {
+  using Type = simdjson::dom::element_type;
+  const Type type = element.type();
+  if (type == Type::ARRAY) {
+    return depth < kJsonDepthMax && copy_array(element.get_array().value_unsafe(), document, depth);
+  }
+  if (type == Type::OBJECT) {
+    return depth < kJsonDepthMax &&
+           copy_object(element.get_object().value_unsafe(), document, depth);
+  }
+  if (type == Type::STRING) {
+    document = element.get_string().value_unsafe();
+  } else if (type == Type::DOUBLE) {
+    document = element.get_double().value_unsafe();
+  } else if (type == Type::BOOL) {
+    document = element.get_bool().value_unsafe();
+  } else if (element.is_uint64()) {  // nlohmann::json parses every such number as unsigned
+    document = element.get_uint64().value_unsafe();
+  } else if (type == Type::INT64) {
+    document = element.get_int64().value_unsafe();
+  } else {
+    document = nullptr;
+  }
+  return true;
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,245 @@
+#include "state/serde/json_visitor.h"
+
+#include <weir/runtime/json_text.h>
+#include <weir/state/json_document.h>
+#include <weir/state/json_shape.h>
+#include <weir/state/serde.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <charconv>
+#include <cmath>
+#include <vector>
+
+namespace weir::internal {
+namespace {
+
+// Appends the bytes that nlohmann::json::dump() gives for the same value. Every function returns
+// false after it has recorded a problem; the callers then add their part of the path.
+class ShapedJsonWriter {
+ public:
+  using Kind = JsonShape::Kind;
+
+  explicit ShapedJsonWriter(std::string& out) : out_(out) {}
+
+  bool write(const JsonShape& shape, void* value) {
+    switch (shape.kind) {
+      case Kind::kBool:
+        out_ += *static_cast<bool*>(value) ? "true" : "false";
+        return true;
+      case Kind::kString:
+        return write_string(*static_cast<std::string*>(value));
+      case Kind::kInteger:
+      case Kind::kTime:
+        write_integer(shape, shape.load(value));
+        return true;
+      case Kind::kFloat:
+        return write_float(std::bit_cast<double>(shape.load(value)));
+      case Kind::kEnum:
+        return write_enum(shape, shape.load(value));
+      case Kind::kOptional:
+        return write_optional(shape, value);
+      case Kind::kConverted:
+        return write_converted(shape, value);
+      default:
+        return write_nested(shape, value);
+    }
+  }
+
+  std::string error() const {
+    return fmt::format("cannot write JSON: {} {}",
+                       path_.empty() ? "the value" : "the member '" + path_ + "'", problem_);
+  }
+
+ private:
+  [[gnu::cold]] bool fail(std::string problem) {
+    problem_ = std::move(problem);
+    return false;
+  }
+  [[gnu::cold]] bool fail_within(std::string_view name) {
+    const std::string quoted = json_string(name.substr(0, 64));
+    path_.insert(0, "/" + quoted.substr(1, quoted.size() - 2));
+    return false;
+  }
+
+  void write_escape(unsigned char byte) {
+    constexpr std::string_view kSpecial = "\"\\\b\t\n\f\r";
+    constexpr std::string_view kLetters = "\"\\btnfr";
+    if (const std::size_t at = kSpecial.find(static_cast<char>(byte)); at != kSpecial.npos) {
+      out_ += {'\\', kLetters[at]};
+    } else {
+      out_ += fmt::format("\\u{:04x}", byte);
+    }
+  }
+
+  bool write_string(std::string_view text) {
+    out_ += '"';
+    unsigned all_bits = 0;
+    std::size_t written = 0;
+    for (std::size_t i = 0; i < text.size(); ++i) {
+      const auto byte = static_cast<unsigned char>(text[i]);
+      all_bits |= byte;
+      if (byte < ' ' || byte == '"' || byte == '\\') [[unlikely]] {
+        out_ += text.substr(written, i - written);
+        write_escape(byte);
+        written = i + 1;
+      }
+    }
+    out_ += text.substr(written);
+    out_ += '"';
+    return all_bits < 0x80 || is_utf8(text) || fail("is not valid UTF-8");
+  }
+
+  void write_integer(const JsonShape& shape, std::uint64_t bits) {
+    std::array<char, 24> text{};
+    char* const end = text.data() + text.size();
+    out_.append(text.data(),
+                shape.is_signed
+                    ? std::to_chars(text.data(), end, static_cast<std::int64_t>(bits)).ptr
+                    : std::to_chars(text.data(), end, bits).ptr);
+  }
+
+  // std::to_chars chooses other digits for some numbers, which would move keys.
+  bool write_float(double number) {
+    if (!std::isfinite(number)) {
+      return fail("is NaN or infinity");
+    }
+    std::array<char, 64> text{};
+    out_.append(text.data(),
+                nlohmann::detail::to_chars(text.data(), text.data() + text.size(), number));
+    return true;
+  }
+
+  bool write_enum(const JsonShape& shape, std::uint64_t bits) {
+    const auto found = std::ranges::find(shape.enumerators, bits, &JsonEnumerator::bits);
+    if (found == shape.enumerators.end()) {
+      return fail(fmt::format("is {}, which BOOST_DESCRIBE_ENUM does not list",
+                              static_cast<std::int64_t>(bits)));
+    }
+    return write_string(found->name);
+  }
+
+  bool write_optional(const JsonShape& shape, void* optional) {
+    std::optional<bool> is_written;
+    JsonVisitor visitor([&](void* /*key*/, void* value) {
+      return is_written.emplace(write(shape.element(), value));
+    });
+    shape.each(optional, visitor);
+    if (!is_written) {
+      out_ += "null";
+    }
+    return is_written.value_or(true);
+  }
+
+  bool write_converted(const JsonShape& shape, void* value) {
+    try {
+      write_json_document(shape.to_document(value), out_, depth_);
+      return true;
+    } catch (const std::exception& cause) {
+      return fail(fmt::format("is not valid ({})", cause.what()));
+    }
+  }
+
+  // Each element is followed by a comma. The closing bracket replaces the last one.
+  bool write_nested(const JsonShape& shape, void* value) {
+    if (depth_ == kJsonDepthMax) {
+      return fail("is nested too deeply");
+    }
+    const bool has_string_keys = shape.kind == Kind::kMap && shape.key().kind == Kind::kString;
+    const bool is_object = has_string_keys || shape.kind == Kind::kObject;
+    out_ += is_object ? '{' : '[';
+    ++depth_;
+    bool is_written = false;
+    if (shape.kind == Kind::kObject || shape.kind == Kind::kTuple) {
+      is_written = write_members(shape, value);
+    } else {
+      is_written = has_string_keys ? write_entries(shape, value) : write_elements(shape, value);
+    }
+    --depth_;
+    if (out_.back() == ',') {
+      out_.pop_back();
+    }
+    out_ += is_object ? '}' : ']';
+    return is_written;
+  }
+
+  bool write_members(const JsonShape& shape, void* object) {
+    for (const JsonMember& member : shape.members) {
+      if (!member.name.empty()) {
+        out_ += '"';
+        out_ += member.name;
+        out_ += '"';
+        out_ += ':';
+      }
+      if (!write(member.shape(), member.locate(object))) {
+        return fail_within(member.name.empty() ? std::to_string(&member - shape.members.data())
+                                               : std::string(member.name));
+      }
+      out_ += ',';
+    }
+    return true;
+  }
+
+  bool write_entries(const JsonShape& shape, void* map) {
+    using Entry = std::pair<std::string_view, void*>;
+    std::vector<Entry> entries;
+    JsonVisitor collector([&](void* key, void* value) {
+      entries.emplace_back(*static_cast<std::string*>(key), value);
+      return true;
+    });
+    shape.each(map, collector);
+    std::ranges::sort(entries, {}, &Entry::first);
+    for (const auto& [key, value] : entries) {
+      const bool is_key_written = write_string(key);
+      out_ += ':';
+      if (!is_key_written || !write(shape.element(), value)) {
+        return fail_within(key);
+      }
+      out_ += ',';
+    }
+    return true;
+  }
+
+  bool write_pair(const JsonShape& shape, void* key, void* value) {
+    out_ += '[';
+    const bool is_key_written = write(shape.key(), key);
+    out_ += ',';
+    const bool is_written = is_key_written && write(shape.element(), value);
+    out_ += ']';
+    return is_written;
+  }
+
+  bool write_elements(const JsonShape& shape, void* container) {
+    bool is_written = true;
+    std::size_t count = 0;
+    JsonVisitor visitor([&](void* key, void* value) {
+      is_written = key == nullptr ? write(shape.element(), value) : write_pair(shape, key, value);
+      out_ += ',';
+      ++count;
+      return is_written;
+    });
+    shape.each(container, visitor);
+    return is_written || fail_within(std::to_string(count - 1));
+  }
+
+  std::string& out_;
+  int depth_ = 0;
+  std::string path_;
+  std::string problem_;
+};
+
+}  // namespace
+
+void write_shaped_json(const JsonShape& shape, const void* value, std::string& out) {
+  const std::size_t size = out.size();
+  ShapedJsonWriter writer(out);
+  if (!writer.write(shape, const_cast<void*>(value))) {
+    out.resize(size);
+    throw_serde_error(writer.error());
+  }
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,121 @@
+#include "state/serde/type_layout.h"
+
+#include <weir/state/layout_compatibility.h>
+
+#include <algorithm>
+#include <array>
+
+namespace weir::internal {
+namespace {
+
+using state::TypeLayout;
+
+// Whether every value of the first number type is one of the second.
+bool is_wider_number(std::string_view stored, std::string_view current) {
+  struct Number {
+    std::string_view name;
+    int digits;
+    bool is_signed;
+    bool is_integer;
+  };
+  constexpr std::array<Number, 10> kNumbers{{{"int8", 7, true, true},
+                                             {"int16", 15, true, true},
+                                             {"int32", 31, true, true},
+                                             {"int64", 63, true, true},
+                                             {"uint8", 8, false, true},
+                                             {"uint16", 16, false, true},
+                                             {"uint32", 32, false, true},
+                                             {"uint64", 64, false, true},
+                                             {"float", 24, true, false},
+                                             {"double", 53, true, false}}};
+  const auto* from = std::ranges::find(kNumbers, stored, &Number::name);
+  const auto* to = std::ranges::find(kNumbers, current, &Number::name);
+  return from != kNumbers.end() && to != kNumbers.end() && from->digits <= to->digits &&
+         (to->is_signed || !from->is_signed) && (from->is_integer || !to->is_integer);
+}
+
+const TypeLayout* find_argument(const TypeLayout& type, std::string_view name) {
+  const auto found = std::ranges::find(type.arguments, name, &TypeLayout::name);
+  return found == type.arguments.end() ? nullptr : &*found;
+}
+
+class LayoutComparison {
+ public:
+  // With `keeps_bytes`, a stored value must also be written as the same bytes again.
+  explicit LayoutComparison(bool keeps_bytes) : keeps_bytes_(keeps_bytes) {}
+
+  bool accepts(const TypeLayout& stored, const TypeLayout& current) const {
+    if (stored.name != current.name || stored.version != current.version) {
+      return false;
+    }
+    if (stored.name == "json") {
+      return stored.arguments.empty() || current.arguments.empty() ||
+             accepts_json(stored.arguments[0], current.arguments[0]);
+    }
+    return std::ranges::equal(stored.arguments, current.arguments,
+                              [this](const auto& a, const auto& b) { return accepts(a, b); });
+  }
+
+ private:
+  bool accepts_json(const TypeLayout& stored, const TypeLayout& current) const {
+    if (stored.name == "any" || current.name == "any") {
+      return true;
+    }
+    if (stored.name != current.name) {
+      return !keeps_bytes_ &&
+             (current.is("optional", 1) ? accepts_json(stored, current.arguments[0])
+                                        : is_wider_number(stored.name, current.name));
+    }
+    if (stored.version != current.version) {
+      return false;
+    }
+    if (stored.name == "object") {
+      return accepts_members(stored, current);
+    }
+    if (stored.name == "enum") {
+      return std::ranges::all_of(stored.arguments, [&](const TypeLayout& enumerator) {
+        return find_argument(current, enumerator.name) != nullptr;
+      });
+    }
+    return std::ranges::equal(stored.arguments, current.arguments,
+                              [this](const auto& a, const auto& b) { return accepts_json(a, b); });
+  }
+
+  // Removing one member while adding another is refused, because a rename would lose its values.
+  bool accepts_members(const TypeLayout& stored, const TypeLayout& current) const {
+    std::size_t kept = 0;
+    for (const TypeLayout& member : current.arguments) {
+      const TypeLayout* before = find_argument(stored, member.name);
+      if (member.arguments.empty() || (before != nullptr && before->arguments.empty())) {
+        return before != nullptr && before->version == member.version;
+      }
+      if (before == nullptr ? member.arguments[0].name != "optional"
+                            : !accepts_json(before->arguments[0], member.arguments[0])) {
+        return false;
+      }
+      kept += before == nullptr ? 0 : 1;
+    }
+    const bool removes = kept < stored.arguments.size();
+    const bool adds = kept < current.arguments.size();
+    return keeps_bytes_ ? !removes && !adds : !removes || !adds;
+  }
+
+  bool keeps_bytes_;
+};
+
+bool accepts_layout(std::string_view stored, std::string_view current, bool keeps_bytes) {
+  return stored == current || LayoutComparison(keeps_bytes)
+                                  .accepts(state::take_layout(stored), state::take_layout(current));
+}
+
+}  // namespace
+
+bool is_same_layout(std::string_view stored, std::string_view current) {
+  return accepts_layout(stored, current, true);
+}
+
+bool is_readable_layout(std::string_view stored, std::string_view current) {
+  return accepts_layout(stored, current, false);
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,38 @@
+#include "state/serde/type_layout.h"
+
+namespace weir::state {
+namespace {
+
+constexpr int kLayoutDepthMax = 64;
+
+// The length of the text before the first comma or closing bracket that belongs to an outer type.
+std::size_t length_of_rest(std::string_view text) {
+  std::size_t length = 0;
+  for (int open = 0; length < text.size(); ++length) {
+    const char c = text[length];
+    if (open == 0 && (c == ',' || c == '>')) {
+      break;
+    }
+    open += static_cast<int>(c == '<') - static_cast<int>(c == '>');
+  }
+  return length;
+}
+
+}  // namespace
+
+TypeLayout take_layout(std::string_view& text, int depth) {
+  TypeLayout type{text.substr(0, text.find_first_of("<>,@"))};
+  text.remove_prefix(type.name.size());
+  if (text.starts_with('<') && depth < kLayoutDepthMax) {
+    do {
+      text.remove_prefix(1);
+      type.arguments.push_back(take_layout(text, depth + 1));
+    } while (text.starts_with(','));
+    text.remove_prefix(text.starts_with('>') ? 1 : 0);
+  }
+  type.version = text.substr(0, length_of_rest(text));
+  text.remove_prefix(type.version.size());
+  return type;
+}
+
+}  // namespace weir::state
