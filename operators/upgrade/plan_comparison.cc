@@ -1,5 +1,7 @@
 #include "operators/upgrade/plan_comparison.h"
 
+#include <weir/state/layout_compatibility.h>
+
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
@@ -18,14 +20,26 @@ struct RecordedType {
 
   bool matches(const RecordedType& current) const {
     if (!layout.empty()) {
-      return layout == current.layout;
+      return is_same_layout(layout, current.layout);
     }
     // Version 0.1 had no declared versions, and a name like "bool" was a program's own serde.
-    const bool existed = current.layout == named_layout(current.serde) ||
-                         current.layout.starts_with("aggregate<") ||
-                         current.layout.starts_with("protobuf<");
+    const bool existed =
+        current.layout == named_layout(current.serde) || current.layout.starts_with("aggregate<") ||
+        current.layout.starts_with("protobuf<") || current.layout.starts_with("json<");
     return serde.empty() ||
            (serde == current.serde && existed && current.layout.find('@') == std::string::npos);
+  }
+
+  // JSON with known members matches only exactly, so that converted values are not converted again.
+  bool is_input_of(const StateUpgrade& upgrade) const {
+    if (layout.find("json<") != std::string::npos) {
+      return layout == upgrade.from_layout;
+    }
+    return layout != upgrade.to_layout && matches({upgrade.from_serde, upgrade.from_layout});
+  }
+
+  bool is_readable_as(const RecordedType& current) const {
+    return layout.empty() ? matches(current) : is_readable_layout(layout, current.layout);
   }
 };
 
@@ -196,7 +210,7 @@ class PlanComparison {
   const StateUpgrade* find_upgrade(const RecordedState& state, const RecordedState& next) const {
     const auto found = std::ranges::find_if(upgrades_, [&](const StateUpgrade& upgrade) {
       return upgrade.name == next.name && upgrade.is_lanes == next.is_lanes &&
-             value_type_of(state).matches({upgrade.from_serde, upgrade.from_layout});
+             value_type_of(state).is_input_of(upgrade);
     });
     return found == upgrades_.end() ? nullptr : &*found;
   }
@@ -250,7 +264,7 @@ class PlanComparison {
       return fmt::format("the key type changed from {} to {}. Restore the type",
                          key_type_of(state).text(), next.layout.key);
     }
-    if (upgrade == nullptr && !value_type_of(state).matches(value_type_of(next))) {
+    if (upgrade == nullptr && !value_type_of(state).is_readable_as(value_type_of(next))) {
       return fmt::format(
           "the value type changed from {} to {}. Convert the values with "
           "StreamBuilder::upgrade<OldType>()",
@@ -298,7 +312,8 @@ class PlanComparison {
         now->value_layout.starts_with("partial<" + old->value_layout + ",")) {
       return {};
     }
-    if (old->key_layout != now->key_layout || old->value_layout != now->value_layout) {
+    if (!is_same_layout(old->key_layout, now->key_layout) ||
+        !is_readable_layout(old->value_layout, now->value_layout)) {
       return fmt::format("its types changed from ({}, {}) to ({}, {})", old->key_layout,
                          old->value_layout, now->key_layout, now->value_layout);
     }
