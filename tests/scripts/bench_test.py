@@ -7,7 +7,7 @@ import json
 import subprocess
 import sys
 
-JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics",
+JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics", "json",
         "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
         "queries", "app-restart", "windows", "join"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
