@@ -53,6 +53,7 @@ class ReplicaManager::Parts {
   void review(Replica& replica, MonotonicTime now);
   void on_changes(const std::vector<ReplicaKey>& keys);
   void tick();
+  void stop_if_failed(const Replica& replica) const;
   void sweep();
 
   NodeContext& context_;
@@ -232,6 +233,14 @@ void ReplicaManager::Parts::tick() {
   repairs_.tick(now);
 }
 
+// A log can fail in the background, for example during compaction. A leader would then refuse all
+// writes but keep its partition.
+void ReplicaManager::Parts::stop_if_failed(const Replica& replica) const {
+  if (const Status health = replica.log().health(); !health.ok()) {
+    replicas_.fail_if_fatal(health.error());
+  }
+}
+
 // The only recurring work that visits every replica. It touches none of their files.
 void ReplicaManager::Parts::sweep() {
   constexpr std::uint64_t kSweepsPerDamageCheck = 5;
@@ -245,6 +254,7 @@ void ReplicaManager::Parts::sweep() {
     }
     const bool checks_damage = turn++ % kSweepsPerDamageCheck == 0;
     if (checks_damage && replica.view() != nullptr) {
+      stop_if_failed(replica);
       repairs_.check(replica);
     } else if (checks_damage) {
       take_role(replica, now);

@@ -51,6 +51,13 @@ TEST_P(SimulatedSwarm, KeepsEveryInvariant) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, SimulatedSwarm, ::testing::Range(std::uint64_t{0}, kShards));
 
+// With these seeds, an I/O error ends a leader's compaction while it swaps segments.
+TEST(SimulatedCompaction, AFailedLeaderDoesNotKeepItsPartition) {
+  for (const std::uint64_t seed : {230U, 496U}) {
+    EXPECT_EQ(run_seed(seed).failure, "");
+  }
+}
+
 TEST(SimulatedTrace, ASeedRepeatsIt) {
   std::set<std::uint64_t> hashes;
   const std::uint64_t seeds = weir::testing::rounds<std::uint64_t>(4, 200);
