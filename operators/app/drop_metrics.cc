@@ -8,6 +8,12 @@ void register_drop_metrics(MetricsRegistry& registry, const std::string& labels,
                            const TaskContext& task, std::vector<MetricsRegistry::Handle>& handles) {
   handles.push_back(registry.add("weir_task_dropped_records_total", labels, task.dropped_counter(),
                                  "Records that a task has dropped."));
+  handles.push_back(registry.add("weir_task_late_records_total", labels,
+                                 task.late_records().late_counter(),
+                                 "Records that arrived after a grace period or retention."));
+  handles.push_back(registry.add("weir_task_unordered_records_total", labels,
+                                 task.late_records().unordered_counter(),
+                                 "Records that arrived too late to be ordered by event time."));
   for (std::size_t i = 0; i < kDropReasons; ++i) {
     const auto reason = static_cast<DropReason>(i);
     handles.push_back(

@@ -8,7 +8,7 @@
 
 namespace weir::internal {
 
-// Registers the counters of a task's dropped records, in total and by reason.
+// Registers the counters of a task's dropped and late records.
 void register_drop_metrics(MetricsRegistry& registry, const std::string& labels,
                            const TaskContext& task, std::vector<MetricsRegistry::Handle>& handles);
 

@@ -93,6 +93,10 @@ class WindowedJoin : public JoinOperator {
     const Timestamp timestamp = flow.record.timestamp;
     WEIR_TRY_ASSIGN(const bool is_stored,
                     windows_[record.side].put(record.key.bytes, timestamp, value, timestamp));
+    if (!is_stored || shift_time(window_end(record.side, timestamp), spec_.grace_ms) < time_) {
+      site_.task.late_records().add(
+          {LateKind::kJoin, spec_.window_stores[record.side], time_ - timestamp, spec_.grace_ms});
+    }
     return is_stored ? Status() : drop(DropReason::kLate, flow);
   }
 

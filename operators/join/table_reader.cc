@@ -1,5 +1,7 @@
 #include "operators/join/table_reader.h"
 
+#include "operators/task/store_lateness.h"
+
 #include <weir/runtime/endian.h>
 #include <weir/state/timed_store.h>
 #include <weir/state/versioned_store.h>
@@ -46,11 +48,17 @@ Result<state::NullableValue> find_row(state::SessionByteStore& store, ByteView k
 template <class Store>
 class StoredTableReader final : public TableReader {
  public:
-  StoredTableReader(Store store, SerdeFactory value) : store_(std::move(store)), value_(value()) {}
+  StoredTableReader(Store store, SerdeFactory value, TaskContext& task)
+      : store_(std::move(store)), value_(value()), task_(task) {}
 
   Result<TableRow> get(const JoinKey& key, Timestamp as_of, const Flow& /*flow*/) override {
     WEIR_TRY_ASSIGN(const state::NullableValue found, find_row(store_, key.bytes, as_of));
     if (!found.has_value()) {
+      if constexpr (std::is_same_v<Store, state::VersionedByteStore>) {
+        if (as_of < store_.history_start()) {
+          task_.late_records().add(lateness_in(store_.rows(), LateKind::kLookup, as_of));
+        }
+      }
       return TableRow();
     }
     WEIR_TRY_ASSIGN(const void* value, value_->read(found->value));
@@ -67,6 +75,7 @@ class StoredTableReader final : public TableReader {
  private:
   Store store_;
   std::unique_ptr<ErasedSerde> value_;
+  TaskContext& task_;
 };
 
 class MappedTableReader final : public TableReader {
@@ -89,9 +98,10 @@ class MappedTableReader final : public TableReader {
   std::unique_ptr<ErasedFunction> function_;
 };
 
-std::unique_ptr<TableReader> open_stored_table(state::KeyValueStore& store, SerdeFactory value) {
-  const auto open = [value]<class Store>(Store view) -> std::unique_ptr<TableReader> {
-    return std::make_unique<StoredTableReader<Store>>(std::move(view), value);
+std::unique_ptr<TableReader> open_stored_table(state::KeyValueStore& store, SerdeFactory value,
+                                               TaskContext& task) {
+  const auto open = [value, &task]<class Store>(Store view) -> std::unique_ptr<TableReader> {
+    return std::make_unique<StoredTableReader<Store>>(std::move(view), value, task);
   };
   switch (store.options().schema.kind) {
     case state::StoreKind::kVersioned:
@@ -135,7 +145,7 @@ std::unique_ptr<TableReader> open_table_reader(const Plan& plan, NodeId table, S
                                                Wiring& wiring) {
   const PlanNode& node = plan.nodes[table];
   if (holds_rows(plan, node)) {
-    return open_stored_table(wiring.store(node.stores.front()).store(), value);
+    return open_stored_table(wiring.store(node.stores.front()).store(), value, wiring.task());
   }
   if (const auto* combined = dynamic_cast<const CombinedTable*>(node.factory.get())) {
     return combined->open_reader(plan, table, wiring);

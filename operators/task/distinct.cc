@@ -55,6 +55,9 @@ Result<bool> DistinctCore::remember(ByteView identity, Timestamp timestamp) {
     append_bytes(timestamp, value);
     WEIR_TRY(store_.put(identity, ByteView(value), timestamp));
     queue_->written(identity, timestamp);
+  } else {
+    site_.task.late_records().add(
+        {LateKind::kDistinct, store_.options().name, time_ - timestamp, within_ms_});
   }
   return true;
 }

@@ -1,3 +1,5 @@
+#include "operators/task/store_lateness.h"
+
 #include <weir/operators/internal/store_binding.h>
 #include <weir/runtime/assert.h>
 
@@ -37,14 +39,19 @@ bool StoreBinding::check(const Status& status) const {
   return status.ok();
 }
 
-bool StoreBinding::check_write(const Result<bool>& accepted) const {
+bool StoreBinding::check_write(const Result<bool>& accepted, Timestamp row_time) const {
   if (!check(accepted.status())) {
     return false;
   }
   if (!*accepted) {
     core_->site().task.drop(DropReason::kLate, core_->flow_for(kNoTimestamp, {}));
+    core_->site().task.late_records().add(lateness_in(*store_, LateKind::kWrite, row_time));
   }
   return *accepted;
+}
+
+void StoreBinding::missed_history(Timestamp as_of) const {
+  core_->site().task.late_records().add(lateness_in(*store_, LateKind::kLookup, as_of));
 }
 
 }  // namespace weir::internal

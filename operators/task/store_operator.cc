@@ -1,3 +1,5 @@
+#include "operators/task/store_lateness.h"
+
 #include <weir/operators/internal/store_operator.h>
 #include <weir/state/versioned_store.h>
 
@@ -43,6 +45,7 @@ Status StoreOperator::update_versioned(const Input& input, const Flow& flow) {
   WEIR_TRY_ASSIGN(const Timestamp valid_to, versions_->put(input.key, value, applied.timestamp));
   if (valid_to == state::VersionedByteStore::kRejected) {
     site_.task.drop(DropReason::kLate, flow);
+    site_.task.late_records().add(lateness_in(store_, LateKind::kWrite, applied.timestamp));
     return {};
   }
   Flow result = flow;

@@ -55,6 +55,12 @@ Timestamp SuppressNodeBase::window_end(ByteView key) const {
 
 void SuppressNodeBase::hold(const SuppressedChange& change, Flow& flow) {
   const Timestamp time = flow.record.timestamp;
+  if (options_.until_window_closes && time < released_through_ &&
+      window_end(change.key) <= released_through_) [[unlikely]] {
+    site_.task.late_records().add({LateKind::kSuppress, buffer_->store().options().name,
+                                   add_or_max(released_through_ - time, options_.delay_ms),
+                                   options_.delay_ms});
+  }
   check(buffer_->put(
       change.key, {.context = flow.record,
                    .forwarded_value = change.old_value,

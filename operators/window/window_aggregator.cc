@@ -59,6 +59,8 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
   if (time >= next_close_) {
     advance_time(time, flow);
   }
+  time_ = std::max(time_, time);
+  is_late_ = false;
   bool is_on_time = true;
   site_.guard(flow, [&] { is_on_time = aggregate(key, flow); });
   // One record may add many rows, so a full store cannot wait for the end of the run.
@@ -67,6 +69,19 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
     site_.task.interrupt();
   }
   return is_on_time;
+}
+
+void WindowAggregator::drop_late(const Flow& flow) {
+  site_.task.drop(DropReason::kLate, flow);
+  if (std::exchange(is_late_, true)) {
+    return;
+  }
+  // After a restart, only the time at which the last window closed is known.
+  const Timestamp closed_at =
+      shape_.closes_at(open_from_ - (shape_.kind == WindowKind::kHopping ? shape_.advance_ms : 1));
+  site_.task.late_records().add({LateKind::kWindow, rows().options().name,
+                                 std::max(time_, closed_at) - flow.record.timestamp,
+                                 shape_.grace_ms});
 }
 
 void WindowAggregator::receive_run(std::span<const RecordView> records, Flow& flow,
@@ -165,6 +180,7 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   if (options_.clock != WindowClock::kPerInput) {
     time = std::max(time, rows_.observed_time());  // reached in an earlier run
   }
+  time_ = std::max(time_, time);
   const Timestamp before = open_from_;
   open_from_ = std::max(before, shape_.open_from(time));
   next_close_ = shape_.closes_at(open_from_);

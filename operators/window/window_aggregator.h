@@ -65,7 +65,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   // Stores a window's aggregate and, with Emit::kOnUpdate, passes it on.
   void write(Entry* entry, Timestamp position, NullableBytes value, Timestamp timestamp,
              Flow& flow);
-  void drop_late(const Flow& flow) { site_.task.drop(DropReason::kLate, flow); }
+  // Called for each closed window that the current record misses.
+  void drop_late(const Flow& flow);
 
   // On an error of the store, these fail the task and unwind to it.
   void check(const Status& status) {
@@ -115,6 +116,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   Timestamp& open_from_;
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no window that awaits emission has a lower position
+  Timestamp time_ = 0;          // the highest seen in this run
+  bool is_late_ = false;        // the current record was counted as late
   std::array<char, sizeof(std::int64_t)> count_{};
   std::optional<std::string> seed_;  // of the update in progress
   std::string old_value_;

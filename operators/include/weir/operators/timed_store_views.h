@@ -98,7 +98,8 @@ class WindowStoreView
  private:
   bool write(const K& key, Timestamp start, NullableBytes value) {
     return binding_.usable() &&
-           binding_.check_write(bytes_->put(binding_.key(key), start, value, binding_.time()));
+           binding_.check_write(bytes_->put(binding_.key(key), start, value, binding_.time()),
+                                start);
   }
 };
 
@@ -146,7 +147,8 @@ class SessionStoreView
  private:
   bool write(const K& key, Timestamp start, Timestamp end, NullableBytes value) {
     return binding_.usable() &&
-           binding_.check_write(bytes_->put(binding_.key(key), start, end, value, binding_.time()));
+           binding_.check_write(bytes_->put(binding_.key(key), start, end, value, binding_.time()),
+                                end);
   }
 };
 
@@ -171,6 +173,9 @@ class VersionedStoreView
     const Result<state::NullableValue> found = bytes_->get(binding_.key(key), as_of);
     std::optional<V> value = binding_.template decode_found<V>(found);
     if (!value.has_value()) {
+      if (as_of < bytes_->history_start()) {
+        binding_.missed_history(as_of);
+      }
       return std::nullopt;
     }
     return ValueAndTimestamp<V>{std::move(*value), (*found)->timestamp};
@@ -188,8 +193,9 @@ class VersionedStoreView
       return kRejected;
     }
     const Result<Timestamp> end = bytes_->put(binding_.key(key), value, timestamp);
-    return binding_.check(end.status()) && binding_.check_write(*end != kRejected) ? *end
-                                                                                   : kRejected;
+    return binding_.check(end.status()) && binding_.check_write(*end != kRejected, timestamp)
+               ? *end
+               : kRejected;
   }
 };
 

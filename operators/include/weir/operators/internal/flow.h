@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/error_policies.h>
+#include <weir/operators/internal/late_records.h>
 #include <weir/operators/internal/traits.h>
 #include <weir/operators/record_context.h>
 #include <weir/runtime/metrics.h>
@@ -102,6 +103,10 @@ class TaskContext {
     return dropped_by_reason_.at(static_cast<std::size_t>(reason));
   }
 
+  // Late records are reported here once each, whether or not they are also dropped.
+  LateRecords& late_records() { return late_records_; }
+  const LateRecords& late_records() const { return late_records_; }
+
   // `dead_letters` is null without a dead-letter topic.
   void set_error_policies(const ErrorPolicies& policies, SinkBuffer* dead_letters) {
     policies_ = policies;
@@ -128,6 +133,7 @@ class TaskContext {
 
   Counter dropped_;  // first: it fills a cache line
   std::array<Counter, kDropReasons> dropped_by_reason_;
+  LateRecords late_records_;
   Status status_;
   ErrorPolicies policies_;
   SinkBuffer* dead_letters_ = nullptr;

@@ -26,8 +26,10 @@ class StoreBinding {
   Timestamp time() const;
   // Fails the task unless `status` is ok.
   bool check(const Status& status) const;
-  // Also counts a rejected write as a dropped record.
-  bool check_write(const Result<bool>& accepted) const;
+  // Also counts a rejected write of a row at `row_time` as a dropped and late record.
+  bool check_write(const Result<bool>& accepted, Timestamp row_time) const;
+  // Counts a lookup before the history of a versioned store that found nothing.
+  void missed_history(Timestamp as_of) const;
 
   // Each result is valid until the next call of the same function.
   template <class K>

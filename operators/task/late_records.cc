@@ -1,0 +1,32 @@
+#include "operators/task/store_lateness.h"
+
+#include <weir/operators/internal/late_records.h>
+#include <weir/state/timed_store.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+
+void LateRecords::add(const Lateness& late) {
+  (late.kind == LateKind::kUnordered ? unordered_ : late_).add(1);
+  auto summary = std::ranges::find_if(summaries_, [&](const LateSummary& one) {
+    return one.kind == late.kind && one.source == late.source;
+  });
+  if (summary == summaries_.end()) {
+    summary =
+        summaries_.insert(summary, {late.kind, std::string(late.source), 0, 0, late.limit_ms});
+  }
+  ++summary->records;
+  summary->lateness_max_ms = std::max(summary->lateness_max_ms, late.lateness_ms);
+}
+
+Lateness lateness_in(state::KeyValueStore& store, LateKind kind, Timestamp time) {
+  const state::TimedStore rows(store);
+  std::int64_t lateness_ms = 0;
+  if (__builtin_sub_overflow(rows.observed_time(), time, &lateness_ms)) {
+    lateness_ms = time < 0 ? INT64_MAX : 0;  // a processor can pass any time
+  }
+  return {kind, store.options().name, lateness_ms, rows.schema().retention_ms};
+}
+
+}  // namespace weir::internal
