@@ -233,13 +233,14 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
   return {};
 }
 
-Result<InternalTopicManager::Prepared> InternalTopicManager::prepare() {
+Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {
   WEIR_TRY(migrator_.load());
   WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
   WEIR_TRY(check_outputs(known));
   WEIR_TRY_ASSIGN(TopicPlan topics,
                   plan_topics(plan_, options_.application_id, known, options_.internal_durability));
   RecordedPlan next = record_of(topics, known);
+  next.is_ordered = order == RepartitionOrder::kEventTime;
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 

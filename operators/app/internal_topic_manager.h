@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/topic_plan.h"
+#include "operators/instances/peers.h"
 #include "operators/upgrade/state_migrator.h"
 
 namespace weir::internal {
@@ -24,8 +25,9 @@ class InternalTopicManager {
       : plan_(plan), options_(options), log_(log), migrator_(log, directory, options) {}
 
   // Requires: no task of the application is open, and none of its transactions.
+  // With RepartitionOrder::kEventTime, the recorded plan locks out versions without ordering.
   // Errors: kUnknownTopic (an output) and kInvalidConfig, before anything is written; the log's.
-  Result<Prepared> prepare();
+  Result<Prepared> prepare(RepartitionOrder order);
   // Whether partitions were added to an input since prepare().
   bool has_input_grown() const;
 

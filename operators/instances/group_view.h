@@ -15,6 +15,7 @@ struct GroupView {
     std::string member_id;
     std::string producer_id;  // its transactional id; empty if it is not part of the application
     InstanceInfo instance;
+    bool announces_ordering = false;
   };
 
   bool is_stable = false;  // if false, `owners` may be incomplete

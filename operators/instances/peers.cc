@@ -2,6 +2,8 @@
 
 #include "operators/commit/committer.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -9,8 +11,18 @@
 #include <utility>
 
 namespace weir::internal {
+namespace {
 
-Status Peers::open(const std::string& process_id) {
+constexpr std::string_view kOrderingAnnouncement = "/ordered";
+
+bool lacks_ordering(const GroupView::Member& member) {
+  return !member.producer_id.empty() && !member.announces_ordering;
+}
+
+}  // namespace
+
+Status Peers::open(const std::string& process_id, RepartitionOrder wanted) {
+  wants_ordering_ = wanted == RepartitionOrder::kEventTime;
   process_id_ = process_id;
   const Result<GroupView> view = describe(options_.application_id);
   has_groups_ = view.ok() || view.error().code() != Errc::kUnsupported;
@@ -42,11 +54,16 @@ bool Peers::is_thread(const std::string& producer) const {
 GroupOptions Peers::member_options(const std::string& role) const {
   GroupOptions member;
   member.client_id = producer_id(role);
+  const bool announces = wants_ordering_ && is_thread(member.client_id);
+  if (announces) {
+    member.client_id += kOrderingAnnouncement;
+  }
   if (!options_.application_server.empty()) {
     member.client_id += "@" + options_.application_server;
   }
   if (!options_.group_instance_id.empty()) {
-    member.instance_id = options_.group_instance_id + "-" + role;
+    // Kafka keeps the client id of a static member that is replaced, so this must change with it.
+    member.instance_id = options_.group_instance_id + "-" + role + (announces ? "-ordered" : "");
   }
   member.assignors = {"cooperative-sticky"};
   member.session_timeout = std::chrono::milliseconds(options_.session_timeout_ms);
@@ -56,6 +73,24 @@ GroupOptions Peers::member_options(const std::string& role) const {
     member.max_poll_interval = std::chrono::milliseconds(INT32_MAX);
   }
   return member;
+}
+
+Result<RepartitionOrder> Peers::agree_on_order() {
+  bool orders = wants_ordering_;
+  if (wants_ordering_ && has_groups_) {
+    WEIR_TRY_ASSIGN(const GroupView view, describe(options_.application_id));
+    const auto other = std::ranges::find_if(view.members, lacks_ordering);
+    orders = other == view.members.end();
+    if (!orders) {
+      WEIR_WARN(
+          "repartition topics are processed in arrival order until a member that does not order "
+          "them has left the group; upgrade it, or give it the same program and "
+          "weir.repartition.order application={} member={}",
+          options_.application_id, other->producer_id);
+    }
+  }
+  is_ordering_ = orders;
+  return orders ? RepartitionOrder::kEventTime : RepartitionOrder::kArrival;
 }
 
 void Peers::set_member_id(std::size_t thread, std::string member_id) {
@@ -78,6 +113,10 @@ GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
   if (client.starts_with(prefix)) {
     const std::size_t at = client.find('@');
     parsed.producer_id = client.substr(0, at);
+    parsed.announces_ordering = parsed.producer_id.ends_with(kOrderingAnnouncement);
+    if (parsed.announces_ordering) {
+      parsed.producer_id.resize(parsed.producer_id.size() - kOrderingAnnouncement.size());
+    }
     parsed.instance.id =
         client.substr(prefix.size(), client.find('/', prefix.size()) - prefix.size());
     parsed.instance.server = at == std::string::npos ? "" : client.substr(at + 1);
@@ -93,7 +132,11 @@ GroupView::Member Peers::parse(const GroupMemberDescription& member) const {
 Result<GroupView> Peers::describe(const std::string& group) {
   const Result<GroupDescription> found = backend_.admin().describe_group(group);
   GroupView view;
+  const bool is_of_tasks = group == options_.application_id;
   if (!found.ok() && found.error().code() == Errc::kNotFound) {
+    if (is_of_tasks) {
+      all_announce_ = true;
+    }
     return view;
   }
   WEIR_TRY(found.status());
@@ -107,6 +150,9 @@ Result<GroupView> Peers::describe(const std::string& group) {
     if (!member.instance.is_local && is_thread(member.producer_id)) {
       seen_.insert(member.producer_id);
     }
+  }
+  if (is_of_tasks) {
+    all_announce_ = std::ranges::none_of(view.members, lacks_ordering);
   }
   return view;
 }

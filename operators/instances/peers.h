@@ -6,17 +6,22 @@
 #include <weir/runtime/backend.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <atomic>
 #include <map>
 #include <set>
 #include <string>
 
 namespace weir::internal {
 
+// The order in which tasks process the records of repartition topics.
+enum class RepartitionOrder { kArrival, kEventTime };
+
 // The identity of this instance, and what the log knows about the others.
 //
 // librdkafka cannot attach user data to a subscription, so members describe themselves in their
-// client id: <application.id>/<process id>/<role>[@<application.server>]. The part before the @ is
-// the transactional id of a stream thread.
+// client id: <application.id>/<process id>/<role>[/ordered][@<application.server>]. The first three
+// parts are the transactional id of a stream thread. "/ordered" announces that the thread orders
+// repartition topics by event time as soon as all other members do.
 //
 // Threading: thread-safe after open().
 class Peers {
@@ -24,7 +29,7 @@ class Peers {
   // Borrows both.
   Peers(Backend& backend, const AppOptions& options) : backend_(backend), options_(options) {}
   // Also fences the stream threads of earlier runs.
-  Status open(const std::string& process_id);
+  Status open(const std::string& process_id, RepartitionOrder wanted);
 
   // False if the backend cannot describe groups. The instance then runs all tasks.
   bool has_groups() const { return has_groups_; }
@@ -33,6 +38,13 @@ class Peers {
   static std::string thread_role(std::size_t thread);
   std::string producer_id(const std::string& role) const;
   GroupOptions member_options(const std::string& role) const;
+
+  // Chooses the wanted order, or kArrival while a member of the group does not announce ordering.
+  // Requires: no task of this instance is open.
+  Result<RepartitionOrder> agree_on_order();
+  bool is_ordering() const { return is_ordering_; }
+  // Whether describe() has since seen a group for which agree_on_order() would choose otherwise.
+  bool is_order_outdated() const { return wants_ordering_ && is_ordering_ != all_announce_; }
 
   void set_member_id(std::size_t thread, std::string member_id);
   bool has_all_threads(const GroupView& view) const;
@@ -48,6 +60,9 @@ class Peers {
   Backend& backend_;
   const AppOptions& options_;
   bool has_groups_ = false;
+  bool wants_ordering_ = false;
+  std::atomic<bool> is_ordering_ = false;
+  std::atomic<bool> all_announce_ = true;
   std::string process_id_;
   mutable Mutex mutex_;
   std::map<std::size_t, std::string> member_ids_ WEIR_GUARDED_BY(mutex_);  // by thread

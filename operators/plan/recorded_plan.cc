@@ -13,6 +13,7 @@ namespace weir::internal {
 namespace {
 
 constexpr std::uint32_t kFormat = 1;
+constexpr std::uint32_t kOrderedFormat = 2;
 
 using File = operators::RecordedPlanFile;
 
@@ -87,6 +88,7 @@ void write_repartition(const RecordedPlan::Repartition& from, File::Repartition&
   to.set_key_layout(from.key_layout);
   to.set_value_layout(from.value_layout);
   to.set_partitions(from.partitions);
+  to.set_is_ordered(from.is_ordered);
 }
 
 void write_source(const RecordedPlan::SourceTopic& from, File::SourceTopic& to) {
@@ -136,7 +138,7 @@ std::string layout_or_serde(const std::string& layout, const std::string& serde)
 
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
-  file.set_format(kFormat);
+  file.set_format(plan.is_ordered ? kOrderedFormat : kFormat);
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
     write_sub_topology(sub_topology, *file.add_sub_topologies());
@@ -181,12 +183,13 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
       !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Error(Errc::kCorrupt, "the recorded plan is damaged");
   }
-  if (file.format() != kFormat) {
-    return Error(
-        file.format() > kFormat ? Errc::kUnsupported : Errc::kCorrupt,
-        fmt::format("the recorded plan has format {}; {} is known", file.format(), kFormat));
+  if (file.format() != kFormat && file.format() != kOrderedFormat) {
+    return Error(file.format() > kOrderedFormat ? Errc::kUnsupported : Errc::kCorrupt,
+                 fmt::format("the recorded plan has format {}; formats up to {} are known",
+                             file.format(), kOrderedFormat));
   }
   RecordedPlan plan;
+  plan.is_ordered = file.format() == kOrderedFormat;
   plan.application_id = file.application_id();
   for (const File::SubTopology& sub_topology : file.sub_topologies()) {
     plan.sub_topologies.push_back({strings(sub_topology.source_topics()),
@@ -212,7 +215,7 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
   }
   for (const File::Repartition& one : file.repartitions()) {
     plan.repartitions.push_back(
-        {one.topic(), one.key_layout(), one.value_layout(), one.partitions()});
+        {one.topic(), one.key_layout(), one.value_layout(), one.partitions(), one.is_ordered()});
   }
   plan.obsolete_topics.insert(file.obsolete_topics().begin(), file.obsolete_topics().end());
   for (const File::Conversion& conversion : file.conversions()) {

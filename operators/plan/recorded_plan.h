@@ -55,6 +55,7 @@ struct RecordedPlan {
     std::string key_layout;
     std::string value_layout;
     std::int32_t partitions = 0;  // 0: not known yet
+    bool is_ordered = false;
     friend bool operator==(const Repartition&, const Repartition&) = default;
   };
   std::string application_id;
@@ -70,6 +71,9 @@ struct RecordedPlan {
   std::set<std::string> obsolete_topics;                  // to be deleted
   std::map<std::string, std::string> conversions;         // target layout by changelog
   std::map<std::string, std::vector<std::string>> moves;  // target source topics by changelog
+  // Repartition topics and committed offsets may hold ordering data, which version 0.2 would
+  // misread. Stored as format 2, and cleared only by a reset or a downgrade.
+  bool is_ordered = false;
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;

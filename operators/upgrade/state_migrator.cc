@@ -332,6 +332,7 @@ Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
 Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
+  next.is_ordered = next.is_ordered || recorded_.is_ordered;
   next.obsolete_topics = lane_map_topics(recorded_);
   for (const std::string& topic : lane_map_topics(next)) {
     next.obsolete_topics.erase(topic);
