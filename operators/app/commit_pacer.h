@@ -43,7 +43,11 @@ class CommitPacer {
   }
   // Nothing has been processed in this interval yet, so no transaction is open.
   void idle(MonotonicTime now) { busy_since_ = now; }
-  void processed(std::size_t records) { records_ += records; }
+  void processed(std::size_t records) {
+    records_ += records;
+    processed_total_ += records;
+  }
+  std::uint64_t processed_total() const { return processed_total_; }
   // How many more records fit into this commit.
   std::size_t room() const { return records_max_ - std::min(records_, records_max_); }
   Duration until_due(MonotonicTime now) const {
@@ -74,6 +78,7 @@ class CommitPacer {
   MonotonicTime busy_since_{};
   std::size_t records_ = 0;
   std::size_t records_max_ = SIZE_MAX;
+  std::uint64_t processed_total_ = 0;
 };
 
 }  // namespace weir::internal

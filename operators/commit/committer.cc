@@ -97,6 +97,11 @@ Status Committer::flush_plain(std::vector<FlushedPartition>& flushed) {
   return std::exchange(has_plain_records_, false) ? flush_producer(*plain_, flushed) : Status();
 }
 
+Status Committer::flush_plain() {
+  std::vector<FlushedPartition> flushed;
+  return flush_plain(flushed);
+}
+
 Result<std::vector<FlushedPartition>> Committer::flush() {
   std::vector<FlushedPartition> flushed;
   WEIR_TRY(flush_plain(flushed));
@@ -120,8 +125,7 @@ Status Committer::begin() {
 
 Status Committer::send_offsets(std::span<const PartitionOffset> offsets,
                                const GroupMetadata& member) {
-  std::vector<FlushedPartition> flushed;
-  WEIR_TRY(flush_plain(flushed));
+  WEIR_TRY(flush_plain());
   if (offsets.empty()) {
     return {};
   }
@@ -196,8 +200,7 @@ Status Committer::commit(std::span<StoreLifecycle* const> stores,
 
 Result<bool> Committer::settle() {
   // Delivers the dead-letter record of a failed task, and clears the producer's error.
-  std::vector<FlushedPartition> flushed;
-  flush_plain(flushed).ignore("the input records are not committed and are reprocessed");
+  flush_plain().ignore("the input records are not committed and are reprocessed");
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end_transaction(is_undecided()));
   return outcome == TransactionOutcome::kCommitted;
 }

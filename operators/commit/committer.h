@@ -58,6 +58,10 @@ class Committer final : public RecordSink {
   // Ends the transaction that an error left open: resolves a commit with an unknown outcome, and
   // aborts otherwise. Returns whether it committed. Errors: kFenced (final), the log's.
   Result<bool> settle();
+  // Whether records outside the transaction were sent since the last flush.
+  bool has_plain_records() const { return has_plain_records_; }
+  // Delivers those records without a commit.
+  Status flush_plain();
   bool is_open() const { return state_ == State::kOpen; }
   bool is_undecided() const { return state_ == State::kUndecided; }
   // A newer producer has the transactional id.
