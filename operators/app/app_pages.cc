@@ -20,6 +20,11 @@ std::vector<std::string> problems_of(const App& app) {
   }
 }
 
+HttpAnswer tasks_answer(const App& app) {
+  return {.content_type = "application/json",
+          .body = R"({"tasks":)" + task_times_json(app.task_times()) + "}\n"};
+}
+
 }  // namespace
 
 HttpAnswer health_answer(const std::vector<std::string>& problems) {
@@ -39,6 +44,7 @@ HttpAnswer metrics_answer(const MetricsRegistry& registry) {
 HttpPages app_pages(App& app) {
   HttpPages pages{
       {"/metrics", [&app](const HttpRequest&) { return metrics_answer(app.metrics()); }},
+      {"/tasks", [&app](const HttpRequest&) { return tasks_answer(app); }},
       {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
   pages.merge(internal::store_pages(app));
   return pages;
