@@ -279,6 +279,10 @@ std::vector<StoreDescription> App::stores() const {
   return impl_->registry()->describe();
 }
 
+std::vector<TaskTime> App::task_times() const {
+  return impl_->core().time_monitor().times();
+}
+
 MetricsRegistry& App::metrics() {
   return impl_->core().metrics_registry();
 }

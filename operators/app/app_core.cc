@@ -72,7 +72,9 @@ Status AppCore::open() {
   WEIR_TRY(topology_.status());
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
-  WEIR_TRY(peers_.open(directory_->process_id()));
+  WEIR_TRY(peers_.open(directory_->process_id(), plan().repartition_topics.empty()
+                                                     ? RepartitionOrder::kArrival
+                                                     : RepartitionOrder::kEventTime));
   topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
   for (PlacementScope& scope : placement_scopes(plan(), options_)) {
     guards_.push_back(std::make_unique<PlacementGuard>(backend_, std::move(scope)));
@@ -89,6 +91,7 @@ Status AppCore::open() {
 }
 
 Status AppCore::close() {
+  time_monitor_.close();
   topics_.reset();
   guards_.clear();
   stores_.clear();
@@ -352,6 +355,9 @@ void AppCore::request_rebalance() {
 }
 
 void AppCore::supervise() {
+  if (peers_.is_order_outdated()) {
+    request_rebalance();
+  }
   bool is_rebalance = false;
   {
     const MutexLock lock(mutex_);
@@ -377,6 +383,7 @@ void AppCore::supervise() {
   } else {
     check_missing_topics();
     follow_peers();
+    time_monitor_.warn();
   }
   const MutexLock lock(mutex_);
   supervising_ = false;
@@ -527,7 +534,8 @@ void AppCore::follow_peers() {
 
 Status AppCore::rebalance() {
   WEIR_TRY(stores_.retire_all());
-  WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare());
+  WEIR_TRY_ASSIGN(const RepartitionOrder order, peers_.agree_on_order());
+  WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
   WEIR_TRY(load_states());
   WEIR_TRY(open_guards(prepared.topics));
   assign(prepared.topics, prepared.known);

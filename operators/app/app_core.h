@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/end_of_input.h"
+#include "operators/app/time_monitor.h"
 #include "operators/app/topic_plan.h"
 #include "operators/commit/state_directory.h"
 #include "operators/instances/peers.h"
@@ -68,6 +69,7 @@ class AppCore {
   const std::string& process_id() const { return peers_.process_id(); }
   GroupOptions member_options(const std::string& role) const { return peers_.member_options(role); }
   MetricsRegistry& metrics_registry() { return registry_; }
+  TimeMonitor& time_monitor() { return time_monitor_; }
   MonotonicTime now() const { return environment_.clock.monotonic(); }
   bool is_repartition(const std::string& topic_on_log) const {
     return repartition_topics_.contains(topic_on_log);
@@ -179,6 +181,7 @@ class AppCore {
   std::vector<std::unique_ptr<PlacementGuard>> guards_;  // set by open()
   EndOfInput end_of_input_;
   MetricsRegistry registry_;
+  TimeMonitor time_monitor_{options_.application_id, environment_.clock, peers_, registry_};
 
   // Only of the thread that supervises.
   std::unique_ptr<InternalTopicManager> topics_;

@@ -25,6 +25,11 @@ const std::array kProperties{
                          .max = kDayMs,
                          .one_of = {},
                          .doc = "How often results, changelogs and offsets are committed."},
+    Property<AppOptions>{
+        .name = "weir.commit.early",
+        .member = &AppOptions::early_commit,
+        .one_of = "auto,always,never",
+        .doc = "Commit at once at low traffic; auto: unless commit.interval.ms is set for stores."},
     Property<AppOptions>{.name = "statestore.cache.max.bytes",
                          .member = &AppOptions::statestore_cache_max_bytes,
                          .min = 0,
@@ -186,7 +191,13 @@ std::span<const Property<AppOptions>> app_properties() {
 }
 
 Result<AppOptions> AppOptions::parse(const std::map<std::string, std::string>& given) {
-  return parse_settings<AppOptions>("application", kProperties, given);
+  AppOptions defaults;
+  // Once parsed, this interval cannot be told from the default.
+  if (const auto interval = given.find("commit.interval.ms");
+      interval != given.end() && interval->second == std::to_string(defaults.commit_interval_ms)) {
+    defaults.early_commit = "never";
+  }
+  return parse_settings<AppOptions>("application", kProperties, given, std::move(defaults));
 }
 
 ErrorPolicies error_policies_of(const AppOptions& options) {

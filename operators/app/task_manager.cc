@@ -149,6 +149,9 @@ void TaskManager::register_metrics(Owned& owned) {
 
 void TaskManager::destroy(Owned& owned, Stores stores) {
   owned.metrics.clear();
+  if (owned.task != nullptr) {
+    core_.time_monitor().forget(*owned.task);
+  }
   owned.task.reset();
   for (StoreLifecycle* store : owned.stores) {
     registry_.withdraw(store->name(), store->changelog().partition);

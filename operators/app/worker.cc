@@ -238,7 +238,30 @@ Duration Worker::poll_timeout(Duration timeout) const {
       timeout = std::chrono::milliseconds(std::max<Timestamp>(0, left));
     }
   }
+  timeout = std::min(timeout, release_pacer_.next(pending_output(), core_.now()).wait);
   return has_uncommitted() ? std::min(timeout, pacer_.until_due(core_.now())) : timeout;
+}
+
+PendingOutput Worker::pending_output() const {
+  const auto is_ready = [](const Task* task) { return task->fifos().is_ready(); };
+  return {.is_caught_up = inputs_.is_at_end() && std::ranges::none_of(tasks_.tasks(), is_ready),
+          .has_work = std::ranges::any_of(tasks_.tasks(), &Task::has_work),
+          .is_buffered = committer_->has_plain_records()};
+}
+
+Status Worker::release_early() {
+  const MonotonicTime began = core_.now();
+  const ReleasePacer::Step step = release_pacer_.next(pending_output(), began);
+  if (step.wait > Duration::zero()) {
+    return {};
+  }
+  if (step.action == ReleasePacer::Action::kCommit) {
+    WEIR_TRY(commit());
+  } else if (Status flushed = committer_->flush_plain(); !flushed.ok()) {
+    return explain_refused_timestamp(std::move(flushed).error());
+  }
+  release_pacer_.released(began, core_.now());
+  return {};
 }
 
 Status Worker::process(Duration timeout) {
@@ -257,11 +280,11 @@ Status Worker::process(Duration timeout) {
   }
   WEIR_TRY(tasks_.process(pacer_));
   const MonotonicTime now = core_.now();
+  release_pacer_.observe(pacer_.processed_total(), now);
+  core_.time_monitor().observe(tasks_.tasks());
   const bool commits =
       tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
-  if (commits) {
-    WEIR_TRY(commit());
-  }
+  WEIR_TRY(commits ? commit() : release_early());
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
       !tasks_.is_warming()) {
@@ -288,6 +311,7 @@ Status Worker::commit() {
   commits_.add(1);
   inputs_.committed();
   pacer_.committed(core_.now());
+  release_pacer_.committed(core_.now());
   return {};
 }
 

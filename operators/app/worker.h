@@ -2,6 +2,7 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/commit_pacer.h"
+#include "operators/app/release_pacer.h"
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
 #include "operators/app/task_manager.h"
@@ -41,6 +42,8 @@ class Worker final : public Runner {
   Status process(Duration timeout);
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
+  PendingOutput pending_output() const;
+  Status release_early();
   Status commit();
   Status commit_last();
   Error explain_fence(Error error) const;
@@ -63,6 +66,8 @@ class Worker final : public Runner {
   TaskManager tasks_;
   TaskInputs inputs_;
   CommitPacer pacer_;
+  ReleasePacer release_pacer_{
+      release_options(core_.plan(), core_.options(), core_.backend().is_shared())};
   Timestamp busy_since_ = 0;  // wall-clock time, which the log uses for transaction timeouts
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};

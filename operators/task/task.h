@@ -14,6 +14,7 @@
 #include <weir/operators/internal/processor_host.h>
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/operators/internal/store_cache.h>
+#include <weir/operators/task_time.h>
 #include <weir/runtime/backend.h>
 #include <weir/state/key_value_store.h>
 
@@ -106,6 +107,11 @@ class Task final : private ProcessorHost {
   std::uint64_t processed() const { return processed_.value(); }
   const Counter& processed_counter() const { return processed_; }
   const TaskContext& context() const { return context_; }
+  // For TimeMonitor.
+  LateRecords& late_records() { return context_.late_records(); }
+  Timestamp event_time() const { return fifos_.stream_time(); }
+  std::size_t held_records() const { return 0; }
+  std::optional<TaskWait> wait() const { return {}; }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
   // There are records or results since the last commit.

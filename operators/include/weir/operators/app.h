@@ -4,6 +4,7 @@
 #include <weir/operators/instances.h>
 #include <weir/operators/read_only_store.h>
 #include <weir/operators/read_only_timed_store.h>
+#include <weir/operators/task_time.h>
 #include <weir/operators/topology.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
@@ -73,6 +74,8 @@ struct AppOptions {
   // Event time (docs/time.md).
   std::int64_t idle_advance_ms = 0;          // weir.idle.advance.ms
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
+  // weir.commit.early: "auto", "always" or "never" (docs/guarantees.md#latency).
+  std::string early_commit = "auto";
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -151,6 +154,8 @@ class App {
   // Committed results reached this far: for each input partition the next offset. For tests, tools.
   std::map<TopicPartition, Offset> committed_offsets() const;
   MetricsRegistry& metrics();
+  // The event time of this instance's running tasks, and what they wait for.
+  std::vector<TaskTime> task_times() const;
 
   // Queries on the committed contents of a store, from any thread (docs/queries.md). A query waits
   // up to `timeout` for a store that is being restored.
