@@ -1,5 +1,7 @@
 #include "operators/session/output_queue.h"
 
+#include "operators/session/session_partition.h"
+
 #include <weir/runtime/session_engine.h>
 
 #include <algorithm>
@@ -12,6 +14,7 @@ namespace {
 constexpr std::size_t kQueuedBytesMax = 4U << 20U;
 // A larger record may exceed a limit of the client, which the topic's settings do not show.
 constexpr std::size_t kQueuedRecordBytesMax = 64U << 10U;
+constexpr std::size_t kEntriesPerLeaseCheck = 16;
 
 }  // namespace
 
@@ -22,7 +25,8 @@ Status OutputQueue::open_topic(SinkTopic topic) {
   return {};
 }
 
-Status OutputQueue::push(std::vector<OutputRecord> outputs) {
+Status OutputQueue::push(std::vector<OutputRecord> outputs,
+                         std::shared_ptr<const SessionPartition> source) {
   std::size_t bytes = 0;
   bool is_queued = true;
   for (const OutputRecord& output : outputs) {
@@ -34,45 +38,75 @@ Status OutputQueue::push(std::vector<OutputRecord> outputs) {
     // Only the sink knows whether a large record fits after compression.
     is_queued = is_queued && checked.ok() && output.bytes() <= kQueuedRecordBytesMax;
   }
+  Entry entry{std::move(outputs), std::move(source)};
   {
     const MutexLock lock(mutex_);
     is_queued = is_queued && failure_.ok() && queued_bytes_ < kQueuedBytesMax;
     if (is_queued) {
-      std::ranges::move(outputs, std::back_inserter(queued_));
+      queued_.push_back(std::exchange(entry, {}));
       if (std::exchange(queued_bytes_, queued_bytes_ + bytes) > 0) {
         return {};  // a flush was requested already
       }
     }
   }
-  Status sent = is_queued ? Status() : send_directly(outputs);
+  Status sent = is_queued ? Status() : send_directly(entry);
   waker_();
   return sent;
 }
 
-Status OutputQueue::send_directly(const std::vector<OutputRecord>& outputs) {
+Status OutputQueue::send_directly(const Entry& entry) {
   const MutexLock lock(sink_mutex_);
-  if (const Status earlier = send_queued(); !earlier.ok()) {
+  const Result<bool> earlier = send_queued();
+  if (!earlier.ok()) {
     return Error(Errc::kIo, "an earlier output may be lost: " + earlier.error().to_string());
   }
-  for (const OutputRecord& output : outputs) {
+  if (!*earlier || !has_lease() || (entry.source != nullptr && entry.source->is_retired)) {
+    return Error(Errc::kFenced,
+                 "the partition may have another owner: the attempt's effects are discarded, and "
+                 "its owner repeats the record");
+  }
+  for (const OutputRecord& output : entry.outputs) {
     WEIR_TRY(sink_->check(handles_.at(output.topic), output.partition, output.ref()));
   }
-  Status sent = send(outputs);
+  Status sent = send(entry.outputs);
   // Any other error may report the loss of earlier records.
   const bool is_rejected = !sent.ok() && (sent.error().code() == Errc::kTimedOut ||
                                           refused(sent.error()).kind == Outcome::Kind::kDead);
   return is_rejected ? std::move(sent) : remember(std::move(sent));
 }
 
-Status OutputQueue::send_queued() {
-  std::vector<OutputRecord> outputs;
+Result<bool> OutputQueue::send_queued() {
+  std::vector<Entry> entries;
   {
     const MutexLock lock(mutex_);
     WEIR_TRY(Status(failure_));
-    outputs.swap(queued_);
+    entries.swap(queued_);
     queued_bytes_ = 0;
   }
-  return remember(send(outputs));
+  std::size_t sent = 0;
+  for (std::size_t i = 0; i < entries.size(); ++i) {
+    const Entry& entry = entries[i];
+    if (entry.source != nullptr && entry.source->is_retired) {
+      continue;
+    }
+    if (sent++ % kEntriesPerLeaseCheck == 0 && !has_lease()) {
+      put_back(std::span(entries).subspan(i));
+      return false;
+    }
+    WEIR_TRY(remember(send(entry.outputs)));
+  }
+  return true;
+}
+
+void OutputQueue::put_back(std::span<Entry> entries) {
+  const MutexLock lock(mutex_);
+  for (const Entry& entry : entries) {
+    for (const OutputRecord& output : entry.outputs) {
+      queued_bytes_ += output.bytes();
+    }
+  }
+  queued_.insert(queued_.begin(), std::make_move_iterator(entries.begin()),
+                 std::make_move_iterator(entries.end()));
 }
 
 Status OutputQueue::send(const std::vector<OutputRecord>& outputs) {
@@ -94,8 +128,12 @@ Status OutputQueue::remember(Status status) {
 
 Status OutputQueue::flush() {
   const MutexLock lock(sink_mutex_);
-  WEIR_TRY(send_queued());
-  return std::exchange(needs_flush_, false) ? remember(sink_->flush().status()) : Status();
+  WEIR_TRY_ASSIGN(const bool is_complete, send_queued());
+  if (std::exchange(needs_flush_, false)) {
+    WEIR_TRY(remember(sink_->flush().status()));
+  }
+  is_withholding_ = !is_complete;
+  return {};
 }
 
 }  // namespace weir::internal
