@@ -167,7 +167,7 @@ Status SessionEffects::check_writes(const Scope& scope) const {
 // Transactional outputs are only validated and stay in the scope.
 Status SessionEffects::route_outputs(Scope& scope) const {
   if (shared_.output_queue != nullptr && !scope.outputs_.empty()) {
-    return shared_.output_queue->push(std::exchange(scope.outputs_, {}));
+    return shared_.output_queue->push(std::exchange(scope.outputs_, {}), scope.partition_);
   }
   for (const OutputRecord& output : scope.outputs_) {
     WEIR_TRY(shared_.topics.check(output.topic, output.ref()));

@@ -5,6 +5,8 @@
 #include "operators/session/session_partition.h"
 #include "operators/session/session_topics.h"
 
+#include <weir/runtime/lease.h>
+
 #include <array>
 #include <atomic>
 #include <memory>
@@ -31,6 +33,7 @@ struct SessionShared {
   SessionShared(Admin& admin, const Clock& time) : clock(time), topics(admin, time) {}
 
   const Clock& clock;
+  Lease lease{clock};  // renewed by the engine
   SessionProcessorOptions options;
   SessionHandlers handlers;
   SessionHost host;

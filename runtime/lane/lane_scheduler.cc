@@ -134,6 +134,19 @@ void LaneScheduler::wake_all() {
   monitor_.notify_one();
 }
 
+void LaneScheduler::resume() {
+  if (!lacks_lease_) {
+    return;
+  }
+  {
+    const MutexLock lock(mutex_);
+    lacks_lease_ = false;
+    distribute();
+    wake_thread(*writer_);
+  }
+  outbox_.announce();
+}
+
 LaneSurvey LaneScheduler::survey() const {
   const MutexLock lock(mutex_);
   LaneSurvey survey = shard_.survey(runs_);
@@ -207,6 +220,9 @@ MonotonicTime LaneScheduler::begin_round(WorkerState& worker) {
   const MutexLock lock(mutex_);
   if (worker.pace.needs_time()) {
     read_clock();
+    if (options_.lease != nullptr && !options_.lease->is_held()) [[unlikely]] {
+      lacks_lease_ = true;
+    }
     if (worker.pace.measure(now_) >= WorkerPace::kRoundMax && options_.has_threads) {
       shard_.end_turn(succeeded);
     }
@@ -223,7 +239,7 @@ MonotonicTime LaneScheduler::begin_round(WorkerState& worker) {
 }
 
 bool LaneScheduler::start_attempt(WorkerState& worker, Attempt& attempt) {
-  if (!shard_.start(attempt, now_)) {
+  if (lacks_lease_ || !shard_.start(attempt, now_)) {
     return false;
   }
   runs_.begin(attempt.run, now_, worker.number);
@@ -278,7 +294,7 @@ bool LaneScheduler::end_round(WorkerState& worker) {
     has_more = worker.has_progress;
     if (may_take(worker)) {
       is_behind_ = worker.was_cut;
-      has_more = has_more || !inbox_.empty() || (worker.was_refused && shard_.startable(1) > 0);
+      has_more = has_more || !inbox_.empty() || (worker.was_refused && startable(1) > 0);
     }
     has_more = has_more && !is_stopped(worker);
     if (exclusive_ == &worker && (!has_more || !has_capacity(worker))) {
@@ -331,7 +347,7 @@ void LaneScheduler::distribute() {
     outbox_.add_report(shard_.report(), inbox_.spare());
   }
   summon_workers();
-  if (idle_.empty() && summoned_ == 0 && (!inbox_.empty() || shard_.startable(1) > 0) &&
+  if (idle_.empty() && summoned_ == 0 && (!inbox_.empty() || startable(1) > 0) &&
       (threads_ < options_.workers_max || threads_ == 1)) {
     start_ticking();  // the pool may have to grow, or to warn that it cannot
   }
@@ -357,7 +373,7 @@ void LaneScheduler::summon_workers() {
   if (exclusive_ != nullptr || idle_.empty()) {
     return;
   }
-  const std::uint32_t wanted = std::max(shard_.startable(kSummonedMax), inbox_.empty() ? 0U : 1U);
+  const std::uint32_t wanted = std::max(startable(kSummonedMax), inbox_.empty() ? 0U : 1U);
   while (summoned_ < wanted && !idle_.empty()) {
     WorkerState& worker = *idle_.back();
     idle_.pop_back();
@@ -458,7 +474,7 @@ LaneScheduler::Load LaneScheduler::tick() {
   }
   const bool is_blocked =
       sleeping_ == 0 && summoned_ == 0 && elapsed * threads_ > attempts * kBlockingAttempt;
-  const bool needs_records = is_blocked && !inbox_.empty() && shard_.startable(1) == 0;
+  const bool needs_records = is_blocked && !inbox_.empty() && startable(1) == 0;
   if (needs_records) {
     inbox_.deliver(kDeliveryRecords, now_);
   }
@@ -467,7 +483,7 @@ LaneScheduler::Load LaneScheduler::tick() {
   if (attempts > 0 || needs_records) {
     start_ticking();
   }
-  return {.threads = threads_, .starved = is_blocked ? shard_.startable(options_.workers_max) : 0};
+  return {.threads = threads_, .starved = is_blocked ? startable(options_.workers_max) : 0};
 }
 
 }  // namespace weir::internal

@@ -6,9 +6,11 @@
 #include "runtime/lane/lane_shard.h"
 #include "runtime/lane/worker_pace.h"
 
+#include <weir/runtime/lease.h>
 #include <weir/runtime/session_engine.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <atomic>
 #include <deque>
 #include <memory>
 #include <optional>
@@ -25,6 +27,7 @@ struct PoolOptions {
   Duration worker_idle{};
   bool has_threads = false;
   RunningSlots* running_slots = nullptr;
+  const Lease* lease = nullptr;  // no attempt starts while it is not held; null: always held
 };
 
 enum class WorkerRole : std::uint8_t {
@@ -77,6 +80,8 @@ class LaneScheduler {
   void fail(Error error);
   void wake(WorkerState& worker);
   void wake_all();
+  // Call while the lease is held: wakes the workers if one of them has found it expired.
+  void resume();
   LaneSurvey survey() const;
   std::optional<MonotonicTime> next_due() const;
   // The writer stops last, because handlers may be waiting for it.
@@ -115,6 +120,10 @@ class LaneScheduler {
 
  private:
   void read_clock() WEIR_REQUIRES(mutex_) { now_ = clock_.monotonic(); }
+  // Sessions that may start an attempt, up to `count_max`.
+  std::uint32_t startable(std::uint32_t count_max) WEIR_REQUIRES(mutex_) {
+    return lacks_lease_ ? 0 : shard_.startable(count_max);
+  }
   bool has_capacity(const WorkerState& worker) const;
   bool may_take(const WorkerState& worker) const WEIR_REQUIRES(mutex_);
   bool is_stopped(const WorkerState& worker) const WEIR_REQUIRES(mutex_);
@@ -133,6 +142,7 @@ class LaneScheduler {
   const PoolOptions options_;
   const Clock& clock_;
   LaneOutbox& outbox_;
+  std::atomic<bool> lacks_lease_{false};  // written under the mutex
 
   alignas(64) mutable Mutex mutex_;
   LaneShard shard_ WEIR_GUARDED_BY(mutex_);

@@ -131,6 +131,13 @@ struct PartitionSignals {
   std::array<Duration, kRecordStates> oldest{};
 };
 
+// A partition that is assigned but does not run yet.
+struct WaitingPartition {
+  TopicPartition partition;
+  Duration age{};  // since its assignment
+  std::string cause;
+};
+
 // Everything of one moment.
 struct SessionReport {
   Timestamp at = 0;    // 0: there was none yet
@@ -140,8 +147,10 @@ struct SessionReport {
   std::uint32_t workers_busy = 0;  // workers that are running handlers
   SessionSignals signals;
   std::vector<PartitionSignals> partitions;
-  std::vector<StuckRecord> stuck;  // by partition, the first one first
-  bool wants_scale_out = false;    // wants_scale_out()
+  std::vector<StuckRecord> stuck;              // by partition, the first one first
+  bool wants_scale_out = false;                // wants_scale_out()
+  std::vector<WaitingPartition> waiting = {};  // these are not in `partitions`
+  bool is_lease_expired = false;  // no attempt starts until the group confirms the membership
 };
 
 struct SessionQuery {
