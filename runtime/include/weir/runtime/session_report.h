@@ -71,6 +71,7 @@ struct SessionSignals {
   std::array<std::uint64_t, kDeadLetterReasonsMax>
       dead_letters{};                      // acknowledged, by DeadLetterReason
   std::uint64_t dead_letter_failures = 0;  // writes that are tried again
+  bool is_outage = false;  // failures do not count now (session.retry.outage.max.ms)
 };
 
 // What a record that is not finished waits for.
@@ -138,6 +139,14 @@ struct WaitingPartition {
   std::string cause;
 };
 
+// A session whose records are dead-lettered until it is redriven.
+struct QuarantinedSession {
+  TopicPartition partition;
+  std::optional<std::string> session;  // nullopt: the records without a key
+  std::string head;                    // event id of the record that failed
+  std::uint64_t records = 0;           // held, including that one
+};
+
 // Everything of one moment.
 struct SessionReport {
   Timestamp at = 0;    // 0: there was none yet
@@ -151,6 +160,10 @@ struct SessionReport {
   bool wants_scale_out = false;                // wants_scale_out()
   std::vector<WaitingPartition> waiting = {};  // these are not in `partitions`
   bool is_lease_expired = false;  // no attempt starts until the group confirms the membership
+  // Filled by SessionProcessor::status(): the number of quarantined sessions, and those of them
+  // that are committed and match the query, at most stuck_max of each partition.
+  std::uint64_t sessions_quarantined = 0;
+  std::vector<QuarantinedSession> quarantined = {};
 };
 
 struct SessionQuery {
