@@ -173,6 +173,7 @@ Status EmbeddedGroup::leave() {
   }
   member_id_.clear();
   generation_ = -1;
+  confirmed_at_.reset();
   owned_.clear();
   assigned_user_data_.clear();
   listener_ = nullptr;
@@ -224,6 +225,17 @@ GroupMetadata EmbeddedGroup::metadata() const {
   return GroupMetadata{group_id_, who.generation, who.member_id, who.instance_id.value_or("")};
 }
 
+Duration EmbeddedGroup::assured_time() {
+  if (directory_.read_only()) {
+    return Duration::max();
+  }
+  if (!confirmed_at_.has_value()) {
+    return Duration::zero();
+  }
+  return std::max(options_.max_poll_interval - (directory_.clock().monotonic() - *confirmed_at_),
+                  Duration::zero());
+}
+
 // --- The member
 
 // Asking costs a lock that all groups share; between two polls there is rarely anything new.
@@ -235,6 +247,10 @@ Status EmbeddedGroup::check_alive() {
   }
   heard_at_ = now;
   WEIR_TRY_ASSIGN(const GroupError heard, groups().poll_local(local_));
+  const bool has_joined = phase_ == Phase::kJoining || phase_ == Phase::kSyncing;
+  if (heard == GroupError::kNone || (heard == GroupError::kRebalanceInProgress && has_joined)) {
+    confirmed_at_ = now;
+  }
   if (phase_ != Phase::kMember || heard == GroupError::kNone) {
     return {};
   }
@@ -292,6 +308,7 @@ Status EmbeddedGroup::ask_to_join() {
     request.protocols.push_back({name, encode_subscription(subscription)});
   }
   phase_ = Phase::kJoining;
+  confirmed_at_ = heard_at_;  // a member that was removed learns it from the answer, in this poll
   return or_join_again(groups().join(
       request, [mailbox = mailbox_, ticket = new_ticket()](const JoinGroupAnswer& answer) {
         {

@@ -52,6 +52,7 @@ class EmbeddedGroup final : public Group {
   GroupMetadata metadata() const override;
   std::string assigned_user_data() const override { return assigned_user_data_; }
   void set_waker(std::function<void()> waker) override;
+  Duration assured_time() override;
 
  private:
   enum class Phase { kMustJoin, kJoining, kSyncing, kMember };
@@ -120,7 +121,10 @@ class EmbeddedGroup final : public Group {
   GroupListener* listener_ = nullptr;  // null: not joined
   Phase phase_ = Phase::kMustJoin;
   MonotonicTime heard_at_{};  // of the coordinator, last
-  Status fatal_;              // every poll() answers it
+  // The last poll at which it was a member and owed the group no join. It is removed no earlier than
+  // max.poll.interval.ms after that.
+  std::optional<MonotonicTime> confirmed_at_;
+  Status fatal_;  // every poll() answers it
   std::string member_id_;
   std::int32_t generation_ = -1;
   Owned owned_;

@@ -55,6 +55,7 @@ void EmbeddedGroup::lose_everything() {
   const std::vector<TopicPartition> lost = owned_names();
   owned_.clear();
   generation_ = -1;
+  confirmed_at_.reset();
   is_leader_ = false;
   assigned_user_data_.clear();
   GroupIdentity nobody;

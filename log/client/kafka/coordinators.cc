@@ -63,7 +63,7 @@ void Coordinators::release(const std::string& group, std::unique_ptr<Client> cli
 }
 
 Status Coordinators::request(const std::string& group, const std::string& action, const Send& send,
-                             const Read& read) {
+                             const Read& read, const RequestLimits& limits) {
   if (group.empty()) {
     return Error(Errc::kInvalidArgument, "a group id must not be empty");
   }
@@ -75,7 +75,11 @@ Status Coordinators::request(const std::string& group, const std::string& action
     });
     return event.ok() ? read(client, event->get()) : event.status();
   };
-  return with_retries(context_->config().api_timeout, [&](Duration timeout) -> Status {
+  const Duration total = limits.timeout.value_or(context_->config().api_timeout);
+  return with_retries(total, [&](Duration timeout) -> Status {
+    if (limits.cancel != nullptr && *limits.cancel) {
+      return Error(Errc::kClosed, "cannot " + action + ": the client is closing");
+    }
     WEIR_TRY_ASSIGN(std::unique_ptr<Client> client, acquire(group, timeout));
     Status status = attempt(*client, timeout);
     if (status.ok() || status.error().code() == Errc::kUnstableOffset) {
@@ -151,7 +155,8 @@ Status Coordinators::delete_offsets(const std::string& group,
   });
 }
 
-Result<GroupDescription> Coordinators::describe(const std::string& group) {
+Result<GroupDescription> Coordinators::describe(const std::string& group,
+                                                const RequestLimits& limits) {
   const std::string action = "describe group " + group;
   const auto send = [&](rd_kafka_t* handle, auto* options, auto* queue) {
     const char* name = group.c_str();
@@ -165,7 +170,7 @@ Result<GroupDescription> Coordinators::describe(const std::string& group) {
     }
     return {};
   };
-  WEIR_TRY(request(group, action, send, read));
+  WEIR_TRY(request(group, action, send, read, limits));
   if (description.state == "Dead") {
     return Error(Errc::kNotFound, "group " + group + " does not exist");
   }

@@ -6,6 +6,11 @@ namespace weir::log::kafka {
 
 enum class PendingOffsets { kIgnore, kFail };
 
+struct RequestLimits {
+  std::optional<Duration> timeout = {};       // of all attempts; none: the API timeout
+  const std::atomic<bool>* cancel = nullptr;  // once it is true, kClosed replaces the next attempt
+};
+
 // Requests to group coordinators from outside the group.
 //
 // Each group gets its own client, which is discarded after a failed attempt. librdkafka never
@@ -23,7 +28,7 @@ class Coordinators {
   // Errors: kFenced if the group has members.
   Status commit(const std::string& group, std::span<const PartitionOffset> offsets);
   Status delete_offsets(const std::string& group, std::span<const TopicPartition> partitions);
-  Result<GroupDescription> describe(const std::string& group);
+  Result<GroupDescription> describe(const std::string& group, const RequestLimits& limits = {});
   Status delete_group(const std::string& group);
 
  private:
@@ -31,7 +36,7 @@ class Coordinators {
   using Read = std::function<Status(Client&, const rd_kafka_event_t*)>;
 
   Status request(const std::string& group, const std::string& action, const Send& send,
-                 const Read& read);
+                 const Read& read, const RequestLimits& limits = {});
   Result<std::unique_ptr<Client>> acquire(const std::string& group, Duration timeout);
   void release(const std::string& group, std::unique_ptr<Client> client);
 

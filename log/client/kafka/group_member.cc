@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include <charconv>
 #include <cstring>
 
 namespace weir::log::kafka {
@@ -54,6 +55,22 @@ ClientSpec member_spec(const std::string& group, const GroupOptions& options) {
   return spec;
 }
 
+// The user's properties may have replaced the options.
+Duration duration_property(const Client& client, const char* name) {
+  const std::string text = client.property(name);
+  std::int64_t ms = 0;
+  std::from_chars(text.data(), text.data() + text.size(), ms);
+  return std::chrono::milliseconds(ms);
+}
+
+// The session runs from the last heartbeat, which may be an interval older than the observation.
+// A tenth is reserved for delays and for the drift of clocks.
+Duration listed_term_of(const Client& client) {
+  const Duration session = duration_property(client, "session.timeout.ms");
+  return std::max(session - session / 10 - duration_property(client, "heartbeat.interval.ms"),
+                  session / 4);
+}
+
 }  // namespace
 
 Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientContext> context,
@@ -66,6 +83,8 @@ Result<std::unique_ptr<GroupMember>> GroupMember::create(std::shared_ptr<ClientC
   member->instance_id_ = options.instance_id;
   member->is_cooperative_ = strategy_of(options.assignors) == kCooperativeSticky;
   member->waker_ = std::move(waker);
+  member->listed_term_ = listed_term_of(*client);
+  member->max_poll_interval_ = duration_property(*client, "max.poll.interval.ms");
   member->queue_.reset(rd_kafka_queue_get_consumer(client->get()));
   member->client_ = std::move(client);
   if (member->waker_) {
@@ -146,6 +165,7 @@ Status GroupMember::check_event(rd_kafka_event_t* event) {
 
 Result<std::optional<Rebalance>> GroupMember::next_rebalance(Duration timeout) {
   has_wrong_assignor_ = false;
+  poll_due_ = Deadline(max_poll_interval_);
   acknowledge();
   client_->serve();
   while (const EventPtr event{rd_kafka_queue_poll(queue_.get(), to_ms(timeout))}) {
@@ -167,6 +187,10 @@ Result<std::optional<Rebalance>> GroupMember::next_rebalance(Duration timeout) {
   WEIR_TRY(client_->check_fatal("stay in group " + group_));
   WEIR_TRY(client_->check_login());
   return std::optional<Rebalance>();
+}
+
+Duration GroupMember::time_without_poll() const {
+  return rd_kafka_assignment_lost(client_->get()) != 0 ? Duration::zero() : poll_due_.left();
 }
 
 Status GroupMember::commit(std::span<const PartitionOffset> offsets) {

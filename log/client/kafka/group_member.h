@@ -31,6 +31,12 @@ class GroupMember {
   bool is_cooperative() const { return is_cooperative_; }
   // Whether the last error of next_rebalance() says that the other members use another assignor.
   bool has_wrong_assignor() const { return has_wrong_assignor_; }
+  // True while librdkafka waits for a rebalance step to be completed, and so does not rejoin.
+  bool is_in_step() const { return unacknowledged_.has_value(); }
+  // For how long the member keeps its partitions after the coordinator was seen to list it.
+  Duration listed_term() const { return listed_term_; }
+  // The time until librdkafka leaves the group for lack of polls; zero once it knows of a loss.
+  Duration time_without_poll() const;
 
  private:
   GroupMember() = default;
@@ -45,6 +51,9 @@ class GroupMember {
   std::unique_ptr<Client> client_;
   QueuePtr queue_;
   std::optional<Rebalance::Kind> unacknowledged_;
+  Duration listed_term_{};
+  Duration max_poll_interval_{};
+  Deadline poll_due_{Duration::zero()};
   bool is_cooperative_ = false;
   bool was_assigned_ = false;
   bool has_wrong_assignor_ = false;

@@ -1,6 +1,19 @@
 #include "log/client/kafka/kafka_group.h"
 
+#include <weir/runtime/logger.h>
+
 namespace weir::log::kafka {
+namespace {
+
+// An eager member that would rather be cooperative offers this before range. The group selects it
+// only if every member offers it, which tells all of them at once that they can switch.
+constexpr const char* kUpgradeAssignor = "roundrobin";
+// How long a member that has switched waits for the others to leave the eager group.
+constexpr Duration kUpgradeWait = std::chrono::seconds(30);
+// The group can change its protocol while a member is switching to it.
+constexpr int kCooperativeSwitchesMax = 4;
+
+}  // namespace
 
 Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
                         GroupListener& listener) {
@@ -9,54 +22,120 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
                                          ": librdkafka cannot send user data with a subscription");
   }
   subscription_ = std::move(topics);
-  WEIR_TRY(member_ ? member_->subscribe(subscription_) : start_member(options_));
+  if (member_) {
+    WEIR_TRY(member_->subscribe(subscription_));
+  } else {
+    WEIR_TRY(prefers_cooperative() ? start_member({"cooperative-sticky"})
+                                   : start_member(options_.assignors));
+  }
   listener_ = &listener;
   return {};
 }
 
-Status KafkaGroup::start_member(const GroupOptions& options) {
+Status KafkaGroup::start_member(std::vector<std::string> assignors) {
+  GroupOptions options = options_;
+  options.assignors = std::move(assignors);
   WEIR_TRY_ASSIGN(auto member, GroupMember::create(context_, id_, options, waker_));
   WEIR_TRY(member->subscribe(subscription_));
+  forget_membership();
+  offers_upgrade_ = prefers_cooperative() && options.assignors.front() == kUpgradeAssignor;
   member_ = std::move(member);
   return {};
 }
 
 // A librdkafka client cannot offer an eager and a cooperative assignor together.
-Status KafkaGroup::switch_assignor() {
-  GroupOptions options = options_;
-  options.assignors = {member_->is_cooperative() ? "range" : "cooperative-sticky"};
-  has_switched_ = true;
-  return start_member(options);
+Status KafkaGroup::switch_assignor(Error refusal) {
+  if (!upgrade_ends_.expired()) {
+    return {};  // librdkafka joins again
+  }
+  if (!options_.assignors.empty() ||
+      switches_ >= (prefers_cooperative() ? kCooperativeSwitchesMax : 1)) {
+    return refusal;
+  }
+  ++switches_;
+  if (!member_->is_cooperative()) {
+    return start_member({"cooperative-sticky"});
+  }
+  if (!prefers_cooperative()) {
+    return start_member({"range"});
+  }
+  WEIR_INFO("other members rebalance eagerly, so every rebalance pauses all partitions group={}",
+            id_);
+  // A static member stays in the eager group after it has closed, and would keep the others out.
+  return has_tried_upgrade_ || !options_.instance_id.empty()
+             ? start_member({"range"})
+             : start_member({kUpgradeAssignor, "range"});
+}
+
+bool KafkaGroup::may_become_cooperative() {
+  if (!offers_upgrade_) {
+    return false;
+  }
+  const Result<GroupDescription> group = coordinators_.describe(id_);
+  return group.ok() && group->assignor == kUpgradeAssignor;
+}
+
+// Requires: the listener has no partitions, as before each assignment of an eager member.
+Status KafkaGroup::become_cooperative() {
+  WEIR_INFO("all members can rebalance cooperatively; rejoining group={}", id_);
+  member_.reset();
+  has_tried_upgrade_ = true;
+  switches_ = 0;
+  upgrade_ends_ = Deadline(kUpgradeWait);
+  return start_member({"cooperative-sticky"});
 }
 
 Status KafkaGroup::poll() {
   while (member_) {
     Result<std::optional<Rebalance>> next = member_->next_rebalance();
-    if (!next.ok() && member_->has_wrong_assignor() && options_.assignors.empty() &&
-        !has_switched_) {
-      return switch_assignor();
+    if (!next.ok() && member_->has_wrong_assignor()) {
+      return switch_assignor(std::move(next).error());
     }
     WEIR_TRY_ASSIGN(const std::optional<Rebalance> rebalance, std::move(next));
     if (!rebalance) {
       break;
     }
-    if (rebalance->kind == Rebalance::Kind::kAssigned) {
-      has_switched_ = false;
-      listener_->on_assigned(rebalance->partitions);
-    } else if (rebalance->partitions.empty()) {
-      continue;
-    } else if (rebalance->kind == Rebalance::Kind::kRevoked) {
-      listener_->on_revoked(rebalance->partitions);
-    } else {
-      listener_->on_lost(rebalance->partitions);
+    if (rebalance->kind == Rebalance::Kind::kAssigned && may_become_cooperative()) {
+      return become_cooperative();
     }
+    deliver(*rebalance);
   }
   return {};
 }
 
+void KafkaGroup::deliver(const Rebalance& rebalance) {
+  if (rebalance.kind == Rebalance::Kind::kAssigned) {
+    switches_ = 0;
+    upgrade_ends_ = Deadline(Duration::zero());
+    assigned_member_id_ = member_->metadata().member_id;
+    listener_->on_assigned(rebalance.partitions);
+    return;
+  }
+  if (rebalance.kind == Rebalance::Kind::kLost) {
+    forget_membership();
+  }
+  if (rebalance.partitions.empty()) {
+    return;
+  }
+  if (rebalance.kind == Rebalance::Kind::kRevoked) {
+    listener_->on_revoked(rebalance.partitions);
+  } else {
+    listener_->on_lost(rebalance.partitions);
+  }
+}
+
+void KafkaGroup::forget_membership() {
+  assigned_member_id_.clear();
+  if (watch_) {
+    watch_->forget();
+  }
+}
+
 Status KafkaGroup::leave() {
+  forget_membership();
   member_.reset();
-  has_switched_ = false;
+  switches_ = 0;
+  upgrade_ends_ = Deadline(Duration::zero());
   return {};
 }
 
@@ -65,7 +144,39 @@ Status KafkaGroup::commit(std::span<const PartitionOffset> offsets) {
     return {};
   }
   WEIR_TRY(topics_.check_commit(offsets));
-  return member_ ? member_->commit(offsets) : coordinators_.commit(id_, offsets);
+  if (!member_) {
+    return coordinators_.commit(id_, offsets);
+  }
+  WEIR_TRY(check_not_rejoining());
+  return member_->commit(offsets);
+}
+
+// A cooperative member keeps working while it rejoins. librdkafka would queue its commit behind the
+// JoinGroup request, with the old generation, and give up all partitions when that is rejected.
+Status KafkaGroup::check_not_rejoining() {
+  if (!options_.prefers_cooperative || !member_->is_cooperative() || member_->is_in_step()) {
+    return {};
+  }
+  const Result<GroupDescription> group = coordinators_.describe(id_);
+  if (!group.ok()) {
+    return is_retriable(group.error().code()) ? group.status() : Status();
+  }
+  if (group->state.ends_with("Rebalance")) {
+    return Error(Errc::kTimedOut, "cannot commit the offsets of group " + id_ +
+                                      " while it rebalances; poll, then commit again");
+  }
+  return {};
+}
+
+Duration KafkaGroup::assured_time() {
+  if (!member_ || assigned_member_id_.empty()) {
+    return Duration::zero();
+  }
+  if (!watch_) {
+    watch_ = std::make_unique<MembershipWatch>(coordinators_, id_);
+  }
+  return std::min(watch_->assured_time(assigned_member_id_, member_->listed_term()),
+                  member_->time_without_poll());
 }
 
 // Not through the member, whose connection to the coordinator is blocked while it rejoins.

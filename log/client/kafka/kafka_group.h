@@ -2,6 +2,7 @@
 
 #include "log/client/kafka/coordinators.h"
 #include "log/client/kafka/group_member.h"
+#include "log/client/kafka/membership_watch.h"
 #include "log/client/kafka/topic_catalog.h"
 
 namespace weir::log::kafka {
@@ -10,6 +11,8 @@ namespace weir::log::kafka {
 //
 // Without GroupOptions::assignors it joins with `range`. If the other members do not have that, as
 // with the default of a member inside a directory's holder, it joins with `cooperative-sticky`.
+// With GroupOptions::prefers_cooperative the order is reversed, and the group becomes cooperative when
+// its last member without that option has left (docs/adr/0018-ownership-lease.md).
 //
 // Threading: confined to one thread at a time.
 class KafkaGroup final : public Group {
@@ -37,10 +40,19 @@ class KafkaGroup final : public Group {
   }
   GroupMetadata metadata() const override;
   void set_waker(std::function<void()> waker) override { waker_ = std::move(waker); }
+  Duration assured_time() override;
 
  private:
-  Status start_member(const GroupOptions& options);
-  Status switch_assignor();
+  bool prefers_cooperative() const {
+    return options_.prefers_cooperative && options_.assignors.empty();
+  }
+  Status start_member(std::vector<std::string> assignors);
+  Status switch_assignor(Error refusal);
+  bool may_become_cooperative();
+  Status become_cooperative();
+  void deliver(const Rebalance& rebalance);
+  void forget_membership();
+  Status check_not_rejoining();
   Result<std::vector<std::optional<CommittedOffset>>> read_offsets(
       std::span<const TopicPartition> partitions, PendingOffsets pending);
 
@@ -53,7 +65,12 @@ class KafkaGroup final : public Group {
   GroupListener* listener_ = nullptr;
   std::vector<std::string> subscription_;
   std::unique_ptr<GroupMember> member_;
-  bool has_switched_ = false;  // since the last assignment
+  std::string assigned_member_id_;          // that has the listener's partitions; empty: none
+  std::unique_ptr<MembershipWatch> watch_;  // created by the first assured_time()
+  int switches_ = 0;                        // of the assignor, since the last assignment
+  bool offers_upgrade_ = false;             // the present member does
+  bool has_tried_upgrade_ = false;
+  Deadline upgrade_ends_{Duration::zero()};
 };
 
 }  // namespace weir::log::kafka

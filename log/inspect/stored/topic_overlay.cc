@@ -297,6 +297,7 @@ class OverlayGroup final : public Group, private GroupListener {
   GroupMetadata metadata() const override { return own_->metadata(); }
   std::string assigned_user_data() const override { return own_->assigned_user_data(); }
   void set_waker(std::function<void()> waker) override { own_->set_waker(std::move(waker)); }
+  Duration assured_time() override { return own_->assured_time(); }
 
  private:
   std::vector<TopicPartition> outer(std::span<const TopicPartition> partitions) const {

@@ -236,6 +236,8 @@ struct GroupOptions {
   GroupAssignor* assignor = nullptr;  // takes the place of `assignors`; outlives the group
   Duration session_timeout = std::chrono::seconds(45);   // session.timeout.ms
   Duration max_poll_interval = std::chrono::minutes(5);  // max.poll.interval.ms
+  // Without `assignors`: cooperative-sticky, or range while the other members have only that.
+  bool prefers_cooperative = false;
 };
 
 // Membership and committed offsets of one consumer group.
@@ -269,6 +271,10 @@ class Group {
   // Called on any thread when poll() has something to do. Null: nobody. Once, before join().
   // NOLINTNEXTLINE(performance-unnecessary-value-param): an override keeps it
   virtual void set_waker(std::function<void()> /*waker*/) {}
+  // How long from now, at least, no other member gets the partitions that the listener was given.
+  // Zero: that is not certain; poll and ask again. It does not block or call the listener, and may be
+  // called from it. The default is for a log that never removes a member.
+  virtual Duration assured_time() { return Duration::max(); }
 };
 
 // Reads partitions that the caller chose.
