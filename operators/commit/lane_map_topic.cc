@@ -21,6 +21,10 @@ constexpr std::int64_t kLookBackGrowth = 32;
 
 Result<std::optional<std::string>> last_map(Backend& log, const TopicPartition& maps) {
   WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(maps));
+  if (at.last_stable < at.high_watermark) {
+    return Error(Errc::kUnstableOffset,
+                 fmt::format("cannot read the lane map in {} yet", maps.to_string()));
+  }
   std::optional<std::string> found;
   for (std::int64_t back = kLookBack; !found.has_value(); back *= kLookBackGrowth) {
     const Offset from = std::max(at.log_start, at.high_watermark.plus(-back));

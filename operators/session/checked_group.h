@@ -41,6 +41,7 @@ class CheckedGroup final : public Group {
       std::span<const TopicPartition> partitions) override;
   GroupMetadata metadata() const override { return group_->metadata(); }
   void set_waker(std::function<void()> waker) override { group_->set_waker(std::move(waker)); }
+  Duration assured_time() override { return group_->assured_time(); }
 
  private:
   // Fills in what `facts` lacks beside the commit.

@@ -2,6 +2,7 @@
 
 #include "operators/session/session_partition.h"
 
+#include <weir/runtime/logger.h>
 #include <weir/runtime/session_engine.h>
 
 #include <algorithm>
@@ -15,6 +16,7 @@ constexpr std::size_t kQueuedBytesMax = 4U << 20U;
 // A larger record may exceed a limit of the client, which the topic's settings do not show.
 constexpr std::size_t kQueuedRecordBytesMax = 64U << 10U;
 constexpr std::size_t kEntriesPerLeaseCheck = 16;
+constexpr int kResendsMax = 3;
 
 }  // namespace
 
@@ -49,18 +51,18 @@ Status OutputQueue::push(std::vector<OutputRecord> outputs,
       }
     }
   }
-  Status sent = is_queued ? Status() : send_directly(entry);
+  Status sent = is_queued ? Status() : send_directly(std::move(entry));
   waker_();
   return sent;
 }
 
-Status OutputQueue::send_directly(const Entry& entry) {
+Status OutputQueue::send_directly(Entry entry) {
   const MutexLock lock(sink_mutex_);
   const Result<bool> earlier = send_queued();
   if (!earlier.ok()) {
     return Error(Errc::kIo, "an earlier output may be lost: " + earlier.error().to_string());
   }
-  if (!*earlier || !has_lease() || (entry.source != nullptr && entry.source->is_retired)) {
+  if (!*earlier || !lease_.is_held() || entry.source->is_retired) {
     return Error(Errc::kFenced,
                  "the partition may have another owner: the attempt's effects are discarded, and "
                  "its owner repeats the record");
@@ -69,9 +71,17 @@ Status OutputQueue::send_directly(const Entry& entry) {
     WEIR_TRY(sink_->check(handles_.at(output.topic), output.partition, output.ref()));
   }
   Status sent = send(entry.outputs);
+  if (sent.ok()) {
+    keep_until_flush(std::move(entry));
+    return {};
+  }
+  if (on_timeout_ == OnTimeout::kResend && is_retriable(sent.error().code())) {
+    return Error(Errc::kFenced,
+                 sent.error().message());  // the next flush() handles earlier records
+  }
   // Any other error may report the loss of earlier records.
-  const bool is_rejected = !sent.ok() && (sent.error().code() == Errc::kTimedOut ||
-                                          refused(sent.error()).kind == Outcome::Kind::kDead);
+  const bool is_rejected =
+      sent.error().code() == Errc::kTimedOut || refused(sent.error()).kind == Outcome::Kind::kDead;
   return is_rejected ? std::move(sent) : remember(std::move(sent));
 }
 
@@ -85,16 +95,39 @@ Result<bool> OutputQueue::send_queued() {
   }
   std::size_t sent = 0;
   for (std::size_t i = 0; i < entries.size(); ++i) {
-    const Entry& entry = entries[i];
-    if (entry.source != nullptr && entry.source->is_retired) {
+    Entry& entry = entries[i];
+    if (entry.source->is_retired) {
       continue;
     }
-    if (sent++ % kEntriesPerLeaseCheck == 0 && !has_lease()) {
+    if (sent++ % kEntriesPerLeaseCheck == 0 && !lease_.is_held()) {
       put_back(std::span(entries).subspan(i));
       return false;
     }
-    WEIR_TRY(remember(send(entry.outputs)));
+    if (Status taken = send(entry.outputs); !taken.ok()) {
+      put_back(std::span(entries).subspan(i));
+      WEIR_TRY(requeue_after(taken.error()) ? Status() : remember(std::move(taken)));
+      return false;
+    }
+    keep_until_flush(std::move(entry));
   }
+  return true;
+}
+
+void OutputQueue::keep_until_flush(Entry entry) {
+  if (on_timeout_ == OnTimeout::kResend) {
+    unflushed_.push_back(std::move(entry));
+  }
+}
+
+bool OutputQueue::requeue_after(const Error& error) {
+  if (on_timeout_ != OnTimeout::kResend || !is_retriable(error.code()) ||
+      ++resends_ > kResendsMax) {
+    return false;
+  }
+  WEIR_WARN("outputs were not acknowledged in time and are written again error=\"{}\"",
+            error.to_string());
+  put_back(unflushed_);
+  unflushed_.clear();
   return true;
 }
 
@@ -128,10 +161,15 @@ Status OutputQueue::remember(Status status) {
 
 Status OutputQueue::flush() {
   const MutexLock lock(sink_mutex_);
-  WEIR_TRY_ASSIGN(const bool is_complete, send_queued());
+  WEIR_TRY_ASSIGN(bool is_complete, send_queued());
   if (std::exchange(needs_flush_, false)) {
-    WEIR_TRY(remember(sink_->flush().status()));
+    if (Status flushed = sink_->flush().status(); !flushed.ok()) {
+      WEIR_TRY(requeue_after(flushed.error()) ? Status() : remember(std::move(flushed)));
+      is_complete = false;
+    }
+    unflushed_.clear();
   }
+  resends_ = is_complete ? 0 : resends_;
   is_withholding_ = !is_complete;
   return {};
 }

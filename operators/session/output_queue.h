@@ -25,9 +25,14 @@ struct SessionPartition;
 // Bounds:    a worker that finds 4 MiB queued sends them itself, and so waits for the sink.
 class OutputQueue {
  public:
-  // `topics` and `lease` outlive it. Without a lease, nothing is withheld.
-  OutputQueue(std::unique_ptr<RecordSink> sink, SessionTopics& topics, const Lease* lease = nullptr)
-      : topics_(topics), lease_(lease), sink_(std::move(sink)) {}
+  // kResend is for a sink with a delivery timeout: what it has not acknowledged is queued again, up
+  // to three times in a row.
+  enum class OnTimeout : std::uint8_t { kFail, kResend };
+
+  // `topics` and `lease` outlive it.
+  OutputQueue(std::unique_ptr<RecordSink> sink, SessionTopics& topics, const Lease& lease,
+              OnTimeout on_timeout)
+      : topics_(topics), lease_(lease), on_timeout_(on_timeout), sink_(std::move(sink)) {}
 
   // `topic` is a handle of SessionTopics.
   Status open_topic(SinkTopic topic);
@@ -35,12 +40,11 @@ class OutputQueue {
   void set_waker(std::function<void()> waker) { waker_ = std::move(waker); }
   // Takes the outputs of one attempt, or none if a topic rejects one of them.
   // Errors also: kFenced if they can be neither queued nor sent without the lease.
-  Status push(std::vector<OutputRecord> outputs,
-              std::shared_ptr<const SessionPartition> source = {});
+  Status push(std::vector<OutputRecord> outputs, std::shared_ptr<const SessionPartition> source);
   // Makes everything that was pushed durable, unless is_withholding() is true afterwards. An error
   // is permanent, because outputs may be lost.
   Status flush();
-  // Outputs have had to wait for the lease, and no flush() has written them all since.
+  // Outputs have had to stay in the queue, and no flush() has written them all since.
   bool is_withholding() const { return is_withholding_; }
 
  private:
@@ -49,22 +53,27 @@ class OutputQueue {
     std::shared_ptr<const SessionPartition> source;
   };
 
-  bool has_lease() const { return lease_ == nullptr || lease_->is_held(); }
-  Status send_directly(const Entry& entry);
-  // False: some stay queued, because the lease is not held.
+  Status send_directly(Entry entry);
+  // False: some stay queued, because the lease is not held or the sink has timed out.
   Result<bool> send_queued() WEIR_REQUIRES(sink_mutex_);
   void put_back(std::span<Entry> entries);
   Status send(const std::vector<OutputRecord>& outputs) WEIR_REQUIRES(sink_mutex_);
+  void keep_until_flush(Entry entry) WEIR_REQUIRES(sink_mutex_);
+  // Queues the unacknowledged entries again, if `error` allows it.
+  bool requeue_after(const Error& error) WEIR_REQUIRES(sink_mutex_);
   Status remember(Status status);
 
   SessionTopics& topics_;
-  const Lease* lease_;
+  const Lease& lease_;
+  const OnTimeout on_timeout_;
   std::atomic<bool> is_withholding_{false};
   std::function<void()> waker_ = [] {};
 
   Mutex sink_mutex_;  // taken before mutex_
   const std::unique_ptr<RecordSink> sink_ WEIR_PT_GUARDED_BY(sink_mutex_);
   std::map<SinkTopic, SinkTopic> handles_ WEIR_GUARDED_BY(sink_mutex_);
+  std::vector<Entry> unflushed_ WEIR_GUARDED_BY(sink_mutex_);  // only with kResend
+  int resends_ WEIR_GUARDED_BY(sink_mutex_) = 0;
   bool needs_flush_ WEIR_GUARDED_BY(sink_mutex_) = false;
 
   Mutex mutex_;

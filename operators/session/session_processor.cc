@@ -1,5 +1,6 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/session/checked_group.h"
+#include "operators/session/departed_producers.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
 #include "operators/session/session_rows.h"
@@ -12,6 +13,7 @@
 #include <weir/operators/session.h>
 #include <weir/operators/session_status.h>
 #include <weir/runtime/cpu_meter.h>
+#include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -82,6 +84,9 @@ class SessionProcessorImpl final : public SessionProcessor {
     return closed;
   }
   void wake() override { engine_->wake(); }
+  void announce_close(Duration deadline) override { engine_->announce_close(deadline); }
+  std::size_t starting_partitions() const override { return engine_->starting_partitions(); }
+  Duration hand_over_max() const override { return session_hand_over_max(options().lanes); }
   SessionCounts counts() const override;
   SessionStatus status(const SessionQuery& query) override;
   MetricsRegistry& metrics() override { return metrics_; }
@@ -117,11 +122,15 @@ class SessionProcessorImpl final : public SessionProcessor {
   bool reads_committed() const {
     return is_exactly_once() || options().isolation_level == "read_committed";
   }
+  GroupOptions member_options() const;
   Status make_group();
   Status open_outputs();
   Status open_sources(SessionEngine::Parts& parts);
   Status open_partition(std::uint32_t number, const TopicPartition& partition);
+  Result<RestoreStep> restore_partition(std::uint32_t number);
   void release_partition(std::uint32_t number);
+  void connect_partitions(SessionEngine::Parts& parts);
+  Status note_input(const std::string& name);
   Status maintain_stores();
 
   Backend& backend_;
@@ -133,20 +142,34 @@ class SessionProcessorImpl final : public SessionProcessor {
   std::unique_ptr<RecordSource> source_;
   std::unique_ptr<RecordSource> spill_source_;  // only with session.hot=spill
   std::unique_ptr<SessionWriter> writer_;       // until the engine takes it
+  // By number, until they are restored; workers and queries do not see them.
+  std::map<std::uint32_t, std::shared_ptr<SessionPartition>> restoring_;
   std::atomic<std::uint64_t> restored_{0};
   MetricsRegistry metrics_;
   CpuMeter cpu_;
   std::optional<StatusFile> status_file_;
   Mutex mutex_;
-  std::string failure_ WEIR_GUARDED_BY(mutex_);  // of run_once()
-  std::unique_ptr<SessionEngine> engine_;        // its workers use the rest
-  MetricsRegistry::Handle metrics_handle_;       // uses the engine
+  std::string failure_ WEIR_GUARDED_BY(mutex_);                         // of run_once()
+  std::map<std::string, std::int32_t> inputs_ WEIR_GUARDED_BY(mutex_);  // partition counts
+  std::unique_ptr<SessionEngine> engine_;                               // its workers use the rest
+  MetricsRegistry::Handle metrics_handle_;                              // uses the engine
 };
+
+GroupOptions SessionProcessorImpl::member_options() const {
+  GroupOptions member = options().member.value_or(GroupOptions());
+  member.prefers_cooperative = true;
+  if (member.client_id.empty() && !shared_.host.process_id.empty()) {
+    // Tells the other members which transactional id to fence if this process dies.
+    member.client_id =
+        DepartedProducers::process_id_prefix(options().group) + shared_.host.process_id;
+  }
+  return member;
+}
 
 Status SessionProcessorImpl::make_group() {
   WEIR_TRY_ASSIGN(std::unique_ptr<Group> group,
-                  options().member.has_value()
-                      ? backend_.make_group_member(options().group, *options().member)
+                  options().member.has_value() || backend_.is_shared()
+                      ? backend_.make_group_member(options().group, member_options())
                       : backend_.make_group(options().group));
   if (has_transactions()) {
     auto transactions = std::make_unique<SessionTransactions>(backend_, shared_, std::move(group));
@@ -159,11 +182,18 @@ Status SessionProcessorImpl::make_group() {
 
 Status SessionProcessorImpl::open_outputs() {
   if (!has_transactional_outputs() && !options().outputs.empty()) {
+    // A record that the client could not send must expire before the partition has another owner.
+    const Duration delivery_timeout =
+        backend_.is_shared() ? delivery_timeout_within(member_options().session_timeout)
+                             : Duration::zero();
     // The queue checks timestamps when it takes a record.
     WEIR_TRY_ASSIGN(auto sink, backend_.make_sink({.client_id = options().group,
                                                    .checks_timestamps = false,
-                                                   .transactional_id = {}}));
-    shared_.output_queue = std::make_unique<OutputQueue>(std::move(sink), shared_.topics);
+                                                   .transactional_id = {},
+                                                   .delivery_timeout = delivery_timeout}));
+    shared_.output_queue = std::make_unique<OutputQueue>(
+        std::move(sink), shared_.topics, shared_.lease,
+        backend_.is_shared() ? OutputQueue::OnTimeout::kResend : OutputQueue::OnTimeout::kFail);
   }
   for (const std::string& topic : options().outputs) {
     WEIR_TRY_ASSIGN(const SinkTopicInfo output, shared_.topics.open(topic));
@@ -183,6 +213,10 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(partition.topic));
   opened->source_id = topic.id;
   opened->source_partitions = topic.partitions;
+  {
+    const MutexLock lock(mutex_);
+    inputs_[topic.name] = topic.partitions;
+  }
   WEIR_TRY(prepare_state_topics(backend_, options(), topic));
   if (options().has_state) {
     const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
@@ -190,17 +224,34 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
     opened->changelog = known.handle;
     WEIR_TRY_ASSIGN(opened->guard, guards_.guard_of(topic));
     opened->state = std::make_unique<SessionStore>(options(), shared_.host, shared_.clock);
-    WEIR_TRY_ASSIGN(const std::uint64_t records, opened->state->restore(backend_, changelog));
-    restored_ += records;
+    WEIR_TRY(opened->state->open(backend_, changelog));
   }
-  if (transactions_ != nullptr) {
-    transactions_->own(opened);
-  }
-  shared_.partitions.set(number, std::move(opened));
+  restoring_[number] = std::move(opened);
   return {};
 }
 
+Result<RestoreStep> SessionProcessorImpl::restore_partition(std::uint32_t number) {
+  const std::shared_ptr<SessionPartition> partition = restoring_.at(number);
+  if (partition->state != nullptr) {
+    const std::uint64_t before = partition->state->restored_records();
+    WEIR_TRY_ASSIGN(RestoreStep step, partition->state->restore());
+    restored_ += partition->state->restored_records() - before;
+    if (!step.is_done) {
+      return step;
+    }
+  }
+  restoring_.erase(number);
+  if (transactions_ != nullptr) {
+    transactions_->own(partition);
+  }
+  shared_.partitions.set(number, partition);
+  return RestoreStep{.is_done = true, .has_progress = true};
+}
+
 void SessionProcessorImpl::release_partition(std::uint32_t number) {
+  if (restoring_.erase(number) > 0) {
+    return;
+  }
   const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(number);
   if (transactions_ != nullptr) {
     transactions_->release(partition->source);
@@ -247,12 +298,33 @@ Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
   return {};
 }
 
+void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
+  parts.on_assigned = [this](std::uint32_t number, const TopicPartition& partition) {
+    return open_partition(number, partition);
+  };
+  parts.restore = [this](std::uint32_t number) { return restore_partition(number); };
+  parts.on_epoch = [this](std::uint32_t number, std::uint32_t epoch) {
+    shared_.partitions.get(number)->epoch = epoch;
+  };
+  parts.on_released = [this](std::uint32_t number) { release_partition(number); };
+}
+
+Status SessionProcessorImpl::note_input(const std::string& name) {
+  WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(name));
+  const MutexLock lock(mutex_);
+  inputs_[name] = topic.partitions;
+  return {};
+}
+
 Status SessionProcessorImpl::start() {
   WEIR_TRY(check_processor_options(options()));
   if (!shared_.handlers.blocking && !shared_.handlers.coroutine) {
     return Error(Errc::kInvalidConfig, "a session processor needs a handler");
   }
   WEIR_TRY(prepare_session_topics(backend_, options()));
+  for (const std::string& topic : options().topics) {
+    WEIR_TRY(note_input(topic));
+  }
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }
@@ -268,13 +340,11 @@ Status SessionProcessorImpl::start() {
   };
   parts.make_writer = [this] { return std::move(writer_); };
   parts.extractor = options().extractor;
-  parts.on_assigned = [this](std::uint32_t number, const TopicPartition& partition) {
-    return open_partition(number, partition);
-  };
-  parts.on_epoch = [this](std::uint32_t number, std::uint32_t epoch) {
-    shared_.partitions.get(number)->epoch = epoch;
-  };
-  parts.on_released = [this](std::uint32_t number) { release_partition(number); };
+  connect_partitions(parts);
+  parts.lease = &shared_.lease;
+  if (shared_.output_queue != nullptr) {
+    parts.is_withholding = [this] { return shared_.output_queue->is_withholding(); };
+  }
   if (!options().state_dir.empty()) {
     parts.files = options().files != nullptr ? options().files : &posix_file_system();
     parts.running_records =
@@ -305,7 +375,9 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
   {
     const MutexLock lock(mutex_);
     status.failure = failure_;
+    status.inputs = inputs_;
   }
+  status.has_key_sessions = !options().extractor;
   if (!status.failure.empty()) {
     asked.wait = Duration::zero();  // nobody polls any more
   }

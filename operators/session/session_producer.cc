@@ -1,15 +1,21 @@
 #include "operators/session/session_producer.h"
 
+#include <weir/runtime/logger.h>
+
 #include <algorithm>
 
 namespace weir::internal {
 
 SessionProducer::SessionProducer(Backend& log, Group& group, SessionShared& shared)
-    : log_(log), group_(group), topics_(shared.topics), options_(shared.options) {
+    : log_(log),
+      group_(group),
+      topics_(shared.topics),
+      options_(shared.options),
+      departed_(options_.group) {
   if (has_configured_id()) {
     stable_id_ = options_.transactional_id;
   } else if (log.is_shared() && !shared.host.process_id.empty()) {
-    stable_id_ = options_.group + "/process/" + shared.host.process_id;
+    stable_id_ = DepartedProducers::process_id_prefix(options_.group) + shared.host.process_id;
   }
 }
 
@@ -23,6 +29,7 @@ std::string SessionProducer::exactly_once_id() const {
 }
 
 Status SessionProducer::start() {
+  observe_members();  // a dead one is gone when the first assignment arrives
   if (!stable_id_.empty()) {
     return open(stable_id_);
   }
@@ -51,9 +58,55 @@ Status SessionProducer::open(const std::string& transactional_id) {
   return {};
 }
 
-Status SessionProducer::take_over() {
-  const std::string prefix = options_.group + "/member/";
-  WEIR_TRY(open(stable_id_.empty() ? prefix + group_.metadata().member_id : stable_id_));
+std::size_t SessionProducer::observe_members() {
+  if (!log_.is_shared()) {
+    return 0;
+  }
+  const Result<GroupDescription> group = log_.admin().describe_group(options_.group);
+  if (!group.ok()) {
+    return 0;  // the transactions of members that are missed end by their timeout
+  }
+  departed_.observe(*group);
+  return group->members.size();
+}
+
+Result<bool> SessionProducer::follow_generation() {
+  const GroupMetadata member = group_.metadata();
+  const bool is_same_member = member.member_id == followed_.member_id;
+  if (is_open() && is_same_member && member.generation == followed_.generation) {
+    return false;
+  }
+  const std::size_t members = observe_members();
+  // While this process was not a member, the others may have fenced it as a departed one.
+  const bool was_absent = !is_same_member && (members > 1 || !followed_.member_id.empty());
+  if (was_absent && log_.is_shared() && !has_configured_id()) {
+    discard();
+  }
+  WEIR_TRY(open(stable_id_.empty()
+                    ? DepartedProducers::member_id_prefix(options_.group) + member.member_id
+                    : stable_id_));
+  WEIR_TRY(fence_listed());
+  followed_ = member;
+  return true;
+}
+
+void SessionProducer::fence_departed() {
+  const std::vector<std::string> departed = departed_.take();
+  if (has_configured_id()) {
+    return;  // the others have configured ids too, which only their own restart may fence
+  }
+  for (const std::string& id : departed) {
+    if (const Status fenced = id == open_id_ ? Status() : fence_producer(log_, id); !fenced.ok()) {
+      WEIR_WARN(
+          "cannot abort the transaction of a departed member; its partitions may wait for "
+          "transaction.timeout.ms transactional.id={} error=\"{}\"",
+          id, fenced.error().to_string());
+    }
+  }
+}
+
+Status SessionProducer::fence_listed() {
+  const std::string prefix = DepartedProducers::member_id_prefix(options_.group);
   return fence_producers(log_, [&](const TransactionListing& producer) -> Result<bool> {
     const bool is_of_other_guarantee =
         !is_exactly_once(options_) && producer.transactional_id == exactly_once_id();

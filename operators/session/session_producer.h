@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/commit/committer.h"
+#include "operators/session/departed_producers.h"
 #include "operators/session/session_shared.h"
 
 #include <memory>
@@ -22,10 +23,13 @@ class SessionProducer {
 
   // Call before joining the group. Fences the previous run.
   Status start();
-  // Call at each assignment. Creates the producer if there is none, and aborts the transactions
-  // that departed members left open instead of waiting for their timeout.
-  Status take_over();
-  // Destroys a producer that may be fenced; the next take_over() replaces it.
+  // Call in each generation. Creates the producer if there is none or it may have been fenced.
+  // Returns false if there was nothing to do, because the generation is still the same.
+  Result<bool> follow_generation();
+  // Call before partitions start. Aborts the transactions that departed members left open instead of
+  // waiting for their timeout.
+  void fence_departed();
+  // Destroys a producer that may be fenced; the next follow_generation() replaces it.
   void discard() { committer_.reset(); }
 
   // Such a producer is never replaced, because that would fence its successor.
@@ -39,6 +43,9 @@ class SessionProducer {
 
  private:
   Status open(const std::string& transactional_id);
+  // Returns the number of members; 0 if the log does not tell.
+  std::size_t observe_members();
+  Status fence_listed();
   // The configured id, or the default of version 0.1.
   std::string exactly_once_id() const;
 
@@ -48,6 +55,8 @@ class SessionProducer {
   const SessionProcessorOptions& options_;
   std::string stable_id_;  // empty: the id follows the member id
   std::string open_id_;
+  GroupMetadata followed_;  // by the last follow_generation()
+  DepartedProducers departed_;
   std::unique_ptr<Committer> committer_;
   std::vector<SinkTopicInfo> handles_;  // by handle of topics_; no partitions: not opened yet
 };

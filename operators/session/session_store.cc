@@ -1,6 +1,5 @@
 #include "operators/session/session_store.h"
 
-#include "operators/commit/restorer.h"
 #include "operators/commit/session_keys.h"
 #include "operators/query/store_registry.h"
 
@@ -16,8 +15,6 @@
 namespace weir::internal {
 namespace {
 
-constexpr Duration kRestorePoll = std::chrono::milliseconds(100);
-constexpr Duration kRestoreStallMax = std::chrono::minutes(5);
 constexpr std::size_t kWarmKeys = 512;
 constexpr std::size_t kSweepRowsMin = 2'048;
 constexpr std::size_t kSweepRowsMax = 131'072;
@@ -44,7 +41,7 @@ Status SessionStore::discard_orphaned_checkpoint(Admin& admin) {
   return rows().clear();
 }
 
-Result<std::uint64_t> SessionStore::restore(Backend& backend, const TopicPartition& changelog) {
+Status SessionStore::open(Backend& backend, const TopicPartition& changelog) {
   const std::string& owner = host_.application_id.empty() ? options_.group : host_.application_id;
   // check_room() is an estimate, and whatever it has admitted must be restorable.
   const std::size_t bytes_max =
@@ -63,26 +60,29 @@ Result<std::uint64_t> SessionStore::restore(Backend& backend, const TopicPartiti
                                        clock_));
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend.admin().describe_topic(changelog.topic));
   changelog_id_ = topic.id;
+  changelog_partitions_ = topic.partitions;
   WEIR_TRY(discard_orphaned_checkpoint(backend.admin()));
-  Restorer restorer;
-  WEIR_TRY(restorer.begin(backend, std::array{lifecycle_.get()}));
-  MonotonicTime progressed = clock_.monotonic();
-  for (bool is_done = false; !is_done;) {
-    const std::uint64_t before = restorer.restored_records();
-    WEIR_TRY_ASSIGN(is_done, restorer.step(kRestorePoll));
-    if (is_done || restorer.restored_records() > before) {
-      progressed = clock_.monotonic();
-    } else if (clock_.monotonic() - progressed >= kRestoreStallMax) {
-      return Error(
-          Errc::kTimedOut,
-          fmt::format("the restore from {} has stalled; check the log and its open transactions",
-                      changelog.to_string()));
-    }
+  return restorer_.emplace().begin(backend, std::array{lifecycle_.get()});
+}
+
+Result<RestoreStep> SessionStore::restore() {
+  const StoreLifecycle::Tail& tail = restorer_->tail(0);
+  const Offset before = tail.start.next_offset;
+  WEIR_TRY_ASSIGN(const bool is_done, restorer_->step(Duration::zero()));
+  restored_records_ = restorer_->restored_records();
+  if (!is_done) {
+    return RestoreStep{
+        .has_progress = tail.start.next_offset > before,
+        .remaining =
+            fmt::format("the restore from {} is at offset {} of {}; if it does not "
+                        "advance, check the log for an open transaction",
+                        changelog().to_string(), tail.start.next_offset.value(), tail.end.value())};
   }
+  restorer_.reset();
   if (host_.registry != nullptr) {
-    host_.registry->publish(host_.query_name, rows(), changelog.partition, topic.partitions);
+    host_.registry->publish(host_.query_name, rows(), changelog().partition, changelog_partitions_);
   }
-  return restorer.restored_records();
+  return RestoreStep{.is_done = true, .has_progress = true};
 }
 
 void SessionStore::checkpoint() {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/commit/restorer.h"
 #include "operators/commit/store_lifecycle.h"
 #include "operators/session/pending_effects.h"
 #include "operators/session/session_host.h"
@@ -22,9 +23,12 @@ class SessionStore {
   SessionStore(const SessionProcessorOptions& options, const SessionHost& host, const Clock& clock)
       : options_(options), host_(host), clock_(clock) {}
 
-  // Opens the checkpoint, applies the rest of the changelog and starts serving queries. Returns
-  // the number of changelog records that it read.
-  Result<std::uint64_t> restore(Backend& backend, const TopicPartition& changelog);
+  // Opens the checkpoint. Call restore() until it is done before anything else.
+  Status open(Backend& backend, const TopicPartition& changelog);
+  // Applies what one poll of the changelog returns, without waiting. At the end it starts serving
+  // queries.
+  Result<RestoreStep> restore();
+  std::uint64_t restored_records() const { return restored_records_; }
   // Writes a checkpoint and waits for it. A failure is logged; it only slows the next restore.
   void checkpoint();
   // Stops serving queries. Handlers that outlive the assignment can still read.
@@ -50,7 +54,10 @@ class SessionStore {
   const SessionHost& host_;
   const Clock& clock_;
   std::unique_ptr<StoreLifecycle> lifecycle_;
+  std::optional<Restorer> restorer_;  // until the restore is done
+  std::uint64_t restored_records_ = 0;
   Uuid changelog_id_;
+  std::int32_t changelog_partitions_ = 0;
   state::ExpirySweep sweep_;
   MonotonicTime next_sweep_{};
   std::size_t changes_since_sweep_ = 0;

@@ -5,7 +5,6 @@
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>
-#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
@@ -17,9 +16,6 @@ namespace weir::internal {
 
 namespace {
 
-// Another owner's transaction is aborted when its time is over (transaction.timeout.ms).
-constexpr Duration kStableMax = std::chrono::minutes(5);
-constexpr Duration kLookAgain = std::chrono::milliseconds(20);
 constexpr Duration kGenerationLagMax = std::chrono::seconds(10);
 
 // Whether a new transaction or a new assignment can succeed where a write has failed.
@@ -103,21 +99,14 @@ Status SessionTransactions::adopt(const TopicPartition& partition,
 Result<std::vector<std::optional<CommittedOffset>>> SessionTransactions::committed(
     std::span<const TopicPartition> partitions) {
   WEIR_TRY(settle());
-  WEIR_TRY(producer_.take_over());
-  refused_since_.reset();
-  const Clock& clock = system_clock();  // a wait is real time, whatever the records' clock says
-  const MonotonicTime deadline = clock.monotonic() + kStableMax;
-  auto found = group_->committed_stable(partitions);
-  Mutex nobody;
-  CondVar never;
-  while (!found.ok() && found.error().code() == Errc::kUnstableOffset &&
-         clock.monotonic() < deadline) {
-    {
-      const MutexLock lock(nobody);
-      never.wait_for(nobody, kLookAgain);
-    }
-    found = group_->committed_stable(partitions);
+  WEIR_TRY_ASSIGN(const bool is_new_generation, producer_.follow_generation());
+  if (is_new_generation) {
+    refused_since_.reset();
   }
+  if (!partitions.empty()) {
+    producer_.fence_departed();
+  }
+  auto found = group_->committed_stable(partitions);
   WEIR_TRY(found.status());
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     WEIR_TRY(adopt(partitions[i], (*found)[i]));
@@ -381,12 +370,27 @@ Status SessionTransactions::settle() {
   if (!is_committed.ok()) {
     // Once the producer is fenced, only a restore can tell what was committed.
     const Errc code = is_committed.error().code();
+    if (is_fence(code) && log_.is_shared() && !producer_.has_configured_id()) {
+      return abandon_undecided(is_committed.error());
+    }
     return is_retriable(code) ? is_committed.status() : fail(is_committed.error());
   }
   if (*is_committed) {
     return mark_committed(undecided_);
   }
   put_back(undecided_);
+  return {};
+}
+
+// The next owner has fenced this member. kFenced makes the engine release the partitions, and their
+// next restore reads whatever was committed.
+Status SessionTransactions::abandon_undecided(const Error& error) {
+  const auto is_owned = [](const Part& part) { return !part.partition->is_retired; };
+  if (std::ranges::any_of(undecided_, is_owned)) {
+    return Error(Errc::kFenced, error.message());
+  }
+  put_back(undecided_);
+  producer_.discard();
   return {};
 }
 

@@ -46,12 +46,13 @@ class SessionTransactions final : public Group {
   Status poll() override { return group_->poll(); }
   Status leave() override { return group_->leave(); }
   Status commit(std::span<const PartitionOffset> offsets) override;
-  // Waits for open transactions that may change one of them. Lane maps are in the metadata, however
-  // long they are.
+  // Lane maps are in the metadata, however long they are. Errors also: kUnstableOffset while a
+  // transaction is open that may change one of the offsets.
   Result<std::vector<std::optional<CommittedOffset>>> committed(
       std::span<const TopicPartition> partitions) override;
   GroupMetadata metadata() const override { return group_->metadata(); }
   void set_waker(std::function<void()> waker) override { group_->set_waker(std::move(waker)); }
+  Duration assured_time() override { return group_->assured_time(); }
 
  private:
   struct Owned {
@@ -97,6 +98,7 @@ class SessionTransactions final : public Group {
   Status abort();
   // What an earlier transaction left open.
   Status settle();
+  Status abandon_undecided(const Error& error);
   void put_back(std::vector<Part>& parts);
   Status fail(const Error& error);
 

@@ -15,6 +15,8 @@ namespace {
 
 // Of a hot session's records that are read again at once.
 constexpr std::size_t kRefillBytesMax = 1U << 20U;
+// Nothing wakes the polling thread when the membership is confirmed.
+constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
 
 DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
                                  std::size_t lane_map_bytes_max) {
@@ -58,6 +60,9 @@ LaneOptions lane_options(const SessionOptions& options) {
 SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
     : options_(options),
       parts_(std::move(parts)),
+      own_lease_(*parts_.clock),
+      lease_(parts_.lease != nullptr ? *parts_.lease : own_lease_),
+      lease_keeper_(lease_),
       dispatcher_(dispatch_options(options, pool_count(), parts_.lane_map_bytes_max)),
       desk_(*parts_.clock) {
   open_running_records();
@@ -72,15 +77,15 @@ SessionEngineImpl::SessionEngineImpl(const SessionOptions& options, Parts parts)
 
 std::unique_ptr<LanePool> SessionEngineImpl::make_pool(std::uint32_t number) {
   const bool is_shared = parts_.make_writer != nullptr;
-  const PoolOptions pool{.lanes = lane_options(options_),
-                         .seed = options_.seed + number,
-                         .workers_min = is_shared ? options_.workers : 1,
-                         .workers_max = is_shared ? session_workers_max(options_) : 1,
-                         .worker_idle = options_.worker_idle,
-                         .has_threads = options_.has_threads,
-                         .running_slots = running_records_ != nullptr
-                                              ? &running_records_->of_worker(number)
-                                              : nullptr};
+  const PoolOptions pool{
+      .lanes = lane_options(options_),
+      .seed = options_.seed + number,
+      .workers_min = is_shared ? options_.workers : 1,
+      .workers_max = is_shared ? session_workers_max(options_) : 1,
+      .worker_idle = options_.worker_idle,
+      .has_threads = options_.has_threads,
+      .running_slots = running_records_ != nullptr ? &running_records_->of_worker(number) : nullptr,
+      .lease = &lease_};
   std::vector<std::unique_ptr<LaneWorker>> workers;
   workers.reserve(pool.workers_max);
   for (std::uint32_t i = 0; i < pool.workers_max; ++i) {
@@ -98,8 +103,7 @@ LanePool* SessionEngineImpl::pool_of(std::uint32_t worker) {
 
 SessionEngineImpl::~SessionEngineImpl() {
   if (is_joined_ && !is_closed_) {
-    // No callback may come after this.
-    parts_.group->leave().ignore("the group finds out by itself");
+    abandon();  // no callback may come after this
   }
   for (const auto& pool : pools_) {
     pool->stop();
@@ -153,7 +157,18 @@ void SessionEngineImpl::send_messages() {
   }
 }
 
+void SessionEngineImpl::renew_lease() {
+  if (lease_keeper_.renew(*parts_.group, assignment_.size() + starting_.size())) {
+    for (const auto& pool : pools_) {
+      pool->scheduler().resume();
+    }
+  } else if (options_.gap_timeout > Duration::zero() && !assignment_.empty()) {
+    gap_checks_from_ = now() + options_.gap_timeout;
+  }
+}
+
 bool SessionEngineImpl::exchange() {
+  renew_lease();
   {
     const MutexLock lock(mutex_);
     has_reports_ = false;
@@ -246,7 +261,7 @@ CommitResult SessionEngineImpl::commit_result(const Status& status) const {
 
 Status SessionEngineImpl::step_commit() {
   WEIR_TRY(continue_commit());
-  if (commit_.empty() && dispatcher_.is_commit_due(now())) {
+  if (commit_.empty() && dispatcher_.is_commit_due(now()) && lease_.is_held()) {
     begin_commit({});
   }
   return {};
@@ -279,6 +294,13 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
   offsets.reserve(commits.size());
   for (const PartitionCommit& commit : commits) {
     offsets.emplace_back(names_[commit.partition], commit.offset);
+  }
+  if (!offsets.empty() && parts_.is_withholding && parts_.is_withholding()) {
+    dispatcher_.finish_commit(CommitResult::kRetry);
+    return {Error(Errc::kTimedOut,
+                  "outputs are not written yet, because the group membership is not confirmed or "
+                  "the log is unreachable"),
+            true};
   }
   const MonotonicTime began = now();
   Status status = offsets.empty() ? Status() : parts_.group->commit(offsets);
@@ -320,6 +342,10 @@ void SessionEngineImpl::release(std::uint32_t number) {
 void SessionEngineImpl::lose_all() {
   for (const std::uint32_t number : owned()) {
     release(number);
+    given_up_.insert(number);
+  }
+  for (const std::uint32_t number : starting_.numbers()) {
+    cancel_start(number);
     given_up_.insert(number);
   }
   callback_error_ = keep_first(assign_source());
@@ -400,13 +426,16 @@ Status SessionEngineImpl::run_once(Duration timeout) {
   WEIR_TRY(parts_.group->poll());
   WEIR_TRY(std::exchange(callback_error_, {}));
   WEIR_TRY(claim_given_up());
-  const bool has_worked = exchange();
+  WEIR_TRY_ASSIGN(const bool is_restoring, step_starts());
+  const bool has_worked = exchange() || is_restoring;
   answer_question();
   WEIR_TRY(Status(flush_failure_));
   if (dispatcher_.stop_cause().has_value()) {
     return *dispatcher_.stop_cause();
   }
-  dispatcher_.check_gaps(now());
+  if (now() >= gap_checks_from_) {
+    dispatcher_.check_gaps(now());
+  }
   report_gaps();
   WEIR_TRY(step_commit());
   WEIR_TRY_ASSIGN(const bool has_spilled, read_spilled());
@@ -429,7 +458,12 @@ Duration SessionEngineImpl::poll_timeout(Duration wanted) {
     return Duration::zero();
   }
   Duration longest = options_.commit_interval;
-  if (const std::optional<MonotonicTime> due = dispatcher_.next_due(); due.has_value()) {
+  if (!lease_.is_held() && !(assignment_.empty() && starting_.empty())) {
+    longest = std::min(longest, kLeasePoll);
+  } else if (const Duration left = lease_.remaining(); left > Duration::zero()) {
+    longest = std::min(longest, std::max(left / 4, kLeasePoll));  // only this thread renews it
+  }
+  if (const auto due = earlier_due(dispatcher_.next_due(), starting_.next_due(now()))) {
     longest = std::clamp<Duration>(*due - now(), Duration::zero(), longest);
   }
   const MutexLock lock(mutex_);
@@ -440,7 +474,7 @@ std::optional<MonotonicTime> SessionEngineImpl::next_due() const {
   if (options_.has_threads) {
     return std::nullopt;  // the lanes are their threads'
   }
-  std::optional<MonotonicTime> due = dispatcher_.next_due();
+  std::optional<MonotonicTime> due = earlier_due(dispatcher_.next_due(), starting_.next_due(now()));
   for (const auto& pool : pools_) {
     due = earlier_due(due, pool->next_due());
   }

@@ -6,7 +6,9 @@
 #include "runtime/lane/report_desk.h"
 #include "runtime/lane/running_records.h"
 #include "runtime/lane/spill_reader.h"
+#include "runtime/lane/starting_partitions.h"
 
+#include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/session_engine.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -49,6 +51,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   std::vector<std::pair<TopicPartition, Offset>> positions() const override;
   SessionReport report(const SessionQuery& query) override;
   std::optional<MonotonicTime> next_due() const override;
+  void announce_close(Duration deadline) override;
+  std::size_t starting_partitions() const override { return starting_.size(); }
 
  private:
   void on_assigned(std::span<const TopicPartition> partitions) override;
@@ -62,7 +66,9 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   LanePool* pool_of(std::uint32_t worker);
   std::uint32_t number_of(const TopicPartition& partition);
   std::vector<std::uint32_t> owned() const;
-  Status assign_partitions(std::span<const TopicPartition> partitions);
+  void renew_lease();
+  // Stops the pools, and leaves the group when their handlers have returned or `drain_max` is over.
+  void abandon();
   // Tells the source what is owned now; positions and pauses of what stays are kept.
   Status assign_source();
   // Reports in, messages out, rounds of workers without threads. True: something happened.
@@ -90,9 +96,10 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status claim_given_up();
   // Ends the epoch of a partition and says so.
   void release(std::uint32_t number);
-  // Drains and commits `numbers`, until `deadline` at the latest, and gives them up. Requires: they
-  // are assigned.
-  Status hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
+  // Drains and commits `numbers` within `limit` and the deadline of a close, and gives them up.
+  // Requires: they are assigned.
+  Status hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain, Duration limit);
+  void await_drain(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
                    MonotonicTime deadline);
   void give_up(std::span<const std::uint32_t> numbers);  // the same, within `drain_max`
   // Exchanges until `is_done` or the deadline. False: the deadline. A close goes on polling the
@@ -117,6 +124,16 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   // Lets go of suspects that these commits, which were written, have named or finished.
   void settle_suspects(std::span<const PartitionCommit> commits);
 
+  // session_engine_start.cc
+  Status read_offsets(std::span<const std::uint32_t> numbers);
+  Status retry_offset(std::uint32_t number);
+  // Advances every starting partition without waiting. True: a restore has more to read now.
+  Result<bool> step_starts();
+  Result<RestoreStep> step_start(std::uint32_t number, MonotonicTime slice_end);
+  Status start_partition(std::uint32_t number);
+  // Does nothing unless the partition is starting.
+  void cancel_start(std::uint32_t number);
+
   // session_signals.cc
   class ActiveRecords;
   void answer_question();
@@ -137,6 +154,12 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
 
   SessionOptions options_;
   Parts parts_;
+  Lease own_lease_;  // unused if Parts has one
+  Lease& lease_;
+  LeaseKeeper lease_keeper_;
+  StartingPartitions starting_;
+  // A record that waited for the lease is not stuck.
+  MonotonicTime gap_checks_from_ = MonotonicTime::min();
   Dispatcher dispatcher_;
   std::unique_ptr<RunningRecords> running_records_;  // the workers write to it; may be none
   std::vector<std::unique_ptr<LanePool>> pools_;
@@ -167,6 +190,9 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   bool is_in_callback_ = false;
 
   ReportDesk desk_;
+  // The deadlines of a close: for its handlers and for everything. Written under mutex_.
+  std::atomic<MonotonicTime> drain_by_{MonotonicTime::max()};
+  std::atomic<MonotonicTime> close_by_{MonotonicTime::max()};
   std::atomic<bool> wants_wakeup_{false};  // the polling thread may be in a poll
   Mutex mutex_;
   CondVar condition_;

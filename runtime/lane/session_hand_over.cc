@@ -6,6 +6,8 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <future>
+#include <system_error>
 #include <utility>
 
 // What the group's callbacks and the end do with partitions.
@@ -25,6 +27,11 @@ constexpr Duration kCommitAgainMax = std::chrono::milliseconds(500);
 constexpr int kCommitsWithoutThreadsMax = 16;
 // A deadline that can be computed.
 constexpr Duration kWaitMax = std::chrono::hours(24 * 365);
+
+// The last commit has its own part of the time, or handlers that do not end would take it all.
+Duration drain_share_of(Duration hand_over) {
+  return hand_over - std::min(kLastCommitMax, hand_over / 5);
+}
 
 // A callback of the group: what it waits for may not poll the group again.
 class CallbackScope {
@@ -63,14 +70,14 @@ void log_blocked_sessions(std::span<const StuckRecord> unfinished, std::size_t p
   }
   if (is_closing && count > 0) {
     WEIR_ERROR(
-        "handlers are still running at the deadline, in sessions {}: their records will be handled "
-        "again, and closing waits for those that block a thread; make them return when "
-        "is_stop_requested() is true",
+        "handlers are still running at the deadline, in sessions {}: the next owner may run their "
+        "records concurrently, and closing waits for those that block a thread; make them return "
+        "when is_stop_requested() is true, or raise the deadline (session.rebalance.drain.max.ms)",
         names);
   } else {
     WEIR_WARN(
-        "{} partitions are revoked while handlers are still running: their effects may be "
-        "repeated{}{}",
+        "{} partitions are revoked while handlers are still running: the next owner may run "
+        "their records concurrently; raise session.rebalance.drain.max.ms{}{}",
         partitions, count > 0 ? "; sessions: " : "", names);
   }
 }
@@ -127,59 +134,12 @@ Status SessionEngineImpl::assign_source() {
   return {};
 }
 
-Status SessionEngineImpl::assign_partitions(std::span<const TopicPartition> partitions) {
-  WEIR_TRY_ASSIGN(const std::vector<std::optional<CommittedOffset>> committed,
-                  parts_.group->committed(partitions));
-  for (std::size_t i = 0; i < partitions.size(); ++i) {
-    const std::uint32_t number = number_of(partitions[i]);
-    given_up_.erase(number);
-    if (dispatcher_.is_assigned(number)) {
-      continue;
-    }
-    CommittedOffset start;
-    if (committed[i].has_value()) {
-      start = *committed[i];
-    } else {
-      WEIR_TRY_ASSIGN(start.offset, parts_.start_offset(partitions[i]));
-    }
-    Offset log_end = kNoOffset;
-    if (parts_.log_end) {
-      WEIR_TRY_ASSIGN(log_end, parts_.log_end(partitions[i]));
-    }
-    WEIR_TRY_ASSIGN(const std::uint64_t id, running_id(partitions[i]));
-    running_ids_[number] = id;
-    if (parts_.on_assigned) {
-      WEIR_TRY(parts_.on_assigned(number, partitions[i]));
-    }
-    dispatcher_.assign(number, start, parts_.group->metadata().generation, log_end, id);
-    if (parts_.on_epoch) {
-      parts_.on_epoch(number, dispatcher_.epoch(number));
-    }
-    if (parts_.lane_map_bytes_max > 0) {
-      named_.resize(names_.size());
-      named_[number] = NamedRecords(start.metadata);
-    }
-    if (running_records_ != nullptr) {
-      dispatcher_.suspect(number, running_records_->suspects(id, log_end));
-    }
-  }
-  return assign_source();
-}
-
-void SessionEngineImpl::on_assigned(std::span<const TopicPartition> partitions) {
-  const CallbackScope scope(is_in_callback_);
-  if (is_closed_) {
-    return;  // leaves at once
-  }
-  callback_error_ = keep_first(assign_partitions(partitions));
-  send_messages();
-}
-
 void SessionEngineImpl::on_revoked(std::span<const TopicPartition> partitions) {
   const CallbackScope scope(is_in_callback_);
   std::vector<std::uint32_t> numbers;
   for (const TopicPartition& partition : partitions) {
     const std::uint32_t number = number_of(partition);
+    cancel_start(number);
     if (dispatcher_.is_assigned(number)) {
       numbers.push_back(number);
     }
@@ -193,7 +153,7 @@ void SessionEngineImpl::on_revoked(std::span<const TopicPartition> partitions) {
 // What is not committed here is repeated: the next owner starts at the commit before.
 void SessionEngineImpl::give_up(std::span<const std::uint32_t> numbers) {
   const Status status = hand_over(numbers, Dispatcher::Drain::kRunning,
-                                  now() + std::min(options_.drain_max, kWaitMax));
+                                  is_closed_ ? kWaitMax : session_hand_over_max(options_));
   if (!status.ok()) {
     WEIR_WARN(
         "partitions were revoked without a final commit; uncommitted records will be reprocessed: "
@@ -204,9 +164,14 @@ void SessionEngineImpl::give_up(std::span<const std::uint32_t> numbers) {
 
 void SessionEngineImpl::on_lost(std::span<const TopicPartition> partitions) {
   const CallbackScope scope(is_in_callback_);
+  WEIR_WARN(
+      "partitions were lost and their next owner repeats uncommitted records; unless their topic "
+      "was deleted, see session.timeout.ms and max.poll.interval.ms group={} partitions={}",
+      parts_.group->metadata().group_id, partitions.size());
   for (const TopicPartition& partition : partitions) {
     const std::uint32_t number = number_of(partition);
     given_up_.erase(number);
+    cancel_start(number);
     if (dispatcher_.is_assigned(number)) {
       release(number);
     }
@@ -220,6 +185,9 @@ Status SessionEngineImpl::claim_given_up() {
     return {};
   }
   // What came meanwhile goes, too: nobody revokes what a group has forgotten.
+  for (const std::uint32_t number : starting_.numbers()) {
+    cancel_start(number);
+  }
   if (const std::vector<std::uint32_t> numbers = owned(); !numbers.empty()) {
     give_up(numbers);
   }
@@ -239,7 +207,7 @@ bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
     if (is_done()) {
       return true;
     }
-    if (now() >= deadline) {
+    if (now() >= std::min(deadline, close_by_.load())) {
       return false;
     }
     if (has_worked) {
@@ -257,6 +225,7 @@ bool SessionEngineImpl::exchange_until(MonotonicTime deadline, IsDone is_done) {
 
 Status SessionEngineImpl::work_while_draining() {
   WEIR_TRY(step_commit());
+  WEIR_TRY(step_starts().status());
   apply_pauses();
   if (!is_closed_ && poll_failure_.ok() && !assignment_.empty()) {
     WEIR_TRY(read_spilled().status());
@@ -290,8 +259,8 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
     }
     WrittenCommit written = write_commit();
     // Without threads no time passes here.
-    const bool is_last =
-        now() >= deadline || (!options_.has_threads && attempts == kCommitsWithoutThreadsMax);
+    const bool is_last = now() >= std::min(deadline, close_by_.load()) ||
+                         (!options_.has_threads && attempts == kCommitsWithoutThreadsMax);
     if (written.status.ok() || !written.is_worth_repeating || is_last) {
       return std::move(written.status);
     }
@@ -300,11 +269,8 @@ Status SessionEngineImpl::commit_last(std::span<const std::uint32_t> numbers,
   }
 }
 
-Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
+void SessionEngineImpl::await_drain(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
                                     MonotonicTime deadline) {
-  // The last commit has its own part of the time, or handlers that do not end would take it all.
-  const MonotonicTime drain_deadline =
-      deadline - std::min<Duration>(kLastCommitMax, (deadline - now()) / 5);
   // The gate first: nothing new begins while anything is waited for.
   for (const std::uint32_t number : numbers) {
     dispatcher_.drain(number, drain);
@@ -314,7 +280,10 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
                        [&](std::uint32_t number) { return dispatcher_.is_drained(number); });
   };
   const MonotonicTime began = now();
-  exchange_until(drain_deadline, [&] {
+  exchange_until(deadline, [&] {
+    if (now() >= drain_by_.load()) {
+      return true;
+    }
     if (have_drained()) {
       return flushes_left_ == 0;
     }
@@ -335,6 +304,12 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
     });
     log_blocked_sessions(unfinished, numbers.size(), is_closed_);
   }
+}
+
+Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Dispatcher::Drain drain,
+                                    Duration limit) {
+  const MonotonicTime began = now();
+  await_drain(numbers, drain, began + drain_share_of(limit));
   // The commit that was in flight: one at a time.
   Status status;
   if (std::ranges::any_of(numbers,
@@ -349,7 +324,7 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
   std::copy_if(numbers.begin(), numbers.end(), std::back_inserter(left),
                [&](std::uint32_t number) { return dispatcher_.is_assigned(number); });
   if (!left.empty()) {
-    status = commit_last(left, deadline);
+    status = commit_last(left, began + limit);
   }
   for (const std::uint32_t number : left) {
     if (dispatcher_.is_assigned(number)) {
@@ -361,15 +336,47 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
   return flush_failure_.ok() ? status : flush_failure_;
 }
 
+void SessionEngineImpl::announce_close(Duration deadline) {
+  deadline = std::clamp(deadline, Duration::zero(), kWaitMax);
+  const MutexLock lock(mutex_);
+  const MonotonicTime time = now();
+  drain_by_ = std::min(drain_by_.load(), time + drain_share_of(deadline));
+  close_by_ = std::min(close_by_.load(), time + deadline);
+}
+
+void SessionEngineImpl::abandon() {
+  std::future<void> stopped;
+  if (options_.has_threads && !assignment_.empty()) {
+    try {
+      stopped = std::async(std::launch::async, [this] {
+        for (const auto& pool : pools_) {
+          pool->stop();
+        }
+      });
+      announce_close(session_hand_over_max(options_));
+      stopped.wait_for(std::max<Duration>(drain_by_.load() - now(), Duration::zero()));
+    } catch (const std::system_error& error) {
+      WEIR_WARN("leaving the group without waiting for handlers: {}", error.what());
+    }
+  }
+  lease_.revoke();
+  parts_.group->leave().ignore("the group finds out by itself");
+}
+
 Status SessionEngineImpl::close(Close mode, Duration deadline) {
   if (is_closed_) {
     return {};
   }
   is_closed_ = true;
+  announce_close(deadline);
+  for (const std::uint32_t number : starting_.numbers()) {
+    cancel_start(number);
+  }
   Status status = hand_over(
       owned(),
       mode == Close::kDrainQueued ? Dispatcher::Drain::kQueued : Dispatcher::Drain::kRunning,
-      now() + std::min(deadline, kWaitMax));
+      kWaitMax);
+  lease_.revoke();
   if (is_joined_) {
     Status left = parts_.group->leave();
     if (status.ok()) {
@@ -385,3 +392,12 @@ Status SessionEngineImpl::close(Close mode, Duration deadline) {
 }
 
 }  // namespace weir::internal
+
+namespace weir {
+
+Duration session_hand_over_max(const SessionOptions& options) {
+  const Duration drain = std::min(options.drain_max, internal::kWaitMax);
+  return drain + std::min(internal::kLastCommitMax, drain / 4);
+}
+
+}  // namespace weir

@@ -235,6 +235,8 @@ SessionReport SessionEngineImpl::make_report(const SessionQuery& query) {
     report.partitions.push_back(partition_signals(number, active, held));
     list_stuck(number, query, active, held, report.stuck);
   }
+  report.waiting = starting_.report(now());
+  report.is_lease_expired = !assignment_.empty() && !lease_.is_held();
   if (parts_.cpu_share) {
     report.wants_scale_out =
         wants_scale_out(report.signals.lanes_ready, report.workers, parts_.cpu_share());

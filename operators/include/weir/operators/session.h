@@ -198,6 +198,8 @@ struct SessionStatus {
   SessionCounts counts;
   std::map<std::string, std::uint64_t> failures_by_error;  // of attempts, by errc_name()
   SessionReport report;
+  std::map<std::string, std::int32_t> inputs = {};  // the partition count of each input topic
+  bool has_key_sessions = true;                     // false: an extractor defines the sessions
 };
 
 // Returns false to end a scan.
@@ -260,11 +262,20 @@ class SessionProcessor {
     }
     return value;
   }
+
+  // As in SessionEngine. announce_close() is thread-safe.
+  virtual void announce_close(Duration /*deadline*/) {}
+  virtual std::size_t starting_partitions() const { return 0; }
+  // A deadline for close() that gives handlers session.rebalance.drain.max.ms.
+  virtual Duration hand_over_max() const { return session_hand_over_max({}); }
 };
 
-// Runs the processor until SIGINT, SIGTERM or an error, then closes it, allowing running handlers
-// 10 seconds. A second signal ends the process at once. Only one call may run at a time.
+// Runs the processor until SIGINT, SIGTERM or an error, then closes it. It keeps its partitions
+// while handlers run, for up to session.rebalance.drain.max.ms but at least 8 seconds. A second
+// signal ends the process at once. Only one call may run at a time.
 // Errors: those of run_once() and close().
 Status run_until_signal(SessionProcessor& processor);
+// The same with the deadline of close(), counted from the signal.
+Status run_until_signal(SessionProcessor& processor, Duration close_deadline);
 
 }  // namespace weir

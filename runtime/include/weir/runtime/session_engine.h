@@ -4,6 +4,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/lanes.h>
+#include <weir/runtime/lease.h>
 #include <weir/runtime/retry_policy.h>
 #include <weir/runtime/session_report.h>
 
@@ -80,6 +81,16 @@ inline std::uint32_t session_workers_max(const SessionOptions& options) {
                                                                       : options.workers;
 }
 
+// The longest handover: `drain_max` for the handlers, and then the time for the last commit.
+Duration session_hand_over_max(const SessionOptions& options);
+
+// The result of SessionEngine::Parts::restore.
+struct RestoreStep {
+  bool is_done = false;
+  bool has_progress = false;
+  std::string remaining = {};  // describes what is left, for the log and the report
+};
+
 // The attempts that a worker may run now. Threading: the worker's.
 class LaneRuns {
  public:
@@ -122,7 +133,8 @@ class LaneWorker {
 // Runs the sessions of the topics of one group: polls, routes, commits, hands over. Handlers run on
 // the workers' threads and never hold up a poll.
 //
-// Threading: the polling thread's, but for finish(), answer_letter(), wake() and report().
+// Threading: the polling thread's, but for finish(), answer_letter(), wake(), report() and
+// announce_close().
 class SessionEngine {
  public:
   using MakeWorker = std::function<std::unique_ptr<LaneWorker>(std::uint32_t worker)>;
@@ -177,6 +189,15 @@ class SessionEngine {
     // Called after on_assigned with the epoch of the new assignment. An attempt or dead-letter
     // record with another epoch belongs to an earlier assignment and must have no effect.
     std::function<void(std::uint32_t number, std::uint32_t epoch)> on_epoch = {};
+    // Called between polls after on_assigned, until it is done; only then does the partition run.
+    // It must not wait. If the partition is taken away first, on_released follows.
+    std::function<Result<RestoreStep>(std::uint32_t number)> restore = {};
+    // The engine renews it from Group::assured_time() and starts no attempt while it is not held.
+    // Null: the engine has one of its own.
+    Lease* lease = nullptr;
+    // Asked after the flush of a commit. True: effects still wait for the lease, so the commit is
+    // repeated later.
+    std::function<bool()> is_withholding = {};
   };
 
   // Joins the group. `parts` outlive the engine.
@@ -219,6 +240,11 @@ class SessionEngine {
   virtual SessionReport report(const SessionQuery& query) = 0;
   // When something is due next without any input; nullopt: never. For simulated time.
   virtual std::optional<MonotonicTime> next_due() const = 0;
+  // Says that close() will follow and must end `deadline` from now. A rebalance that waits for
+  // handlers inside run_once() then ends by that time too. Thread-safe.
+  virtual void announce_close(Duration /*deadline*/) {}
+  // The number of partitions that are assigned but do not run yet.
+  virtual std::size_t starting_partitions() const { return 0; }
 };
 
 // What becomes of an attempt whose effects were refused. What trying again cannot help is a dead
