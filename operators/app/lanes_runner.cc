@@ -53,8 +53,12 @@ LanesRunner::~LanesRunner() {
 }
 
 void LanesRunner::wake() {
+  const AppCore::Directive directive = core_.directive(slot_, 0);
   const MutexLock lock(wake_mutex_);
   if (wake_processor_ != nullptr) {
+    if (directive.stop && !directive.abort) {
+      wake_processor_->announce_close(directive.deadline - core_.now());
+    }
     wake_processor_->wake();
   }
 }
@@ -137,16 +141,17 @@ Status LanesRunner::open() {
 }
 
 Status LanesRunner::run(Duration timeout) {
-  const bool is_new = processor_ == nullptr;
-  if (is_new) {
+  if (processor_ == nullptr) {
     WEIR_TRY(open());
+    is_starting_ = true;
   }
   WEIR_TRY(processor_->run_once(timeout));
   WEIR_TRY(publish());
   if (failing_since_.has_value() && has_caught_up()) {
     failing_since_.reset();
   }
-  if (is_new) {
+  if (is_starting_ && processor_->starting_partitions() == 0) {
+    is_starting_ = false;
     core_.running(slot_, generation_);
   }
   return {};
@@ -239,10 +244,9 @@ Status LanesRunner::close(MonotonicTime deadline) {
   if (processor_ == nullptr) {
     return {};
   }
-  const Duration left =
-      deadline == MonotonicTime::max()
-          ? core_.plan().nodes[*sub_topology_.lanes].lanes->options.lanes.drain_max
-          : std::max(Duration(deadline - core_.now()), Duration::zero());
+  const Duration left = deadline == MonotonicTime::max()
+                            ? processor_->hand_over_max()
+                            : std::max(Duration(deadline - core_.now()), Duration::zero());
   Status closed = processor_->close(SessionEngine::Close::kDrainRunning, left);
   if (closed.ok()) {
     closed = publish();

@@ -60,6 +60,7 @@ class LanesRunner final : public Runner {
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};
   MonotonicTime opened_at_{};
+  bool is_starting_ = false;  // processor_ has yet to restore its first partitions
   bool is_stopped_ = false;
 
   Mutex wake_mutex_;

@@ -78,6 +78,10 @@ Status Worker::open_committer() {
       core_.plan(), core_.options(), core_.peers().producer_id(Peers::thread_role(index_)),
       core_.backend().is_shared());
   options.is_member = core_.peers().has_groups();
+  if (core_.backend().is_shared()) {
+    options.producer.delivery_timeout =
+        delivery_timeout_within(std::chrono::milliseconds(core_.options().session_timeout_ms));
+  }
   WEIR_TRY_ASSIGN(committer_,
                   Committer::open(core_.backend(), membership_.group(), std::move(options)));
   return {};
@@ -117,6 +121,10 @@ void Worker::step(Duration timeout) {
 Status Worker::run(Duration timeout) {
   WEIR_TRY(membership_.poll());
   timeout = membership_.limit(timeout);
+  if (!may_run_tasks()) {
+    core_.wait_for_news(std::min(timeout, kRestoreWait));
+    return {};
+  }
   const auto is_complete = [this, owned = membership_.owned().size()] {
     return membership_.is_settled() && tasks_.tasks().size() == owned;
   };
@@ -142,6 +150,17 @@ Status Worker::run(Duration timeout) {
   }
   core_.wait_for_news(timeout);
   return {};
+}
+
+// False while another instance may own the tasks, such as after a pause.
+bool Worker::may_run_tasks() {
+  if (!core_.peers().has_groups()) {
+    return true;
+  }
+  const std::size_t tasks = tasks_.tasks().size();
+  const bool is_held = lease_keeper_.renew(
+      membership_.group(), std::max<std::size_t>(tasks, tasks_.is_restoring() ? 1 : 0));
+  return is_held || (tasks == 0 && !tasks_.is_restoring());
 }
 
 Status Worker::create_tasks() {
@@ -351,14 +370,6 @@ void Worker::handle(Error error) {
   committer_->settle().status().ignore("create_tasks() retries it");
   const bool is_record = std::ranges::any_of(tasks_.tasks(), &Task::failed_on_record);
   if (!is_record) {
-    if (is_fence(error.code()) && core_.peers().has_groups() && !is_exactly_once(core_.options())) {
-      WEIR_WARN(
-          "if this instance was paused, its output may follow the newer output of the tasks' next "
-          "owner, "
-          "so that the last record of a key is outdated; processing.guarantee=exactly_once_v2 "
-          "prevents this thread={}",
-          index_);
-    }
     was_fenced_ = was_fenced_ || is_fence(error.code());
     error = explain_fence(std::move(error));
   }

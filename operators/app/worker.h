@@ -9,6 +9,8 @@
 #include "operators/app/task_membership.h"
 #include "operators/commit/committer.h"
 
+#include <weir/runtime/lease_keeper.h>
+
 #include <memory>
 #include <optional>
 #include <vector>
@@ -34,6 +36,7 @@ class Worker final : public Runner {
  private:
   Status open_committer();
   Status run(Duration timeout);
+  bool may_run_tasks();
   Status create_tasks();
   Status restore(Duration timeout);
   Status revoke(const std::set<TaskId>& ids);
@@ -62,6 +65,8 @@ class Worker final : public Runner {
   bool was_fenced_ = false;  // the producer may be unusable
   std::uint64_t generation_ = 0;
   TaskMembership membership_;
+  Lease lease_{core_.environment().clock};
+  LeaseKeeper lease_keeper_{lease_};
   std::unique_ptr<Committer> committer_;
   TaskManager tasks_;
   TaskInputs inputs_;
