@@ -1,0 +1,9 @@
+# Generated topologies and their serial reference. tests/compat runs them too.
+file(GLOB model_sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/model/*.cc)
+add_library(weir_event_time_model STATIC ${model_sources})
+target_link_libraries(weir_event_time_model PUBLIC weir::operators)
+weir_test_code(weir_event_time_model)
+
+if("operators" IN_LIST WEIR_TEST_PARTS)
+  weir_tests(event_time DEPENDS weir_event_time_model weir::testing weir::log EXCLUDE ${model_sources} LABELS rocksdb)
+endif()
