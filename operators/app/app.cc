@@ -253,8 +253,10 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
     }
     return watch_drain();
   };
-  return core.end_of_input().watch(core.plan(), core.first_lanes_slot(), drain,
-                                   [this] { return error(); });
+  return core.end_of_input().watch(core.plan(), core.first_lanes_slot(),
+                                   {.drain = drain,
+                                    .prepare = [&core] { return core.order().prepare_closing(); },
+                                    .error = [this] { return error(); }});
 }
 
 Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) const {

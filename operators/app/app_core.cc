@@ -72,9 +72,9 @@ Status AppCore::open() {
   WEIR_TRY(topology_.status());
   WEIR_TRY(check_internal_topic_names(plan(), options_));
   WEIR_TRY_ASSIGN(directory_, StateDirectory::open(environment_.files, options_));
-  WEIR_TRY(peers_.open(directory_->process_id(), plan().repartition_topics.empty()
-                                                     ? RepartitionOrder::kArrival
-                                                     : RepartitionOrder::kEventTime));
+  WEIR_TRY(peers_.open(directory_->process_id(), order_.is_wanted() ? RepartitionOrder::kEventTime
+                                                                    : RepartitionOrder::kArrival));
+  order_.warn_unordered();
   topics_ = std::make_unique<InternalTopicManager>(plan(), options_, backend_, *directory_);
   for (PlacementScope& scope : placement_scopes(plan(), options_)) {
     guards_.push_back(std::make_unique<PlacementGuard>(backend_, std::move(scope)));
@@ -455,6 +455,11 @@ std::vector<std::vector<TaskId>> AppCore::spread(const std::vector<TaskId>& task
 
 void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
   const std::vector<std::vector<TaskId>> by_slot = spread(topics.task_ids());
+  std::vector<TaskSpec> all;
+  for (const TaskId& id : topics.task_ids()) {
+    all.push_back(task_spec(id, topics.inputs[id.sub_topology]));
+  }
+  order_.set_tasks(all);
   std::uint64_t generation = 0;
   std::set<std::string> newly_missing(topics.missing_inputs.begin(), topics.missing_inputs.end());
   {

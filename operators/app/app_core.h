@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/end_of_input.h"
+#include "operators/app/order_board.h"
 #include "operators/app/time_monitor.h"
 #include "operators/app/topic_plan.h"
 #include "operators/commit/state_directory.h"
@@ -65,6 +66,7 @@ class AppCore {
   // Set before the threads start.
   std::vector<state::KeyValueStore*>& global_stores() { return global_stores_; }
   EndOfInput& end_of_input() { return end_of_input_; }
+  OrderBoard& order() { return order_; }
   Peers& peers() { return peers_; }
   const std::string& process_id() const { return peers_.process_id(); }
   GroupOptions member_options(const std::string& role) const { return peers_.member_options(role); }
@@ -172,6 +174,7 @@ class AppCore {
   Backend& backend_;
   Environment environment_;
   Peers peers_{backend_, options_};
+  OrderBoard order_{topology_.plan(), options_, backend_};
   std::set<std::string> repartition_topics_;
   std::vector<std::size_t> lanes_;
   std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log

@@ -182,6 +182,15 @@ const std::array kProperties{
                          .min = -1,
                          .one_of = {},
                          .doc = "Records further ahead of the clock are dropped; -1: no limit."},
+    Property<AppOptions>{.name = "weir.repartition.order",
+                         .member = &AppOptions::repartition_order,
+                         .one_of = "event_time,arrival",
+                         .doc = "The order in which repartitioned records are processed."},
+    Property<AppOptions>{.name = "weir.repartition.ahead.max.bytes",
+                         .member = &AppOptions::repartition_ahead_max_bytes,
+                         .min = 1,
+                         .one_of = {},
+                         .doc = "How far a thread may write ahead of the tasks that order it."},
 };
 
 }  // namespace

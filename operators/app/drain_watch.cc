@@ -92,6 +92,23 @@ Status StagedDrainWatch::capture() {
   return {};
 }
 
+// Whether the readers of the stage have released what the time of the drained input closes. They
+// may have to although they received no record (ReleaseSchedule).
+Result<bool> StagedDrainWatch::has_released() {
+  const OrderBoard& order = core_.order();
+  if (!core_.peers().is_ordering() ||
+      std::ranges::none_of(order.plan().parts, &OrderPlan::Part::releases)) {
+    return true;
+  }
+  WEIR_TRY_ASSIGN(const std::vector<OrderBoard::Times> now, order.read_times(stages_[stage_]));
+  if (times_.empty()) {
+    times_ = now;
+  }
+  return std::ranges::equal(now, times_, [](const auto& current, const auto& drained) {
+    return current.release == INT64_MAX || current.release > drained.seen;
+  });
+}
+
 Result<bool> StagedDrainWatch::done() {
   while (true) {
     WEIR_TRY(core_.error());
@@ -106,6 +123,10 @@ Result<bool> StagedDrainWatch::done() {
         if (found == committed.end() || found->second < end) {
           return false;
         }
+      }
+      WEIR_TRY_ASSIGN(const bool is_released, has_released());
+      if (!is_released) {
+        return false;
       }
       if (++stage_ >= stages_.size()) {
         return true;

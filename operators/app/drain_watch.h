@@ -29,12 +29,14 @@ class StagedDrainWatch final : public DrainWatch {
  private:
   explicit StagedDrainWatch(AppCore& core);
   Status capture();
+  Result<bool> has_released() WEIR_REQUIRES(mutex_);
 
   AppCore& core_;
   Mutex mutex_;
   std::vector<std::set<std::string>> stages_ WEIR_GUARDED_BY(mutex_);
   std::size_t stage_ WEIR_GUARDED_BY(mutex_) = 0;
   std::map<TopicPartition, Offset> ends_ WEIR_GUARDED_BY(mutex_);
+  std::vector<OrderBoard::Times> times_ WEIR_GUARDED_BY(mutex_);  // when the inputs were drained
 };
 
 }  // namespace weir::internal

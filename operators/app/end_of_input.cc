@@ -9,13 +9,12 @@ namespace weir::internal {
 
 class EndOfInput::Watch final : public DrainWatch {
  public:
-  Watch(EndOfInput& rounds, const Plan& plan, std::size_t threads, Drain drain,
-        std::function<Status()> error, std::unique_ptr<DrainWatch> first)
+  Watch(EndOfInput& rounds, const Plan& plan, std::size_t threads, Callbacks callbacks,
+        std::unique_ptr<DrainWatch> first)
       : rounds_(rounds),
         last_stage_(last_time_stage(plan)),
         threads_(threads),
-        drain_(std::move(drain)),
-        error_(std::move(error)),
+        callbacks_(std::move(callbacks)),
         draining_(std::move(first)) {}
   ~Watch() override {
     if (!is_done_) {
@@ -26,7 +25,7 @@ class EndOfInput::Watch final : public DrainWatch {
   Watch& operator=(const Watch&) = delete;
 
   Result<bool> done() override {
-    WEIR_TRY(error_());
+    WEIR_TRY(callbacks_.error());
     const MutexLock lock(mutex_);
     if (is_done_) {
       return true;
@@ -35,14 +34,15 @@ class EndOfInput::Watch final : public DrainWatch {
       if (!rounds_.try_end_round(threads_)) {
         return false;
       }
-      WEIR_TRY_ASSIGN(draining_, drain_());
+      WEIR_TRY_ASSIGN(draining_, callbacks_.drain());
     }
     WEIR_TRY_ASSIGN(const bool is_drained, draining_->done());
     if (!is_drained) {
       return false;
     }
-    draining_.reset();
     if (next_stage_ <= last_stage_) {
+      WEIR_TRY(callbacks_.prepare());
+      draining_.reset();
       rounds_.begin_round(next_stage_++);
       return false;
     }
@@ -55,8 +55,7 @@ class EndOfInput::Watch final : public DrainWatch {
   EndOfInput& rounds_;
   std::uint32_t last_stage_;
   std::size_t threads_;
-  Drain drain_;
-  std::function<Status()> error_;
+  Callbacks callbacks_;
   Mutex mutex_;
   std::unique_ptr<DrainWatch> draining_ WEIR_GUARDED_BY(mutex_);  // null during a round
   std::uint32_t next_stage_ WEIR_GUARDED_BY(mutex_) = 0;
@@ -64,15 +63,20 @@ class EndOfInput::Watch final : public DrainWatch {
 };
 
 Result<std::unique_ptr<DrainWatch>> EndOfInput::watch(const Plan& plan, std::size_t threads,
-                                                      Drain drain, std::function<Status()> error) {
-  WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> first, drain());
+                                                      Callbacks callbacks) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<DrainWatch> first, callbacks.drain());
   const MutexLock lock(mutex_);
   if (std::exchange(is_watched_, true)) {
     return Error(Errc::kInvalidArgument,
                  "finish_input() is already in progress; wait for its watch or destroy it");
   }
-  return std::unique_ptr<DrainWatch>(std::make_unique<Watch>(*this, plan, threads, std::move(drain),
-                                                             std::move(error), std::move(first)));
+  return std::unique_ptr<DrainWatch>(
+      std::make_unique<Watch>(*this, plan, threads, std::move(callbacks), std::move(first)));
+}
+
+bool EndOfInput::is_closing() const {
+  const MutexLock lock(mutex_);
+  return stage_.has_value();
 }
 
 std::optional<EndOfInput::Round> EndOfInput::pending(std::size_t thread,

@@ -24,11 +24,19 @@ class EndOfInput {
   };
   using Drain = std::function<Result<std::unique_ptr<DrainWatch>>()>;
 
-  // The watch borrows this object, and proceeds only while it is polled. `error` returns the
-  // application's error. Errors: kInvalidArgument if another watch is unfinished; those of `drain`.
-  Result<std::unique_ptr<DrainWatch>> watch(const Plan& plan, std::size_t threads, Drain drain,
-                                            std::function<Status()> error);
+  struct Callbacks {
+    Drain drain;
+    std::function<Status()> prepare;  // after each drain that a round follows
+    std::function<Status()> error;    // returns the application's error
+  };
 
+  // The watch borrows this object, and proceeds only while it is polled.
+  // Errors: kInvalidArgument if another watch is unfinished; those of `drain`.
+  Result<std::unique_ptr<DrainWatch>> watch(const Plan& plan, std::size_t threads,
+                                            Callbacks callbacks);
+
+  // Whether a round has begun that some thread may not have completed.
+  bool is_closing() const;
   // The round that this thread has yet to complete with its current tasks.
   std::optional<Round> pending(std::size_t thread, std::uint64_t generation) const;
   // Call after the commit.

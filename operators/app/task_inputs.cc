@@ -11,6 +11,45 @@
 
 namespace weir::internal {
 
+InputProgress TaskInputs::Input::progress() const {
+  InputProgress current =
+      task->order() == nullptr ? InputProgress() : task->order()->progress(fifo);
+  if (position() < cursor.end()) {
+    current.cursor = cursor;
+  }
+  return current;
+}
+
+bool TaskInputs::Input::has_moved() const {
+  return !gone && (position() != committed || task->times().has_changed() ||
+                   progress() != committed_progress);
+}
+
+bool TaskInputs::Input::is_full(std::size_t records_max) const {
+  return ordered() == nullptr ? task->fifos().buffered(fifo) > records_max
+                              : task->order()->is_full(fifo, records_max);
+}
+
+CommittedOffset TaskInputs::Input::to_commit() const {
+  const PartitionGroup& fifos = task->fifos();
+  // A record that waits for the frontier must not raise the stream time of the next run.
+  const Timestamp time = task->holds_input()
+                             ? std::min(fifos.partition_time(fifo), fifos.stream_time())
+                             : fifos.partition_time(fifo);
+  return {position(), ordered() == nullptr ? fifos.leader_epoch(fifo) : ordered()->leader_epoch(),
+          encode_commit_metadata({.partition_time = time,
+                                  .processors = task->times().values(),
+                                  .order = encode_input_progress(progress())})};
+}
+
+void TaskInputs::Input::start(Offset offset, LeaderEpoch epoch, InputProgress stored) {
+  task->fifos().set_position(fifo, offset, epoch);
+  if (task->order() != nullptr) {
+    task->order()->start(fifo, offset, epoch, stored);
+  }
+  cursor = ordered() == nullptr ? std::move(stored.cursor) : Cursor();
+}
+
 Status TaskInputs::open(Group& group, std::span<const std::pair<const TaskSpec*, Task*>> tasks) {
   std::vector<TopicPartition> partitions;
   for (const auto& [spec, task] : tasks) {
@@ -71,7 +110,6 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
   WEIR_TRY_ASSIGN(const Offset start, start_of(partition, committed, log));
   const std::size_t fifo =
       task.add_input(partition, metadata.ok() ? metadata->partition_time : kNoTimestamp);
-  task.fifos().set_position(fifo, start, start > last.offset ? kNoLeaderEpoch : last.leader_epoch);
   if (metadata.ok()) {
     task.times().restore(metadata->processors);
   }
@@ -84,7 +122,13 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
                      .guard = core_.guard_of(partition.topic),
                      .committed = commits_start ? last.offset : start,
                      .end_at_start = log.high_watermark,
-                     .fetch_offset = start});
+                     .fetch_offset = start,
+                     .is_repartition = core_.is_repartition(partition.topic),
+                     .committed_progress = progress_of(last)});
+  InputProgress stored = inputs_.back().committed_progress;
+  stored.cursor.cut(start < last.offset ? start : log.high_watermark);
+  inputs_.back().start(start, start > last.offset ? kNoLeaderEpoch : last.leader_epoch,
+                       std::move(stored));
   return {};
 }
 
@@ -134,10 +178,10 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
   const Duration fetch_wait = std::chrono::milliseconds(core_.backend().is_shared() ? 10 : 0);
   for (const Input& input : inputs_) {
     const PartitionGroup& fifos = input.task->fifos();
-    if (fifos.is_ready()) {
+    if (input.task->is_ready()) {
       return Duration::zero();
     }
-    if (!fifos.empty() && fifos.is_waiting_for(input.fifo)) {
+    if (!fifos.empty() && fifos.is_waiting_for(input.fifo) && input.ordered() == nullptr) {
       timeout =
           std::min(timeout, input.idle_since ? Duration(*input.idle_since - expired) : fetch_wait);
     }
@@ -148,7 +192,7 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
 void TaskInputs::update_pauses() {
   const auto limit = static_cast<std::size_t>(core_.options().buffered_records_per_partition);
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    const bool is_full = inputs_[i].task->fifos().buffered(inputs_[i].fifo) > limit;
+    const bool is_full = inputs_[i].is_full(limit);
     if (std::exchange(inputs_[i].paused, is_full) != is_full) {
       is_full ? source_->pause(i) : source_->resume(i);
     }
@@ -162,6 +206,9 @@ Status TaskInputs::poll(Duration timeout) {
     if (const Input& input = inputs_[block.assignment]; block.status.ok()) {
       if (input.guard != nullptr) {
         WEIR_TRY(input.guard->check(input.partition, block.records));
+      }
+      if (input.is_repartition && input.ordered() == nullptr) {
+        unstamp(block, input.cursor, nullptr);
       }
       input.task->add(input.fifo, std::move(block));
     } else {
@@ -181,6 +228,17 @@ Status TaskInputs::poll(Duration timeout) {
 bool TaskInputs::is_at_end() const {
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     if (!inputs_[i].gone && !source_->at_end(i)) {
+      return false;
+    }
+  }
+  return true;
+}
+
+bool TaskInputs::is_exhausted() const {
+  const auto limit = static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    if (!input.gone && !input.is_full(limit) && (input.paused || !source_->at_end(i))) {
       return false;
     }
   }
@@ -221,6 +279,7 @@ void TaskInputs::mark_gone(Input& input) {
   input.gone = true;
   input.task->fifos().reset(input.fifo);
   input.task->fifos().set_awaited(input.fifo, false);
+  input.start(kNoOffset, kNoLeaderEpoch, {});
   core_.topic_gone(input.partition.topic);
 }
 
@@ -236,10 +295,12 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     WEIR_TRY_ASSIGN(
         const Offset start,
         start_of(input.partition, CommittedOffset{input.position(), kNoLeaderEpoch, {}}, log));
+    InputProgress progress = input.progress();
+    progress.cursor.cut(start < input.position() ? start : log.high_watermark);
     if (start <= input.position()) {
       input.task->fifos().reset(input.fifo);  // the buffered records are fetched again
     }
-    input.task->fifos().set_position(input.fifo, start, kNoLeaderEpoch);
+    input.start(start, kNoLeaderEpoch, std::move(progress));
     return source_->seek(block.assignment, start);
   }
   return Error(block.status.error()).with_context("read " + input.partition.to_string());
@@ -252,6 +313,14 @@ bool TaskInputs::is_renewal_due() const {
 
 bool TaskInputs::has_uncommitted() const {
   return is_renewal_due() || std::ranges::any_of(inputs_, &Input::has_moved);
+}
+
+bool TaskInputs::has_awaited_progress() const {
+  const OrderPlan& plan = core_.order().plan();
+  return std::ranges::any_of(inputs_, [&](const Input& input) {
+    return input.task->order() != nullptr && plan.parts[input.task->id().sub_topology].stamps &&
+           input.has_moved();
+  });
 }
 
 std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
@@ -272,11 +341,7 @@ std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
         continue;
       }
     }
-    const PartitionGroup& fifos = input.task->fifos();
-    offsets.push_back({input.partition,
-                       {input.position(), fifos.leader_epoch(input.fifo),
-                        encode_commit_metadata({.partition_time = fifos.partition_time(input.fifo),
-                                                .processors = input.task->times().values()})}});
+    offsets.emplace_back(input.partition, input.to_commit());
   }
   return offsets;
 }
@@ -294,6 +359,7 @@ void TaskInputs::committed() {
       continue;
     }
     input.committed = input.position();
+    input.committed_progress = input.progress();
     published.emplace_back(input.partition, input.committed);
     if (input.committed < input.end_at_start) {
       input.task->set_catching_up(true);

@@ -36,8 +36,12 @@ class TaskInputs {
   Status poll(Duration timeout);
   // Whether the last poll() left nothing to fetch.
   bool is_at_end() const;
+  // The same, not counting partitions that are paused.
+  bool is_exhausted() const;
 
   bool has_uncommitted() const;
+  // Whether the readers of an ordered topic may be waiting for some of that.
+  bool has_awaited_progress() const;
   // The positions that changed since the last commit, without those of deleted topics.
   // With `at_least_one`, an unchanged position is returned if there is no other.
   std::vector<PartitionOffset> uncommitted(bool at_least_one);
@@ -58,11 +62,20 @@ class TaskInputs {
     // An earlier run may have processed the records below this offset without committing them.
     Offset end_at_start;
     Offset fetch_offset;  // while the assignment changes
+    bool is_repartition = false;
+    // Of a topic that was ordered in an earlier run, but is not now.
+    Cursor cursor = {};
+    InputProgress committed_progress = {};
 
-    Offset position() const { return task->fifos().position(fifo); }
-    bool has_moved() const {
-      return !gone && (position() != committed || task->times().has_changed());
+    const OrderedInput* ordered() const { return task->ordered_input(fifo); }
+    Offset position() const {
+      return ordered() == nullptr ? task->fifos().position(fifo) : ordered()->position();
     }
+    InputProgress progress() const;
+    bool has_moved() const;
+    bool is_full(std::size_t records_max) const;
+    CommittedOffset to_commit() const;
+    void start(Offset offset, LeaderEpoch epoch, InputProgress stored);
   };
 
   void save_fetch_offsets();

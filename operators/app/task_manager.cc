@@ -41,7 +41,8 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
                   .timestamp_after_max_ms = options.timestamp_after_max_ms,
                   .exposes_aborted_output = !is_exactly_once(options),
                   .commit_interval_ms =
-                      std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2)};
+                      std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
+                  .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
@@ -205,12 +206,12 @@ Status TaskManager::process(CommitPacer& pacer) {
     SliceSize& slice = running_[next_task_].slice;
     next_task_ = (next_task_ + 1) % tasks_.size();
     WEIR_TRY(task.punctuate_wall_clock());
-    if (task.fifos().is_ready() && task.fifos().lacks_input()) {
+    if (!task.holds_input() && task.is_ready() && task.fifos().lacks_input()) {
       task.enforced_counter().add(1);
     }
     const MonotonicTime began = core_.now();
     MonotonicTime now = began;
-    for (std::size_t done = 0; done < kRecordsPerTurn && task.fifos().is_ready();) {
+    for (std::size_t done = 0; done < kRecordsPerTurn && task.is_ready();) {
       WEIR_TRY_ASSIGN(const std::size_t count,
                       task.process(std::min(slice.records(), pacer.room())));
       const MonotonicTime before = std::exchange(now, core_.now());

@@ -198,6 +198,7 @@ Status Worker::restore(Duration timeout) {
   WEIR_TRY(committer_->commit({}, inputs_.uncommitted(false)));  // offsets that were reset
   inputs_.committed();
   for (const auto& [spec, task] : started) {
+    order_.add(*task);
     WEIR_TRY(task->init());
   }
   return {};
@@ -213,6 +214,7 @@ Status Worker::revoke(const std::set<TaskId>& ids) {
     WEIR_TRY(commit());
     WEIR_TRY(inputs_.remove(ids));
   }
+  order_.remove(ids);
   tasks_.remove(ids);
   return {};
 }
@@ -233,7 +235,8 @@ Status Worker::close_windows() {
     return {};
   }
   for (Task* task : tasks_.tasks()) {
-    WEIR_TRY(task->close_windows(round->stage));
+    WEIR_TRY(
+        task->close_windows(round->stage, core_.order().closing_time(task->id().sub_topology)));
   }
   if (!tasks_.tasks().empty()) {
     WEIR_TRY(commit());
@@ -257,15 +260,23 @@ Duration Worker::poll_timeout(Duration timeout) const {
       timeout = std::chrono::milliseconds(std::max<Timestamp>(0, left));
     }
   }
-  timeout = std::min(timeout, release_pacer_.next(pending_output(), core_.now()).wait);
+  timeout =
+      std::min(order_.limit(timeout), release_pacer_.next(pending_output(), core_.now()).wait);
   return has_uncommitted() ? std::min(timeout, pacer_.until_due(core_.now())) : timeout;
 }
 
 PendingOutput Worker::pending_output() const {
-  const auto is_ready = [](const Task* task) { return task->fifos().is_ready(); };
-  return {.is_caught_up = inputs_.is_at_end() && std::ranges::none_of(tasks_.tasks(), is_ready),
-          .has_work = std::ranges::any_of(tasks_.tasks(), &Task::has_work),
-          .is_buffered = committer_->has_plain_records()};
+  return {
+      .is_caught_up = inputs_.is_at_end() && std::ranges::none_of(tasks_.tasks(), &Task::is_ready),
+      .has_work =
+          std::ranges::any_of(tasks_.tasks(), &Task::has_work) || inputs_.has_awaited_progress(),
+      .is_buffered = committer_->has_plain_records()};
+}
+
+// A writer is paused until this thread commits, and the thread has nothing else to do.
+bool Worker::blocks_others() const {
+  return order_.wants_commit() && std::ranges::none_of(tasks_.tasks(), &Task::is_ready) &&
+         inputs_.is_exhausted() && has_uncommitted();
 }
 
 Status Worker::release_early() {
@@ -292,6 +303,7 @@ Status Worker::process(Duration timeout) {
     return {};
   }
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
+  WEIR_TRY(order_.check());
   const MonotonicTime began = core_.now();
   if (!std::ranges::any_of(tasks_.tasks(), &Task::has_work)) {
     pacer_.idle(began);
@@ -301,8 +313,8 @@ Status Worker::process(Duration timeout) {
   const MonotonicTime now = core_.now();
   release_pacer_.observe(pacer_.processed_total(), now);
   core_.time_monitor().observe(tasks_.tasks());
-  const bool commits =
-      tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
+  const bool commits = tasks_.wants_commit() || blocks_others() ||
+                       (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
   WEIR_TRY(commits ? commit() : release_early());
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&
@@ -329,6 +341,7 @@ Status Worker::commit() {
   std::ranges::for_each(tasks_.tasks(), &Task::committed);
   commits_.add(1);
   inputs_.committed();
+  order_.committed();
   pacer_.committed(core_.now());
   release_pacer_.committed(core_.now());
   return {};
@@ -401,6 +414,7 @@ void Worker::handle(Error error) {
 }
 
 void Worker::close_tasks(bool keep_stores) {
+  order_.clear();
   inputs_.close();
   keep_stores ? tasks_.roll_back() : tasks_.close();
 }

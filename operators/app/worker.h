@@ -2,6 +2,7 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/commit_pacer.h"
+#include "operators/app/order_driver.h"
 #include "operators/app/release_pacer.h"
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
@@ -46,6 +47,7 @@ class Worker final : public Runner {
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
   PendingOutput pending_output() const;
+  bool blocks_others() const;
   Status release_early();
   Status commit();
   Status commit_last();
@@ -70,6 +72,7 @@ class Worker final : public Runner {
   std::unique_ptr<Committer> committer_;
   TaskManager tasks_;
   TaskInputs inputs_;
+  OrderDriver order_{core_, index_, [this] { inputs_.wake(); }};
   CommitPacer pacer_;
   ReleasePacer release_pacer_{
       release_options(core_.plan(), core_.options(), core_.backend().is_shared())};

@@ -135,6 +135,10 @@ class TwoStreamJoin final : public WindowedJoin {
     return unmatched_.has_value() ? unmatched_->closing_time() : kNoTimestamp;
   }
 
+  Timestamp next_release_time() override {
+    return unmatched_.has_value() ? unmatched_->next_release_time() : INT64_MAX;
+  }
+
  private:
   Status join(const Arrival& record, const Flow& flow) override {
     const Timestamp timestamp = flow.record.timestamp;

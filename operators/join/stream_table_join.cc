@@ -122,6 +122,10 @@ class GraceJoin final : public StreamTableJoin {
     return latest.ok() && *latest != kNoTimestamp ? add_or_max(*latest, grace_ms_) : kNoTimestamp;
   }
 
+  Timestamp next_release_time() override {
+    return add_or_max(buffer_.earliest_timestamp(), grace_ms_);
+  }
+
  private:
   Status process(const JoinKey& key, const void* value, Flow& flow) override {
     time_ = std::max(time_, flow.record.timestamp);

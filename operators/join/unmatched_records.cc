@@ -151,6 +151,16 @@ Status UnmatchedRecords::release_first(JoinSide side, std::optional<Timestamp> n
   return rows->status();
 }
 
+Timestamp UnmatchedRecords::next_release_time() const {
+  Timestamp time = INT64_MAX;
+  for (const JoinSide side : {kLeftSide, kRightSide}) {
+    if (!counts_[side].empty()) {
+      time = std::min(time, shift_time(first(side), wait_ms_[side] + 1));
+    }
+  }
+  return time;
+}
+
 Timestamp UnmatchedRecords::closing_time() const {
   Timestamp time = kNoTimestamp;
   for (const JoinSide side : {kLeftSide, kRightSide}) {

@@ -60,6 +60,8 @@ class UnmatchedRecords {
   Status release(Timestamp time, std::optional<Timestamp> now, const Visitor& visit);
   // The time that closes every window; kNoTimestamp if no record waits.
   Timestamp closing_time() const;
+  // The time that closes the first one; INT64_MAX if no record waits.
+  Timestamp next_release_time() const;
 
  private:
   using Counts = std::map<Timestamp, std::size_t>;

@@ -46,6 +46,7 @@ struct PlanNode {
   TypeInfo value;
   FactoryPtr factory;
   LanesPtr lanes;  // kLanes
+  OrderUse order_use = OrderUse::kIfStateful;
 
   // Tables.
   bool sends_old_values = false;

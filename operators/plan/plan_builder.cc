@@ -459,6 +459,12 @@ bool PlanBuilder::is_versioned(NodeId table) const {
   return plan_->nodes[table].is_versioned;
 }
 
+void PlanBuilder::set_order_use(NodeId node, OrderUse use) {
+  if (use != OrderUse::kNone || !is_versioned(node)) {
+    plan_->nodes[node].order_use = use;
+  }
+}
+
 void PlanBuilder::add_upgrade(StateUpgrade upgrade) {
   WEIR_ASSERT(!built_);
   const bool is_ambiguous = upgrade.from_layout == upgrade.to_layout ||

@@ -15,6 +15,9 @@ class IdleTimer {
 
   bool is_enabled() const { return interval_ms_ > 0; }
   void restart(MonotonicTime now) { since_ = now; }
+  bool is_due(MonotonicTime now) const {
+    return is_enabled() && now - since_ >= std::chrono::milliseconds(interval_ms_);
+  }
   // Returns and consumes the elapsed milliseconds once they reach the interval; 0 before.
   std::int64_t take_elapsed(MonotonicTime now) {
     const auto elapsed = std::chrono::duration_cast<std::chrono::milliseconds>(now - since_);

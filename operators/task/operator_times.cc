@@ -13,8 +13,10 @@ Timestamp& OperatorTimes::declare(std::string_view name) {
   return values_.emplace(name, kNoTimestamp).first->second;
 }
 
-Status OperatorTimes::check_size() const {
-  const std::size_t bytes = encode_commit_metadata({.processors = values_}).size();
+Status OperatorTimes::check_size(std::size_t order_bytes) const {
+  const std::size_t bytes =
+      encode_commit_metadata({.processors = values_, .order = std::string(order_bytes, '\0')})
+          .size();
   if (bytes <= kCommitMetadataBytesMax) {
     return {};
   }

@@ -3,6 +3,7 @@
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 
+#include <cstddef>
 #include <map>
 #include <string>
 #include <string_view>
@@ -17,8 +18,9 @@ class OperatorTimes {
 
   // The address is stable. The value starts at kNoTimestamp and must never decrease.
   Timestamp& declare(std::string_view name);
-  // Errors: kInvalidConfig if the declared times do not fit into the metadata of an offset.
-  Status check_size() const;
+  // Errors: kInvalidConfig if the declared times do not fit into the metadata of an offset,
+  // beside an order section of `order_bytes`.
+  Status check_size(std::size_t order_bytes = 0) const;
 
   // Call with the metadata of each input. The highest value wins; unknown names are ignored.
   void restore(const Values& stored);

@@ -122,17 +122,20 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   if (chosen == nullptr) {
     return std::optional<Run>();
   }
-  const std::span<const RecordView> rest =
-      std::span(chosen->blocks.front().records).subspan(chosen->head);
+  const std::span<const RecordView> rest = front(index);
   const std::size_t count =
       run_length(rest.first(std::min(rest.size(), records_max)), before, before_wins_ties);
   if (count == 0) {
-    return Error(Errc::kInvalidTimestamp,
-                 fmt::format("record at offset {} has timestamp {}: negative timestamps have no "
-                             "place in stream time",
-                             rest.front().offset.value(), rest.front().timestamp));
+    return negative_timestamp(rest.front());
   }
   return std::optional<Run>(Run{index, rest.first(count)});
+}
+
+Error PartitionGroup::negative_timestamp(const RecordView& record) {
+  return {Errc::kInvalidTimestamp,
+          fmt::format("record at offset {} has timestamp {}: negative timestamps have no "
+                      "place in stream time",
+                      record.offset.value(), record.timestamp)};
 }
 
 void PartitionGroup::take(std::size_t partition, std::size_t count) {

@@ -49,6 +49,11 @@ class PartitionGroup {
   // At most `records_max` (more than 0); nullopt unless is_ready(). Errors: kInvalidTimestamp, the
   // head has a negative timestamp.
   Result<std::optional<Run>> next(std::size_t records_max) const;
+  // The next records of one partition, for a caller that merges them itself. Requires: buffered().
+  std::span<const RecordView> front(std::size_t partition) const {
+    return std::span(fifos_[partition].blocks.front().records).subspan(fifos_[partition].head);
+  }
+  static Error negative_timestamp(const RecordView& record);
   // The first `count` records of the last run were processed.
   void take(std::size_t partition, std::size_t count);
 
@@ -70,6 +75,11 @@ class PartitionGroup {
   // Highest timestamp of a record taken, over all partitions; at first that of the commits.
   Timestamp stream_time() const { return stream_time_; }
   void raise_stream_time(Timestamp time) { stream_time_ = std::max(stream_time_, time); }
+  // A record of the partition was processed that did not pass through its FIFO.
+  void raise_times(std::size_t partition, Timestamp time) {
+    fifos_[partition].time = std::max(fifos_[partition].time, time);
+    raise_stream_time(time);
+  }
 
  private:
   struct Fifo {

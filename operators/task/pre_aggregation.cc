@@ -99,12 +99,14 @@ NodeId plan_pre_aggregation(PlanBuilder& builder, GroupId group, const PreAggreg
     builder.group(own).name = std::exchange(builder.group(group).name, {});
   }
   const RecordLayout& stored = parts.store.layout;
-  return builder.add_aggregation(
+  const NodeId node = builder.add_aggregation(
       own, parts.is_reduce, parts.store,
       {.make_sink = parts.make_combiner,
        .source = parts.source,
        .layout = {stored.key, compose_layout("partial", {parts.input_layout, stored.value})}},
       parts.merger);
+  builder.set_order_use(node, OrderUse::kNone);
+  return node;
 }
 
 }  // namespace weir::internal

@@ -1,4 +1,5 @@
 #include "operators/task/refused_timestamp.h"
+#include "operators/task/stamper.h"
 
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/runtime/assert.h>
@@ -56,13 +57,18 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
   if (!headers.empty()) {
     bytes_.append(headers.encoded());
   }
+  std::uint32_t header_count = headers.count();
+  if (stamper_ != nullptr && stamper_->append_header(timestamp, bytes_)) {
+    ++header_count;
+    stamper_->count(bytes_.size() - mark.begin);
+  }
   const std::uint32_t partition = choose_partition(mark);
   entries_.push_back({.begin = mark.begin,
                       .key_size = mark.key_end - mark.begin,
                       .value_size = value_end - mark.key_end,
                       .headers_size = bytes_.size() - value_end,
                       .timestamp = timestamp,
-                      .header_count = headers.count(),
+                      .header_count = header_count,
                       .partition = partition,
                       .key_is_null = mark.key_is_null,
                       .value_is_null = mark.value_is_null});

@@ -46,7 +46,7 @@ class Task::Builder final : public Wiring, public StoreBoundsProvider {
     for (const std::string& topic : task_.parts_.plan->nodes[id].topics) {
       const Plan& plan = *task_.parts_.plan;
       task_.sources_.push_back({topic_on_log(plan, task_.parts_.application_id, topic), &entry,
-                                plan.is_repartition_topic(topic), &plan.nodes[id]});
+                                plan.is_repartition_topic(topic), &plan.nodes[id], &topic});
     }
   }
 
@@ -106,11 +106,36 @@ Result<std::unique_ptr<SinkBuffer>> Task::make_sink(const std::string& topic_on_
                                       parts_.sink_records_max);
 }
 
+void Task::make_order() {
+  if (parts_.order == nullptr) {
+    return;
+  }
+  const OrderPlan::Part& part = parts_.order->parts[parts_.id.sub_topology];
+  if (!part.holds && !part.stamps) {
+    return;
+  }
+  const auto writer = static_cast<std::uint32_t>(
+      (static_cast<std::size_t>(parts_.id.partition.value()) * parts_.order->parts.size()) +
+      parts_.id.sub_topology);
+  order_ = std::make_unique<TaskOrder>(
+      fifos_, context_.late_records(),
+      TaskOrder::Options{part.holds, part.releases, part.shares_time, writer});
+  if (part.releases) {
+    releases_ = std::make_unique<ReleaseSchedule>(
+        *order_, context_,
+        [this](std::size_t step, Timestamp time) { advance(steps_[step], time); });
+  }
+}
+
 Status Task::build() {
   const Plan& plan = *parts_.plan;
+  make_order();
   for (const std::string& topic : plan.sub_topologies[parts_.id.sub_topology].sink_topics) {
     WEIR_TRY_ASSIGN(std::unique_ptr<SinkBuffer> sink,
                     make_sink(topic_on_log(plan, parts_.application_id, topic)));
+    if (order_ != nullptr && parts_.order->topics.contains(topic)) {
+      sink->set_stamper(order_->stamper());
+    }
     sinks_.emplace(topic, std::move(sink));
   }
   dynamic_sinks_ = std::make_unique<DynamicSinks>(*parts_.sink, context_, parts_.sink_records_max);
@@ -127,7 +152,7 @@ Status Task::build() {
   if (idle_.is_enabled() || !timers_.empty()) {
     timer_time_ = &times_.declare("weir:stream-time");
   }
-  WEIR_TRY(times_.check_size());
+  WEIR_TRY(times_.check_size(order_ == nullptr ? 0 : kInputProgressBytesMax));
   return context_.status();
 }
 
@@ -142,6 +167,9 @@ Status Task::init() {
         has_work_ = true;
       }
     }
+    if (releases_ != nullptr && !context_.failed()) {
+      releases_->publish();
+    }
   });
   if (context_.failed()) {
     return Error(context_.status().error())
@@ -155,6 +183,7 @@ void Task::make_nodes() {
   const Plan& plan = *parts_.plan;
   const std::vector<NodeTiming> timings =
       plan_timing(plan, add_or_max(parts_.idle_advance_ms, parts_.commit_interval_ms));
+  const std::vector<NodeTiming> stamp_timings = releases_ == nullptr ? timings : plan_timing(plan);
   std::set<StoreCache*> emitting;
   for (const NodeId id : plan.sub_topologies[parts_.id.sub_topology].nodes) {
     const PlanNode& node = plan.nodes[id];
@@ -170,6 +199,10 @@ void Task::make_nodes() {
       continue;
     }
     steps_.push_back({id, std::move(made), {}, timings[id]});
+    if (releases_ != nullptr) {
+      releases_->add(steps_.size() - 1, *steps_.back().node, parts_.order->roles[id],
+                     stamp_timings[id].lag_ms);
+    }
     // Not the order of the stores: an upstream processor may share the store of a table.
     for (const std::string& name : node.stores) {
       if (StoreCache* cache = &builder.store(name);
@@ -206,6 +239,9 @@ void Task::committed() {
   std::ranges::for_each(caches_, &StoreCache::committed);
   context_.set_awaits_commit(false);
   times_.committed();
+  if (order_ != nullptr) {
+    order_->committed();
+  }
   for (const Step& step : steps_) {
     step.node->on_commit();
   }
@@ -228,22 +264,38 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   if (source->node->feeds_joined_table) {
     fifos_.prefer(index);
   }
+  if (order_ != nullptr) {
+    const std::string& topic = *source->planned_topic;
+    order_->add_input({source->topic, source_of(parts_.order->ranks.at(topic), partition.partition),
+                       parts_.order->topics.contains(topic)});
+  }
   return index;
 }
 
 void Task::add(std::size_t index, RecordBlock block) {
+  if (ordered_input(index) != nullptr) {
+    order_->add(index, std::move(block));
+    return;
+  }
   Flow flow;
   flow.record.topic = inputs_[index].topic;
   flow.record.partition = inputs_[index].partition;
   readers_[index].timestamps.assign(block.records, flow.record, *parts_.clock);
+  if (order_ != nullptr) {
+    order_->observe(block.records);
+  }
   for (std::size_t left_out = fifos_.add(index, std::move(block)); left_out > 0; --left_out) {
     context_.drop(DropReason::kInvalidTimestamp, flow);
   }
 }
 
+void Task::take(const PartitionGroup::Run& run, std::size_t count) {
+  order_ == nullptr ? fifos_.take(run.partition, count) : order_->take(run, count);
+}
+
 Error Task::stop_at(const PartitionGroup::Run& run, std::size_t failed) {
   const Offset offset = run.records[failed].offset;
-  fifos_.take(run.partition, failed);
+  take(run, failed);
   return Error(context_.status().error())
       .with_context(fmt::format("task {} at {} offset {}", parts_.id.to_string(),
                                 inputs_[run.partition].to_string(), offset.value()));
@@ -254,7 +306,6 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   flow.record.topic = inputs_[run.partition].topic;
   flow.record.partition = inputs_[run.partition].partition;
   flow.record.stream_time = fifos_.stream_time();
-  std::size_t progress = 0;
   context_.begin_run();
   Reader& reader = readers_[run.partition];
   const std::size_t accepted = reader.timestamps.accepted(run.records);
@@ -262,57 +313,95 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
     if (accepted == 0) {
       reader.timestamps.refuse(run.records.front(), {context_, reader.source->node->name}, flow);
     } else {
-      reader.source->entry->consume(run.records.first(accepted), flow, progress);
+      reader.source->entry->consume(run.records.first(accepted), flow, progress_);
     }
   });
   if (!returned) {
-    return stop_at(run, progress);
+    return stop_at(run, progress_);
   }
   if (context_.failed()) {
-    return stop_at(run, progress == 0 ? 0 : progress - 1);
+    return stop_at(run, progress_ == 0 ? 0 : progress_ - 1);
   }
-  const std::size_t done = std::max<std::size_t>(1, context_.stops_run() ? progress : accepted);
+  const std::size_t done = std::max<std::size_t>(1, context_.stops_run() ? progress_ : accepted);
   if (timer_time_ != nullptr) {
     for (const RecordView& record : run.records.first(done)) {
       *timer_time_ = std::max(*timer_time_, record.timestamp);
     }
   }
-  fifos_.take(run.partition, done);
+  take(run, done);
   return done;
+}
+
+Result<std::optional<PartitionGroup::Run>> Task::next_run(std::size_t records_max) {
+  if (context_.failed()) {
+    return context_.status().error();
+  }
+  Result<std::optional<PartitionGroup::Run>> run =
+      order_ == nullptr ? fifos_.next(records_max) : order_->next(records_max);
+  if (!run.ok()) {
+    context_.fail(run.error());
+    return std::move(run).error().with_context(
+        fmt::format("task {} ({})", parts_.id.to_string(), inputs_.front().topic));
+  }
+  return run;
+}
+
+Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {
+  run_users_code([&] {
+    if (run.has_value()) {
+      releases_->advance_to(order_->places().front().stamp.time);
+    } else if (releases_->release_until(order_->settled_time())) {
+      has_work_ = true;
+    }
+  });
+  return status_in("releasing results");
+}
+
+// Processes the run up to the next timer or punctuation. Returns 0 if the task needs a commit first.
+Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
+  has_work_ = true;
+  progress_ = 0;
+  if (order_ != nullptr) {
+    order_->stamper().begin_run(order_->places(), progress_);
+  }
+  const Result<std::size_t> before_timer = records_until_timer(run.records);
+  if (!before_timer.ok() || context_.awaits_commit()) {
+    take(run, 0);
+    WEIR_TRY(before_timer.status());
+    return std::size_t{0};
+  }
+  run.records = run.records.first(*before_timer);
+  if (!stream_punctuations_.empty()) {
+    run.records = run.records.first(records_until_punctuation(run.records));
+  }
+  WEIR_TRY_ASSIGN(const std::size_t count, process_run(run));
+  processed_.add(count);
+  if (!stream_punctuations_.empty()) {
+    WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
+  }
+  // The block may go now: what borrows from it was copied into the sinks' arenas.
+  return count;
 }
 
 Result<std::size_t> Task::process(std::size_t records_max) {
   std::size_t processed = 0;
   while (processed < records_max) {
-    if (context_.failed()) {
-      return context_.status().error();
+    WEIR_TRY_ASSIGN(const std::optional<PartitionGroup::Run> run,
+                    next_run(records_max - processed));
+    if (releases_ != nullptr) {
+      WEIR_TRY(release_before(run));
     }
-    Result<std::optional<PartitionGroup::Run>> run = fifos_.next(records_max - processed);
-    if (!run.ok()) {
-      context_.fail(run.error());
-      return std::move(run).error().with_context(
-          fmt::format("task {} ({})", parts_.id.to_string(), inputs_.front().topic));
-    }
-    if (!run->has_value()) {
+    if (!run.has_value()) {
       break;
     }
-    has_work_ = true;
-    PartitionGroup::Run& records = **run;
-    WEIR_TRY_ASSIGN(const std::size_t before_timer, records_until_timer(records.records));
-    if (context_.awaits_commit()) {
+    WEIR_TRY_ASSIGN(const std::size_t count, process_next(*run));
+    if (count == 0) {
       break;
     }
-    records.records = records.records.first(before_timer);
-    if (!stream_punctuations_.empty()) {
-      records.records = records.records.first(records_until_punctuation(records.records));
-    }
-    WEIR_TRY_ASSIGN(const std::size_t count, process_run(records));
     processed += count;
-    processed_.add(count);
-    if (!stream_punctuations_.empty()) {
-      WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
-    }
-    // The block may go now: what borrows from it was copied into the sinks' arenas.
+  }
+  if (releases_ != nullptr) {
+    run_users_code([&] { releases_->publish(); });
   }
   if (idle_.is_enabled() && processed != 0) {
     idle_.restart(parts_.clock->monotonic());
@@ -364,12 +453,20 @@ void Task::advance(const Step& step, Timestamp time) {
   flush(step, true);
 }
 
+bool Task::is_idle() const {
+  return !is_lagging_ && fifos_.empty() && held_records() == 0 && fifos_.stream_time() >= 0;
+}
+
+bool Task::awaits_quiet_upstream(MonotonicTime now) const {
+  return holds_input() && idle_.is_due(now) && !idle_.is_due(upstream_quiet_at_) && is_idle();
+}
+
 Status Task::advance_idle_time() {
-  const MonotonicTime now = parts_.clock->monotonic();
-  if (is_lagging_ || !fifos_.empty() || fifos_.stream_time() < 0) {
-    idle_.restart(now);
+  if (!is_idle()) {
+    restart_idle_time();
     return {};
   }
+  const MonotonicTime now = holds_input() ? upstream_quiet_at_ : parts_.clock->monotonic();
   const std::int64_t elapsed = context_.awaits_commit() ? 0 : idle_.take_elapsed(now);
   if (elapsed == 0) {
     return {};
@@ -388,11 +485,21 @@ Status Task::advance_idle_time() {
   return flush_sinks();
 }
 
-Status Task::close_windows(std::uint32_t stage) {
+Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
   has_work_ = true;
   run_users_code([&] {
-    for (const Step& step : steps_) {
-      advance(step, step.timing.stage == stage ? step.node->closing_time() : kNoTimestamp);
+    if (releases_ != nullptr) {
+      releases_->advance_to(stamp_time);
+    } else if (order_ != nullptr) {
+      order_->advance_to({stamp_time, 0});
+    }
+    for (std::size_t i = 0; i < steps_.size(); ++i) {
+      const Step& step = steps_[i];
+      const Timestamp time = step.timing.stage == stage ? step.node->closing_time() : kNoTimestamp;
+      if (releases_ != nullptr) {
+        releases_->close(i, time, stamp_time);
+      }
+      advance(step, time);
     }
   });
   WEIR_TRY(status_in("closing windows at the end of the input"));
@@ -483,7 +590,12 @@ void Task::flush_caches(bool early) {
 }
 
 Status Task::flush_results() {
-  run_users_code([&] { flush_caches(false); });
+  run_users_code([&] {
+    flush_caches(false);
+    if (releases_ != nullptr && !context_.failed()) {
+      releases_->publish();
+    }
+  });
   store_bounds_.restore();
   WEIR_TRY(status_in("results left its stores"));
   return flush_sinks();

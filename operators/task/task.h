@@ -3,10 +3,13 @@
 #include "operators/plan/plan.h"
 #include "operators/task/idle_timer.h"
 #include "operators/task/operator_times.h"
+#include "operators/task/order_plan.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
+#include "operators/task/release_schedule.h"
 #include "operators/task/store_bounds.h"
 #include "operators/task/task_id.h"
+#include "operators/task/task_order.h"
 #include "operators/task/time_plan.h"
 #include "operators/task/timestamp_assigner.h"
 
@@ -43,6 +46,7 @@ struct TaskParts {
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
   bool exposes_aborted_output = false;       // see TaskContext
   std::int64_t commit_interval_ms = 0;       // delays the records of repartition topics
+  const OrderPlan* order = nullptr;          // null: arrival order
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -78,6 +82,22 @@ class Task final : private ProcessorHost {
   void set_lagging(bool is_lagging) { is_lagging_ = is_lagging; }
   PartitionGroup& fifos() { return fifos_; }
   const PartitionGroup& fifos() const { return fifos_; }
+  // Null unless the task reads or writes an ordered topic.
+  TaskOrder* order() const { return order_.get(); }
+  // Null unless input `index` is an ordered topic. Its FIFO then stays empty.
+  const OrderedInput* ordered_input(std::size_t index) const {
+    return order_ == nullptr ? nullptr : order_->ordered(index);
+  }
+  // Whether process() has something to do.
+  bool is_ready() const { return order_ == nullptr ? fifos_.is_ready() : order_->is_ready(); }
+  bool holds_input() const { return order_ != nullptr && order_->options().holds; }
+
+  // A task that holds its input is idle only while nothing is unread upstream. Whether its idle
+  // time would advance if that were known.
+  bool awaits_quiet_upstream(MonotonicTime now) const;
+  // The task has fetched everything that was upstream at `time`.
+  void set_upstream_quiet(MonotonicTime time) { upstream_quiet_at_ = time; }
+  void restart_idle_time() { idle_.restart(parts_.clock->monotonic()); }
 
   // Processes up to `records_max` records of the FIFOs and returns how many.
   // Errors: what stopped the task; status() and failure_kind() keep it.
@@ -86,7 +106,8 @@ class Task final : private ProcessorHost {
   // Advances the event time of an idle task.
   Status punctuate_wall_clock();
   // The input has ended: the operators of this stage (see NodeTiming) release what they withhold.
-  Status close_windows(std::uint32_t stage);
+  // Results for ordered topics get stamps of `stamp_time`.
+  Status close_windows(std::uint32_t stage, Timestamp stamp_time = kNoTimestamp);
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
   // A processor or a full store needs a commit.
@@ -110,8 +131,8 @@ class Task final : private ProcessorHost {
   // For TimeMonitor.
   LateRecords& late_records() { return context_.late_records(); }
   Timestamp event_time() const { return fifos_.stream_time(); }
-  std::size_t held_records() const { return 0; }
-  std::optional<TaskWait> wait() const { return {}; }
+  std::size_t held_records() const { return order_ == nullptr ? 0 : order_->held_records(); }
+  std::optional<TaskWait> wait() const { return order_ == nullptr ? std::nullopt : order_->wait(); }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
   // There are records or results since the last commit.
@@ -126,6 +147,7 @@ class Task final : private ProcessorHost {
     SourceEntry* entry = nullptr;
     bool is_internal = false;
     const PlanNode* node = nullptr;
+    const std::string* planned_topic = nullptr;  // as named in the plan
   };
   struct Reader {
     const Source* source;
@@ -141,6 +163,7 @@ class Task final : private ProcessorHost {
   explicit Task(TaskParts parts);
   Status build();
   Result<std::unique_ptr<SinkBuffer>> make_sink(const std::string& topic_on_log);
+  void make_order();
   void make_nodes();
   template <class F>
   bool run_users_code(F&& function);
@@ -165,12 +188,17 @@ class Task final : private ProcessorHost {
   // the next one is due.
   Result<std::size_t> records_until_timer(std::span<const RecordView> records);
   void fire_timers(Timestamp time);
+  bool is_idle() const;
   Status advance_idle_time();
   void advance(const Step& step, Timestamp time);
   Status status_in(std::string_view activity) const;
   void flush(const Step& step, bool early);
   void flush_caches(bool early);
   Status flush_sinks();
+  Result<std::optional<PartitionGroup::Run>> next_run(std::size_t records_max);
+  Status release_before(const std::optional<PartitionGroup::Run>& run);
+  Result<std::size_t> process_next(PartitionGroup::Run run);
+  void take(const PartitionGroup::Run& run, std::size_t count);
   Result<std::size_t> process_run(const PartitionGroup::Run& run);
   // Leaves the position at the record that failed and says where that is.
   Error stop_at(const PartitionGroup::Run& run, std::size_t failed);
@@ -181,6 +209,9 @@ class Task final : private ProcessorHost {
   TaskParts parts_;
   StoreBounds store_bounds_{parts_.stores, context_};
   PartitionGroup fifos_;
+  std::unique_ptr<TaskOrder> order_;
+  std::unique_ptr<ReleaseSchedule> releases_;  // null unless OrderPlan::Part::releases
+  std::size_t progress_ = 0;                   // the current record of a run
   std::vector<TopicPartition> inputs_;
   std::deque<Reader> readers_;  // by input
   std::vector<Source> sources_;
@@ -198,6 +229,7 @@ class Task final : private ProcessorHost {
   Timestamp* timer_time_ = nullptr;
   std::vector<StreamTimer*> timers_;
   IdleTimer idle_;
+  MonotonicTime upstream_quiet_at_{};
   std::vector<Step> steps_;  // parents first; go before what they use
   bool is_lagging_ = false;
   bool has_work_ = false;

@@ -120,6 +120,10 @@ Status SuppressNodeBase::release_first(const Flow& cause) {
   return {};
 }
 
+Timestamp SuppressNodeBase::next_release_time() {
+  return buffer_->size() == 0 ? INT64_MAX : add_or_max(buffer_->first_time(), options_.delay_ms);
+}
+
 Timestamp SuppressNodeBase::closing_time() {
   return buffer_->size() == 0 ? kNoTimestamp : add_or_max(buffer_->last_time(), options_.delay_ms);
 }

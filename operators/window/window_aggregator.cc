@@ -211,6 +211,21 @@ void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
   }));
 }
 
+Timestamp WindowAggregator::next_release_time() {
+  if (!emits_on_close()) {
+    return INT64_MAX;
+  }
+  if (pending_from_ < open_from_ || pending_from_ == 0 || options_.clock == WindowClock::kShared) {
+    pending_from_ = INT64_MAX;
+    check(rows_.scan({.from = std::max<Timestamp>(open_from_, 0), .includes_expired = true},
+                     [&](const state::TimedRow& row) {
+                       pending_from_ = row.time;
+                       return false;
+                     }));
+  }
+  return pending_from_ == INT64_MAX ? INT64_MAX : shape_.closes_at(pending_from_);
+}
+
 Timestamp WindowAggregator::closing_time() {
   if (shape_.kind == WindowKind::kUnlimited) {
     return kNoTimestamp;

@@ -38,6 +38,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
   void advance_time(Timestamp time, Flow& flow) final;
   Timestamp closing_time() final;
+  Timestamp next_release_time() final;
   void emit(const Entry& entry, NullableBytes old_value, Flow& flow) final;
 
  protected:

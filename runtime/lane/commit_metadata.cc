@@ -20,6 +20,7 @@ constexpr char kEnvelopeVersion = 1;
 constexpr char kTimesSection = 1;
 constexpr char kLaneMapSection = 2;
 constexpr char kCrashesSection = 3;
+constexpr char kOrderSection = 4;
 // Magic, version, three section heads of at most 1 + 2 bytes, CRC.
 constexpr std::size_t kEnvelopeBytes = 2 + 3 * 3 + 4;
 constexpr std::size_t kRawBytesMax = kCommitMetadataBytesMax / 4 * 3;
@@ -189,6 +190,8 @@ bool read_sections(std::string_view bytes, CommitMetadata& metadata) {
     bytes.remove_prefix(static_cast<std::size_t>(in - bytes.data()) + section.size());
     if (id == kLaneMapSection) {
       metadata.lane_map = section;
+    } else if (id == kOrderSection) {
+      metadata.order = section;
     } else if ((id == kTimesSection && (section.empty() || !is_times_version(section.front()) ||
                                         !read_times(section, metadata))) ||
                (id == kCrashesSection && !read_crashes(section, metadata))) {
@@ -211,7 +214,7 @@ bool read_envelope(std::string_view bytes, CommitMetadata& metadata) {
 
 std::string encode_commit_metadata(const CommitMetadata& metadata) {
   const std::string times = encode_times(metadata);
-  if (metadata.lane_map.empty() && metadata.crashes.empty()) {
+  if (metadata.lane_map.empty() && metadata.crashes.empty() && metadata.order.empty()) {
     return base64(times);
   }
   std::string bytes{kMagic, kEnvelopeVersion};
@@ -222,13 +225,17 @@ std::string encode_commit_metadata(const CommitMetadata& metadata) {
   if (!metadata.crashes.empty()) {
     append_section(bytes, kCrashesSection, encode_crashes(metadata));
   }
+  if (!metadata.order.empty()) {
+    append_section(bytes, kOrderSection, metadata.order);
+  }
   append_be(bytes, crc32c(bytes));
   return base64(bytes);
 }
 
 std::size_t lane_map_room(const CommitMetadata& metadata) {
+  const std::size_t order = metadata.order.empty() ? 0 : 3 + metadata.order.size();
   const std::size_t taken =
-      encode_times(metadata).size() + encode_crashes(metadata).size() + kEnvelopeBytes;
+      encode_times(metadata).size() + encode_crashes(metadata).size() + order + kEnvelopeBytes;
   return taken < kRawBytesMax ? kRawBytesMax - taken : 0;
 }
 

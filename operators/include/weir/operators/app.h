@@ -76,6 +76,9 @@ struct AppOptions {
   std::int64_t timestamp_after_max_ms = -1;  // weir.timestamp.after.max.ms
   // weir.commit.early: "auto", "always" or "never" (docs/guarantees.md#latency).
   std::string early_commit = "auto";
+  // weir.repartition.order: "event_time" or "arrival" (docs/time.md#order).
+  std::string repartition_order = "event_time";
+  std::int64_t repartition_ahead_max_bytes = 32LL << 20;  // weir.repartition.ahead.max.bytes
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);

@@ -156,6 +156,8 @@ class GroupedStream {
         std::make_shared<Factory>(std::move(functions)...));
     if (keys_max_.has_value()) {
       internal::limit_keys(*plan_, node, *keys_max_);
+    } else if (sizeof...(Functions) == 0) {  // a count
+      plan_->set_order_use(node, internal::OrderUse::kNone);
     }
     return Table<Key, R>({plan_, node});
   }

@@ -374,6 +374,7 @@ class Stream {
          node, internal::declare_store<typename Stores::Key, typename Stores::Value>(
                    stores.name, stores.schema())),
      ...);
+    handle_.plan->set_order_use(node, internal::OrderUse::kProcessor);
     return {handle_.plan, node};
   }
   Table<internal::PlainOf<K>, V> add_to_table(

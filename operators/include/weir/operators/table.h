@@ -291,9 +291,13 @@ class GroupedTable {
         .source = std::make_shared<internal::ChangeSourceFactory<K, V>>(),
         .layout = {internal::layout_of<K>(),
                    internal::compose_layout("change", {internal::layout_of<V>()})}};
-    return Table<K, std::optional<A>>(
-        {plan_, plan_->add_table_aggregation(group_, is_reduce, store.declaration(), repartition,
-                                             std::make_shared<Factory>(std::move(policy)))});
+    const internal::NodeId node =
+        plan_->add_table_aggregation(group_, is_reduce, store.declaration(), repartition,
+                                     std::make_shared<Factory>(std::move(policy)));
+    if constexpr (std::is_same_v<Policy, internal::TableCountPolicy>) {
+      plan_->set_order_use(node, internal::OrderUse::kNone);
+    }
+    return Table<K, std::optional<A>>({plan_, node});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;

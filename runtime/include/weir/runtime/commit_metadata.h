@@ -26,6 +26,7 @@ namespace weir {
 //   | 0xC5 | version | sections: id 1 byte | uvarint length | bytes  | crc32c |
 //   |      | 1       | 1 times, as version 2 above | 2 lane map      | int32  |
 //   |      |         | 3 crashes: (uvarint offset | 1 byte count)*   |        |
+//   |      |         | 4 event-time order                            |        |
 //   +------+---------+-----------------------------------------------+--------+
 // An unknown section is passed over, so that a later version may add one.
 struct CommitMetadata {
@@ -36,6 +37,8 @@ struct CommitMetadata {
   // How often the process ended while it ran the record of this offset, 255 or more: 255. The first
   // kCommitCrashesMax are written.
   std::map<Offset, std::uint8_t> crashes = {};
+  // How far the partition is in event-time order (docs/formats/repartition.md); empty: none.
+  std::string order = {};
 
   friend bool operator==(const CommitMetadata&, const CommitMetadata&) = default;
 };

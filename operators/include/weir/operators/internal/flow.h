@@ -259,6 +259,8 @@ class Node {
   // The lowest time at which advance_time() releases every result that the operator withholds;
   // kNoTimestamp if there is none.
   virtual Timestamp closing_time() { return kNoTimestamp; }
+  // advance_time() releases nothing before this time; INT64_MAX if nothing is withheld.
+  virtual Timestamp next_release_time() { return INT64_MAX; }
   // Forwards results that are buffered outside a StoreCache. Called before each commit, parents
   // first. `early`: more input may follow before the commit.
   virtual void flush_buffered(Timestamp /*stream_time*/, bool /*early*/) {}

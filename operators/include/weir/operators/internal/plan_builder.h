@@ -116,6 +116,13 @@ struct RepartitionFactories {
   RecordLayout layout = {};
 };
 
+// Whether the results of a node depend on the order of its input.
+enum class OrderUse : std::uint8_t {
+  kIfStateful,
+  kNone,       // it has a store, but a commutative function
+  kProcessor,  // always, and it may change timestamps
+};
+
 // Collects the logical plan while the user's code calls the DSL: names as Kafka Streams generates
 // them, repartition topics (2.4), stores. Mistakes are collected, not
 // thrown. Threading: confined to the building thread.
@@ -176,6 +183,8 @@ class PlanBuilder {
                                const RepartitionFactories& repartition, FactoryPtr factory);
 
   bool is_versioned(NodeId table) const;
+  // A versioned store depends on the order in any case.
+  void set_order_use(NodeId node, OrderUse use);
 
   void add_upgrade(StateUpgrade upgrade);
 

@@ -12,6 +12,8 @@
 
 namespace weir::internal {
 
+class Stamper;
+
 // Where a record's bytes stand in SinkBuffer::bytes(): begin() was called before the key was
 // appended, key_end and the nulls are the caller's.
 struct SinkMark {
@@ -42,6 +44,9 @@ class SinkBuffer {
   // Borrows all. `topic` is for messages; `records_max` at most kRecordsMax.
   SinkBuffer(RecordSink& sink, std::string topic, SinkTopicInfo info, TaskContext& task,
              std::size_t records_max = kRecordsMax);
+
+  // The topic is ordered: each record gets a stamp. Borrows `stamper`.
+  void set_stamper(Stamper& stamper) { stamper_ = &stamper; }
 
   // The arena: append the key, then the value, then call add().
   std::string& bytes() { return bytes_; }
@@ -77,6 +82,7 @@ class SinkBuffer {
   std::string topic_;
   SinkTopicInfo info_;
   TaskContext& task_;
+  Stamper* stamper_ = nullptr;
   std::size_t records_max_;
   std::string bytes_;
   std::vector<Entry> entries_;

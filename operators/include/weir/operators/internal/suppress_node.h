@@ -40,6 +40,7 @@ class SuppressNodeBase : public Node {
   bool init() override;
   void advance_time(Timestamp time, Flow& flow) override;
   Timestamp closing_time() override;
+  Timestamp next_release_time() override;
 
  protected:
   void hold(const SuppressedChange& change, Flow& flow);

@@ -69,6 +69,7 @@ class WindowNodeBase : public Node, public WindowTypes {
   Timestamp closing_time() override {
     return has_final_results_ ? logic_->closing_time() : kNoTimestamp;
   }
+  Timestamp next_release_time() override { return logic_->next_release_time(); }
   void flush_buffered(Timestamp stream_time, bool early) override {
     logic_->flush_buffered(stream_time, early);
   }

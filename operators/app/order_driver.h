@@ -1,0 +1,88 @@
+#pragma once
+
+#include "operators/app/app_core.h"
+#include "operators/app/frontier_check.h"
+#include "operators/app/output_backlog.h"
+#include "operators/app/reader_watch.h"
+#include "operators/task/task.h"
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <span>
+#include <vector>
+
+namespace weir::internal {
+
+// Keeps the tasks of one stream thread in event-time order: raises the frontiers of those that hold
+// records, pauses those that are too far ahead of their readers, and lets idle time pass only while
+// nothing is unread upstream. It reads the log only while a task waits for one of these.
+//
+// Threading: confined to the thread.
+class OrderDriver {
+ public:
+  // Borrows `core`. `wake` ends the thread's poll, and may be called from any thread.
+  OrderDriver(AppCore& core, std::size_t thread, std::function<void()> wake);
+  ~OrderDriver() { clear(); }
+  OrderDriver(const OrderDriver&) = delete;
+  OrderDriver& operator=(const OrderDriver&) = delete;
+
+  // Call after the task's inputs are open. It lives until remove() or clear().
+  void add(Task& task);
+  void remove(const std::set<TaskId>& ids);
+  void clear();
+
+  // How long the thread may wait for records.
+  Duration limit(Duration timeout) const;
+  // Call between fetching and processing. Errors: Admin's.
+  Status check();
+  // Whether other tasks are blocked until this thread commits. Ask when it has nothing else to do.
+  bool wants_commit() const;
+  void committed();
+
+ private:
+  // The thread's tasks of one sub-topology.
+  struct Part {
+    Part(const OrderBoard& board, std::size_t index);
+
+    const OrderPlan::Part& plan;
+    std::vector<Task*> tasks;
+    FrontierCheck check;
+    FrontierCheck::Outcome outcome;  // of its last pass
+    OutputBacklog backlog;
+    ReaderWatch readers;
+    // Ends when everything that was upstream at its start has been committed.
+    std::optional<FrontierCheck> idle_probe;
+    MonotonicTime probe_began{};
+  };
+  enum class Need { kNone, kPoll, kRetry, kNow };
+
+  Need need_of(const Part& part) const;
+  Need need() const;
+  MonotonicTime due(Need need) const;
+  void set_waiting(bool is_waiting);
+  Result<bool> begin_round(Part& part);
+  Result<bool> raise_frontiers(Part& part);
+  Status probe_idle(Part& part);
+  Result<bool> check(Part& part);
+  Result<std::vector<std::vector<Offset>>> read_ends(std::span<Task* const> tasks);
+  static void count_output(Part& part);
+  static void update_tasks(Part& part);
+
+  AppCore& core_;
+  OrderBoard& board_;
+  const std::size_t thread_;
+  const std::function<void()> wake_;
+  std::map<std::size_t, Part> parts_;  // by sub-topology
+  bool is_waiting_ = false;
+  std::uint64_t seen_commits_ = 0;     // of the board, at the last check
+  std::uint64_t served_requests_ = 0;  // likewise, at the last commit
+  MonotonicTime checked_at_{};
+  MonotonicTime rested_at_{};      // no check before
+  MonotonicTime progressed_at_{};  // retries slow down from then on
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,121 @@
+#include "operators/task/input_progress.h"
+
+#include <weir/runtime/varint.h>
+
+#include <algorithm>
+#include <array>
+
+namespace weir::internal {
+namespace {
+
+class ProgressWriter {
+ public:
+  void add_unsigned(std::uint64_t value) {
+    std::array<char, 10> number{};
+    bytes.append(number.data(), write_uvarint(number.data(), value));
+  }
+  void add_signed(std::int64_t value) { add_unsigned(zigzag64(value)); }
+  void add_stamp(Stamp stamp) {
+    add_signed(stamp.time);
+    add_unsigned(stamp.tie);
+  }
+
+  std::string bytes;
+};
+
+// After the end of the bytes, every number is 0 and is_valid() is false.
+class ProgressReader {
+ public:
+  explicit ProgressReader(ByteView bytes) : at_(bytes.data()), end_(bytes.data() + bytes.size()) {}
+
+  std::uint64_t take_unsigned() {
+    std::uint64_t value = 0;
+    at_ = is_valid() ? read_uvarint64(at_, end_, &value) : nullptr;
+    return value;
+  }
+  std::int64_t take_signed() { return unzigzag64(take_unsigned()); }
+  Stamp take_stamp() {
+    const Timestamp time = take_signed();
+    return {time, take_unsigned()};
+  }
+  bool is_valid() const { return at_ != nullptr; }
+
+ private:
+  const char* at_;
+  const char* end_;
+};
+
+}  // namespace
+
+bool Cursor::covers(const OrderKey& key) const {
+  return std::ranges::any_of(
+      steps_, [&](const Step& step) { return key.offset < step.end && key <= step.key; });
+}
+
+void Cursor::add(const Step& step) {
+  while (!steps_.empty() && steps_.back().key <= step.key) {
+    steps_.pop_back();
+  }
+  steps_.push_back(step);
+}
+
+void Cursor::merge(Offset end, const std::optional<OrderKey>& lowest) {
+  const auto first = std::ranges::find_if(
+      steps_, [&](const Step& step) { return !lowest.has_value() || step.key < *lowest; });
+  if (first != steps_.end()) {
+    add({end, first->key});
+  }
+}
+
+void Cursor::forget_below(Offset position) {
+  std::erase_if(steps_, [&](const Step& step) { return step.end <= position; });
+}
+
+void Cursor::cut(Offset end) {
+  for (Step& step : steps_) {
+    step.end = std::min(step.end, end);
+  }
+}
+
+std::string encode_input_progress(const InputProgress& progress) {
+  if (progress == InputProgress()) {
+    return {};
+  }
+  ProgressWriter out;
+  out.add_stamp(progress.next);
+  out.add_stamp(progress.last);
+  out.add_signed(progress.seen);
+  out.add_signed(progress.release == INT64_MAX ? kNoTimestamp : progress.release);
+  out.add_unsigned(progress.cursor.steps().size());
+  for (const Cursor::Step& step : progress.cursor.steps()) {
+    out.add_signed(step.end.value());
+    out.add_stamp(step.key.stamp);
+    out.add_unsigned(step.key.writer);
+    out.add_signed(step.key.offset.value());
+  }
+  return out.bytes;
+}
+
+std::optional<InputProgress> decode_input_progress(ByteView bytes) {
+  InputProgress progress;
+  if (bytes.empty()) {
+    return progress;
+  }
+  ProgressReader in(bytes);
+  progress.next = in.take_stamp();
+  progress.last = in.take_stamp();
+  progress.seen = in.take_signed();
+  const Timestamp release = in.take_signed();
+  progress.release = release < 0 ? INT64_MAX : release;
+  for (std::uint64_t steps = in.take_unsigned(); steps > 0 && in.is_valid(); --steps) {
+    Cursor::Step step;
+    step.end = Offset(in.take_signed());
+    step.key.stamp = in.take_stamp();
+    step.key.writer = static_cast<std::uint32_t>(in.take_unsigned());
+    step.key.offset = Offset(in.take_signed());
+    progress.cursor.add(step);
+  }
+  return in.is_valid() ? std::optional(progress) : std::nullopt;
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,269 @@
+#include "operators/task/order_plan.h"
+
+#include <weir/operators/internal/erased.h>
+#include <weir/operators/internal/window_node.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+bool is_window_node(const PlanNode& node) {
+  return dynamic_cast<const WindowFactoryBase*>(node.factory.get()) != nullptr;
+}
+
+bool withholds_results(const PlanNode& node) {
+  return node.factory != nullptr && node.factory->result_delay_ms() > 0;
+}
+
+// Whether a record that comes after newer ones may be lost.
+bool depends_on_time(const PlanNode& node) {
+  return is_window_node(node) || withholds_results(node) || !node.join_inputs.empty();
+}
+
+bool depends_on_order(const PlanNode& node) {
+  if (node.order_use != OrderUse::kIfStateful) {
+    return node.order_use == OrderUse::kProcessor;
+  }
+  const bool maps_table = dynamic_cast<const MappedTableFactory*>(node.factory.get()) != nullptr;
+  return depends_on_time(node) ||
+         (!maps_table && (!node.stores.empty() || node.deferred_store.has_value()));
+}
+
+bool may_change_timestamps(const PlanNode& node) {
+  return node.order_use == OrderUse::kProcessor || node.kind == NodeKind::kLanes;
+}
+
+class OrderPlanner {
+ public:
+  explicit OrderPlanner(const Plan& plan) : plan_(plan), part_of_(plan.nodes.size()) {
+    order_.parts.resize(plan.sub_topologies.size());
+    order_.roles.resize(plan.nodes.size());
+    for (std::size_t part = 0; part < order_.parts.size(); ++part) {
+      order_.parts[part].component = part;
+      for (const NodeId id : plan.sub_topologies[part].nodes) {
+        part_of_[id] = part;
+      }
+    }
+  }
+
+  OrderPlan run() {
+    rank_topics();
+    while (add_topics()) {
+    }
+    connect_parts();
+    for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
+      if (must_release(id)) {
+        order_.parts[part_of_[id]].releases = true;
+        follow_stamps(id);
+      }
+    }
+    for (std::size_t i = 0; i < order_.parts.size(); ++i) {
+      OrderPlan::Part& part = order_.parts[i];
+      add_upstream(i, part.upstream);
+      part.shares_time = std::ranges::any_of(order_.parts, [&](const OrderPlan::Part& other) {
+        return other.releases && other.component == part.component;
+      });
+    }
+    return std::move(order_);
+  }
+
+ private:
+  using NodeTest = bool (*)(const PlanNode&);
+
+  void rank_topics() {
+    std::set<std::string> tables;
+    std::set<std::pair<bool, std::string>> sorted;
+    for (const SubTopology& part : plan_.sub_topologies) {
+      tables.insert(part.table_topics.begin(), part.table_topics.end());
+    }
+    for (const SubTopology& part : plan_.sub_topologies) {
+      for (const std::string& topic : part.source_topics) {
+        sorted.emplace(!tables.contains(topic), topic);
+      }
+    }
+    for (const auto& [is_stream, topic] : sorted) {
+      order_.ranks.emplace(topic, order_.ranks.size());
+    }
+  }
+
+  // The source nodes that read the repartition topic that `sink` writes.
+  std::vector<NodeId> readers_of(const PlanNode& sink) const {
+    std::vector<NodeId> sources;
+    if (sink.kind == NodeKind::kSink && sink.is_internal) {
+      for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
+        const PlanNode& node = plan_.nodes[id];
+        if (node.kind == NodeKind::kSource &&
+            std::ranges::count(node.topics, sink.topics.front()) > 0) {
+          sources.push_back(id);
+        }
+      }
+    }
+    return sources;
+  }
+
+  // `from` and all nodes downstream of it, across repartition topics.
+  std::set<NodeId> downstream_of(NodeId from) const {
+    std::set<NodeId> found{from};
+    for (std::vector<NodeId> open{from}; !open.empty();) {
+      const PlanNode& node = plan_.nodes[open.back()];
+      open.pop_back();
+      for (const NodeId next : node.kind == NodeKind::kSink ? readers_of(node) : node.children) {
+        if (found.insert(next).second) {
+          open.push_back(next);
+        }
+      }
+    }
+    return found;
+  }
+
+  bool leads_to(NodeId from, NodeTest test) const {
+    return std::ranges::any_of(downstream_of(from),
+                               [&](NodeId id) { return test(plan_.nodes[id]); });
+  }
+
+  // Whether what sub-topology `from` writes reaches `to`.
+  bool feeds(std::size_t from, std::size_t to) const {
+    std::vector<std::size_t> found{from};
+    for (std::size_t i = 0; i < found.size(); ++i) {
+      for (const NodeId id : plan_.sub_topologies[found[i]].nodes) {
+        for (const NodeId source : readers_of(plan_.nodes[id])) {
+          if (std::ranges::count(found, part_of_[source]) == 0) {
+            found.push_back(part_of_[source]);
+          }
+        }
+      }
+    }
+    return std::ranges::count(found, to) > 0;
+  }
+
+  bool has_node(std::size_t part, NodeTest test) const {
+    return std::ranges::any_of(plan_.sub_topologies[part].nodes,
+                               [&](NodeId id) { return test(plan_.nodes[id]); });
+  }
+
+  // A task merges all its inputs, so they are ordered together. A session that is retried holds
+  // time back, which is accepted only where records would otherwise be lost.
+  bool wants_order(NodeId sink, NodeId source) const {
+    const std::size_t reader = part_of_[source];
+    if (plan_.sub_topologies[part_of_[sink]].lanes.has_value()) {
+      return false;  // LANES
+    }
+    return order_.parts[reader].stamps || has_node(reader, depends_on_order);
+  }
+
+  // Empty if the topic can be ordered.
+  std::string obstacle(NodeId sink, NodeId source) const {
+    if (feeds(part_of_[source], part_of_[sink])) {
+      return "it leads back to the sub-topology that writes it";
+    }
+    const FactoryPtr& factory = plan_.nodes[source].factory;
+    return factory != nullptr && factory->timestamp_extractor()
+               ? "its timestamps are extracted after the repartition"
+               : "";
+  }
+
+  bool add_topics() {
+    bool has_added = false;
+    for (NodeId sink = 0; sink < plan_.nodes.size(); ++sink) {
+      const std::vector<NodeId> sources = readers_of(plan_.nodes[sink]);
+      if (std::ranges::none_of(sources, [&](NodeId id) { return wants_order(sink, id); })) {
+        continue;
+      }
+      const std::string& topic = plan_.nodes[sink].topics.front();
+      std::string reason;
+      for (const NodeId source : sources) {
+        reason = reason.empty() ? obstacle(sink, source) : reason;
+      }
+      if (reason.empty()) {
+        has_added = order_.topics.insert(topic).second || has_added;
+        order_.parts[part_of_[sink]].stamps = true;
+      } else if (topic.ends_with("-repartition")) {  // foreign-key joins converge in any order
+        order_.unordered.emplace(topic, std::move(reason));
+      }
+    }
+    return has_added;
+  }
+
+  bool is_ordered_sink(const PlanNode& node) const {
+    return node.kind == NodeKind::kSink && node.is_internal &&
+           order_.topics.contains(node.topics.front());
+  }
+
+  void connect_parts() {
+    for (NodeId sink = 0; sink < plan_.nodes.size(); ++sink) {
+      if (!is_ordered_sink(plan_.nodes[sink])) {
+        continue;
+      }
+      for (const NodeId source : readers_of(plan_.nodes[sink])) {
+        // Lanes do not sort their input; they only pass its stamps on.
+        const std::size_t reader = part_of_[source];
+        if (!plan_.sub_topologies[reader].lanes.has_value() || order_.parts[reader].stamps) {
+          connect(order_.parts[part_of_[sink]], reader);
+        }
+      }
+    }
+  }
+
+  void connect(OrderPlan::Part& writer, std::size_t reader) {
+    order_.parts[reader].holds = true;
+    if (std::ranges::count(writer.readers, reader) == 0) {
+      writer.readers.push_back(reader);
+    }
+    const std::size_t merged = order_.parts[reader].component;
+    for (OrderPlan::Part& part : order_.parts) {
+      part.component = part.component == merged ? writer.component : part.component;
+    }
+  }
+
+  void add_upstream(std::size_t reader, std::vector<std::size_t>& found) const {
+    for (std::size_t writer = 0; writer < order_.parts.size(); ++writer) {
+      if (std::ranges::count(order_.parts[writer].readers, reader) > 0 &&
+          std::ranges::count(found, writer) == 0) {
+        add_upstream(writer, found);
+        found.push_back(writer);
+      }
+    }
+  }
+
+  // Stamps say nothing about the timestamps that a user's code has chosen.
+  bool must_release(NodeId id) const {
+    if (!withholds_results(plan_.nodes[id])) {
+      return false;
+    }
+    for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
+      if (may_change_timestamps(plan_.nodes[other]) && downstream_of(other).contains(id)) {
+        return false;
+      }
+    }
+    return std::ranges::any_of(downstream_of(id), [&](NodeId sink) {
+      return part_of_[sink] == part_of_[id] && is_ordered_sink(plan_.nodes[sink]) &&
+             leads_to(sink, depends_on_time);
+    });
+  }
+
+  // The windows that feed a suppress must close with it.
+  void follow_stamps(NodeId id) {
+    const PlanNode& node = plan_.nodes[id];
+    order_.roles[id] = is_window_node(node) || withholds_results(node) ? ReleaseRole::kFollowsStamps
+                                                                       : ReleaseRole::kFeeds;
+    for (const NodeId parent : node.parents) {
+      if (parent < id) {
+        follow_stamps(parent);
+      }
+    }
+  }
+
+  const Plan& plan_;
+  std::vector<std::size_t> part_of_;  // by NodeId
+  OrderPlan order_;
+};
+
+}  // namespace
+
+OrderPlan plan_order(const Plan& plan) {
+  return OrderPlanner(plan).run();
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,75 @@
+#include "operators/task/release_schedule.h"
+
+#include "operators/task/time_plan.h"
+
+#include <algorithm>
+
+namespace weir::internal {
+
+void ReleaseSchedule::add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms) {
+  if (role != ReleaseRole::kNone) {
+    entries_.push_back({step, role == ReleaseRole::kFollowsStamps ? &node : nullptr, lag_ms});
+  }
+}
+
+// The operators have been advanced to the time of the last stamp.
+Timestamp ReleaseSchedule::next_release() const {
+  Timestamp next = INT64_MAX;
+  for (const Entry& entry : entries_) {
+    if (entry.node != nullptr) {
+      next = std::min(next, add_or_max(entry.node->next_release_time(), entry.lag_ms));
+    }
+  }
+  return std::max(next, add_or_max(order_.last().time, 1));
+}
+
+void ReleaseSchedule::publish() {
+  order_.set_release(next_release());
+}
+
+void ReleaseSchedule::advance_all(Timestamp time) {
+  for (const Entry& entry : entries_) {
+    advance_(entry.step, entry.node == nullptr || time < 0 ? kNoTimestamp : time - entry.lag_ms);
+  }
+}
+
+bool ReleaseSchedule::release_until(Timestamp time) {
+  if (time <= order_.last().time) {
+    return false;
+  }
+  advance_all(kNoTimestamp);
+  bool has_released = false;
+  for (Timestamp due = next_release(); due <= time && due != INT64_MAX && !must_stop();
+       due = next_release()) {
+    order_.advance_to({due, 0});
+    advance_all(due);
+    has_released = true;
+  }
+  return has_released;
+}
+
+void ReleaseSchedule::advance_to(Timestamp time) {
+  release_until(time);
+  if (time > order_.last().time && !must_stop()) {
+    order_.advance_to({time, 0});
+    advance_all(time);
+  }
+}
+
+void ReleaseSchedule::close(std::size_t step, Timestamp until, Timestamp stamp_time) {
+  const auto entry = std::ranges::find(entries_, step, &Entry::step);
+  if (entry == entries_.end() || entry->node == nullptr) {
+    return;
+  }
+  const auto tie_max = static_cast<std::int64_t>(source_of(0, PartitionId(0)) - 1);
+  for (Timestamp due = entry->node->next_release_time();
+       due <= until && due != INT64_MAX && !context_.failed();
+       due = std::max(entry->node->next_release_time(), due + 1)) {
+    const std::int64_t ahead = add_or_max(due, entry->lag_ms) - stamp_time;
+    order_.advance_to(
+        {stamp_time, static_cast<std::uint64_t>(std::clamp<std::int64_t>(ahead, 0, tie_max))});
+    advance_(step, due);
+  }
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,59 @@
+#pragma once
+
+#include "operators/task/order_plan.h"
+#include "operators/task/task_order.h"
+
+#include <weir/operators/internal/flow.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+
+// Releases the withheld results that a later window needs (window over window). The operators'
+// time follows the stamps, also while the task has no record, and each result is stamped with the
+// time that released it. The results of all tasks therefore arrive in the order of their windows.
+//
+// Threading: confined to the task. Its functions run user code and may throw.
+class ReleaseSchedule {
+ public:
+  // Advances one step of the task, unless the time is negative, and forwards its buffered results.
+  using Advance = std::function<void(std::size_t step, Timestamp time)>;
+
+  // Borrows `order` and `context`.
+  ReleaseSchedule(TaskOrder& order, const TaskContext& context, Advance advance)
+      : order_(order), context_(context), advance_(std::move(advance)) {}
+
+  // Call for the task's steps, parents first. `lag_ms`: see NodeTiming.
+  void add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms);
+  // Tells the order when the next result is due.
+  void publish();
+  // Releases what is due up to `time`, until the task needs a commit. Returns whether it did.
+  bool release_until(Timestamp time);
+  // Also advances the operators to `time`, for a record with that stamp.
+  void advance_to(Timestamp time);
+  // At the end of the input: releases the results of one step up to `until`, one release after the
+  // other, all with the stamp time `stamp_time`.
+  void close(std::size_t step, Timestamp until, Timestamp stamp_time);
+
+ private:
+  struct Entry {
+    std::size_t step = 0;
+    Node* node = nullptr;  // null: its time does not follow the stamps
+    std::int64_t lag_ms = 0;
+  };
+
+  Timestamp next_release() const;
+  void advance_all(Timestamp time);
+  bool must_stop() const { return context_.failed() || context_.awaits_commit(); }
+
+  TaskOrder& order_;
+  const TaskContext& context_;
+  Advance advance_;
+  std::vector<Entry> entries_;
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,88 @@
+#include "operators/task/stamp.h"
+
+#include <weir/runtime/varint.h>
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+#include <string_view>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::string_view kStampHeaderName = "\x06_wo";  // with its encoded length
+constexpr unsigned kTieCountBits = 36;
+constexpr unsigned kTiePartitionBits = 18;
+constexpr unsigned kTieTopicShift = kTieCountBits + kTiePartitionBits;
+constexpr std::uint64_t kTieCountMask = (std::uint64_t{1} << kTieCountBits) - 1;
+constexpr std::uint64_t kTiePartitionMask = (std::uint64_t{1} << kTiePartitionBits) - 1;
+constexpr std::uint64_t kTieTopicMax = UINT64_MAX >> kTieTopicShift;
+
+// The encoded bytes of the last header. Requires: !headers.empty().
+ByteView last_encoded_header(HeadersView headers) {
+  const ByteView all = headers.encoded();
+  const char* const end = all.data() + all.size();
+  const char* at = all.data();
+  for (std::uint32_t fields = 2 * (headers.count() - 1); fields > 0; --fields) {
+    std::int32_t length = 0;
+    at = read_varint(at, end, &length);
+    at += std::max(length, 0);
+  }
+  return {at, static_cast<std::size_t>(end - at)};
+}
+
+}  // namespace
+
+std::uint64_t source_of(std::size_t topic_rank, PartitionId partition) {
+  const std::uint64_t topic = std::min<std::uint64_t>(topic_rank + 1, kTieTopicMax - 1);
+  return (topic << kTieTopicShift) |
+         ((static_cast<std::uint64_t>(partition.value()) & kTiePartitionMask) << kTieCountBits);
+}
+
+void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers) {
+  // The value has at most 26 bytes, so its length takes one.
+  std::array<char, 48> bytes{};
+  std::memcpy(bytes.data(), kStampHeaderName.data(), kStampHeaderName.size());
+  char* const value = bytes.data() + kStampHeaderName.size() + 1;
+  char* end = write_varlong(value, place.stamp.time - timestamp);
+  end = write_uvarint(end, place.stamp.tie >> kTieTopicShift);
+  end = write_uvarint(end, (place.stamp.tie >> kTieCountBits) & kTiePartitionMask);
+  end = write_uvarint(end, place.stamp.tie & kTieCountMask);
+  end = write_uvarint(end, (std::uint64_t{place.writer} << 1U) | (place.is_untimed ? 1U : 0U));
+  bytes[kStampHeaderName.size()] = static_cast<char>(2 * (end - value));
+  headers.append(bytes.data(), static_cast<std::size_t>(end - bytes.data()));
+}
+
+Place take_stamp_header(RecordView& record) {
+  if (record.headers.empty()) {
+    return {};
+  }
+  const ByteView header = last_encoded_header(record.headers);
+  constexpr std::size_t kValueAt = kStampHeaderName.size() + 1;
+  if (header.size() <= kValueAt || !header.starts_with(kStampHeaderName)) {
+    return {};
+  }
+  const char* at = header.data() + kValueAt;
+  const char* const end = header.data() + header.size();
+  std::array<std::uint64_t, 5> fields{};
+  for (std::uint64_t& field : fields) {
+    at = read_uvarint64(at, end, &field);
+    if (at == nullptr) {
+      return {};
+    }
+  }
+  const auto [ahead, topic, partition, count, writer] = fields;
+  Timestamp time = 0;
+  if (at != end || __builtin_add_overflow(record.timestamp, unzigzag64(ahead), &time) || time < 0 ||
+      topic >= kTieTopicMax || partition > kTiePartitionMask || count > kTieCountMask) {
+    return {};
+  }
+  const ByteView all = record.headers.encoded();
+  record.headers =
+      HeadersView(all.substr(0, all.size() - header.size()), record.headers.count() - 1);
+  return {{time, (topic << kTieTopicShift) | (partition << kTieCountBits) | count},
+          static_cast<std::uint32_t>(writer >> 1U),
+          (writer & 1U) != 0};
+}
+
+}  // namespace weir::internal

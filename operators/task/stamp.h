@@ -1,0 +1,58 @@
+#pragma once
+
+#include <weir/runtime/record.h>
+#include <weir/runtime/types.h>
+
+#include <compare>
+#include <cstdint>
+#include <string>
+
+// The place of a record in the event-time order of an application (docs/formats/repartition.md).
+
+namespace weir::internal {
+
+struct Stamp {
+  Timestamp time = 0;
+  // Orders the records of one time: source_of() an input partition, plus a count of its records.
+  // Lower values are for results that the passing of time releases.
+  std::uint64_t tie = 0;
+
+  Stamp successor() const { return {time, tie + 1}; }
+  friend auto operator<=>(const Stamp&, const Stamp&) = default;
+};
+
+// Of a record without a header. It is below every frontier.
+inline constexpr Stamp kUnstamped{kNoTimestamp, 0};
+inline constexpr Stamp kStampMax{INT64_MAX, UINT64_MAX};
+
+// The lowest stamp above all those of `time`.
+inline Stamp stamp_after(Timestamp time) {
+  return time == INT64_MAX ? kStampMax : Stamp{time + 1, 0};
+}
+
+// The stamp of an input record that is processed after `last`. A record that is out of order
+// follows its predecessor, so the stamps of a task always increase.
+inline Stamp stamp_of_input(Timestamp timestamp, std::uint64_t source, Stamp last) {
+  const Stamp own{timestamp, source};
+  return own > last ? own : last.successor();
+}
+
+// The first tie of a partition. Beyond 1,022 topics or 262,144 partitions, sources share a value.
+std::uint64_t source_of(std::size_t topic_rank, PartitionId partition);
+
+// What the header of a repartition record says.
+struct Place {
+  Stamp stamp = kUnstamped;
+  std::uint32_t writer = 0;  // orders the records of one stamp
+  // No input record caused it, but the wall clock. It cannot be late.
+  bool is_untimed = false;
+
+  friend bool operator==(const Place&, const Place&) = default;
+};
+
+// Appends one encoded header. Requires: timestamp >= 0 and place.stamp.time >= 0.
+void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers);
+// Removes the header from the record. Without one, the stamp is kUnstamped.
+Place take_stamp_header(RecordView& record);
+
+}  // namespace weir::internal

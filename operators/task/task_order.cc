@@ -1,0 +1,339 @@
+#include "operators/task/task_order.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+// Fetching pauses at this many steps until the late records are processed.
+constexpr std::size_t kCursorStepsMax = 4;
+
+// Records of an older version have no stamp, and are merged with other inputs by their timestamps.
+Stamp merge_key(Stamp stamp, Timestamp timestamp, std::uint64_t source) {
+  return stamp == kUnstamped ? Stamp{timestamp, source} : stamp;
+}
+
+}  // namespace
+
+void TaskOrder::add_input(const InputOptions& options) {
+  const auto source = [this](std::size_t index) { return inputs_[index].options.source; };
+  const std::size_t index = inputs_.size();
+  inputs_.push_back({.options = options, .time = fifos_.partition_time(index)});
+  tie_order_.insert(std::ranges::upper_bound(tie_order_, options.source, {}, source), index);
+}
+
+void TaskOrder::start(std::size_t input, Offset position, LeaderEpoch epoch,
+                      const InputProgress& committed) {
+  Input& started = inputs_[input];
+  started.committed_next = committed.next;
+  started.required = kNoOffset;
+  offer_.reset();
+  last_ = std::max(last_, committed.last);
+  stamper_.raise({.stamp = last_, .is_untimed = true});
+  seen_ = std::max({seen_, committed.seen, last_.time});
+  release_ = options_.releases ? std::min(release_, committed.release) : release_;
+  if (started.options.is_ordered) {
+    started.held.start(position, epoch, committed.cursor);
+    started_frontier_ = std::min(started_frontier_.value_or(kStampMax), committed.next);
+    frontier_ = *started_frontier_;
+  }
+}
+
+void TaskOrder::add(std::size_t input, RecordBlock block) {
+  OrderedInput& held = inputs_[input].held;
+  held.add(std::move(block));
+  seen_ = std::max(seen_, held.highest().time);
+  accept_offer();
+}
+
+void TaskOrder::observe(std::span<const RecordView> records) {
+  if (options_.holds || options_.shares_time) {
+    for (const RecordView& record : records) {
+      seen_ = std::max(seen_, record.timestamp);
+    }
+  }
+}
+
+bool TaskOrder::is_full(std::size_t input, std::size_t records_max) const {
+  const OrderedInput& held = inputs_[input].held;
+  return !held.empty() && !held.is_refetching() && held.head_stamp() < frontier_ &&
+         (held.held() > records_max || held.cursor_steps() >= kCursorStepsMax);
+}
+
+bool TaskOrder::is_holding() const {
+  return options_.holds && stamp_after(seen_) > frontier_ &&
+         (!fifos_.empty() || std::ranges::any_of(inputs_, [this](const Input& input) {
+           return !input.held.empty() && input.held.highest() >= frontier_;
+         }));
+}
+
+void TaskOrder::offer(Stamp frontier, std::vector<Offset> ends) {
+  offer_ = Offer{frontier, std::move(ends)};
+  accept_offer();
+}
+
+bool TaskOrder::has_fetched(std::span<const Offset> ends) const {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    if ((input.options.is_ordered ? input.held.fetched() : fifos_.position(i)) < ends[i]) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// A direct input is sorted already, so its next record is all that has to be known.
+std::optional<TaskOrder::Gap> TaskOrder::gap() const {
+  for (std::size_t i = 0; offer_.has_value() && i < inputs_.size(); ++i) {
+    const Offset fetched = inputs_[i].held.fetched();
+    if (inputs_[i].options.is_ordered && fetched < offer_->ends[i]) {
+      return Gap{i, offer_->ends[i].value() - fetched.value()};
+    }
+  }
+  return std::nullopt;
+}
+
+void TaskOrder::accept_offer() {
+  if (!offer_.has_value() || gap().has_value()) {
+    return;
+  }
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    inputs_[i].required = offer_->ends[i];
+  }
+  frontier_ = std::max(frontier_, offer_->frontier);
+  offer_.reset();
+}
+
+bool TaskOrder::has_unstamped_head() const {
+  return options_.holds && std::ranges::any_of(inputs_, [](const Input& input) {
+           return !input.held.empty() && input.held.head_stamp() == kUnstamped;
+         });
+}
+
+// Whether an input has yet to fetch a record that may come first.
+bool TaskOrder::is_awaiting() const {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    const Input& input = inputs_[i];
+    const bool awaits =
+        input.options.is_ordered
+            ? input.held.is_refetching() ||
+                  (input.held.empty() && fifos_.is_waiting_for(i) && has_unstamped_head())
+            : fifos_.is_waiting_for(i) ||
+                  (fifos_.buffered(i) == 0 && fifos_.position(i) < input.required);
+    if (awaits) {
+      return true;
+    }
+  }
+  return false;
+}
+
+// nullopt if the input has no record that may be processed.
+std::optional<Stamp> TaskOrder::head_key(std::size_t index, Stamp direct_frontier) const {
+  const Input& input = inputs_[index];
+  if (input.options.is_ordered) {
+    if (input.held.empty() || input.held.head_stamp() >= frontier_) {
+      return std::nullopt;
+    }
+    return merge_key(input.held.head_stamp(), input.held.head_timestamp(), input.options.source);
+  }
+  if (fifos_.buffered(index) == 0) {
+    return std::nullopt;
+  }
+  const Stamp key{fifos_.front(index).front().timestamp, input.options.source};
+  return key < direct_frontier ? std::optional(key) : std::nullopt;
+}
+
+std::optional<TaskOrder::Choice> TaskOrder::choose() const {
+  if (is_awaiting()) {
+    return std::nullopt;
+  }
+  const Stamp direct_frontier = !options_.holds || has_unstamped_head() ? kStampMax : frontier_;
+  std::optional<Choice> choice;
+  for (const std::size_t index : tie_order_) {
+    const std::optional<Stamp> key = head_key(index, direct_frontier);
+    if (!key.has_value()) {
+      continue;
+    }
+    if (!choice.has_value()) {
+      choice = Choice{index, *key, kStampMax};
+    } else if (*key < choice->key) {
+      choice = Choice{index, *key, choice->key};
+    } else {
+      choice->until = std::min(choice->until, key->successor());
+    }
+  }
+  if (choice.has_value() && !inputs_[choice->input].options.is_ordered) {
+    choice->until = std::min(choice->until, direct_frontier);
+  }
+  return choice;
+}
+
+Timestamp TaskOrder::settled_time() const {
+  if (is_awaiting()) {
+    return kNoTimestamp;
+  }
+  return frontier_.tie == 0 ? frontier_.time - 1 : frontier_.time;
+}
+
+// Of the next thing that the task can do.
+std::optional<Stamp> TaskOrder::next_stamp() const {
+  const std::optional<Choice> choice = choose();
+  const Stamp release{release_, 0};
+  if (choice.has_value()) {
+    return std::min(choice->key, release);
+  }
+  return release_ != INT64_MAX && release_ <= settled_time() ? std::optional(release)
+                                                             : std::nullopt;
+}
+
+// An unstamped record holds the readers back, so it must not wait for them.
+bool TaskOrder::is_ready() const {
+  const std::optional<Stamp> next = next_stamp();
+  return next.has_value() && (std::max(*next, last_) <= limit_ || has_unstamped_head());
+}
+
+bool TaskOrder::is_paused() const {
+  return limit_ != kStampMax && !is_ready() && next_stamp().has_value();
+}
+
+Result<std::optional<PartitionGroup::Run>> TaskOrder::next(std::size_t records_max) {
+  const std::optional<Choice> choice = choose();
+  if (!choice.has_value()) {
+    return std::optional<PartitionGroup::Run>();
+  }
+  if (inputs_[choice->input].options.is_ordered) {
+    return std::optional(next_ordered(*choice, records_max));
+  }
+  if (choice->key.time < 0) {
+    return PartitionGroup::negative_timestamp(fifos_.front(choice->input).front());
+  }
+  return std::optional(next_direct(*choice, records_max));
+}
+
+PartitionGroup::Run TaskOrder::next_ordered(const Choice& choice, std::size_t records_max) {
+  Input& input = inputs_[choice.input];
+  const auto [records, places] = input.held.release(frontier_);
+  const std::size_t most = std::min(records.size(), records_max);
+  std::size_t count = inputs_.size() == 1 && !options_.releases ? most : 1;
+  // Operators that follow the stamps are advanced between runs.
+  const Stamp until =
+      options_.releases ? std::min(choice.until, stamp_after(choice.key.time)) : choice.until;
+  while (count < most &&
+         merge_key(places[count].stamp, records[count].timestamp, input.options.source) < until &&
+         (places[count].stamp == kUnstamped) == (places[0].stamp == kUnstamped)) {
+    ++count;
+  }
+  places_ = places.first(count);
+  return {choice.input, records.first(count)};
+}
+
+PartitionGroup::Run TaskOrder::next_direct(const Choice& choice, std::size_t records_max) {
+  const std::uint64_t source = inputs_[choice.input].options.source;
+  const std::span<const RecordView> records = fifos_.front(choice.input);
+  const std::size_t most = std::min(records.size(), records_max);
+  Stamp stamp = stamp_of_input(records[0].timestamp, source, last_);
+  const Stamp until =
+      options_.releases ? std::min(choice.until, stamp_after(stamp.time)) : choice.until;
+  if (direct_places_.size() < most) {
+    direct_places_.resize(most);
+  }
+  direct_places_[0].stamp = stamp;
+  std::size_t count = 1;
+  for (; count < most; ++count) {
+    const Timestamp time = records[count].timestamp;
+    if (time < 0 || Stamp{time, source} >= until) {
+      break;
+    }
+    stamp = stamp_of_input(time, source, stamp);
+    direct_places_[count].stamp = stamp;
+  }
+  places_ = std::span(direct_places_).first(count);
+  return {choice.input, records.first(count)};
+}
+
+void TaskOrder::take(const PartitionGroup::Run& run, std::size_t count) {
+  stamper_.end_run();
+  if (count == 0) {
+    return;
+  }
+  const Place place = places_[count - 1];
+  const PartitionGroup::Run taken{run.partition, run.records.first(count)};
+  inputs_[run.partition].options.is_ordered ? take_ordered(taken) : take_direct(taken);
+  last_ = std::max(last_, place.stamp);
+  stamper_.raise(place);
+}
+
+void TaskOrder::take_ordered(const PartitionGroup::Run& run) {
+  Input& input = inputs_[run.partition];
+  for (const Place& place : places_.first(run.records.size())) {
+    if (place.stamp.time >= last_.time) {
+      break;
+    }
+    if (place.stamp != kUnstamped && !place.is_untimed) {
+      late_.add({LateKind::kUnordered, input.options.topic, last_.time - place.stamp.time});
+    }
+  }
+  Timestamp time = kNoTimestamp;
+  for (const RecordView& record : run.records) {
+    time = std::max(time, record.timestamp);
+  }
+  fifos_.raise_times(run.partition, time);
+  uncommitted_records_ += run.records.size();
+  input.held.take(run.records.size());
+}
+
+// Disorder within a partition is part of the stored input, and no reason for a warning.
+void TaskOrder::take_direct(const PartitionGroup::Run& run) {
+  Input& input = inputs_[run.partition];
+  if (options_.holds) {
+    for (const RecordView& record : run.records) {
+      input.time = std::max(input.time, record.timestamp);
+      if (input.time < last_.time) {
+        late_.add({LateKind::kUnordered, input.options.topic, last_.time - input.time});
+      }
+    }
+  }
+  fifos_.take(run.partition, run.records.size());
+}
+
+void TaskOrder::advance_to(Stamp stamp) {
+  last_ = std::max(last_, stamp);
+  seen_ = std::max(seen_, stamp.time);
+  stamper_.raise({.stamp = stamp});
+}
+
+InputProgress TaskOrder::progress(std::size_t input) const {
+  const Input& of = inputs_[input];
+  InputProgress progress{.next = last_.successor(), .last = last_};
+  if (of.options.is_ordered) {
+    progress.next = of.held.empty() ? frontier_ : std::min(frontier_, of.held.head_stamp());
+    progress.cursor = of.held.cursor();
+  } else if (fifos_.buffered(input) != 0) {
+    progress.next = stamp_of_input(fifos_.front(input).front().timestamp, of.options.source, last_);
+  }
+  progress.next = std::max({progress.next, last_, of.committed_next});
+  if (options_.shares_time) {
+    progress.seen = seen_;
+    progress.release = release_;
+  }
+  return progress;
+}
+
+std::size_t TaskOrder::held_records() const {
+  std::size_t held = 0;
+  for (std::size_t i = 0; i < inputs_.size() && options_.holds; ++i) {
+    held += inputs_[i].held.held() + fifos_.buffered(i);
+  }
+  return held;
+}
+
+void TaskOrder::committed() {
+  for (std::size_t i = 0; i < inputs_.size(); ++i) {
+    inputs_[i].committed_next = progress(i).next;
+  }
+  uncommitted_records_ = 0;
+  stamper_.committed();
+}
+
+}  // namespace weir::internal

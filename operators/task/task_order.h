@@ -1,0 +1,159 @@
+#pragma once
+
+#include "operators/task/input_progress.h"
+#include "operators/task/ordered_input.h"
+#include "operators/task/partition_group.h"
+#include "operators/task/stamper.h"
+
+#include <weir/operators/internal/late_records.h>
+#include <weir/operators/task_time.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+
+// Chooses the next record of a task that reads or writes ordered topics: the one with the lowest
+// stamp, if that is below the frontier. Ordered inputs are held here. The others, called direct,
+// stay in the task's FIFOs and are stamped as they are processed.
+//
+// Pure. Threading: confined to the task.
+class TaskOrder {
+ public:
+  struct Options {
+    // As in OrderPlan::Part.
+    bool holds = false;
+    bool releases = false;
+    bool shares_time = false;
+    std::uint32_t writer = 0;
+  };
+  struct InputOptions {
+    std::string_view topic;  // for warnings; outlives this object
+    std::uint64_t source = 0;
+    bool is_ordered = false;
+  };
+
+  // Borrows `fifos`, which has an entry for every input, and `late`.
+  TaskOrder(PartitionGroup& fifos, LateRecords& late, const Options& options)
+      : fifos_(fifos), late_(late), options_(options), stamper_(options.writer) {}
+
+  const Options& options() const { return options_; }
+  // Inputs have the indexes of their FIFOs.
+  void add_input(const InputOptions& options);
+  // Where fetching starts, and what was committed. Also when the log has lost the fetched position.
+  void start(std::size_t input, Offset position, LeaderEpoch epoch, const InputProgress& committed);
+  // Null for a direct input.
+  const OrderedInput* ordered(std::size_t input) const {
+    return inputs_[input].options.is_ordered ? &inputs_[input].held : nullptr;
+  }
+  // Takes a block of an ordered input.
+  void add(std::size_t input, RecordBlock block);
+  // Announces the records of a direct input.
+  void observe(std::span<const RecordView> records);
+  // Whether an ordered input should not be fetched for now.
+  bool is_full(std::size_t input, std::size_t records_max) const;
+
+  // The highest time that was fetched.
+  Timestamp seen() const { return seen_; }
+  Stamp frontier() const { return frontier_; }
+  // Whether it has records that need a higher frontier.
+  bool is_holding() const;
+  // Every record below `frontier` is below these offsets of the inputs. The frontier applies once
+  // they are fetched.
+  void offer(Stamp frontier, std::vector<Offset> ends);
+  struct Gap {
+    std::size_t input = 0;
+    std::int64_t offsets = 0;
+  };
+  // What the last offer still needs.
+  std::optional<Gap> gap() const;
+  // Whether the inputs have been fetched up to these offsets.
+  bool has_fetched(std::span<const Offset> ends) const;
+
+  // The task does not start a record above this stamp (OutputBacklog).
+  void set_limit(Stamp limit) { limit_ = limit; }
+  bool is_ready() const;
+  // Only the limit keeps it from being ready.
+  bool is_paused() const;
+  // The next records, if the frontier allows it. Errors: as PartitionGroup::next().
+  Result<std::optional<PartitionGroup::Run>> next(std::size_t records_max);
+  // Those of the run that next() returned.
+  std::span<const Place> places() const { return places_; }
+  // The first `count` records of that run were processed.
+  void take(const PartitionGroup::Run& run, std::size_t count);
+
+  // When the operators release their next withheld result; INT64_MAX: never.
+  void set_release(Timestamp time) { release_ = time; }
+  Timestamp release() const { return release_; }
+  // Without a record, operator time may advance this far; kNoTimestamp if not at all.
+  Timestamp settled_time() const;
+  // The results that follow take this place.
+  void advance_to(Stamp stamp);
+
+  Stamper& stamper() { return stamper_; }
+  Stamp last() const { return last_; }
+  InputProgress progress(std::size_t input) const;
+  std::size_t held_records() const;
+  // The records of ordered inputs that were processed since the last commit.
+  std::size_t uncommitted_records() const { return uncommitted_records_; }
+  void committed();
+
+  // What holds the frontier back.
+  const std::optional<TaskWait>& wait() const { return wait_; }
+  void set_wait(std::optional<TaskWait> wait) { wait_ = std::move(wait); }
+
+ private:
+  struct Input {
+    InputOptions options;
+    OrderedInput held = {};
+    Stamp committed_next = {};
+    Offset required = kNoOffset;    // direct: records below it may precede the frontier
+    Timestamp time = kNoTimestamp;  // direct: the highest that was processed
+  };
+  struct Choice {
+    std::size_t input = 0;
+    Stamp key;    // of its next record
+    Stamp until;  // its records are next while their keys are lower
+  };
+  struct Offer {
+    Stamp frontier;
+    std::vector<Offset> ends;
+  };
+
+  void accept_offer();
+  bool has_unstamped_head() const;
+  bool is_awaiting() const;
+  std::optional<Stamp> head_key(std::size_t index, Stamp direct_frontier) const;
+  std::optional<Choice> choose() const;
+  std::optional<Stamp> next_stamp() const;
+  PartitionGroup::Run next_ordered(const Choice& choice, std::size_t records_max);
+  PartitionGroup::Run next_direct(const Choice& choice, std::size_t records_max);
+  void take_ordered(const PartitionGroup::Run& run);
+  void take_direct(const PartitionGroup::Run& run);
+
+  PartitionGroup& fifos_;
+  LateRecords& late_;
+  Options options_;
+  Stamper stamper_;
+  std::deque<Input> inputs_;
+  std::vector<std::size_t> tie_order_;
+  std::optional<Stamp> started_frontier_;  // the lowest `next` of the ordered inputs at the start
+  Stamp frontier_;
+  std::optional<Offer> offer_;
+  Stamp limit_ = kStampMax;
+  Stamp last_ = kUnstamped;
+  Timestamp seen_ = kNoTimestamp;
+  Timestamp release_ = INT64_MAX;
+  std::span<const Place> places_;
+  std::vector<Place> direct_places_;
+  std::size_t uncommitted_records_ = 0;
+  std::optional<TaskWait> wait_;
+};
+
+}  // namespace weir::internal
