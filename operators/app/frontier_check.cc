@@ -1,7 +1,5 @@
 #include "operators/app/frontier_check.h"
 
-#include <weir/runtime/commit_metadata.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -53,12 +51,6 @@ Result<std::vector<ReadRange>> read_ranges(Admin& admin, const OrderStage& stage
   return ranges;
 }
 
-InputProgress progress_of(const CommittedOffset& committed) {
-  const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
-  return metadata.ok() ? decode_input_progress(metadata->order).value_or(InputProgress())
-                       : InputProgress();
-}
-
 FrontierCheck::FrontierCheck(std::vector<OrderStage> stages) {
   for (OrderStage& inputs : stages) {
     stages_.push_back({.inputs = std::move(inputs)});
@@ -72,6 +64,24 @@ void FrontierCheck::begin(Stamp target) {
     stage.is_fixed = false;
     stage.is_done = false;
   }
+}
+
+// Fixed ranges can only shrink: their topic may be deleted or truncated before it is read.
+Status FrontierCheck::update_ranges(Admin& admin, Stage& stage) {
+  constexpr std::uint32_t kPassesPerRead = 8;
+  stage.passes = stage.is_fixed ? stage.passes + 1 : 0;
+  if (stage.passes % kPassesPerRead != 0) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(std::vector<ReadRange> ranges, read_ranges(admin, stage.inputs));
+  for (std::size_t i = 0; i < stage.lanes_ranges.size(); ++i) {
+    stage.lanes_ranges[i] = {ranges[i].start, std::min(ranges[i].end, stage.lanes_ranges[i].end)};
+  }
+  for (std::size_t i = 0; stage.is_fixed && i < ranges.size(); ++i) {
+    ranges[i].end = std::min(ranges[i].end, stage.ranges[i].end);
+  }
+  stage.ranges = std::move(ranges);
+  return {};
 }
 
 void FrontierCheck::follow_lanes(Stage& stage, const Commits& commits, Stamp upstream) {
@@ -113,10 +123,8 @@ Result<FrontierCheck::Outcome> FrontierCheck::pass(Admin& admin) {
     if (stage.is_done) {
       continue;
     }
-    if (!stage.is_fixed) {
-      WEIR_TRY_ASSIGN(stage.ranges, read_ranges(admin, stage.inputs));
-      stage.is_fixed = !stage.inputs.holds || outcome.frontier == target_;
-    }
+    WEIR_TRY(update_ranges(admin, stage));
+    stage.is_fixed = stage.is_fixed || !stage.inputs.holds || outcome.frontier == target_;
     WEIR_TRY_ASSIGN(std::vector<PartitionOffset> offsets, admin.group_offsets(stage.inputs.group));
     std::ranges::sort(offsets, {}, &PartitionOffset::first);
     Commits commits;

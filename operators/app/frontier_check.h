@@ -5,6 +5,7 @@
 #include <weir/operators/task_time.h>
 #include <weir/runtime/backend.h>
 
+#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -30,9 +31,6 @@ struct ReadRange {
   Offset end = kNoOffset;
 };
 Result<std::vector<ReadRange>> read_ranges(Admin& admin, const OrderStage& stage);
-
-// The progress in a commit. Metadata without it, or that of another program, has the lowest.
-InputProgress progress_of(const CommittedOffset& committed);
 
 // Finds the stamp below which some stages have processed and committed everything that was stored
 // when a round began (docs/adr/0017-event-time-order.md).
@@ -64,6 +62,7 @@ class FrontierCheck {
     std::vector<ReadRange> ranges = {};
     bool is_fixed = false;  // the ranges
     bool is_done = false;
+    std::uint32_t passes = 0;  // since the ranges were fixed
     // Lanes that read an ordered topic do not know what is left in it. Once they have passed these
     // offsets, they have passed what the earlier stages had when the offsets were read.
     std::vector<ReadRange> lanes_ranges = {};
@@ -72,6 +71,7 @@ class FrontierCheck {
   };
   using Commits = std::vector<const CommittedOffset*>;  // by partition; null: none
 
+  static Status update_ranges(Admin& admin, Stage& stage);
   static void follow_lanes(Stage& stage, const Commits& commits, Stamp upstream);
   Outcome lowest_of(const Stage& stage, const Commits& commits) const;
 

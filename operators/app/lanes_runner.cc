@@ -117,12 +117,14 @@ Status LanesRunner::open() {
         StateDirectory::path_of(core_.options().state_dir, core_.options().application_id);
     options.files = &core_.environment().files;
   }
+  order_.emplace(core_, core_.lanes()[slot_ - core_.first_lanes_slot()]);
   const SessionHost host{.application_id = core_.options().application_id,
                          .process_id = core_.process_id(),
                          .database = core_.directory().database(),
                          .executor = &core_.environment().executor,
                          .registry = registry_.is_lanes(lanes.name) ? &registry_ : nullptr,
                          .query_name = lanes.name,
+                         .stamps = order_->stamps(),
                          .has_repartitioned_input = core_.is_repartition(options.topics.front()),
                          .accepts_split = accepts_split(core_.options(), lanes, options)};
   WEIR_TRY_ASSIGN(processor_,
@@ -147,6 +149,7 @@ Status LanesRunner::run(Duration timeout) {
   }
   WEIR_TRY(processor_->run_once(timeout));
   WEIR_TRY(publish());
+  WEIR_TRY(order_->step());
   if (failing_since_.has_value() && has_caught_up()) {
     failing_since_.reset();
   }
@@ -171,6 +174,7 @@ Status LanesRunner::publish() {
   const std::uint64_t commits = processor_->signals().commits;
   if (commits != published_commits_) {
     published_commits_ = commits;
+    order_->committed();
     failing_since_.reset();
     const std::string group =
         lanes_group(core_.options().application_id, core_.plan().nodes[*sub_topology_.lanes]);

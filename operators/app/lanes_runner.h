@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/lanes_order.h"
 #include "operators/app/runner.h"
 
 #include <weir/operators/session.h>
@@ -51,6 +52,7 @@ class LanesRunner final : public Runner {
   const SubTopology& sub_topology_;
   std::uint64_t generation_ = 0;
   std::vector<TopicPartition> inputs_;  // none while the topic does not exist
+  std::optional<LanesOrder> order_;     // outlives processor_
   std::unique_ptr<SessionProcessor> processor_;
   std::atomic<std::uint64_t> dropped_{0};
   MetricsRegistry::Handle dropped_metric_;

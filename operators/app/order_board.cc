@@ -36,7 +36,7 @@ void OrderBoard::warn_unordered() const {
   }
   for (const auto& [topic, reason] : order_.unordered) {
     WEIR_WARN(
-        "a repartition topic is read in order of arrival, because {}; a replay may give other "
+        "a topic is read in order of arrival, because {}; a replay may give other "
         "results, see docs/time.md application={} topic={}",
         reason, options_.application_id, topic);
   }

@@ -1,5 +1,7 @@
 #include "operators/app/order_driver.h"
 
+#include <weir/runtime/logger.h>
+
 #include <algorithm>
 #include <chrono>
 #include <iterator>
@@ -10,6 +12,8 @@ namespace {
 
 constexpr Duration kCheckRetryMin = std::chrono::milliseconds(1);
 constexpr Duration kCheckRetryMax = std::chrono::milliseconds(100);
+constexpr Duration kCheckPollMax = std::chrono::seconds(1);
+constexpr Duration kCheckWarningInterval = std::chrono::seconds(10);
 // On a shared log a check takes several requests, which get at most a fifth of the thread's time.
 constexpr Duration kSharedCheckPauseMin = std::chrono::milliseconds(2);
 constexpr int kSharedCheckPauseFactor = 4;
@@ -52,7 +56,7 @@ void OrderDriver::add(Task& task) {
     part.backlog.inherit(task.order()->last());
   }
   progressed_at_ = core_.now();
-  checked_at_ = progressed_at_ - kCheckRetryMax;
+  checked_at_ = progressed_at_ - kCheckPollMax;
 }
 
 void OrderDriver::remove(const std::set<TaskId>& ids) {
@@ -111,10 +115,9 @@ MonotonicTime OrderDriver::due(Need need) const {
   if (need == Need::kNow || board_.commits() != seen_commits_) {
     return rested_at_;
   }
-  const Duration retry = need == Need::kPoll
-                             ? kCheckRetryMax
-                             : std::clamp<Duration>((checked_at_ - progressed_at_) / 4,
-                                                    kCheckRetryMin, kCheckRetryMax);
+  const Duration slowed = (checked_at_ - progressed_at_) / 4;
+  const Duration retry = need == Need::kPoll ? std::clamp(slowed, kCheckRetryMax, kCheckPollMax)
+                                             : std::clamp(slowed, kCheckRetryMin, kCheckRetryMax);
   return std::max(rested_at_, checked_at_ + retry);
 }
 
@@ -137,25 +140,47 @@ Status OrderDriver::check() {
   const Need needed = need();
   const MonotonicTime began = core_.now();
   set_waiting(needed != Need::kNone);
-  if (needed != Need::kRetry) {
+  if (std::exchange(last_need_, needed) != needed) {
     progressed_at_ = began;
   }
   if (needed != Need::kNone && began >= due(needed)) {
-    seen_commits_ = board_.commits();
-    for (auto& [index, part] : parts_) {
-      WEIR_TRY_ASSIGN(const bool has_progressed, check(part));
-      progressed_at_ = has_progressed ? began : progressed_at_;
-    }
-    checked_at_ = core_.now();
-    if (core_.backend().is_shared()) {
-      rested_at_ =
-          checked_at_ +
-          std::max<Duration>(kSharedCheckPauseMin, kSharedCheckPauseFactor * (checked_at_ - began));
-      rested_at_ = std::min(rested_at_, checked_at_ + kCheckRetryMax);
-    }
+    WEIR_TRY(check_parts(began));
   }
   for (auto& [index, part] : parts_) {
     update_tasks(part);
+  }
+  return {};
+}
+
+// An upstream partition that is unavailable holds time back, but does not stop the other tasks.
+Status OrderDriver::check_parts(MonotonicTime began) {
+  seen_commits_ = board_.commits();
+  bool has_failed = false;
+  for (auto& [index, part] : parts_) {
+    const Result<bool> has_progressed = check(part);
+    if (has_progressed.ok()) {
+      progressed_at_ = *has_progressed ? began : progressed_at_;
+      continue;
+    }
+    if (!is_retriable(has_progressed.error().code())) {
+      return has_progressed.error();
+    }
+    has_failed = true;
+    if (began >= next_warning_) {
+      next_warning_ = began + kCheckWarningInterval;
+      WEIR_WARN(
+          "tasks wait because the offsets of their upstream topics cannot be read; retrying "
+          "thread={} sub_topology={} error=\"{}\"",
+          thread_, index, has_progressed.error().to_string());
+    }
+  }
+  checked_at_ = core_.now();
+  const Duration took = checked_at_ - began;
+  if (has_failed) {
+    rested_at_ = checked_at_ + std::max(took, kCheckRetryMax);
+  } else if (core_.backend().is_shared()) {
+    rested_at_ = checked_at_ +
+                 std::clamp(kSharedCheckPauseFactor * took, kSharedCheckPauseMin, kCheckRetryMax);
   }
   return {};
 }
@@ -183,7 +208,7 @@ void OrderDriver::count_output(Part& part) {
   }
   const Stamp limit = part.backlog.limit();
   for (Task* task : part.tasks) {
-    task->order()->set_limit(limit);
+    task->order()->set_limit(limit, part.backlog.bytes_max() / (2 * part.tasks.size()));
   }
 }
 

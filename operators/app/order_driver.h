@@ -37,7 +37,7 @@ class OrderDriver {
 
   // How long the thread may wait for records.
   Duration limit(Duration timeout) const;
-  // Call between fetching and processing. Errors: Admin's.
+  // Call between fetching and processing. Errors: Admin's that are not retriable.
   Status check();
   // Whether other tasks are blocked until this thread commits. Ask when it has nothing else to do.
   bool wants_commit() const;
@@ -58,7 +58,13 @@ class OrderDriver {
     std::optional<FrontierCheck> idle_probe;
     MonotonicTime probe_began{};
   };
-  enum class Need { kNone, kPoll, kRetry, kNow };
+  // When the log should be read.
+  enum class Need {
+    kNone,
+    kPoll,   // now and then: no record is waiting for it
+    kRetry,  // soon: the last check was not enough
+    kNow,
+  };
 
   Need need_of(const Part& part) const;
   Need need() const;
@@ -67,6 +73,7 @@ class OrderDriver {
   Result<bool> begin_round(Part& part);
   Result<bool> raise_frontiers(Part& part);
   Status probe_idle(Part& part);
+  Status check_parts(MonotonicTime began);
   Result<bool> check(Part& part);
   Result<std::vector<std::vector<Offset>>> read_ends(std::span<Task* const> tasks);
   static void count_output(Part& part);
@@ -78,6 +85,8 @@ class OrderDriver {
   const std::function<void()> wake_;
   std::map<std::size_t, Part> parts_;  // by sub-topology
   bool is_waiting_ = false;
+  Need last_need_ = Need::kNone;
+  MonotonicTime next_warning_{};
   std::uint64_t seen_commits_ = 0;     // of the board, at the last check
   std::uint64_t served_requests_ = 0;  // likewise, at the last commit
   MonotonicTime checked_at_{};

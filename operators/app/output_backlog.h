@@ -29,6 +29,7 @@ class OutputBacklog {
   // The readers have processed what these commits wrote below `next`. Returns whether that was any.
   bool acknowledge(Stamp next, std::uint64_t commits);
 
+  std::size_t bytes_max() const { return bytes_max_; }
   // Whether it is time to ask how far the readers are.
   bool needs_readers() const { return bytes_ > bytes_max_ / 2; }
   // A writer whose next stamp is higher must pause.

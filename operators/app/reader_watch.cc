@@ -33,9 +33,15 @@ std::vector<OrderStage> reader_stages(const OrderBoard& board, std::size_t write
 
 ReaderWatch::ReaderWatch(const OrderBoard& board, std::size_t writer)
     : tasks_(reader_stages(board, writer, ReaderKind::kTasks)),
-      lanes_(reader_stages(board, writer, ReaderKind::kLanes)) {}
+      lanes_(reader_stages(board, writer, ReaderKind::kLanes)),
+      has_absent_reader_(
+          std::ranges::any_of(reader_stages(board, writer, ReaderKind::kTasks),
+                              [](const OrderStage& stage) { return stage.partitions.empty(); })) {}
 
 Result<bool> ReaderWatch::update(Admin& admin, OutputBacklog& backlog) {
+  if (has_absent_reader_) {
+    return false;
+  }
   if (!lanes_.is_running()) {
     lanes_.begin(kStampMax);
     round_commits_ = backlog.commits();

@@ -25,6 +25,7 @@ class ReaderWatch {
  private:
   FrontierCheck tasks_;
   FrontierCheck lanes_;
+  bool has_absent_reader_;  // it has no tasks until a missing input topic is created
   // Of the writer: when the lanes' round began, and those that the lanes have finished.
   std::uint64_t round_commits_ = 0;
   std::optional<std::uint64_t> finished_commits_;

@@ -44,6 +44,7 @@ CommittedOffset TaskInputs::Input::to_commit() const {
 
 void TaskInputs::Input::start(Offset offset, LeaderEpoch epoch, InputProgress stored) {
   task->fifos().set_position(fifo, offset, epoch);
+  known_end = earlier_end = kNoOffset;
   if (task->order() != nullptr) {
     task->order()->start(fifo, offset, epoch, stored);
   }
@@ -202,6 +203,7 @@ void TaskInputs::update_pauses() {
 Status TaskInputs::poll(Duration timeout) {
   update_pauses();
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
+  std::set<const Task*> received;
   for (RecordBlock& block : blocks) {
     if (const Input& input = inputs_[block.assignment]; block.status.ok()) {
       if (input.guard != nullptr) {
@@ -210,11 +212,16 @@ Status TaskInputs::poll(Duration timeout) {
       if (input.is_repartition && input.ordered() == nullptr) {
         unstamp(block, input.cursor, nullptr);
       }
+      if (block.next_offset > input.earlier_end && !input.is_repartition &&
+          merges_topics(*input.task)) {
+        received.insert(input.task);
+      }
       input.task->add(input.fifo, std::move(block));
     } else {
       WEIR_TRY(handle_bad_block(block));
     }
   }
+  WEIR_TRY(confirm_ends(received));
   // Merging inputs by timestamp needs a record of each, or the certainty that there is none.
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     if (PartitionGroup& fifos = inputs_[i].task->fifos(); fifos.size() > 1) {
@@ -223,6 +230,57 @@ Status TaskInputs::poll(Duration timeout) {
   }
   update_lagging();
   return {};
+}
+
+// Partitions are fetched one after the other, so at_end() may be older than a record of another
+// input. Only an end offset that is read after that record was stored tells what precedes it. The
+// frontier does the same for a task that reads an ordered topic.
+Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
+  if (core_.options().max_task_idle_ms < 0 || core_.options().repartition_order == "arrival") {
+    return {};
+  }
+  std::set<const Task*> doubtful;
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    Input& input = inputs_[i];
+    input.is_end_outdated =
+        input.is_end_outdated || (!input.is_repartition && received.contains(input.task));
+    if (input.is_end_outdated && !input.gone && source_->at_end(i)) {
+      doubtful.insert(input.task);
+    }
+  }
+  std::vector<Input*> inputs;
+  OrderStage stage;
+  for (Input& input : inputs_) {
+    if (doubtful.contains(input.task) && !input.is_repartition) {
+      inputs.push_back(&input);
+      stage.partitions.push_back(input.partition);
+      stage.is_stable_only.push_back(reads_committed(core_.options()));
+    }
+  }
+  const MonotonicTime began = core_.now();
+  if (inputs.empty() || began < confirm_at_) {
+    return {};
+  }
+  const Result<std::vector<ReadRange>> ranges = read_ranges(core_.backend().admin(), stage);
+  if (!ranges.ok() && is_retriable(ranges.error().code())) {
+    WEIR_WARN("tasks with several inputs wait for their end offsets; retrying error=\"{}\"",
+              ranges.error().to_string());
+    confirm_at_ = core_.now() + std::max<Duration>(core_.now() - began, std::chrono::seconds(1));
+    return {};
+  }
+  WEIR_TRY(ranges.status());
+  for (std::size_t i = 0; i < inputs.size(); ++i) {
+    inputs[i]->earlier_end = std::exchange(inputs[i]->known_end, (*ranges)[i].end);
+    inputs[i]->is_end_outdated = false;
+  }
+  return {};
+}
+
+bool TaskInputs::merges_topics(const Task& task) const {
+  return task.inputs().size() > 1 && !task.holds_input() &&
+         std::ranges::count_if(task.inputs(), [&](const auto& input) {
+           return !core_.is_repartition(input.topic);
+         }) > 1;
 }
 
 bool TaskInputs::is_at_end() const {
@@ -263,7 +321,8 @@ bool TaskInputs::is_awaited(std::uint32_t index) {
     return false;
   }
   // A paused partition may have received records since it was last polled.
-  const bool may_have_more = input.paused || !source_->at_end(index);
+  const bool may_have_more = input.paused || !source_->at_end(index) || input.is_end_outdated ||
+                             source_->position(index) < input.known_end;
   if (input.task->fifos().buffered(input.fifo) != 0) {
     input.idle_since.reset();
     return may_have_more || idle.count() != 0;  // applies once these are processed

@@ -8,6 +8,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -66,6 +67,11 @@ class TaskInputs {
     // Of a topic that was ordered in an earlier run, but is not now.
     Cursor cursor = {};
     InputProgress committed_progress = {};
+    // With several input topics (confirm_ends()): the end offset when it was last read, and the
+    // one before; and whether the task has since received records that may be newer.
+    Offset known_end = kNoOffset;
+    Offset earlier_end = kNoOffset;
+    bool is_end_outdated = false;
 
     const OrderedInput* ordered() const { return task->ordered_input(fifo); }
     Offset position() const {
@@ -80,6 +86,8 @@ class TaskInputs {
 
   void save_fetch_offsets();
   Status assign();
+  Status confirm_ends(const std::set<const Task*>& received);
+  bool merges_topics(const Task& task) const;
   void update_lagging();
   bool is_renewal_due() const;
   Status add(Task& task, const TopicPartition& partition,
@@ -94,7 +102,8 @@ class TaskInputs {
   bool is_awaited(std::uint32_t index);
 
   AppCore& core_;
-  std::vector<Input> inputs_;  // by assignment index
+  std::vector<Input> inputs_;   // by assignment index
+  MonotonicTime confirm_at_{};  // after an error
   MonotonicTime renew_at_{};
   bool is_renewing_ = false;
   bool is_start_refused_ = false;

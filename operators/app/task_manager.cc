@@ -218,7 +218,7 @@ Status TaskManager::process(CommitPacer& pacer) {
       slice.observe(count, now - before);
       pacer.processed(count);
       done += count;
-      if (task.wants_commit() || pacer.ends_turn(done, began, now)) {
+      if (task.wants_commit() || task.ends_turn() || pacer.ends_turn(done, began, now)) {
         break;
       }
     }

@@ -1,5 +1,6 @@
 #include "operators/task/input_progress.h"
 
+#include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/varint.h>
 
 #include <algorithm>
@@ -116,6 +117,12 @@ std::optional<InputProgress> decode_input_progress(ByteView bytes) {
     progress.cursor.add(step);
   }
   return in.is_valid() ? std::optional(progress) : std::nullopt;
+}
+
+InputProgress progress_of(const CommittedOffset& committed) {
+  const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
+  return metadata.ok() ? decode_input_progress(metadata->order).value_or(InputProgress())
+                       : InputProgress();
 }
 
 }  // namespace weir::internal

@@ -2,6 +2,7 @@
 
 #include "operators/task/stamp.h"
 
+#include <weir/runtime/backend.h>
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/types.h>
 
@@ -78,5 +79,7 @@ inline constexpr std::size_t kInputProgressBytesMax = 320;
 std::string encode_input_progress(const InputProgress& progress);
 // nullopt if the bytes are damaged.
 std::optional<InputProgress> decode_input_progress(ByteView bytes);
+// The progress in a commit. Metadata without it, or that of another program, has the lowest.
+InputProgress progress_of(const CommittedOffset& committed);
 
 }  // namespace weir::internal

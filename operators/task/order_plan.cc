@@ -53,6 +53,7 @@ class OrderPlanner {
     while (add_topics()) {
     }
     connect_parts();
+    find_reread_topics();
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
       if (must_release(id)) {
         order_.parts[part_of_[id]].releases = true;
@@ -88,19 +89,21 @@ class OrderPlanner {
     }
   }
 
-  // The source nodes that read the repartition topic that `sink` writes.
-  std::vector<NodeId> readers_of(const PlanNode& sink) const {
+  std::vector<NodeId> sources_of(const std::string& topic) const {
     std::vector<NodeId> sources;
-    if (sink.kind == NodeKind::kSink && sink.is_internal) {
-      for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
-        const PlanNode& node = plan_.nodes[id];
-        if (node.kind == NodeKind::kSource &&
-            std::ranges::count(node.topics, sink.topics.front()) > 0) {
-          sources.push_back(id);
-        }
+    for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
+      const PlanNode& node = plan_.nodes[id];
+      if (node.kind == NodeKind::kSource && std::ranges::count(node.topics, topic) > 0) {
+        sources.push_back(id);
       }
     }
     return sources;
+  }
+
+  // The source nodes that read the repartition topic that `sink` writes.
+  std::vector<NodeId> readers_of(const PlanNode& sink) const {
+    return sink.kind == NodeKind::kSink && sink.is_internal ? sources_of(sink.topics.front())
+                                                            : std::vector<NodeId>();
   }
 
   // `from` and all nodes downstream of it, across repartition topics.
@@ -148,7 +151,7 @@ class OrderPlanner {
   bool wants_order(NodeId sink, NodeId source) const {
     const std::size_t reader = part_of_[source];
     if (plan_.sub_topologies[part_of_[sink]].lanes.has_value()) {
-      return false;  // LANES
+      return has_node(reader, depends_on_time) || leads_to(source, depends_on_time);
     }
     return order_.parts[reader].stamps || has_node(reader, depends_on_order);
   }
@@ -184,6 +187,20 @@ class OrderPlanner {
       }
     }
     return has_added;
+  }
+
+  void find_reread_topics() {
+    for (NodeId sink = 0; sink < plan_.nodes.size(); ++sink) {
+      const PlanNode& node = plan_.nodes[sink];
+      if (node.kind != NodeKind::kSink || node.is_internal || node.topics.empty()) {
+        continue;
+      }
+      if (std::ranges::any_of(sources_of(node.topics.front()),
+                              [&](NodeId source) { return wants_order(sink, source); })) {
+        order_.unordered.emplace(node.topics.front(),
+                                 "the application writes it with to() instead of repartition()");
+      }
+    }
   }
 
   bool is_ordered_sink(const PlanNode& node) const {

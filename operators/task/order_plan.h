@@ -40,7 +40,7 @@ struct OrderPlan {
   std::map<std::string, std::size_t> ranks;
   std::vector<Part> parts;         // by sub-topology
   std::vector<ReleaseRole> roles;  // by NodeId
-  // Repartition topics that should be ordered but cannot, with the reason.
+  // Topics that the application writes and that should be ordered but cannot, with the reason.
   std::map<std::string, std::string> unordered;
 };
 

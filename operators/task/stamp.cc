@@ -18,6 +18,11 @@ constexpr std::uint64_t kTieCountMask = (std::uint64_t{1} << kTieCountBits) - 1;
 constexpr std::uint64_t kTiePartitionMask = (std::uint64_t{1} << kTiePartitionBits) - 1;
 constexpr std::uint64_t kTieTopicMax = UINT64_MAX >> kTieTopicShift;
 
+// librdkafka cannot write the timestamp 0, which becomes 1.
+Timestamp header_base(Timestamp timestamp) {
+  return std::max<Timestamp>(timestamp, 1);
+}
+
 // The encoded bytes of the last header. Requires: !headers.empty().
 ByteView last_encoded_header(HeadersView headers) {
   const ByteView all = headers.encoded();
@@ -44,13 +49,19 @@ void append_stamp_header(const Place& place, Timestamp timestamp, std::string& h
   std::array<char, 48> bytes{};
   std::memcpy(bytes.data(), kStampHeaderName.data(), kStampHeaderName.size());
   char* const value = bytes.data() + kStampHeaderName.size() + 1;
-  char* end = write_varlong(value, place.stamp.time - timestamp);
+  char* end = write_varlong(value, place.stamp.time - header_base(timestamp));
   end = write_uvarint(end, place.stamp.tie >> kTieTopicShift);
   end = write_uvarint(end, (place.stamp.tie >> kTieCountBits) & kTiePartitionMask);
   end = write_uvarint(end, place.stamp.tie & kTieCountMask);
   end = write_uvarint(end, (std::uint64_t{place.writer} << 1U) | (place.is_untimed ? 1U : 0U));
   bytes[kStampHeaderName.size()] = static_cast<char>(2 * (end - value));
   headers.append(bytes.data(), static_cast<std::size_t>(end - bytes.data()));
+}
+
+void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers) {
+  std::string encoded;
+  append_stamp_header(place, timestamp, encoded);
+  headers.add(kStampHeaderName.substr(1), ByteView(encoded).substr(kStampHeaderName.size() + 1));
 }
 
 Place take_stamp_header(RecordView& record) {
@@ -73,7 +84,8 @@ Place take_stamp_header(RecordView& record) {
   }
   const auto [ahead, topic, partition, count, writer] = fields;
   Timestamp time = 0;
-  if (at != end || __builtin_add_overflow(record.timestamp, unzigzag64(ahead), &time) || time < 0 ||
+  if (at != end ||
+      __builtin_add_overflow(header_base(record.timestamp), unzigzag64(ahead), &time) || time < 0 ||
       topic >= kTieTopicMax || partition > kTiePartitionMask || count > kTieCountMask) {
     return {};
   }

@@ -52,6 +52,7 @@ struct Place {
 
 // Appends one encoded header. Requires: timestamp >= 0 and place.stamp.time >= 0.
 void append_stamp_header(const Place& place, Timestamp timestamp, std::string& headers);
+void add_stamp_header(const Place& place, Timestamp timestamp, Headers& headers);
 // Removes the header from the record. Without one, the stamp is kUnstamped.
 Place take_stamp_header(RecordView& record);
 

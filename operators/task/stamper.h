@@ -33,7 +33,7 @@ class Stamper {
   // Readers may now pass the last stamp.
   void committed() { is_untimed_ = true; }
 
-  // Appends the header and returns true, unless the task has seen only unstamped records.
+  // Appends the header and returns true, unless the log is to choose the record's timestamp.
   bool append_header(Timestamp timestamp, std::string& headers) {
     bool is_untimed = is_untimed_;
     if (!places_.empty()) {
@@ -41,7 +41,7 @@ class Stamper {
       written_ = std::max(written_, place.stamp);
       is_untimed = place.is_untimed;
     }
-    if (written_.time < 0 || timestamp < 0) {
+    if (timestamp < 0) {
       return false;
     }
     append_stamp_header({written_, writer_, is_untimed}, timestamp, headers);
@@ -49,7 +49,8 @@ class Stamper {
   }
   // Adds a stamped record of this size to the memory that readers need.
   void count(std::size_t bytes) { bytes_ += bytes + sizeof(RecordView) + sizeof(Place); }
-  // That memory, since the last call.
+  // That memory, since the last call of take_bytes().
+  std::size_t bytes() const { return bytes_; }
   std::size_t take_bytes() { return std::exchange(bytes_, 0); }
   Stamp written() const { return written_; }
 
@@ -57,7 +58,7 @@ class Stamper {
   std::uint32_t writer_;
   std::span<const Place> places_;
   const std::size_t* progress_ = nullptr;
-  Stamp written_ = kUnstamped;
+  Stamp written_;
   bool is_untimed_ = true;
   std::size_t bytes_ = 0;
 };

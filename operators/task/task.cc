@@ -395,10 +395,10 @@ Result<std::size_t> Task::process(std::size_t records_max) {
       break;
     }
     WEIR_TRY_ASSIGN(const std::size_t count, process_next(*run));
-    if (count == 0) {
+    processed += count;
+    if (count == 0 || ends_turn()) {
       break;
     }
-    processed += count;
   }
   if (releases_ != nullptr) {
     run_users_code([&] { releases_->publish(); });

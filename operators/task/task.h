@@ -90,6 +90,8 @@ class Task final : private ProcessorHost {
   }
   // Whether process() has something to do.
   bool is_ready() const { return order_ == nullptr ? fifos_.is_ready() : order_->is_ready(); }
+  // It has written so much to ordered topics that it may have to pause.
+  bool ends_turn() const { return order_ != nullptr && order_->ends_turn(); }
   bool holds_input() const { return order_ != nullptr && order_->options().holds; }
 
   // A task that holds its input is idle only while nothing is unread upstream. Whether its idle

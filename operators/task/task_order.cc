@@ -187,10 +187,10 @@ std::optional<Stamp> TaskOrder::next_stamp() const {
                                                              : std::nullopt;
 }
 
-// An unstamped record holds the readers back, so it must not wait for them.
+// The stamp of an unstamped record is not committed, so the readers cannot come up to it.
 bool TaskOrder::is_ready() const {
   const std::optional<Stamp> next = next_stamp();
-  return next.has_value() && (std::max(*next, last_) <= limit_ || has_unstamped_head());
+  return next.has_value() && last_ <= limit_ && (*next <= limit_ || has_unstamped_head());
 }
 
 bool TaskOrder::is_paused() const {
@@ -208,30 +208,35 @@ Result<std::optional<PartitionGroup::Run>> TaskOrder::next(std::size_t records_m
   if (choice->key.time < 0) {
     return PartitionGroup::negative_timestamp(fifos_.front(choice->input).front());
   }
-  return std::optional(next_direct(*choice, records_max));
+  const std::span<const RecordView> records = fifos_.front(choice->input);
+  return std::optional(stamp_run(*choice, records.first(std::min(records.size(), records_max))));
 }
 
 PartitionGroup::Run TaskOrder::next_ordered(const Choice& choice, std::size_t records_max) {
   Input& input = inputs_[choice.input];
   const auto [records, places] = input.held.release(frontier_);
   const std::size_t most = std::min(records.size(), records_max);
+  if (places[0].stamp == kUnstamped) {
+    const auto stamped =
+        std::ranges::upper_bound(places.first(most), kUnstamped, {}, &Place::stamp);
+    return stamp_run(choice, records.first(static_cast<std::size_t>(stamped - places.begin())));
+  }
   std::size_t count = inputs_.size() == 1 && !options_.releases ? most : 1;
   // Operators that follow the stamps are advanced between runs.
   const Stamp until =
       options_.releases ? std::min(choice.until, stamp_after(choice.key.time)) : choice.until;
-  while (count < most &&
-         merge_key(places[count].stamp, records[count].timestamp, input.options.source) < until &&
-         (places[count].stamp == kUnstamped) == (places[0].stamp == kUnstamped)) {
+  while (count < most && places[count].stamp < until) {
     ++count;
   }
   places_ = places.first(count);
   return {choice.input, records.first(count)};
 }
 
-PartitionGroup::Run TaskOrder::next_direct(const Choice& choice, std::size_t records_max) {
+// Of records without a stamp: those of a direct input, and those that an older version wrote.
+PartitionGroup::Run TaskOrder::stamp_run(const Choice& choice,
+                                         std::span<const RecordView> records) {
   const std::uint64_t source = inputs_[choice.input].options.source;
-  const std::span<const RecordView> records = fifos_.front(choice.input);
-  const std::size_t most = std::min(records.size(), records_max);
+  const std::size_t most = records.size();
   Stamp stamp = stamp_of_input(records[0].timestamp, source, last_);
   const Stamp until =
       options_.releases ? std::min(choice.until, stamp_after(stamp.time)) : choice.until;
@@ -270,7 +275,7 @@ void TaskOrder::take_ordered(const PartitionGroup::Run& run) {
     if (place.stamp.time >= last_.time) {
       break;
     }
-    if (place.stamp != kUnstamped && !place.is_untimed) {
+    if (!place.is_untimed) {
       late_.add({LateKind::kUnordered, input.options.topic, last_.time - place.stamp.time});
     }
   }

@@ -77,7 +77,12 @@ class TaskOrder {
   bool has_fetched(std::span<const Offset> ends) const;
 
   // The task does not start a record above this stamp (OutputBacklog).
-  void set_limit(Stamp limit) { limit_ = limit; }
+  // It is set anew after the task has written `turn_bytes`.
+  void set_limit(Stamp limit, std::size_t turn_bytes) {
+    limit_ = limit;
+    turn_bytes_ = turn_bytes;
+  }
+  bool ends_turn() const { return stamper_.bytes() > turn_bytes_; }
   bool is_ready() const;
   // Only the limit keeps it from being ready.
   bool is_paused() const;
@@ -133,7 +138,7 @@ class TaskOrder {
   std::optional<Choice> choose() const;
   std::optional<Stamp> next_stamp() const;
   PartitionGroup::Run next_ordered(const Choice& choice, std::size_t records_max);
-  PartitionGroup::Run next_direct(const Choice& choice, std::size_t records_max);
+  PartitionGroup::Run stamp_run(const Choice& choice, std::span<const RecordView> records);
   void take_ordered(const PartitionGroup::Run& run);
   void take_direct(const PartitionGroup::Run& run);
 
@@ -147,6 +152,7 @@ class TaskOrder {
   Stamp frontier_;
   std::optional<Offer> offer_;
   Stamp limit_ = kStampMax;
+  std::size_t turn_bytes_ = SIZE_MAX;
   Stamp last_ = kUnstamped;
   Timestamp seen_ = kNoTimestamp;
   Timestamp release_ = INT64_MAX;

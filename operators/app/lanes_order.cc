@@ -1,0 +1,70 @@
+#include "operators/app/lanes_order.h"
+
+#include <chrono>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+constexpr Duration kLanesReaderInterval = std::chrono::milliseconds(20);
+
+LaneStamps::Options lane_stamp_options(AppCore& core, std::size_t index) {
+  const SubTopology& sub_topology = core.plan().sub_topologies[index];
+  const OrderPlan& plan = core.order().plan();
+  const std::string& topic = sub_topology.source_topics.front();
+  LaneStamps::Options options{
+      .is_repartitioned = core.plan().is_repartition_topic(topic),
+      .group = lanes_group(core.options().application_id, core.plan().nodes[*sub_topology.lanes]),
+      .topic_rank = plan.ranks.at(topic)};
+  if (core.peers().is_ordering() && plan.parts[index].stamps) {
+    options.mode = plan.parts[index].holds ? LaneStamps::Mode::kCopy : LaneStamps::Mode::kAssign;
+  }
+  return options;
+}
+
+}  // namespace
+
+LanesOrder::LanesOrder(AppCore& core, std::size_t sub_topology)
+    : LanesOrder(core, sub_topology, lane_stamp_options(core, sub_topology)) {}
+
+LanesOrder::LanesOrder(AppCore& core, std::size_t sub_topology, const LaneStamps::Options& options)
+    : core_(core),
+      mode_(options.mode),
+      is_needed_(options.is_repartitioned || options.mode != LaneStamps::Mode::kRemove),
+      stamps_(core.backend().admin(), options),
+      backlog_(core.order().allowance_bytes()),
+      readers_(core.order(), sub_topology) {}
+
+void LanesOrder::committed() {
+  if (mode_ != LaneStamps::Mode::kRemove) {
+    has_committed_ = true;
+    core_.order().committed();
+  }
+}
+
+// The writers of an ordered input are paused instead of the lanes that read it.
+Status LanesOrder::step() {
+  if (mode_ != LaneStamps::Mode::kAssign) {
+    return {};
+  }
+  for (const auto& [highest, bytes] : stamps_.take_output()) {
+    backlog_.add(highest, bytes);
+  }
+  if (backlog_.needs_readers() && core_.now() >= next_update_) {
+    if (std::exchange(has_committed_, false) || core_.now() >= next_commit_) {
+      // Output may have been counted after the commit that took it, and no other need follow.
+      backlog_.committed();
+      next_commit_ =
+          core_.now() + (2 * std::chrono::milliseconds(core_.options().commit_interval_ms));
+    }
+    WEIR_TRY(readers_.update(core_.backend().admin(), backlog_));
+    next_update_ = core_.now() + kLanesReaderInterval;
+    if (backlog_.limit() != kStampMax) {
+      core_.order().request_commits();
+    }
+  }
+  stamps_.set_limit(backlog_.limit());
+  return {};
+}
+
+}  // namespace weir::internal
