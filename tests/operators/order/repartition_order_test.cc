@@ -1,0 +1,194 @@
+#include "operators/task/input_progress.h"
+#include "operators/task/order_plan.h"
+#include "tests/operators/support/app_world.h"
+
+#include <weir/runtime/murmur2.h>
+
+#include <fmt/core.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <string>
+#include <utility>
+
+namespace weir::test::repartition_order_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::Key;
+using Text = std::string;
+using Ms = std::chrono::milliseconds;
+
+constexpr Topic<Text, Text> kIn{"in"};
+constexpr Topic<Text, std::int64_t> kOut{"out"};
+constexpr std::int32_t kPartitions = 4;
+
+GroupedStream<Text, Text> by_value(const Stream<Text, Text>& stream, std::string_view name) {
+  return stream.group_by([](const Text& value) { return value; }).named(name);
+}
+
+Table<Text, Text> latest(const GroupedStream<Text, Text>& grouped) {
+  return grouped.reduce(KvStore<Text, Text>{"latest"},
+                        [](const Text& /*older*/, const Text& newer) { return newer; });
+}
+
+Topology counts_per_second(Emit emit = Emit::kOnUpdate) {
+  StreamBuilder builder;
+  by_value(builder.from(kIn), "values")
+      .windowed_by(TimeWindows::tumbling(Ms(1000), Grace{Ms(4000)}))
+      .emit(emit)
+      .count(WindowStore<Text, std::int64_t>{"counts"})
+      .to_stream()
+      .map([](const Windowed<Text>& window, std::int64_t count) {
+        return std::pair(fmt::format("{}@{}", window.key, window.start), count);
+      })
+      .to(kOut);
+  return std::move(builder).build();
+}
+
+TEST(OrderPlan, LeavesAPlainCountUnordered) {
+  EXPECT_THAT(internal::plan_order(word_count().plan()).topics, IsEmpty());
+}
+
+TEST(OrderPlan, OrdersEveryTopicUpstreamOfAReduceAndNoOther) {
+  StreamBuilder builder;
+  const auto first = builder.from(kIn).repartition({.name = "first"});
+  by_value(latest(by_value(first, "second")).to_stream(), "third").count(kCounts);
+
+  EXPECT_THAT(internal::plan_order(std::move(builder).build().plan()).topics,
+              ElementsAre("first-repartition", "second-repartition"));
+}
+
+TEST(OrderPlan, ReportsTheTopicsThatItCannotOrder) {
+  constexpr Topic<Text, Text> kThrough{"through"};
+  StreamBuilder builder;
+  const auto input = builder.from(kIn);
+  input.to(kThrough);
+  latest(input.merge(input.repartition({.name = "loop"}))
+             .merge(builder.from(kThrough))
+             .group_by_key());
+
+  const internal::OrderPlan plan = internal::plan_order(std::move(builder).build().plan());
+
+  EXPECT_THAT(plan.topics, IsEmpty());
+  EXPECT_THAT(plan.unordered, ElementsAre(Key("loop-repartition"), Key("through")));
+}
+
+// Record i has the key k<i % 97>, the value v<i % 10> and the timestamp 10 i.
+struct Replay : World {
+  Replay() {
+    make_topic("in", kPartitions);
+    make_topic("out", 1);
+  }
+  void store(int begin, int end) {
+    for (int i = begin; i < end; ++i) {
+      const Text key = fmt::format("k{}", i % 97);
+      const Text value = fmt::format("v{}", i % 10);
+      produce("in", partition_for_key(key, kPartitions).value(),
+              {{.key = ByteView(key), .value = ByteView(value), .timestamp = Timestamp{10} * i}});
+      ++expected[fmt::format("{}@{}", value, i / 100 * 1000)];
+    }
+  }
+  void start(Emit emit = Emit::kOnUpdate) {
+    app.reset();
+    app = make_app(counts_per_second(emit), settings);
+    ASSERT_TRUE(app->start().ok());
+  }
+  bool has_committed_cursor() {
+    return std::ranges::any_of(memory.admin().group_offsets("wc").value(), [](const auto& commit) {
+      return !internal::progress_of(commit.second).cursor.empty();
+    });
+  }
+
+  AppOptions settings = options();
+  std::unique_ptr<App> app;
+  Counts expected;
+};
+
+TEST(RepartitionOrder, CountsEveryRecordOfAReplay) {
+  for (const std::int64_t threads : {1, 3}) {
+    Replay replay;
+    replay.store(0, 3000);
+    replay.settings.num_stream_threads = threads;
+    replay.start();
+
+    ASSERT_TRUE(drain(replay, *replay.app).ok());
+
+    EXPECT_EQ(replay.last_counts("out"), replay.expected) << threads << " threads";
+  }
+}
+
+TEST(RepartitionOrder, ByArrivalDropsRecordsOfAReplay) {
+  Replay replay;
+  replay.store(0, 3000);
+  replay.settings.repartition_order = "arrival";
+  replay.start();
+
+  ASSERT_TRUE(drain(replay, *replay.app).ok());
+
+  EXPECT_NE(replay.last_counts("out"), replay.expected);
+  for (const auto& record : replay.memory.records({"wc-values-repartition", PartitionId(0)})) {
+    EXPECT_TRUE(record.headers.view().empty());
+  }
+}
+
+// All records are within the grace period, so only a lost or repeated one changes a count.
+TEST(RepartitionOrder, ByArrivalContinuesExactlyInTheMiddleOfAnOrderedRun) {
+  Replay replay;
+  replay.store(0, 390);
+  replay.settings.repartition_ahead_max_bytes = 2000;
+  replay.start();
+  ASSERT_TRUE(step_until(replay, *replay.app, [&] { return replay.has_committed_cursor(); }).ok());
+
+  replay.settings.repartition_order = "arrival";
+  replay.start();
+
+  ASSERT_TRUE(drain(replay, *replay.app).ok());
+  EXPECT_EQ(replay.last_counts("out"), replay.expected);
+  EXPECT_FALSE(replay.has_committed_cursor());
+  for (const auto& record : replay.memory.records({"out", PartitionId(0)})) {
+    EXPECT_TRUE(record.headers.view().empty());
+  }
+}
+
+TEST(RepartitionOrder, ContinuesWithUnreadRecordsThatHaveNoStamp) {
+  Replay replay;
+  replay.store(0, 300);
+  replay.settings.repartition_order = "arrival";
+  replay.start();
+  const TopicPartition first{"in", PartitionId(0)};
+  ASSERT_TRUE(step_until(replay, *replay.app, [&] {
+                return replay.app->committed_offsets()[first] > Offset(0);
+              }).ok());
+  ASSERT_THAT(replay.last_counts("out"), IsEmpty());
+
+  replay.store(300, 3000);
+  replay.settings.repartition_order = "event_time";
+  replay.start();
+
+  ASSERT_TRUE(drain(replay, *replay.app).ok());
+  EXPECT_EQ(replay.last_counts("out"), replay.expected);
+}
+
+// With this allowance the replay takes many commits, and the clock jumps between them.
+TEST(RepartitionOrder, KeepsIdleTimeFromClosingWindowsWhileInputIsUnread) {
+  Replay replay;
+  replay.store(0, 3000);
+  replay.settings.idle_advance_ms = 1000;
+  replay.settings.repartition_ahead_max_bytes = 20'000;
+  replay.start(Emit::kOnClose);
+
+  ASSERT_TRUE(step_until(replay, *replay.app, [&] {
+                replay.clock.advance(Ms(6000));
+                return replay.last_counts("out").size() == replay.expected.size();
+              }).ok());
+
+  EXPECT_EQ(replay.last_counts("out"), replay.expected);
+}
+
+}  // namespace
+}  // namespace weir::test::repartition_order_test
