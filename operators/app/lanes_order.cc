@@ -1,5 +1,6 @@
 #include "operators/app/lanes_order.h"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -29,11 +30,33 @@ LanesOrder::LanesOrder(AppCore& core, std::size_t sub_topology)
 
 LanesOrder::LanesOrder(AppCore& core, std::size_t sub_topology, const LaneStamps::Options& options)
     : core_(core),
+      sub_topology_(sub_topology),
       mode_(options.mode),
       is_needed_(options.is_repartitioned || options.mode != LaneStamps::Mode::kRemove),
       stamps_(core.backend().admin(), options),
       backlog_(core.order().allowance_bytes()),
       readers_(core.order(), sub_topology) {}
+
+Status LanesOrder::commit_start() {
+  const OrderStage stage = core_.order().stage(sub_topology_);
+  if (mode_ != LaneStamps::Mode::kAssign || core_.options().auto_offset_reset != "latest" ||
+      stage.partitions.empty() || core_.is_repartition(stage.partitions.front().topic)) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::vector<ReadRange> ranges, read_ranges(core_.backend().admin(), stage));
+  WEIR_TRY_ASSIGN(const std::unique_ptr<Group> group, core_.backend().make_group(stage.group));
+  WEIR_TRY_ASSIGN(const auto committed, group->committed(stage.partitions));
+  std::vector<PartitionOffset> starts;
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    if (!committed[i].has_value() && ranges[i].end > ranges[i].start) {
+      starts.emplace_back(stage.partitions[i], CommittedOffset{ranges[i].end, kNoLeaderEpoch, {}});
+    }
+  }
+  if (!starts.empty()) {
+    group->commit(starts).ignore("it is refused if the group has a member, which did the same");
+  }
+  return {};
+}
 
 void LanesOrder::committed() {
   if (mode_ != LaneStamps::Mode::kRemove) {
@@ -57,8 +80,12 @@ Status LanesOrder::step() {
       next_commit_ =
           core_.now() + (2 * std::chrono::milliseconds(core_.options().commit_interval_ms));
     }
-    WEIR_TRY(readers_.update(core_.backend().admin(), backlog_));
-    next_update_ = core_.now() + kLanesReaderInterval;
+    const MonotonicTime began = core_.now();
+    const Result<bool> updated = readers_.update(core_.backend().admin(), backlog_);
+    if (!updated.ok() && !is_retriable(updated.error().code())) {
+      return updated.error();
+    }
+    next_update_ = core_.now() + std::max<Duration>(kLanesReaderInterval, core_.now() - began);
     if (backlog_.limit() != kStampMax) {
       core_.order().request_commits();
     }

@@ -20,15 +20,19 @@ class LanesOrder {
 
   // Null if the lanes neither read a repartition topic nor write an ordered one.
   LaneStamps* stamps() { return is_needed_ ? &stamps_ : nullptr; }
+  // Call before the lanes join their group. With auto.offset.reset=latest, the records that they
+  // skip would count as unread until their first commit. Errors: Admin's.
+  Status commit_start();
   // Call after each commit.
   void committed();
-  // Call between polls. Errors: Admin's.
+  // Call between polls. Errors: Admin's that are not retriable.
   Status step();
 
  private:
   LanesOrder(AppCore& core, std::size_t sub_topology, const LaneStamps::Options& options);
 
   AppCore& core_;
+  const std::size_t sub_topology_;
   const LaneStamps::Mode mode_;
   const bool is_needed_;
   LaneStamps stamps_;

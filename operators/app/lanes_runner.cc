@@ -118,6 +118,7 @@ Status LanesRunner::open() {
     options.files = &core_.environment().files;
   }
   order_.emplace(core_, core_.lanes()[slot_ - core_.first_lanes_slot()]);
+  WEIR_TRY(order_->commit_start());
   const SessionHost host{.application_id = core_.options().application_id,
                          .process_id = core_.process_id(),
                          .database = core_.directory().database(),

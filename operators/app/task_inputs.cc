@@ -183,6 +183,10 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
       return Duration::zero();
     }
     if (!fifos.empty() && fifos.is_waiting_for(input.fifo) && input.ordered() == nullptr) {
+      if (input.is_end_outdated && confirm_at_ > core_.now()) {
+        timeout = std::min(timeout, Duration(confirm_at_ - core_.now()));
+        continue;
+      }
       timeout =
           std::min(timeout, input.idle_since ? Duration(*input.idle_since - expired) : fetch_wait);
     }
@@ -269,6 +273,10 @@ Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
     return {};
   }
   WEIR_TRY(ranges.status());
+  if (core_.backend().is_shared()) {  // the requests get at most a fifth of the thread's time
+    const MonotonicTime now = core_.now();
+    confirm_at_ = now + std::min<Duration>(4 * (now - began), std::chrono::milliseconds(100));
+  }
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     inputs[i]->earlier_end = std::exchange(inputs[i]->known_end, (*ranges)[i].end);
     inputs[i]->is_end_outdated = false;

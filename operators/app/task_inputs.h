@@ -103,7 +103,7 @@ class TaskInputs {
 
   AppCore& core_;
   std::vector<Input> inputs_;   // by assignment index
-  MonotonicTime confirm_at_{};  // after an error
+  MonotonicTime confirm_at_{};  // confirm_ends() reads nothing before
   MonotonicTime renew_at_{};
   bool is_renewing_ = false;
   bool is_start_refused_ = false;

@@ -262,7 +262,11 @@ void TaskOrder::take(const PartitionGroup::Run& run, std::size_t count) {
   if (count == 0) {
     return;
   }
-  const Place place = places_[count - 1];
+  Place place = places_[count - 1];
+  // The results of late records have the last stamp. Leaving it lets the readers release them.
+  if (place.stamp < last_) {
+    place.stamp = last_.successor();
+  }
   const PartitionGroup::Run taken{run.partition, run.records.first(count)};
   inputs_[run.partition].options.is_ordered ? take_ordered(taken) : take_direct(taken);
   last_ = std::max(last_, place.stamp);

@@ -2,6 +2,7 @@
 #include "operators/task/order_plan.h"
 #include "tests/operators/support/app_world.h"
 
+#include <weir/operators/lanes.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
@@ -172,6 +173,35 @@ TEST(RepartitionOrder, ContinuesWithUnreadRecordsThatHaveNoStamp) {
 
   ASSERT_TRUE(drain(replay, *replay.app).ok());
   EXPECT_EQ(replay.last_counts("out"), replay.expected);
+}
+
+TEST(RepartitionOrder, DoesNotWaitForRecordsThatLanesSkipAtTheirStart) {
+  Replay replay;
+  replay.store(0, 100);
+  replay.settings.auto_offset_reset = "latest";
+  StreamBuilder builder;
+  builder.from(kIn)
+      .in_lanes(Lanes<Text, Text>{"lanes"},
+                [](const Record<Text, Text>& record, auto& lane) {
+                  lane.forward(record);
+                  return Outcome::ok();
+                })
+      .group_by_key()
+      .windowed_by(TimeWindows::tumbling(Ms(1000), kNoGrace))
+      .count(WindowStore<Text, std::int64_t>{"counts"})
+      .to_stream()
+      .map([](const Windowed<Text>& window, std::int64_t count) {
+        return std::pair(window.key, count);
+      })
+      .to(kOut);
+  const std::unique_ptr<App> app = replay.make_app(std::move(builder).build(), replay.settings);
+  ASSERT_TRUE(app->start().ok());
+  ASSERT_TRUE(step_until(replay, *app, [&] { return app->state() == AppState::kRunning; }).ok());
+
+  replay.store(100, 101);
+
+  ASSERT_TRUE(step_until(replay, *app, [&] { return !replay.last_counts("out").empty(); }).ok());
+  EXPECT_EQ(replay.last_counts("out"), (Counts{{"k3", 1}}));
 }
 
 // With this allowance the replay takes many commits, and the clock jumps between them.
