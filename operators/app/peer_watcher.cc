@@ -97,7 +97,8 @@ Status PeerWatcher::refresh() {
 
 Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& view,
                                     std::size_t slot) {
-  if (view.is_local()) {
+  // Lanes publish only their own commits, and may take over a partition that has nothing left.
+  if (view.is_local() && slot == 0) {
     return {};
   }
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets,
