@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir::test::event_time {
@@ -65,11 +66,12 @@ Environment Deployment::environment() {
 }
 
 Result<std::unique_ptr<RecordSource>> Deployment::make_source(const SourceOptions& options) {
+  SourceOptions small = options;
   if (!options_.is_uneven) {
-    return log_->make_source(options);
+    small.partition_bytes_max = std::min(options.partition_bytes_max, options_.fetch_bytes_max);
+    return log_->make_source(small);
   }
   Rng rng((options_.seed * 1000) + sources_++);
-  SourceOptions small = options;
   small.partition_bytes_max = std::size_t{256} << rng.below(6);
   small.poll_bytes_max = small.partition_bytes_max << rng.below(3);
   WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> inner, log_->make_source(small));
@@ -123,17 +125,34 @@ Status Deployment::step_until(std::string_view what, const std::function<Result<
     }
     WEIR_TRY(step());
   }
-  std::string message = fmt::format("waited in vain for {}", what);
+  return Error(Errc::kTimedOut, fmt::format("waited in vain for {}{}", what, describe_waits()));
+}
+
+std::string Deployment::describe_waits() {
+  std::string text;
   for (const auto& [name, app] : apps_) {
-    message += fmt::format("\ninstance {} is {}", name, app_state_name(app->state()));
+    text += fmt::format("\ninstance {} is {}", name, app_state_name(app->state()));
     for (const MetricSample& sample : app->metrics().read()) {
       if (sample.value != 0 &&
           (sample.name == "weir_task_held_records" || sample.name == "weir_task_waiting_seconds")) {
-        message += fmt::format("\n  {}{{{}}} {}", sample.name, sample.labels, sample.value);
+        text += fmt::format("\n  {}{{{}}} {}", sample.name, sample.labels, sample.value);
       }
     }
   }
-  return Error(Errc::kTimedOut, message);
+  const std::vector<std::string> groups = admin().list_groups().value();
+  for (const std::string& group : groups) {
+    const GroupDescription described = admin().describe_group(group).value();
+    text += fmt::format("\ngroup {} is {} with {} members", group, described.state,
+                        described.members.size());
+    const std::vector<PartitionOffset> offsets = admin().group_offsets(group).value();
+    for (const auto& [partition, committed] : offsets) {
+      const PartitionOffsets ends = admin().offsets(partition).value();
+      text += fmt::format("\n  {}-{}: committed {}, last stable {}, end {}", partition.topic,
+                          partition.partition.value(), committed.offset.value(),
+                          ends.last_stable.value(), ends.high_watermark.value());
+    }
+  }
+  return text;
 }
 
 Status Deployment::drain() {

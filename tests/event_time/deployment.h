@@ -32,6 +32,7 @@ class Deployment final : public Backend {
     bool has_threads = false;
     // Sources fetch little at a time and stall at random, and instances run at different speeds.
     bool is_uneven = false;
+    std::size_t fetch_bytes_max = SIZE_MAX;  // of a partition, unless `is_uneven`
   };
   static constexpr Duration kStep = std::chrono::milliseconds(20);
 
@@ -69,6 +70,7 @@ class Deployment final : public Backend {
 
  private:
   Environment environment();
+  std::string describe_waits();
 
   Options options_;
   std::function<Topology()> topology_;

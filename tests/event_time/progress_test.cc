@@ -43,11 +43,12 @@ std::string key_in(std::int32_t partition) {
   }
 }
 
-// Two instances with two threads each.
+// Two instances with two threads each. Fetches are small, because a task can exceed its allowance
+// by what it has fetched.
 struct Pipeline {
   explicit Pipeline(Scenario given)
       : scenario(std::move(given)),
-        deployment({}, [this] { return build_topology(scenario); }),
+        deployment({.fetch_bytes_max = 2048}, [this] { return build_topology(scenario); }),
         topics(scenario, deployment.log()) {
     EXPECT_TRUE(succeeds(topics.create()));
   }
