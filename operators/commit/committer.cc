@@ -74,6 +74,12 @@ Status Committer::check(SinkTopic topic, PartitionId partition, const RecordRef&
 Status Committer::send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) {
   const Route& route = routes_[topic];
   if (route.producer == plain_.get()) {
+    // No transaction fences these records.
+    if (is_member_ && group_->assured_time() <= Duration::zero()) {
+      return Error(Errc::kUnavailable,
+                   "the group membership is not confirmed, so the task may have another owner; see "
+                   "session.timeout.ms and max.poll.interval.ms");
+    }
     has_plain_records_ = true;
   } else {
     WEIR_TRY(begin());
