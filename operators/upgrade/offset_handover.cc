@@ -1,6 +1,7 @@
 #include "operators/upgrade/offset_handover.h"
 
 #include "operators/commit/log_scan.h"
+#include "operators/task/input_progress.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
@@ -11,11 +12,15 @@
 namespace weir::internal {
 namespace {
 
-// Lanes have finished records beyond the committed offset.
-bool refers_to_lane_map(const CommittedOffset& committed) {
+// Lanes, and readers of an ordered topic, can have finished records above the committed offset.
+bool has_finished_records_above(const CommittedOffset& committed) {
   const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
-  return metadata.ok() &&
-         (!metadata->lane_map.empty() || metadata->processors.contains("session-lane-map"));
+  if (!metadata.ok()) {
+    return false;
+  }
+  const std::optional<InputProgress> progress = decode_input_progress(metadata->order);
+  return !metadata->lane_map.empty() || metadata->processors.contains("session-lane-map") ||
+         (progress.has_value() && !progress->cursor.empty());
 }
 
 }  // namespace
@@ -48,7 +53,7 @@ Result<bool> OffsetHandover::prepare() {
     std::ranges::sort(commits, {}, [](const CommittedOffset& one) { return one.offset.value(); });
     WEIR_TRY_ASSIGN(const bool differ,
                     has_records(partition, commits.front().offset, commits.back().offset));
-    is_exact = is_exact && !differ && std::ranges::none_of(commits, refers_to_lane_map);
+    is_exact = is_exact && !differ && std::ranges::none_of(commits, has_finished_records_above);
     offsets_.push_back({partition, {commits.front().offset, commits.front().leader_epoch, {}}});
   }
   return is_exact;
