@@ -140,6 +140,9 @@ struct Description {
   };
   std::vector<Topic> topics;
   std::vector<std::pair<std::string, std::vector<GroupLag>>> lags;  // by group
+  // Partitions with records but no committed offset, which `lags` omits.
+  std::map<TopicPartition, std::int64_t> unstarted;
+  std::vector<TaskTime> tasks;
 };
 
 std::map<std::string, std::string> topic_kinds(const ApplicationPlan& plan) {
@@ -167,6 +170,33 @@ std::map<std::string, std::string> topic_kinds(const ApplicationPlan& plan) {
   return kinds;
 }
 
+// Fills `unstarted` and `tasks`.
+Status read_progress(LogHandle& log, Description& all) {
+  std::map<TopicPartition, CommittedInput> inputs;
+  for (const auto& [group, lags] : all.lags) {
+    for (const GroupLag& lag : lags) {
+      inputs.try_emplace(lag.partition, CommittedInput{lag.committed.metadata, lag.lag});
+    }
+  }
+  for (const Description::Topic& topic : all.topics) {
+    const bool is_read = topic.kind == "input" || topic.kind == "repartition";
+    for (std::int32_t p = 0; is_read && p < topic.partitions.value_or(0); ++p) {
+      const TopicPartition partition{topic.name, PartitionId(p)};
+      if (inputs.contains(partition)) {
+        continue;
+      }
+      WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
+      WEIR_TRY_ASSIGN(const std::int64_t lag,
+                      log::lag_between(log.backend(), partition, at.log_start, at.high_watermark));
+      if (lag > 0) {
+        inputs[partition].lag = all.unstarted[partition] = lag;
+      }
+    }
+  }
+  all.tasks = committed_task_times(all.plan, inputs);
+  return {};
+}
+
 Result<Description> read_description(LogHandle& log, const std::string& id) {
   const ApplicationFolder folder{log.state_directory(), id};
   Description all;
@@ -186,33 +216,21 @@ Result<Description> read_description(LogHandle& log, const std::string& id) {
     }
     all.topics.push_back(std::move(topic));
   }
+  WEIR_TRY(read_progress(log, all));
   return all;
 }
 
-// Partitions with records but no committed offset, which the table of offsets omits.
-Status print_unstarted(Output& out, LogHandle& log, const Description& all) {
-  std::set<TopicPartition> started;
-  for (const auto& [group, lags] : all.lags) {
-    for (const GroupLag& lag : lags) {
-      started.insert(lag.partition);
+void print_task_times(Output& out, const std::vector<TaskTime>& tasks) {
+  Columns columns({"TASK", "EVENT-TIME", "WAITS-FOR"});
+  for (const TaskTime& task : tasks) {
+    std::string wait;
+    if (task.wait.has_value()) {
+      wait = fmt::format("{} (lag {}, event time {})", task.wait->partition.to_string(),
+                         task.wait->unread_offsets, event_time_text(task.wait->time));
     }
+    columns.add({task.task, event_time_text(task.event_time), wait});
   }
-  for (const Description::Topic& topic : all.topics) {
-    const bool is_read = topic.kind == "input" || topic.kind == "repartition";
-    for (std::int32_t p = 0; is_read && p < topic.partitions.value_or(0); ++p) {
-      const TopicPartition partition{topic.name, PartitionId(p)};
-      if (started.contains(partition)) {
-        continue;
-      }
-      WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
-      WEIR_TRY_ASSIGN(const std::int64_t lag,
-                      log::lag_between(log.backend(), partition, at.log_start, at.high_watermark));
-      if (lag > 0) {
-        out.line(fmt::format("No committed offset: {}\tLag: {}", partition.to_string(), lag));
-      }
-    }
-  }
-  return {};
+  columns.print(out);
 }
 
 void print_text(Output& out, const Description& all) {
@@ -243,8 +261,12 @@ void print_text(Output& out, const Description& all) {
                 topic.partitions ? std::to_string(*topic.partitions) : "does not exist"});
   }
   topics.print(out);
+  print_task_times(out, all.tasks);
   for (const auto& [group, lags] : all.lags) {
     print_group_lags(out, group, lags);
+  }
+  for (const auto& [partition, lag] : all.unstarted) {
+    out.line(fmt::format("No committed offset: {}\tLag: {}", partition.to_string(), lag));
   }
 }
 
@@ -290,9 +312,10 @@ void print_json(Output& out, const Description& all) {
   }
   out.line(fmt::format(
       R"({{"application":{},"running":{},"holder":{},"subTopologies":[{}],"stores":[{}],)"
-      R"("lanes":[{}],"topics":[{}],"committedOffsets":[{}]}})",
+      R"("lanes":[{}],"topics":[{}],"committedOffsets":[{}],"orderedTopics":{},"tasks":{}}})",
       json_string(all.plan.application_id), all.holder.has_value(), holder_json(all.holder),
-      sub_topologies, stores, lanes, topics, committed_offsets_json(all)));
+      sub_topologies, stores, lanes, topics, committed_offsets_json(all),
+      json_list(all.plan.ordered_topics), task_times_json(all.tasks)));
 }
 
 Status describe(LogHandle& log, const CommonOptions& common, const std::string& id) {
@@ -302,7 +325,6 @@ Status describe(LogHandle& log, const CommonOptions& common, const std::string& 
     print_json(out, all);
   } else {
     print_text(out, all);
-    WEIR_TRY(print_unstarted(out, log, all));
   }
   return {};
 }
@@ -425,24 +447,36 @@ void print_reset(const CommonOptions& common, const AppResetOptions& options,
        fmt::format("remove state {}", folder));
 }
 
+// Null if the application has no state in this state directory.
+Result<std::unique_ptr<FileLock>> lock_folder(const ApplicationFolder& folder,
+                                              std::string_view command) {
+  Result<std::unique_ptr<FileLock>> lock = lock_application(
+      posix_file_system(), folder, fmt::format("weir app {} in process {}", command, ::getpid()));
+  if (!lock.ok() && lock.error().code() == Errc::kNotFound) {
+    return std::unique_ptr<FileLock>();
+  }
+  return lock;
+}
+
+Status check_no_instances(LogHandle& log, const ApplicationPlan& plan) {
+  WEIR_TRY_ASSIGN(const auto instances, remote_instances(log, plan));
+  if (instances) {
+    return Error(Errc::kLocked,
+                 fmt::format("application {} is running ({}); stop every instance first. A killed "
+                             "instance counts until its session times out",
+                             plan.application_id, *instances));
+  }
+  return {};
+}
+
 Status reset_application(LogHandle& log, const CommonOptions& common,
                          const AppResetOptions& options) {
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   const ApplicationFolder folder{log.state_directory(), options.application};
   FileSystem& files = posix_file_system();
   WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log.backend(), files, folder));
-  const Result<std::unique_ptr<FileLock>> lock =
-      lock_application(files, folder, fmt::format("weir app reset in process {}", ::getpid()));
-  if (!lock.ok() && lock.error().code() != Errc::kNotFound) {  // kNotFound: state was deleted
-    return lock.status();
-  }
-  WEIR_TRY_ASSIGN(const auto instances, remote_instances(log, plan));
-  if (instances) {
-    return Error(Errc::kLocked,
-                 fmt::format("application {} is running ({}); stop every instance first. A killed "
-                             "instance counts until its session times out",
-                             options.application, *instances));
-  }
+  WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder, "reset"));
+  WEIR_TRY(check_no_instances(log, plan));
   WEIR_TRY_ASSIGN(const Reset reset, plan_reset(log, plan, target.value_or(OffsetTarget{})));
   if (options.execute) {
     if (Status done = execute_reset(log, folder, reset); !done.ok()) {
@@ -463,6 +497,33 @@ Status reset_application(LogHandle& log, const CommonOptions& common,
   return {};
 }
 
+Status downgrade(LogHandle& log, const CommonOptions& common, const AppDowngradeOptions& options) {
+  const ApplicationFolder folder{log.state_directory(), options.application};
+  FileSystem& files = posix_file_system();
+  WEIR_TRY_ASSIGN(const ApplicationPlan plan, read_application_plan(log.backend(), files, folder));
+  WEIR_TRY_ASSIGN(const auto lock, lock_folder(folder, "downgrade"));
+  // Once the plan in the log is lowered, other instances may already run version 0.2.
+  WEIR_TRY(plan.is_ordered ? check_no_instances(log, plan) : Status());
+  const DowngradeMode mode = options.execute ? DowngradeMode::kExecute : DowngradeMode::kCheck;
+  WEIR_TRY_ASSIGN(const bool is_needed, downgrade_application(log.backend(), files, folder, mode));
+  Output out;
+  if (common.format == Format::kJson) {
+    out.line(fmt::format(R"({{"application":{},"needsDowngrade":{},"executed":{}}})",
+                         json_string(options.application), is_needed, options.execute));
+  } else if (is_needed) {
+    out.line(fmt::format("set the recorded plan of {} to format 1", options.application));
+  } else {
+    out.line(fmt::format("the recorded plan of {} already has format 1", options.application));
+  }
+  if (is_needed && !options.execute && !common.quiet) {
+    say("{}: nothing was changed; add --execute to do this\n", kProgram);
+  }
+  if (is_needed && options.execute && common.is_cluster() && !common.quiet) {
+    say("{}: repeat this command with the --state-dir of every other instance\n", kProgram);
+  }
+  return {};
+}
+
 }  // namespace
 
 int app_list(const CommonOptions& common) {
@@ -475,6 +536,10 @@ int app_describe(const CommonOptions& common, const std::string& application) {
 int app_reset(const CommonOptions& common, const AppResetOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
                   [&](LogHandle& log) { return reset_application(log, common, options); });
+}
+int app_downgrade(const CommonOptions& common, const AppDowngradeOptions& options) {
+  return with_log(common, options.execute ? Access::kWrite : Access::kRead,
+                  [&](LogHandle& log) { return downgrade(log, common, options); });
 }
 
 }  // namespace weir::cli

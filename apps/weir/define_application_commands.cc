@@ -70,7 +70,7 @@ void define_app(CommandLine& line) {
   auto [describe_command, described] =
       line.add(app,
                {"describe",
-                "Show sub-topologies, stores, topics and committed offsets",
+                "Show sub-topologies, stores, topics, event time and committed offsets",
                 {"weir app describe word-count"}},
                app_describe);
   add_application_id(describe_command, described);
@@ -85,6 +85,16 @@ void define_app(CommandLine& line) {
   add_application_id(command, options.application);
   add_offset_target(command, options.target);
   add_execute(command, options.execute);
+
+  auto [downgrade_command, downgraded] =
+      line.add(app,
+               {"downgrade",
+                "Let Weir 0.2 run an application that has ordered records by event time",
+                {"weir app downgrade orders", "weir app downgrade orders --execute"},
+                "The application must be stopped, with no unread records in repartition topics."},
+               app_downgrade);
+  add_application_id(downgrade_command, downgraded.application);
+  add_execute(downgrade_command, downgraded.execute);
 }
 
 void add_dlq_topic(CLI::App& command, DlqOptions& options) {

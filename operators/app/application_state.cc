@@ -1,5 +1,6 @@
 #include "operators/commit/state_directory.h"
 #include "operators/plan/recorded_plan.h"
+#include "operators/upgrade/downgrade.h"
 #include "operators/upgrade/plan_registry.h"
 #include "operators/upgrade/state_migrator.h"
 
@@ -45,6 +46,12 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   std::set<std::string> auxiliary = internal::lane_map_topics(recorded);
   auxiliary.merge(recorded.obsolete_topics);
   plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
+  plan.is_ordered = recorded.is_ordered;
+  for (const auto& repartition : recorded.repartitions) {
+    if (recorded.is_ordered && repartition.is_ordered) {
+      plan.ordered_topics.push_back(repartition.topic);
+    }
+  }
   plan.application_id = std::move(recorded.application_id);
   for (auto& from : recorded.sub_topologies) {
     plan.sub_topologies.push_back({std::move(from.source_topics), std::move(from.sink_topics),
@@ -186,6 +193,33 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
     WEIR_TRY(registry.erase_placements(state.group, state.sources));
   }
   return registry.reset_plan(folder.application_id, plan->generation);
+}
+
+Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
+                                   DowngradeMode mode) {
+  internal::PlanRegistry registry(log);
+  WEIR_TRY(registry.load());
+  WEIR_TRY_ASSIGN(const auto in_log, registry.plan(folder.application_id));
+  WEIR_TRY_ASSIGN(auto in_file, internal::read_plan_file(files, path_of(folder)));
+  if (!in_log && !in_file) {
+    return no_application(files, folder);
+  }
+  const internal::RecordedPlan& plan = in_log ? *in_log : *in_file;
+  const bool lowers_file = in_file && in_file->is_ordered;
+  if (plan.is_ordered) {
+    WEIR_TRY(internal::check_drained(log, plan));
+  }
+  if (mode == DowngradeMode::kCheck) {
+    return plan.is_ordered || lowers_file;
+  }
+  if (plan.is_ordered) {
+    WEIR_TRY(internal::downgrade_in_log(log, registry, plan));
+  }
+  if (lowers_file) {
+    in_file->is_ordered = false;
+    WEIR_TRY(replace_file(files, plan_path(folder), internal::encode_recorded_plan(*in_file)));
+  }
+  return lowers_file || plan.is_ordered;
 }
 
 Result<std::optional<std::string>> application_holder(FileSystem& files,

@@ -3,6 +3,7 @@
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/session/dead_letter_writer.h"
+#include "operators/task/order_plan.h"
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
@@ -50,6 +51,14 @@ RecordedPlan describe_program(const Plan& plan, const AppOptions& options) {
         {internal_topic_name(id, topic.name), topic.layout.key, topic.layout.value, 0});
   }
   return record;
+}
+
+void mark_ordered(const Plan& plan, RecordedPlan& record) {
+  record.is_ordered = true;
+  const OrderPlan order = plan_order(plan);
+  for (std::size_t i = 0; i < record.repartitions.size(); ++i) {
+    record.repartitions[i].is_ordered = order.topics.contains(plan.repartition_topics[i].name);
+  }
 }
 
 // Covers topics that the recorded plan does not describe correctly.
@@ -240,7 +249,9 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY_ASSIGN(TopicPlan topics,
                   plan_topics(plan_, options_.application_id, known, options_.internal_durability));
   RecordedPlan next = record_of(topics, known);
-  next.is_ordered = order == RepartitionOrder::kEventTime;
+  if (order == RepartitionOrder::kEventTime) {
+    mark_ordered(plan_, next);
+  }
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 

@@ -88,17 +88,6 @@ std::map<std::string, std::set<std::string>> generated_names(const RecordedPlan&
   return inputs;
 }
 
-std::map<std::string, std::set<std::string>> groups_by_topic(const RecordedPlan& plan) {
-  std::map<std::string, std::set<std::string>> groups;
-  for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
-    const auto lanes = std::ranges::find(plan.lanes, i, &RecordedPlan::Lanes::sub_topology);
-    for (const std::string& topic : plan.sub_topologies[i].source_topics) {
-      groups[topic].insert(lanes == plan.lanes.end() ? plan.application_id : lanes->group);
-    }
-  }
-  return groups;
-}
-
 const RecordedState* find_recorded_state(const std::vector<RecordedState>& states,
                                          const RecordedState& kind, const std::string& name) {
   const auto found = std::ranges::find_if(states, [&](const RecordedState& state) {
@@ -361,6 +350,17 @@ std::vector<RecordedState> states_of(const RecordedPlan& plan) {
     }
   }
   return states;
+}
+
+std::map<std::string, std::set<std::string>> groups_by_topic(const RecordedPlan& plan) {
+  std::map<std::string, std::set<std::string>> groups;
+  for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
+    const auto lanes = std::ranges::find(plan.lanes, i, &RecordedPlan::Lanes::sub_topology);
+    for (const std::string& topic : plan.sub_topologies[i].source_topics) {
+      groups[topic].insert(lanes == plan.lanes.end() ? plan.application_id : lanes->group);
+    }
+  }
+  return groups;
 }
 
 PlanChanges compare_plans(const RecordedPlan& before, const RecordedPlan& after,

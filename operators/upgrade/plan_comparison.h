@@ -5,6 +5,7 @@
 
 #include <weir/operators/internal/plan_builder.h>
 
+#include <map>
 #include <optional>
 #include <set>
 #include <span>
@@ -28,6 +29,8 @@ struct RecordedState {
   std::string label() const { return (is_lanes ? "lanes " : "store ") + name; }
 };
 std::vector<RecordedState> states_of(const RecordedPlan& plan);
+// The consumer groups that read each source topic.
+std::map<std::string, std::set<std::string>> groups_by_topic(const RecordedPlan& plan);
 
 // What a changed program means for the data of the previous one. A `conflict` gives a cause and its
 // remedies. It applies only if there is data; otherwise the topic is deleted.

@@ -1,10 +1,12 @@
 #pragma once
 
+#include <weir/operators/task_time.h>
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -52,12 +54,25 @@ struct ApplicationPlan {
   std::vector<Lanes> lanes;
   // Internal topics that may or may not exist: lane maps, and leftovers of an interrupted upgrade.
   std::vector<std::string> auxiliary_topics = {};
+  // Whether it has ordered records by event time, so that version 0.2 needs a downgrade.
+  bool is_ordered = false;
+  std::vector<std::string> ordered_topics = {};  // the repartition topics that it now orders
 
   // Changelogs and repartition topics, which belong to the application alone; by name.
   std::vector<std::string> internal_topics() const;
   // Input topics that lanes (null: the tasks) read.
   std::vector<std::string> inputs_of(const Lanes* reader) const;
 };
+
+// A partition that an application reads.
+struct CommittedInput {
+  std::string metadata;  // of its committed offset
+  std::int64_t lag = 0;
+};
+// The event time of every task as of its last commit. A task with unread records of an ordered
+// topic waits for the upstream partition with unread records that is furthest behind.
+std::vector<TaskTime> committed_task_times(const ApplicationPlan& plan,
+                                           const std::map<TopicPartition, CommittedInput>& inputs);
 
 // Where an application keeps its state.
 struct ApplicationFolder {
@@ -81,6 +96,15 @@ Result<ApplicationPlan> read_application_plan(Backend& log, FileSystem& files,
                                               const ApplicationFolder& folder);
 // Erases that copy, as part of a reset. Requires: the application is not running.
 Status forget_application_plan(Backend& log, FileSystem& files, const ApplicationFolder& folder);
+
+// Lets version 0.2 run an application again that has ordered records by event time: lowers the
+// format of the plan in the log and in this state directory (docs/upgrading.md). It can be repeated,
+// also for other state directories. Returns false if there was nothing to lower.
+// Requires: no instance that orders records is running.
+// Errors: kNotFound, kLocked (a repartition topic has unread records), the log's.
+enum class DowngradeMode { kCheck, kExecute };
+Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
+                                   DowngradeMode mode);
 
 // Who runs the application, as its lock says ("application words in process 42"); nullopt when
 // nobody does. Errors: kIo.

@@ -1,0 +1,231 @@
+#include "tests/operators/support/embedded_log_world.h"
+#include "tests/support/captured_log.h"
+#include "tests/support/succeeds.h"
+
+#include <weir/operators/application_state.h>
+#include <weir/runtime/commit_metadata.h>
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+// Instances with and without event-time order in one group. One in arrival order has the client id
+// of version 0.2, and writes the same records, offsets and plan.
+namespace weir::test::ordering_upgrade_test {
+namespace {
+
+using ::testing::HasSubstr;
+using ::testing::Not;
+using testing::succeeds;
+using Text = std::string;
+
+constexpr std::int32_t kPartitions = 4;
+constexpr const char* kRepartition = "a-joined-repartition";
+
+// The last output is all values in the order in which they were processed.
+Topology concatenation() {
+  StreamBuilder builder;
+  builder.from(Topic<Text, Text>{"in"})
+      .group_by([](const Text& /*value*/) { return Text("all"); })
+      .reduce(KvStore<Text, Text>{"joined"}, [](const Text& a, const Text& b) { return a + b; })
+      .to_stream()
+      .to(Topic<Text, Text>{"out"});
+  return std::move(builder).build();
+}
+
+class OrderingUpgrade : public ::testing::Test {
+ protected:
+  OrderingUpgrade() {
+    world_.create("in", kPartitions);
+    world_.create("out", 1);
+    options_.processing_guarantee = "exactly_once_v2";
+  }
+
+  void start(const Text& name, const Text& order) {
+    options_.state_dir = "/" + name;
+    options_.application_server = name + ":80";
+    options_.repartition_order = order;
+    apps_[name] = world_.make_app(concatenation(), options_);
+    ASSERT_TRUE(succeeds(apps_[name]->start()));
+  }
+  void stop(const Text& name) {
+    EXPECT_TRUE(succeeds(apps_.at(name)->stop(std::chrono::seconds(5))));
+    apps_.erase(name);
+  }
+  // Each step is 100 ms.
+  void step(int steps, const Text& paused = "") {
+    for (; steps > 0; --steps) {
+      for (const auto& [name, app] : apps_) {
+        ASSERT_TRUE(succeeds(name == paused ? Status() : app->run_once(Duration::zero())));
+      }
+      world_.executor.run_ready();
+      world_.clock.advance(std::chrono::milliseconds(100));
+    }
+  }
+  // Timestamps rise by a second per letter while the partitions fall.
+  void produce(const Text& letters) {
+    for (const char letter : letters) {
+      world_.append({"in", PartitionId(kPartitions - 1 - ((letter - 'a') % kPartitions))}, "k",
+                    Text(1, letter), Timestamp{1000} * (letter - 'a' + 1));
+    }
+  }
+  // Leaves the records unread in the repartition topic.
+  void run_first_stage(const Text& order, const Text& letters) {
+    options_.commit_interval_ms = 20'000;
+    start("x", order);
+    step(10);
+    produce(letters);
+    step(3);
+    stop("x");
+    options_.commit_interval_ms = AppOptions().commit_interval_ms;
+  }
+  Text result() const {
+    const std::vector<Text> values = world_.visible("out");
+    return values.empty() ? "" : values.back();
+  }
+  // Field 1 of the plan file, which is all that version 0.2 looks at before it refuses.
+  int format(const Text& name) {
+    const Text bytes = read_file(world_.files, "/" + name + "/a/plan.binpb").value();
+    EXPECT_EQ(bytes.at(0), '\x08');
+    return bytes.at(1);
+  }
+  // Whether an offset has metadata that is not in the format of Kafka Streams.
+  bool has_ordering_progress() const {
+    return std::ranges::any_of(
+        world_.backend->admin().group_offsets("a").value(), [](const auto& entry) {
+          return !decode_commit_metadata(entry.second.metadata).value().order.empty();
+        });
+  }
+  Result<bool> downgrade(const Text& name, DowngradeMode mode = DowngradeMode::kExecute) {
+    return downgrade_application(*world_.backend, world_.files, {"/" + name, "a"}, mode);
+  }
+
+  testing::CapturedLog log_;
+  EmbeddedLogWorld world_;
+  AppOptions options_ = world_.options("a");
+  std::map<Text, std::unique_ptr<App>> apps_;
+};
+
+Text sorted(Text text) {
+  std::ranges::sort(text);
+  return text;
+}
+
+TEST_F(OrderingUpgrade, StartsWhenTheLastOlderMemberHasLeft) {
+  start("old", "arrival");
+  step(10);
+  start("new", "event_time");
+  step(10);
+  produce("abcdefgh");
+  step(10);
+  EXPECT_EQ(sorted(result()), "abcdefgh");
+  EXPECT_EQ(format("new"), 1);
+  EXPECT_FALSE(has_ordering_progress());
+  EXPECT_THAT(log_.text(), HasSubstr("arrival order until a member"));
+
+  const Text before = result();
+  stop("old");
+  step(10);
+  EXPECT_EQ(format("new"), 2);
+  produce("ijklmnop");
+  step(10);
+  EXPECT_EQ(result(), before + "ijklmnop");
+}
+
+TEST_F(OrderingUpgrade, UnreadRecordsOfAnOlderVersionComeFirst) {
+  run_first_stage("arrival", "abcd");
+  ASSERT_EQ(result(), "");
+  EXPECT_EQ(format("x"), 1);
+
+  produce("efghijkl");
+  start("x", "event_time");
+  step(20);
+  EXPECT_EQ(sorted(result().substr(0, 4)), "abcd");
+  EXPECT_EQ(result().substr(4), "efghijkl");
+  EXPECT_EQ(format("x"), 2);
+}
+
+TEST_F(OrderingUpgrade, AMemberInArrivalOrderStallsNobodyAndKeepsTheFormat) {
+  start("x", "event_time");
+  produce("abcd");
+  step(20);
+  start("y", "arrival");
+  step(20);
+  produce("efgh");
+  step(20);
+  EXPECT_EQ(sorted(result()), "abcdefgh");
+  EXPECT_EQ(format("x"), 2);
+  EXPECT_EQ(format("y"), 2);
+}
+
+TEST_F(OrderingUpgrade, APlanWithoutOrderedTopicsKeepsFormat1) {
+  world_.create("lines", 1);
+  world_.create("word-counts", 1);
+  ASSERT_TRUE(succeeds(world_.make_app(word_count(), options_)->start()));
+  EXPECT_EQ(format("state"), 1);
+}
+
+TEST_F(OrderingUpgrade, OnlyADrainedApplicationIsDowngraded) {
+  run_first_stage("event_time", "abcd");
+  EXPECT_THAT(downgrade("x").error().message(), HasSubstr(Text(kRepartition) + " has unread"));
+  EXPECT_EQ(format("x"), 2);
+
+  start("x", "event_time");
+  start("y", "event_time");
+  step(20);
+  stop("x");
+  stop("y");
+  ASSERT_TRUE(has_ordering_progress());
+  EXPECT_TRUE(downgrade("x", DowngradeMode::kCheck).value());
+  EXPECT_EQ(format("x"), 2);
+  EXPECT_TRUE(downgrade("x").value());
+  EXPECT_FALSE(downgrade("x").value());
+  EXPECT_EQ(format("x"), 1);
+  EXPECT_FALSE(has_ordering_progress());
+  EXPECT_TRUE(downgrade("y").value());
+  EXPECT_EQ(format("y"), 1);
+
+  start("x", "arrival");
+  produce("e");
+  step(20);
+  EXPECT_EQ(format("x"), 1);
+  start("y", "event_time");
+  stop("x");
+  produce("fghijk");
+  step(30);
+  EXPECT_EQ(result(), "abcdefghijk");
+}
+
+// The instance that does not run the reader of the key is paused.
+TEST_F(OrderingUpgrade, ATaskNamesThePartitionAndOwnerThatItWaitsFor) {
+  options_.session_timeout_ms = 600'000;
+  start("x", "event_time");
+  start("y", "event_time");
+  step(20);
+  const Text running =
+      apps_["x"]->locate_bytes("joined", "all").value().active.is_local ? "x" : "y";
+  const Text paused = running == "x" ? "y" : "x";
+  produce("abcdefgh");
+  step(90, paused);
+  EXPECT_THAT(log_.text(), Not(HasSubstr("waits for")));
+  step(30, paused);
+
+  const std::vector<TaskTime> tasks = apps_[running]->task_times();
+  const auto waiting =
+      std::ranges::find_if(tasks, [](const TaskTime& task) { return task.held_records > 0; });
+  ASSERT_NE(waiting, tasks.end());
+  ASSERT_TRUE(waiting->wait.has_value());
+  EXPECT_EQ(waiting->wait->partition.topic, "in");
+  EXPECT_EQ(waiting->wait->unread_offsets, 2);
+  EXPECT_GT(metric_total(*apps_[running], "weir_task_waiting_seconds"), 10);
+  EXPECT_EQ(metric_total(*apps_[running], "weir_task_held_records"), *waiting->held_records);
+  EXPECT_THAT(log_.text(), HasSubstr("waits for " + waiting->wait->partition.to_string()));
+  EXPECT_THAT(log_.text(), HasSubstr("owner=" + paused + ":80"));
+
+  step(20);
+  EXPECT_EQ(result(), "abcdefgh");
+  EXPECT_EQ(metric_total(*apps_[running], "weir_task_waiting_seconds"), 0);
+  EXPECT_EQ(metric_total(*apps_[running], "weir_task_held_records"), 0);
+}
+
+}  // namespace
+}  // namespace weir::test::ordering_upgrade_test
