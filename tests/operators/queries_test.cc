@@ -35,6 +35,7 @@ struct TableApp {
 
   explicit TableApp(const std::string& mode = "hot") {
     world.make_topic("in", 3);
+    options.early_commit = "never";  // rows stay uncommitted until the clock advances
     options.store_mode = mode == "small" ? "hot" : mode;
     options.store_hot_max_bytes = mode == "small" ? 2500 : options.store_hot_max_bytes;
     start();
