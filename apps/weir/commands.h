@@ -160,10 +160,12 @@ struct DlqOptions {
   std::int64_t offset = 0;         // show
   std::uint32_t redrives_max = 3;  // redrive
   bool execute = false;            // redrive
+  bool first_only = false;         // discard
 };
 int dlq_list(const CommonOptions& common, const DlqOptions& options);
 int dlq_show(const CommonOptions& common, const DlqOptions& options);
 int dlq_redrive(const CommonOptions& common, const DlqOptions& options);
+int dlq_discard(const CommonOptions& common, const DlqOptions& options);
 
 struct SessionCommandOptions {
   std::string http;     // [HOST:]PORT of a running program; empty: what the data directory knows
