@@ -295,15 +295,12 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
     partition.crashes.erase(tracker.offset_of(seq));
   }
   if (completion.fate == Fate::kGapSkipped) [[unlikely]] {
-    ++counters_.gaps_skipped;
-    gaps_.push_back({completion.partition, tracker.offset_of(seq),
-                     partition.stuck == seq ? now - partition.stuck_since : Duration{}});
+    note_skip(completion, seq, now);
   }
   const bool is_first_end = tracker.done(seq);
   WEIR_ASSERT(is_first_end);
   ++counters_.terminal;
   ++partition.newly_terminal;
-  ++partition.gap_credit;
   if (!partition.failures.empty()) [[unlikely]] {
     partition.failures.erase(seq);
   }
@@ -317,6 +314,9 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
     ++counters_.discarded;
   } else if (completion.fate == Fate::kSpilled) {
     take_spilled(worker, completion);
+  } else if (Partition& partition = partitions_[completion.partition];
+             completion.epoch == partition.epoch) {
+    std::erase_if(partition.blocked, [&](const Blocked& one) { return one.seq == completion.seq; });
   }
   if (completion.releases) {
     drop_block(completion.block);
@@ -326,16 +326,33 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
   }
 }
 
-void Dispatcher::take_notes(const ShardReport& report) {
+void Dispatcher::take_note(const AttemptNote& note, MonotonicTime now) {
+  Partition& partition = partitions_[note.partition];
+  if (note.epoch != partition.epoch || partition.tracker == nullptr) {
+    return;
+  }
+  CommitTracker& tracker = *partition.tracker;
+  const std::uint64_t seq = tracker.widen(note.seq);
+  if (tracker.is_done(seq)) {
+    return;
+  }
+  tracker.touch();
+  if (note.failures > 0) {
+    partition.failures[seq] = note.failures;
+  } else {
+    partition.failures.erase(seq);
+  }
+  if (note.has_progress) {
+    partition.progress_version = tracker.version();
+    ++partition.newly_terminal;
+    partition.crashes.erase(tracker.offset_of(seq));
+    partition.stuck_since = partition.stuck == seq ? now : partition.stuck_since;
+  }
+}
+
+void Dispatcher::take_notes(const ShardReport& report, MonotonicTime now) {
   for (const AttemptNote& note : report.notes) {
-    Partition& partition = partitions_[note.partition];
-    if (note.epoch == partition.epoch && partition.tracker != nullptr) {
-      const std::uint64_t seq = partition.tracker->widen(note.seq);
-      if (!partition.tracker->is_done(seq)) {
-        partition.failures[seq] = note.failures;
-        partition.tracker->touch();
-      }
-    }
+    take_note(note, now);
   }
   for (const Pressure& pressure : report.pressure) {
     Partition& partition = partitions_[pressure.partition];
@@ -355,7 +372,7 @@ void Dispatcher::take(std::uint32_t worker, ShardReport& report, MonotonicTime n
   for (const Completion& completion : report.completions) {
     complete(worker, completion, now);
   }
-  take_notes(report);
+  take_notes(report, now);
   for (const Hunger& hunger : report.hungry) {
     take_hunger(hunger);
   }

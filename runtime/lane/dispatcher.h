@@ -48,7 +48,6 @@ struct DispatchOptions {
   std::uint64_t commit_records = 10'000;
   Duration gap_timeout{};  // 0: never skipped
   bool has_gap_guard = true;
-  std::uint64_t gap_token_records = 50;  // finished records that pay for one skip
   // Of SuspectTurns.
   Duration alone_max = std::chrono::seconds(1);
   Duration turn_max = std::chrono::minutes(1);
@@ -80,6 +79,7 @@ struct SkippedGap {
   std::uint32_t partition = 0;
   Offset offset;
   Duration age{};
+  std::optional<std::string> session = {};
 };
 
 struct DispatchCounters {
@@ -220,6 +220,13 @@ class Dispatcher {
     std::uint32_t block = 0;
     std::uint32_t next = 0;  // record
   };
+  // A session whose handler is still running although its record was skipped.
+  struct Blocked {
+    std::uint64_t session_hash = 0;
+    std::uint32_t seq = 0;  // of that record
+    MonotonicTime since{};
+    MonotonicTime asked_at{};  // of the last kSkipBlocked
+  };
   struct Partition {
     State state = State::kUnassigned;
     std::uint32_t epoch = 0;
@@ -246,7 +253,8 @@ class Dispatcher {
     std::map<Offset, std::uint8_t> crashes;           // of records that are not finished
     bool awaits_commit = false;                       // that names them
     SpilledSessions spilled;
-    std::uint64_t gap_credit = 0;         // finished records that no skip was paid with
+    std::vector<Blocked> blocked;         // at most one for each running attempt
+    std::uint64_t progress_version = 0;   // of the tracker: needs a commit even if nothing changed
     std::uint64_t stuck = UINT64_MAX;     // seq of the first unfinished record
     MonotonicTime stuck_since{};          // it is the first: those before it are no fault of its
     std::uint64_t skipping = UINT64_MAX;  // seq that was asked to be skipped
@@ -273,7 +281,9 @@ class Dispatcher {
   void finish_record(const Completion& completion, MonotonicTime now);
   // What former owners know of the record; true when one of them finished it.
   bool recall(Partition& partition, std::uint64_t seq, Delivery& delivery);
-  void take_notes(const ShardReport& report);
+  void note_skip(const Completion& completion, std::uint64_t seq, MonotonicTime now);
+  void take_note(const AttemptNote& note, MonotonicTime now);
+  void take_notes(const ShardReport& report, MonotonicTime now);
   std::uint8_t pause_reasons(const Partition& partition) const;
   void update_bytes_pause(Partition& partition);
   bool has_congested_worker(std::uint32_t number) const;
@@ -298,7 +308,9 @@ class Dispatcher {
                        LaneMap& sessions);
   void add_inherited(const Partition& partition, LaneMap& offsets, LaneMap& sessions);
   std::optional<PartitionCommit> snapshot(std::uint32_t number);
-  bool may_skip(const Partition& partition, Duration age) const;
+  // session.gap.timeout.ms, extended by the guard.
+  Duration gap_timeout(const Partition& partition) const;
+  void skip_blocked(std::uint32_t number, Blocked& blocked, MonotonicTime now);
 
   DispatchOptions options_;
   std::vector<Partition> partitions_;

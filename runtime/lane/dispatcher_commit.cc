@@ -16,7 +16,8 @@ constexpr std::size_t kUnfinishedMax = 8'192;  // more never fit into a lane map
 constexpr std::size_t kAttemptBytes = 5;       // an offset delta below 2^28 and a count
 constexpr std::size_t kSessionsMax = 512;
 constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kSessionsMax
-constexpr std::uint64_t kGapSkipsSaved = 16;  // an outage must not dump the log
+constexpr int kGapGuardFactor = 10;
+constexpr int kBlockedChecksPerTimeout = 10;
 
 // True when `hash` was not in `table` (open addressing; 0 is no entry).
 bool insert_hash(std::vector<std::uint64_t>& table, std::uint64_t hash) {
@@ -252,7 +253,8 @@ std::optional<PartitionCommit> Dispatcher::snapshot(std::uint32_t number) {
       .crashes = metadata.crashes,
       .may_have_map =
           !partition.drops_map && (options_.writes_lane_map || !metadata.crashes.empty())};
-  if (value == partition.acked && commit.offset.metadata == partition.acked_metadata) {
+  if (value == partition.acked && commit.offset.metadata == partition.acked_metadata &&
+      partition.acked_version >= partition.progress_version) {
     partition.acked_version = commit.version;
     return std::nullopt;
   }
@@ -324,17 +326,54 @@ void Dispatcher::finish_commit(CommitResult result, Duration took) {
   }
 }
 
-bool Dispatcher::may_skip(const Partition& partition, Duration age) const {
-  if (age <= options_.gap_timeout || partition.gap_credit < options_.gap_token_records) {
-    return false;
-  }
+Duration Dispatcher::gap_timeout(const Partition& partition) const {
   const CommitTracker& tracker = *partition.tracker;
   const std::size_t done = tracker.window() - tracker.unfinished();
   const bool is_nearly_full =
       tracker.window() * 10 > options_.window_max * 9 && done * 100 >= tracker.window() * 98;
-  return !options_.has_gap_guard || is_nearly_full || age > options_.gap_timeout * 10;
+  return options_.gap_timeout * (options_.has_gap_guard && !is_nearly_full ? kGapGuardFactor : 1);
 }
 
+void Dispatcher::note_skip(const Completion& completion, std::uint64_t seq, MonotonicTime now) {
+  Partition& partition = partitions_[completion.partition];
+  const Offset offset = partition.tracker->offset_of(seq);
+  ++counters_.gaps_skipped;
+  gaps_.push_back({completion.partition, offset,
+                   partition.stuck == seq ? now - partition.stuck_since : Duration{},
+                   held_records().find(completion.partition, offset).session.to_owned()});
+  if (!completion.releases) {
+    partition.blocked.push_back({partition.tracker->session_of(seq), completion.seq, now, now});
+  }
+}
+
+// Timing these records one after another would never catch up with an active session. Each gets the
+// timeout from when it was fetched, or from the first skip, after which the handler may yet return.
+void Dispatcher::skip_blocked(std::uint32_t number, Blocked& blocked, MonotonicTime now) {
+  const Partition& partition = partitions_[number];
+  const CommitTracker& tracker = *partition.tracker;
+  const MonotonicTime cutoff = now - gap_timeout(partition);
+  if (blocked.since >= cutoff ||
+      now - blocked.asked_at < options_.gap_timeout / kBlockedChecksPerTimeout) {
+    return;
+  }
+  blocked.asked_at = now;
+  std::uint64_t end = tracker.base();  // becomes the first record that is not overdue
+  for (std::uint64_t high = tracker.next(); end < high;) {
+    const std::uint64_t middle = end + (high - end) / 2;
+    if (tracker.accepted_at(middle) < cutoff) {
+      end = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  send_command(worker_of(number, blocked.session_hash), {.kind = ShardCommand::Kind::kSkipBlocked,
+                                                         .partition = number,
+                                                         .epoch = partition.epoch,
+                                                         .seq = static_cast<std::uint32_t>(end),
+                                                         .id = blocked.session_hash});
+}
+
+// Only the first unfinished record is timed, so an outage costs a partition one record per timeout.
 void Dispatcher::check_gaps(MonotonicTime now) {
   if (options_.gap_timeout == Duration::zero()) {
     return;
@@ -344,8 +383,9 @@ void Dispatcher::check_gaps(MonotonicTime now) {
     if (partition.state != State::kOpen || partition.tracker->empty()) {
       continue;
     }
-    partition.gap_credit =
-        std::min(partition.gap_credit, kGapSkipsSaved * options_.gap_token_records);
+    for (Blocked& blocked : partition.blocked) {
+      skip_blocked(number, blocked, now);
+    }
     const std::uint64_t first = partition.tracker->base();
     if (std::exchange(partition.stuck, first) != first) {
       partition.stuck_since = now;
@@ -353,10 +393,9 @@ void Dispatcher::check_gaps(MonotonicTime now) {
     // Asked for again when the first time came to nothing (no skip while no letter is written).
     const bool is_asked =
         first == partition.skipping && now - partition.skipping_since <= options_.gap_timeout;
-    if (is_asked || !may_skip(partition, now - partition.stuck_since)) {
+    if (is_asked || now - partition.stuck_since <= gap_timeout(partition)) {
       continue;
     }
-    partition.gap_credit -= options_.gap_token_records;
     partition.skipping = first;
     partition.skipping_since = now;
     send_command(worker_of(number, partition.tracker->session_of(first)),

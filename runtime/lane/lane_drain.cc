@@ -22,6 +22,9 @@ void LaneShard::drain(std::uint32_t number, Drain drain) {
   }
   for (std::uint32_t index = partition.lanes; index != kNone;) {
     const std::uint32_t next = lanes_[index].partition_next;
+    if (is_blocked(lanes_[index]) && nodes_[lanes_[index].current].is_terminal) {
+      warn_blocked(lanes_[index], "the hand-over or close waits for it to return");
+    }
     if (drain == Drain::kRunning || lanes_[index].state == LaneState::kStopped) {
       discard_lane(index);
     }
@@ -94,6 +97,7 @@ void LaneShard::discard_lane(std::uint32_t index) {
   if (lane.stashed > 0) {
     discard_stashed(index);
   }
+  cancel_head_letter(index);
   discard_queue(index);
   lane.clear(Lane::kSpilled);  // a tombstone may see the partition again
   if (lane.state == LaneState::kRunning) {

@@ -6,7 +6,7 @@
 #include <utility>
 
 // What happens in a lane when a record does not simply succeed: back-off, dead letters, quarantine,
-// skipped gaps, handlers that return after their epoch.
+// outages, handlers that return after their epoch.
 
 namespace weir {
 
@@ -32,6 +32,7 @@ namespace {
 
 // A wait that outlives every process, and a time that can be computed.
 constexpr Duration kDelayMax = std::chrono::hours(24 * 365);
+constexpr Duration kOutageReportInterval = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -41,7 +42,7 @@ LaneShard::Failure& LaneShard::failure(std::uint32_t index, MonotonicTime now) {
   if (!lane.has(Lane::kFailing)) {
     lane.set(Lane::kFailing);
     entry = {};
-    entry.first = now;
+    entry.first = entry.counted_since = now;
   }
   entry.last = now;
   return entry;
@@ -60,32 +61,87 @@ void LaneShard::forget_failure(std::uint32_t index) {
       return letter.id == id;
     });
   }
+  if (entry->second.successes.has_value() && --retrying_ < OutageDetector::kSessionsMin) {
+    outage_.end();
+  }
   failures_.erase(entry);
 }
 
+bool LaneShard::discard_if_draining(std::uint32_t index) {
+  const Partition& partition = partition_of(lanes_[index]);
+  if (!partition.is_draining || partition.keeps_queued) {
+    return false;
+  }
+  forget_failure(index);
+  complete(index, lanes_[index].current, Fate::kDiscarded);
+  settle(index, false);
+  return true;
+}
+
 void LaneShard::retry(std::uint32_t index, Outcome outcome, MonotonicTime now) {
-  Lane& lane = lanes_[index];
-  const Partition& partition = partitions_[lane.partition];
-  RecordNode& node = nodes_[lane.current];
   Failure& entry = failure(index, now);
   entry.cause = std::move(outcome.cause);
-  if (outcome.is_counted) {
-    node.failures = static_cast<std::uint16_t>(std::min(node.failures + 1, 0xffff));
-    report_.notes.push_back({lane.partition, node.epoch, node.seq, node.failures});
-  }
-  if (partition.is_draining && !partition.keeps_queued) {
-    forget_failure(index);
-    complete(index, lane.current, Fate::kDiscarded);
-    settle(index, false);
+  const bool is_exhausted = outcome.is_counted && count_failure(index, now);
+  if (discard_if_draining(index)) {
     return;
   }
-  if (outcome.is_counted && options_.retry.is_exhausted(node.attempts(), now - entry.first)) {
+  if (is_exhausted) {
     exhaust(index, DeadLetterReason::kExhausted, outcome.min_delay, now);
     return;
   }
   count_retry(entry.cause);
-  const std::uint32_t failures = std::max<std::uint32_t>(node.failures, 1);
+  const std::uint32_t failures = std::max<std::uint32_t>(nodes_[lanes_[index].current].failures, 1);
   wait(index, std::max(options_.retry.backoff(failures, rng_), outcome.min_delay), now);
+}
+
+bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
+  const Lane& lane = lanes_[index];
+  RecordNode& node = nodes_[lane.current];
+  Failure& entry = failures_[index];
+  node.failures = static_cast<std::uint16_t>(std::min(node.failures + 1, 0xffff));
+  bool is_exhausted =
+      options_.retry.is_exhausted(node.attempts() - entry.excused, now - entry.counted_since);
+  if (const Duration wait_max = options_.retry.outage_wait(); wait_max > Duration::zero()) {
+    const auto before = std::exchange(entry.successes, outage_.successes());
+    retrying_ += before.has_value() ? 0U : 1U;
+    outage_.note_failure({.sessions = retrying_,
+                          .is_first = before != entry.successes,
+                          .would_exhaust = is_exhausted},
+                         now);
+    if (outage_.is_outage() && now - entry.first < wait_max) {
+      entry.excused = node.failures;
+      entry.counted_since = now;
+      is_exhausted = false;
+      report_outage(entry.cause, now);
+    }
+  }
+  // The next owner is told only of the failures that count.
+  report_.notes.push_back({lane.partition, node.epoch, node.seq,
+                           static_cast<std::uint16_t>(node.failures - entry.excused)});
+  return is_exhausted;
+}
+
+void LaneShard::report_outage(const Status& cause, MonotonicTime now) {
+  if (outage_reported_.has_value() && now - *outage_reported_ < kOutageReportInterval) {
+    return;
+  }
+  outage_reported_ = now;
+  report_.warnings.push_back(fmt::format(
+      "nearly all attempts are failing, which indicates an outage: records wait and are retried "
+      "instead of being exhausted (session.retry.outage.max.ms) sessions={} error=\"{}\"",
+      retrying_, cause.ok() ? std::string() : cause.error().to_string()));
+}
+
+void LaneShard::continue_replay(std::uint32_t index, MonotonicTime now) {
+  const Lane& lane = lanes_[index];
+  RecordNode& node = nodes_[lane.current];
+  node.failures = 0;
+  node.crashes = 0;
+  forget_failure(index);
+  report_.notes.push_back({lane.partition, node.epoch, node.seq, 0, true});
+  if (!discard_if_draining(index)) {
+    wait(index, Duration::zero(), now);
+  }
 }
 
 void LaneShard::count_retry(const Status& cause) {
@@ -205,16 +261,17 @@ void LaneShard::send_letter(std::uint32_t index) {
   }
   run_number_ = run_number_ == UINT32_MAX ? 1 : run_number_ + 1;
   entry.letter = run_number_;
+  const RecordNode& node = nodes_[entry.skips_head ? lane.head : lane.current];
   letters_.push_back({.id = {index, entry.letter},
                       .partition = lane.partition,
-                      .record = nodes_[lane.current].record,
+                      .record = node.record,
                       .session = lane.session(),
                       .reason = entry.reason,
-                      .attempts = nodes_[lane.current].attempts(),
+                      .attempts = node.attempts(),
                       .first_failure = entry.first,
                       .last_failure = entry.last,
                       .cause = entry.cause.ok() ? std::string() : entry.cause.error().to_string(),
-                      .epoch = nodes_[lane.current].epoch});
+                      .epoch = node.epoch});
 }
 
 void LaneShard::letter_done(RunId letter, bool ok, MonotonicTime now) {
@@ -226,6 +283,10 @@ void LaneShard::letter_done(RunId letter, bool ok, MonotonicTime now) {
   Failure& entry = found->second;
   Lane& lane = lanes_[letter.lane];
   entry.letter = 0;
+  if (entry.skips_head) {
+    finish_head_letter(letter.lane, ok);
+    return;
+  }
   if (!ok) {
     ++counters_.letter_failures;
     if (lane.state == LaneState::kRunning) {
@@ -251,39 +312,12 @@ void LaneShard::letter_done(RunId letter, bool ok, MonotonicTime now) {
     // The commit goes on, the session waits for the handler (R1).
     nodes_[lane.current].is_terminal = true;
     push_completion(lane, nodes_[lane.current], fate, false);
+    warn_blocked(lane, "its later records wait for it, and are skipped after the gap timeout too");
     return;
   }
   forget_failure(letter.lane);
   complete(letter.lane, lane.current, fate);
   settle(letter.lane, false);
-}
-
-void LaneShard::skip(std::uint32_t partition, std::uint32_t epoch, std::uint32_t seq,
-                     MonotonicTime now) {
-  if (partition >= partitions_.size() || partitions_[partition].epoch != epoch) {
-    return;
-  }
-  now_ = now;
-  for (std::uint32_t index = partitions_[partition].lanes; index != kNone;
-       index = lanes_[index].partition_next) {
-    Lane& lane = lanes_[index];
-    const std::uint32_t node = lane.current != kNone ? lane.current : lane.head;
-    if (node == kNone || nodes_[node].epoch != epoch || nodes_[node].seq != seq) {
-      continue;
-    }
-    if (lane.state == LaneState::kWaiting || lane.state == LaneState::kSuspect) {
-      if (lane.state == LaneState::kWaiting) {
-        timers_.remove(index);
-      }
-      lane.current = pop_front(index);
-      begin_letter(index, DeadLetterReason::kGapTimeout, now);
-    } else if (lane.state == LaneState::kRunning && !lane.has(Lane::kSkipping)) {
-      cancels_.push_back({index, lane.run_number});
-      begin_letter(index, DeadLetterReason::kGapTimeout, now);
-      lane.set(Lane::kSkipping);
-    }
-    return;
-  }
 }
 
 void LaneShard::stop_handler_timer(std::uint32_t index) {
@@ -293,37 +327,12 @@ void LaneShard::stop_handler_timer(std::uint32_t index) {
   }
 }
 
-void LaneShard::finish_skipped(std::uint32_t index, Outcome outcome) {
-  Lane& lane = lanes_[index];
-  if (outcome.kind == Outcome::Kind::kStop) {
-    report_stop(std::move(outcome.cause));
-  }
-  const bool is_ok = outcome.kind == Outcome::Kind::kOk;
-  counters_.late_success_after_skip += is_ok ? 1U : 0U;
-  if (nodes_[lane.current].is_terminal) {
-    forget_failure(index);
-    complete(index, lane.current, Fate::kReleased);
-  } else if (is_ok) {
-    ++counters_.finished;
-    forget_failure(index);  // its letter is answered to nobody
-    complete(index, lane.current, Fate::kDone);
-  } else {
-    lane.clear(Lane::kSkipping);
-    lane.state = LaneState::kLetter;
-    return;
-  }
-  settle(index, false);
-}
-
 void LaneShard::finish_detached(std::uint32_t index, Outcome outcome) {
-  Lane& lane = lanes_[index];
   if (outcome.kind == Outcome::Kind::kStop) {
     report_stop(std::move(outcome.cause));
   }
   ++counters_.detached_returns;
-  forget_failure(index);
-  complete(index, lane.current, Fate::kDetached);
-  settle(index, false);
+  unblock(index, Fate::kDetached);
 }
 
 void LaneShard::set_quarantined(std::uint32_t index) {
@@ -374,14 +383,10 @@ void LaneShard::report_stop(Status cause) {
 
 void LaneShard::halt(std::uint32_t index, Status cause) {
   report_stop(std::move(cause));
-  Lane& lane = lanes_[index];
-  const Partition& partition = partitions_[lane.partition];
-  if (partition.is_draining && !partition.keeps_queued) {
-    forget_failure(index);
-    complete(index, lane.current, Fate::kDiscarded);
-    settle(index, false);
+  if (discard_if_draining(index)) {
     return;
   }
+  Lane& lane = lanes_[index];
   push_front(index, lane.current);
   lane.current = kNone;
   lane.state = LaneState::kStopped;

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 // What the dispatcher and a worker's lanes send each other: one vector a poll there, one a round
@@ -34,8 +35,9 @@ struct ShardCommand {
     kDrainQueued,
     kDetach,
     kSkip,
-    kSpillHot,  // the session that holds more than half of the partition's bytes gives them back
-    kEndSpill,  // nothing of the session waits in the log any more
+    kSkipBlocked,  // skips the records before `seq` that wait for a skipped record's handler
+    kSpillHot,     // the session that holds more than half of the partition's bytes gives them back
+    kEndSpill,     // nothing of the session waits in the log any more
     // SuspectTurns
     kHold,        // start nothing; report().quiet follows
     kRunSuspect,  // start one that waits to run alone; report().ended_turn follows
@@ -47,8 +49,8 @@ struct ShardCommand {
   std::uint32_t partition = 0;
   std::uint32_t epoch = 0;       // kDetach: the next one
   std::int32_t generation = -1;  // kOpen
-  std::uint32_t seq = 0;         // kSkip, kAdmit; kHold, kRunSuspect: the hold or turn
-  // kOpen: RunningRecords::partition_id(); kEndSpill: session_hash()
+  std::uint32_t seq = 0;         // kSkip*, kAdmit; kHold, kRunSuspect: the hold or turn
+  // kOpen: RunningRecords::partition_id(); kEndSpill, kSkipBlocked: session_hash()
   std::uint64_t id = 0;
 };
 
@@ -91,6 +93,7 @@ struct AttemptNote {
   std::uint32_t epoch = 0;
   std::uint32_t seq = 0;
   std::uint16_t failures = 0;
+  bool has_progress = false;  // Outcome::Quarantine::kProgress
 };
 
 // The stash of a partition passed its high or its low mark.
@@ -126,7 +129,8 @@ struct ShardReport {
   std::vector<Hunger> hungry;
   std::vector<Throttled> throttled;
   std::vector<Drained> drained;
-  std::optional<Error> stop;  // a record asked the program to stop
+  std::vector<std::string> warnings;  // for the log
+  std::optional<Error> stop;          // a record asked the program to stop
   std::uint32_t batches_received = 0;
   std::uint32_t suspects = 0;    // further records that wait for a turn to run alone
   std::uint32_t quiet = 0;       // number of a hold: nothing runs any more
@@ -138,7 +142,7 @@ struct ShardReport {
     return completions.empty() && notes.empty() && pressure.empty() && hungry.empty() &&
            throttled.empty() && drained.empty() && !stop.has_value() && batches_received == 0 &&
            !is_full.has_value() && order_violations == 0 && suspects == 0 && quiet == 0 &&
-           ended_turn == 0;
+           ended_turn == 0 && warnings.empty();
   }
   void clear() {
     completions.clear();
@@ -147,6 +151,7 @@ struct ShardReport {
     hungry.clear();
     throttled.clear();
     drained.clear();
+    warnings.clear();
     stop.reset();
     is_full.reset();
     batches_received = 0;

@@ -1,5 +1,7 @@
 #include "runtime/lane/lane_outbox.h"
 
+#include <weir/runtime/logger.h>
+
 #include <algorithm>
 #include <iterator>
 
@@ -42,15 +44,23 @@ void LaneOutbox::take(Contents& contents) {
   contents.spare.clear();
   contents.flushes = 0;
   contents.flush_error = {};
-  const MutexLock lock(mutex_);
-  for (ShardReport& report : contents.reports) {
-    if (spare_reports_.size() < kSpareReportsMax) {
-      report.clear();
-      spare_reports_.push_back(std::move(report));
+  {
+    const MutexLock lock(mutex_);
+    for (ShardReport& report : contents.reports) {
+      if (spare_reports_.size() < kSpareReportsMax) {
+        report.clear();
+        spare_reports_.push_back(std::move(report));
+      }
+    }
+    contents.reports.clear();
+    std::swap(contents, contents_);
+  }
+  // Logged here, because the lanes report under the scheduler's lock.
+  for (const ShardReport& report : contents.reports) {
+    for (const std::string& warning : report.warnings) {
+      WEIR_WARN("{}", warning);
     }
   }
-  contents.reports.clear();
-  std::swap(contents, contents_);
 }
 
 }  // namespace weir::internal

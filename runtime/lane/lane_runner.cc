@@ -54,7 +54,8 @@ bool LaneRunner::next(Attempt& attempt) {
 }
 
 void LaneRunner::finish(RunId run, Outcome outcome) {
-  if (run == started_ && run.number != 0 && outcome.kind == Outcome::Kind::kOk) {
+  if (run == started_ && run.number != 0 && outcome.kind == Outcome::Kind::kOk &&
+      outcome.quarantine == Outcome::Quarantine::kNone) {
     succeeded_ = std::exchange(started_, {});
     return;
   }

@@ -72,6 +72,9 @@ void LaneShard::apply(std::span<const ShardCommand> commands, MonotonicTime now)
       case ShardCommand::Kind::kSkip:
         skip(command.partition, command.epoch, command.seq, now);
         break;
+      case ShardCommand::Kind::kSkipBlocked:
+        skip_blocked(command, now);
+        break;
       case ShardCommand::Kind::kSpillHot:
         spill_hot(command.partition);
         break;
@@ -454,6 +457,13 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
   }
   switch (outcome.kind) {
     case Outcome::Kind::kOk:
+      if (outcome.quarantine != Outcome::Quarantine::kDropped) {
+        outage_.note_success();
+      }
+      if (outcome.quarantine == Outcome::Quarantine::kProgress) [[unlikely]] {
+        continue_replay(run.lane, now);
+        break;
+      }
       ++counters_.finished;
       if (lane.has(Lane::kFailing)) {
         forget_failure(run.lane);
@@ -465,6 +475,10 @@ void LaneShard::run(std::uint32_t index, Attempt& attempt, MonotonicTime now) {
       retry(run.lane, std::move(outcome), now);
       break;
     case Outcome::Kind::kDead:
+      if (outcome.quarantine == Outcome::Quarantine::kHeld) {
+        begin_letter(run.lane, DeadLetterReason::kQuarantined, now);
+        break;
+      }
       failure(run.lane, now).cause = std::move(outcome.cause);
       if (nodes_[lane.current].failures < 0xffff) {
         ++nodes_[lane.current].failures;

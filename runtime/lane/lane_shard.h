@@ -3,6 +3,7 @@
 #include "runtime/lane/chunked_pool.h"
 #include "runtime/lane/lane.h"
 #include "runtime/lane/lane_messages.h"
+#include "runtime/lane/lane_outage.h"
 #include "runtime/lane/lane_survey.h"
 #include "runtime/lane/lane_table.h"
 #include "runtime/lane/running_records.h"
@@ -130,10 +131,11 @@ class LaneShard {
   // Ends the epoch whatever is left: queued records are discarded, letters forgotten, running
   // handlers become tombstones behind which the session waits (2.6 step 6).
   void detach(std::uint32_t number, std::uint32_t next_epoch);
-  // Dead-letters a stuck record that runs or waits for its retry. Nothing when it does
-  // neither.
+  // Dead-letters a stuck record that runs, waits for its retry, or waits for a handler whose record
+  // was skipped or belongs to an earlier epoch. Nothing otherwise.
   void skip(std::uint32_t partition, std::uint32_t epoch, std::uint32_t seq, MonotonicTime now);
-  // Puts a session into quarantine (restored state), or lets it out once its letters are redriven.
+  // Puts a session into quarantine, or lets it out. This quarantine ends with the assignment; a
+  // session processor stores its own and does not use it.
   void quarantine(std::uint32_t partition, NullableBytes session, std::uint64_t hash);
   void release(std::uint32_t partition, NullableBytes session, std::uint64_t hash);
 
@@ -200,6 +202,13 @@ class LaneShard {
     DeadLetterReason reason = DeadLetterReason::kPermanent;
     std::uint32_t letter = 0;           // number of the letter in flight; 0: none
     std::uint32_t letter_failures = 0;  // of this record
+    // Attempts and time up to the last failure in an outage do not count towards the limits.
+    std::uint32_t excused = 0;
+    MonotonicTime counted_since{};
+    std::optional<std::uint64_t> successes;  // OutageDetector's, at the last counted retry
+    // While the lane is blocked: queued records before this one are skipped.
+    std::optional<std::uint32_t> skip_end;
+    bool skips_head = false;  // the letter in flight is for the first queued record
   };
 
   static std::uint32_t table_hash(std::uint64_t hash, std::uint32_t partition) {
@@ -245,6 +254,12 @@ class LaneShard {
   Failure& failure(std::uint32_t index, MonotonicTime now);
   void forget_failure(std::uint32_t index);
   void retry(std::uint32_t index, Outcome outcome, MonotonicTime now);
+  // Returns whether the counted failure of the lane's current record exhausts its retries.
+  bool count_failure(std::uint32_t index, MonotonicTime now);
+  void report_outage(const Status& cause, MonotonicTime now);
+  void continue_replay(std::uint32_t index, MonotonicTime now);
+  // True: the partition is being handed over, and the lane's current record was given up.
+  bool discard_if_draining(std::uint32_t index);
   void exhaust(std::uint32_t index, DeadLetterReason reason, Duration min_delay, MonotonicTime now);
   // The head of a lane that is ready ended a process before. False: it does not run now.
   bool admit_suspect(std::uint32_t index, MonotonicTime now);
@@ -255,6 +270,18 @@ class LaneShard {
   void set_quarantined(std::uint32_t index);
   void report_stop(Status cause);
   void halt(std::uint32_t index, Status cause);
+
+  // lane_gap.cc
+  // The lane waits for a handler whose record no longer holds back the offset.
+  bool is_blocked(const Lane& lane) const;
+  bool skips_head(std::uint32_t index) const;
+  void skip_blocked(const ShardCommand& command, MonotonicTime now);
+  void skip_behind_handler(std::uint32_t index, std::uint32_t end, MonotonicTime now);
+  void finish_head_letter(std::uint32_t index, bool ok);
+  void cancel_head_letter(std::uint32_t index);
+  // The handler of a blocked lane has returned.
+  void unblock(std::uint32_t index, Fate fate);
+  void warn_blocked(const Lane& lane, std::string_view consequence);
 
   // lane_spill.cc
   // True: the record is none of the lane's now, and the dispatcher was told.
@@ -297,8 +324,11 @@ class LaneShard {
   std::uint32_t hold_ = 0;              // number of the one that is not answered yet; 0: none
   std::uint32_t run_number_ = 0;
   std::uint32_t quarantined_ = 0;
-  std::uint64_t overflow_ = 0;  // records above lane_records_max, of all lanes
-  bool is_full_ = false;        // as last reported
+  OutageDetector outage_;
+  std::uint32_t retrying_ = 0;                    // lanes whose Failure::successes is set
+  std::optional<MonotonicTime> outage_reported_;  // last time; nullopt: its end was reported
+  std::uint64_t overflow_ = 0;                    // records above lane_records_max, of all lanes
+  bool is_full_ = false;                          // as last reported
   MonotonicTime now_{};
   ShardReport report_;
   std::vector<DeadLetter> letters_;

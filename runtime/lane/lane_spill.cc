@@ -58,7 +58,7 @@ void LaneShard::spill_queue(std::uint32_t index) {
   Lane& lane = lanes_[index];
   Partition& partition = partitions_[lane.partition];
   // A lane that is ready, or waits for its head's next attempt, keeps that one.
-  const bool keeps_head = lane.current == kNone;
+  const bool keeps_head = lane.current == kNone || skips_head(index);
   const std::uint32_t last = keeps_head ? lane.head : kNone;
   std::uint32_t node = keeps_head ? nodes_[lane.head].next : lane.head;
   if (node == kNone) {

@@ -88,6 +88,7 @@ LaneSurvey LaneShard::survey(const OpenRuns& runs) const {
                     .letter_failures = counters_.letter_failures,
                     .stashes = {},
                     .active = {}};
+  survey.is_outage = outage_.is_outage();
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     const Partition& partition = partitions_[number];
     survey.ready += partition.ready;

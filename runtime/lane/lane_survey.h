@@ -105,6 +105,7 @@ struct LaneSurvey {
   std::vector<ActiveRecord> active;
   std::uint32_t workers = 0;
   std::uint32_t workers_busy = 0;
+  bool is_outage = false;
 };
 
 }  // namespace weir::internal

@@ -86,6 +86,10 @@ void LaneShard::advance(MonotonicTime now) {
     }
   });
   evict_idle();
+  if (outage_reported_.has_value() && retrying_ < OutageDetector::kSessionsMin) [[unlikely]] {
+    outage_reported_.reset();
+    report_.warnings.emplace_back("the outage has ended: failed attempts count again");
+  }
   const bool is_full = lanes_.live() >= options_.lanes_max && evictable_ == 0;
   if (is_full != is_full_) {
     is_full_ = is_full;

@@ -19,8 +19,9 @@ struct SessionSettings {
   std::int64_t backoff_multiplier = 2;
   std::int64_t backoff_max_ms = 30'000;
   std::int64_t jitter_percent = 20;
-  std::int64_t attempts_max = 10;
+  std::int64_t attempts_max = 15;
   std::int64_t elapsed_max_ms = 120'000;
+  std::int64_t outage_max_ms = -1;
   std::string on_exhausted = "dlq";
   std::int64_t crashes_max = 3;
   std::int64_t lane_records = 1'024;
@@ -108,6 +109,14 @@ const std::array kProperties{
            .max = kMsMax,
            .one_of = {},
            .doc = "Maximum time from a record's first failure to its last attempt; 0: unlimited."},
+    Member{.name = "session.retry.outage.max.ms",
+           .member = &SessionSettings::outage_max_ms,
+           .min = -1,
+           .max = kMsMax,
+           .one_of = {},
+           .doc = "Maximum time for which a record's failures do not count while nearly all "
+                  "attempts of many sessions fail. -1: one hour, or 0 if a retry limit is set or "
+                  "session.on.exhausted is stop."},
     Member{.name = "session.on.exhausted",
            .member = &SessionSettings::on_exhausted,
            .one_of = "dlq,block,stop,drop,quarantine",
@@ -219,7 +228,8 @@ const std::array kProperties{
            .min = 0,
            .max = kMsMax,
            .one_of = {},
-           .doc = "A stuck record is dead-lettered and skipped after this time; 0: never."},
+           .doc = "Time after which a record that holds back its partition's offset is "
+                  "dead-lettered and skipped, subject to session.gap.guard; 0: never."},
     Member{.name = "session.gap.guard",
            .member = &SessionSettings::gap_guard,
            .one_of = {},
@@ -269,6 +279,9 @@ SessionOptions options_of(const SessionSettings& settings) {
                    .attempts_max = count(settings.attempts_max),
                    .elapsed_max = ms(settings.elapsed_max_ms),
                    .on_exhausted = exhausted_policy(settings.on_exhausted)};
+  if (settings.outage_max_ms >= 0) {
+    options.retry.outage_max = ms(settings.outage_max_ms);
+  }
   options.crashes_max = count(settings.crashes_max);
   options.has_unordered_null_sessions = settings.null_session == "unordered";
   options.lane_records_max = count(settings.lane_records);
@@ -301,6 +314,11 @@ Result<SessionOptions> parse_session_options(const std::map<std::string, std::st
   WEIR_TRY_ASSIGN(const SessionSettings settings,
                   parse_settings("sessions", properties, given, SessionSettings{}));
   SessionOptions options = options_of(settings);
+  // A limit that is given is kept, even if it equals the default.
+  if (given.contains("session.retry.max.attempts") ||
+      given.contains("session.retry.max.elapsed.ms")) {
+    options.retry.outage_max = options.retry.outage_max.value_or(Duration::zero());
+  }
   WEIR_TRY(check_session_options(options));
   return options;
 }
@@ -338,6 +356,7 @@ Status check_session_options(const SessionOptions& options) {
            retry.elapsed_max >= Duration::zero(),
        "session.retry.backoff.base.ms, session.retry.backoff.max.ms and "
        "session.retry.max.elapsed.ms must not be negative"},
+      {retry.outage_wait() >= Duration::zero(), "outage_max must not be negative"},
       {retry.backoff_multiplier >= 1 && retry.backoff_multiplier <= 100,
        "session.retry.backoff.multiplier must be 1 to 100"},
       {retry.jitter >= 0 && retry.jitter <= 1, "session.retry.jitter.percent must be 0 to 100"},

@@ -174,7 +174,6 @@ TEST(DeadLetters, DrainWaitsForLetters) {
 DispatchOptions skipping() {
   DispatchOptions options;
   options.gap_timeout = seconds(10);
-  options.gap_token_records = 2;
   return options;
 }
 
@@ -270,16 +269,6 @@ TEST(GapSkip, CountsFromWhenARecordIsTheFirstThatIsLeft) {
   EXPECT_TRUE(test.engine.letters[0].empty());
   check_gaps_after(test, milliseconds(1));
   EXPECT_EQ(test.engine.letters[0].size(), 1U);
-}
-
-// An outage must not dump the log: skips are paid for with successes.
-TEST(GapSkip, IsPaidForWithSuccesses) {
-  DispatchOptions dispatch = skipping();
-  dispatch.gap_token_records = 50;
-  LanesTest test({}, dispatch);
-  stuck_handler(test);
-  check_gaps_after(test, seconds(1'000));
-  EXPECT_TRUE(test.engine.letters[0].empty());
 }
 
 // No letter for a lost partition; and none that names what is gone.

@@ -22,7 +22,6 @@ void LanesModel::start_engine(bool is_first) {
     dispatch_.writes_lane_map = rng_.chance(4, 5);
     dispatch_.gap_timeout = milliseconds(rng_.chance(1, 3) ? rng_.between(5, 50) : 0);
     dispatch_.has_gap_guard = rng_.chance(1, 3);
-    dispatch_.gap_token_records = 1 + rng_.below(20);
     dispatch_.spills_hot = lanes_.spills_hot = rng_.chance(1, 2);
     dispatch_.spilled_max = rng_.chance(1, 2) ? 1 + rng_.below(50) : 1U << 20U;
     dispatch_.alone_max = rng_.chance(1, 2) ? kForEver : milliseconds(rng_.below(500));

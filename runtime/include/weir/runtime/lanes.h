@@ -24,10 +24,19 @@ struct Outcome {
     kStop,   // the program must not go on; the record is not finished
   };
 
+  // Set by a LaneWorker that keeps the quarantine itself, never by a handler.
+  enum class Quarantine : std::uint8_t {
+    kNone,
+    kHeld,      // kDead: the session is in quarantine, so no handler ran
+    kDropped,   // kOk: a redriven copy that no handler needs to see
+    kProgress,  // kOk: one held record has finished; the attempt's record runs again for the next
+  };
+
   Kind kind = Kind::kOk;
   Duration min_delay{};    // kRetry: at least, besides the policy's back-off
   Status cause;            // not ok unless kind is kOk
   bool is_counted = true;  // kRetry: false when the attempt failed through no fault of its own
+  Quarantine quarantine = Quarantine::kNone;
 
   static Outcome ok() { return {}; }
   static Outcome retry(Error cause, Duration min_delay = {}) {

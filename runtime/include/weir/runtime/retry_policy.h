@@ -4,6 +4,7 @@
 #include <weir/runtime/rng.h>
 
 #include <cstdint>
+#include <optional>
 
 namespace weir {
 
@@ -22,9 +23,15 @@ struct RetryPolicy {
   double backoff_multiplier = 2;  // KIP-580: base times multiplier to the failures before
   Duration backoff_max = std::chrono::seconds(30);
   double jitter = 0.2;              // the factor is uniform in [1 - jitter, 1 + jitter]
-  std::uint32_t attempts_max = 10;  // the first included; 0: no bound
+  std::uint32_t attempts_max = 15;  // the first included; 0: no bound
   Duration elapsed_max = std::chrono::minutes(2);  // since the first failure; 0: no bound
   OnExhausted on_exhausted = OnExhausted::kDeadLetter;
+  // How long a record's failures do not count while nearly all attempts of many sessions fail;
+  // 0: they always count. Unset: see outage_wait().
+  std::optional<Duration> outage_max = {};
+
+  // outage_max if it is set. Otherwise an hour, or 0 if the policy has its own limits or kStop.
+  Duration outage_wait() const;
 
   // Time from the `failures`th failure (from 1) to the next attempt. Draws from `rng` only when
   // there is jitter and a back-off.
