@@ -31,16 +31,23 @@ std::string place_text(const StoredDeadLetter& letter) {
              : std::string();
 }
 
+std::string redriven_text(const StoredDeadLetter& letter) {
+  if (letter.is_discarded) {
+    return "discarded";
+  }
+  return letter.is_redriven ? "yes" : "no";
+}
+
 std::string letter_json(const StoredDeadLetter& letter) {
   return fmt::format(
       R"({{"topic":{},"partition":{},"offset":{},"session":{},"reason":{},"attempts":{},)"
       R"("eventId":{},"source":{},"errorClass":{},"errorMessage":{},"redriveCount":{},)"
-      R"("valueOmitted":{},"redriven":{}}})",
+      R"("valueOmitted":{},"redriven":{},"discarded":{}}})",
       json_string(letter.partition.topic), letter.partition.partition.value(),
       letter.record.offset.value(), json_bytes(letter.session), json_string(letter.reason),
       json_string(letter.attempts), json_string(letter.event_id), json_string(place_text(letter)),
       json_string(letter.error_class), json_string(letter.error_message), letter.redrive_count,
-      letter.is_value_omitted, letter.is_redriven);
+      letter.is_value_omitted, letter.is_redriven, letter.is_discarded);
 }
 
 Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
@@ -63,7 +70,7 @@ Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
         out.line(fmt::format("key        {}", text(letter.record.key)));
         out.line(fmt::format("value      {}", text(letter.record.value)));
         out.line(fmt::format("timestamp  {}", letter.record.timestamp));
-        out.line(fmt::format("redriven   {}", letter.is_redriven ? "yes" : "no"));
+        out.line(fmt::format("redriven   {}", redriven_text(letter)));
         for (const HeaderView& header : letter.record.headers) {
           out.line(fmt::format("header     {} = {}", printable(header.name), text(header.value)));
         }
@@ -90,7 +97,7 @@ Status list(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
           columns.add({std::to_string(letter.partition.partition.value()),
                        std::to_string(letter.record.offset.value()), session_text(letter),
                        std::string(letter.reason), std::string(letter.attempts), place_text(letter),
-                       letter.is_redriven ? "yes" : "no", printable(letter.error_message)});
+                       redriven_text(letter), printable(letter.error_message)});
         }
         return {};
       }));
@@ -150,6 +157,33 @@ Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& op
   return {};
 }
 
+Status discard(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
+  WEIR_TRY_ASSIGN(const DiscardResult result,
+                  discard_quarantined(log.backend(), {.topic = options.topic,
+                                                      .session = options.session,
+                                                      .is_first_only = options.first_only,
+                                                      .executes = options.execute}));
+  Output out;
+  if (result.held > 0) {
+    say("{}: {} cannot be released, because the dead-letter topic lacks the record's key or "
+        "value\n",
+        kProgram, count_with_noun(result.held, "session"));
+  }
+  if (common.format == Format::kJson) {
+    out.line(fmt::format(R"({{"topic":{},"discarded":{},"sessions":{},"held":{},"executed":{}}})",
+                         json_string(options.topic), result.records, result.sessions, result.held,
+                         options.execute));
+    return {};
+  }
+  out.line(fmt::format("{} of {} {}", count_with_noun(result.records, "record"),
+                       count_with_noun(result.sessions, "quarantined session"),
+                       options.execute ? "discarded" : "would be discarded"));
+  if (!options.execute) {
+    out.line("Nothing was changed; add --execute to discard.");
+  }
+  return {};
+}
+
 }  // namespace
 
 int dlq_list(const CommonOptions& common, const DlqOptions& options) {
@@ -165,6 +199,11 @@ int dlq_show(const CommonOptions& common, const DlqOptions& options) {
 int dlq_redrive(const CommonOptions& common, const DlqOptions& options) {
   return with_log(common, options.execute ? Access::kWrite : Access::kRead,
                   [&](LogHandle& log) { return redrive(log, common, options); });
+}
+
+int dlq_discard(const CommonOptions& common, const DlqOptions& options) {
+  return with_log(common, options.execute ? Access::kWrite : Access::kRead,
+                  [&](LogHandle& log) { return discard(log, common, options); });
 }
 
 }  // namespace weir::cli

@@ -4,7 +4,8 @@
 
 #include <functional>
 #include <string>
-#include <unordered_set>
+#include <string_view>
+#include <unordered_map>
 
 namespace weir::internal {
 
@@ -20,6 +21,10 @@ Status read_to_end(Backend& log, const std::string& topic,
 std::string redriven_topic_of(const std::string& topic);
 std::string redriven_key(const Uuid& topic_id, const TopicPartition& partition, Offset offset);
 
+// The values of that topic.
+inline constexpr std::string_view kMarkSent = "sent";
+inline constexpr std::string_view kMarkDiscarded = "discarded";
+
 // Which letters of a topic were sent again. Immutable value.
 // Bounds: about 60 bytes a letter that was.
 class RedrivenLetters {
@@ -27,11 +32,11 @@ class RedrivenLetters {
   // Errors: kUnknownTopic (`topic`; without its ".redriven" nothing was sent).
   static Result<RedrivenLetters> read(Backend& log, const std::string& topic);
   bool contains(const TopicPartition& partition, Offset offset) const;
-  const Uuid& topic_id() const { return topic_id_; }
+  bool is_discarded(const TopicPartition& partition, Offset offset) const;
 
  private:
   Uuid topic_id_;
-  std::unordered_set<std::string> keys_;
+  std::unordered_map<std::string, bool> keys_;  // true: discarded
 };
 
 }  // namespace weir::internal

@@ -72,6 +72,20 @@ std::string session_key(NullableBytes session, SessionKeyKind kind, ByteView nam
   return key;
 }
 
+std::string quarantine_prefix(QuarantineKeyKind kind) {
+  return {'\0', static_cast<char>(kind)};
+}
+
+std::string quarantine_key(QuarantineKeyKind kind, NullableBytes session) {
+  std::string key = quarantine_prefix(kind);
+  append_element(session, key);
+  return key;
+}
+
+bool is_quarantine_key(ByteView key) {
+  return key.size() > 2 && key[0] == '\0' && ByteView("fhqr").find(key[1]) != ByteView::npos;
+}
+
 std::string session_store_name(std::string_view owner, std::string_view changelog) {
   return std::string(changelog.substr(0, changelog.rfind('-')).substr(owner.size() + 1));
 }

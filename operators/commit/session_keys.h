@@ -16,6 +16,18 @@ enum class SessionKeyKind : char { kValue = 'v', kApplied = 'a' };
 inline constexpr std::string_view kTypedStateName = "state";
 
 std::string session_key(NullableBytes session, SessionKeyKind kind, ByteView name);
+
+// The quarantine's rows follow the key of the null session, so that a prefix scan finds them.
+enum class QuarantineKeyKind : char { kFlag = 'f', kHeld = 'h', kActive = 'q', kReleased = 'r' };
+inline constexpr std::string_view kQuarantineFlag = "1";  // the value of kFlag
+std::string quarantine_prefix(QuarantineKeyKind kind);
+std::string quarantine_key(QuarantineKeyKind kind, NullableBytes session);
+bool is_quarantine_key(ByteView key);
+// The part of any key that starts with the session to which the row belongs.
+inline ByteView key_from_session(ByteView key) {
+  return is_quarantine_key(key) ? key.substr(2) : key;
+}
+
 // The name of a store in its checkpoint database. `owner` is the application id, or the group of a
 // SessionProcessor. Requires: `changelog` is "<owner>-...-changelog".
 std::string session_store_name(std::string_view owner, std::string_view changelog);

@@ -133,6 +133,7 @@ class Writer {
     add(kDeadLetterPrefix, "app.id", facts_.app_id.substr(0, kNameMax));
     add_known(kDeadLetterPrefix, "app.version", facts_.app_version.substr(0, kNameMax));
     add_known(kDeadLetterPrefix, "quarantine.head", facts_.quarantine_head.substr(0, kEventIdMax));
+    add_known(kDeadLetterPrefix, "quarantine.ticket", facts_.quarantine_ticket);
   }
   void place(std::string_view family) {
     add(family, "topic", facts_.source.topic);

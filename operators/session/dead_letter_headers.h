@@ -24,7 +24,8 @@ struct DeadLetterFacts {
   std::string_view quarantine_head;  // event id of the letter that closed its session; or empty
   Timestamp first_failure = kNoTimestamp;
   Timestamp last_failure = kNoTimestamp;
-  std::uint8_t families = 0;  // DeadLetterHeaders
+  std::uint8_t families = 0;                // DeadLetterHeaders
+  std::string_view quarantine_ticket = {};  // QuarantineTicket::text(); empty: none
 };
 
 // Header `event.id`, else "topic/partition/offset".

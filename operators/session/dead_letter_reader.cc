@@ -149,11 +149,13 @@ Result<RedrivenLetters> RedrivenLetters::read(Backend& log, const std::string& t
   RedrivenLetters redriven;
   WEIR_TRY_ASSIGN(const TopicDescription letters, log.admin().describe_topic(topic));
   redriven.topic_id_ = letters.id;
-  Status read = read_to_end(log, redriven_topic_of(topic),
-                            [&](const TopicPartition&, const RecordView& record) -> Status {
-                              redriven.keys_.emplace(record.key.view_or_empty());
-                              return {};
-                            });
+  Status read =
+      read_to_end(log, redriven_topic_of(topic),
+                  [&](const TopicPartition&, const RecordView& record) -> Status {
+                    redriven.keys_.emplace(record.key.view_or_empty(),
+                                           record.value.view_or_empty() == kMarkDiscarded);
+                    return {};
+                  });
   if (!read.ok() && read.error().code() != Errc::kUnknownTopic) {
     return std::move(read).error();
   }
@@ -162,6 +164,11 @@ Result<RedrivenLetters> RedrivenLetters::read(Backend& log, const std::string& t
 
 bool RedrivenLetters::contains(const TopicPartition& partition, Offset offset) const {
   return keys_.contains(redriven_key(topic_id_, partition, offset));
+}
+
+bool RedrivenLetters::is_discarded(const TopicPartition& partition, Offset offset) const {
+  const auto found = keys_.find(redriven_key(topic_id_, partition, offset));
+  return found != keys_.end() && found->second;
 }
 
 }  // namespace internal
@@ -176,7 +183,8 @@ Status read_dead_letters(Backend& log, const std::string& topic, const DeadLette
         if (!internal::matches(filter, letter)) {
           return {};
         }
-        letter.is_redriven = redriven.contains(partition, record.offset);
+        letter.is_discarded = redriven.is_discarded(partition, record.offset);
+        letter.is_redriven = !letter.is_discarded && redriven.contains(partition, record.offset);
         return take(letter);
       });
 }

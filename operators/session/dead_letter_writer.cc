@@ -50,39 +50,22 @@ Timestamp DeadLetterWriter::wall_time(MonotonicTime time) const {
   return clock_.now() - age.count();
 }
 
-std::string_view DeadLetterWriter::quarantine_head(const DeadLetter& letter,
-                                                   const std::string& event_id) {
-  if (options_.lanes.retry.on_exhausted != OnExhausted::kQuarantine || letter.session.is_null()) {
-    return {};
-  }
-  const std::string session(letter.session.view());
-  const auto known = quarantine_heads_.find(session);
-  if (letter.reason == DeadLetterReason::kQuarantined) {
-    return known == quarantine_heads_.end() ? std::string_view() : known->second;
-  }
-  if (known != quarantine_heads_.end() ||
-      quarantine_heads_.size() < options_.lanes.quarantine_sessions_max) {
-    return quarantine_heads_[session] = event_id;
-  }
-  return {};
-}
-
-Status DeadLetterWriter::send(const DeadLetter& letter) {
+Status DeadLetterWriter::send(const DeadLetter& letter, const QuarantineMarks& marks) {
   const std::shared_ptr<SessionPartition> partition = partitions_.get(letter.partition);
   WEIR_ASSERT(partition != nullptr);
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, topic_of(partition->source.topic));
   const RecordView& source = *letter.record;
-  const std::string event_id = event_id_of(partition->source, source);
   Headers headers = dead_letter_headers(
       letter,
       {.source = partition->source,
        .group = options_.group,
        .app_id = options_.app_id.empty() ? options_.group : options_.app_id,
        .app_version = options_.app_version,
-       .quarantine_head = quarantine_head(letter, event_id),
+       .quarantine_head = marks.head,
        .first_failure = letter.attempts == 0 ? kNoTimestamp : wall_time(letter.first_failure),
        .last_failure = letter.attempts == 0 ? kNoTimestamp : wall_time(letter.last_failure),
-       .families = options_.dead_letter_headers});
+       .families = options_.dead_letter_headers,
+       .quarantine_ticket = marks.ticket});
   const std::uint64_t hash = letter.session.is_null()
                                  ? static_cast<std::uint64_t>(partition->source.partition.value())
                                  : session_hash(letter.session.view());
@@ -126,11 +109,12 @@ Status DeadLetterWriter::send_reduced(SinkTopic topic, PartitionId partition, Re
   }
 }
 
-std::size_t DeadLetterWriter::write(std::span<const DeadLetter> letters, const Answer& answer) {
+std::size_t DeadLetterWriter::write(std::span<const DeadLetter> letters, const Answer& answer,
+                                    const QuarantineMarks& marks) {
   Status status;
   std::vector<bool> is_sent(letters.size());
   for (std::size_t i = 0; i < letters.size(); ++i) {
-    Status sent = send(letters[i]);
+    Status sent = send(letters[i], marks);
     is_sent[i] = sent.ok();
     if (sent.ok()) {
       continue;

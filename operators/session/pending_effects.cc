@@ -12,6 +12,7 @@ namespace {
 // Of an entry of the map beside what it holds.
 constexpr std::size_t kEntryBytes = 48;
 constexpr std::size_t kSkippedMax = 65'536;
+constexpr std::int64_t kFirstStepKey = INT64_MIN / 2;
 
 NullableBytes view_of(const std::optional<std::string>& bytes) {
   return bytes.has_value() ? NullableBytes(*bytes) : NullableBytes();
@@ -93,16 +94,58 @@ bool PendingEffects::add(Offset offset, RecordEffects effects) {
   return true;
 }
 
-void PendingEffects::add_skipped(Offset offset, RecordEffects effects) {
+bool PendingEffects::add_skipped(Offset offset, RecordEffects effects) {
   const MutexLock lock(mutex_);
   if (records_.contains(offset) || taken_.contains(offset, effects)) {
-    return;
+    return false;
   }
   if (skipped_.size() == kSkippedMax) {
     skipped_.erase(skipped_.begin());
   }
   skipped_.insert(offset);
   insert(offset, std::move(effects));
+  return true;
+}
+
+bool PendingEffects::add_step(Offset offset, RecordEffects effects) {
+  const MutexLock lock(mutex_);
+  if (skipped_.erase(offset) > 0) {
+    return false;
+  }
+  effects.step_of = offset;
+  insert(Offset(kFirstStepKey + static_cast<std::int64_t>(sequence_)), std::move(effects));
+  return true;
+}
+
+void PendingEffects::seal(std::uint64_t sequence) {
+  const MutexLock lock(mutex_);
+  sealed_ = sequence;
+}
+
+std::uint64_t PendingEffects::sequence() const {
+  const MutexLock lock(mutex_);
+  return sequence_;
+}
+
+void PendingEffects::take_steps(const CommitReach& reach, Records& taken) {
+  const auto first_record = records_.lower_bound(Offset(0));
+  if (first_record == records_.begin()) {
+    return;
+  }
+  std::unordered_map<std::uint64_t, Offset> first_left;  // by lane hash
+  for (auto at = first_record; at != records_.end(); ++at) {
+    first_left.try_emplace(at->second.lane_hash, at->first);
+  }
+  for (auto at = records_.begin(); at != first_record;) {
+    const auto next = std::next(at);
+    const RecordEffects& step = at->second;
+    const auto left = first_left.find(step.lane_hash);
+    const bool is_first = left == first_left.end() || left->second >= step.step_of;
+    if (reach.contains(step.step_of, step) || (is_first && step.sequence <= sealed_)) {
+      taken.insert(records_.extract(at));
+    }
+    at = next;
+  }
 }
 
 bool PendingEffects::read(StateWrite& entry) const {
@@ -121,13 +164,14 @@ PendingEffects::Records PendingEffects::take(CommitReach reach) {
   const Offset last =
       reach.ahead.has_value() ? std::max(reach.end, reach.ahead->last()) : reach.end;
   const MutexLock lock(mutex_);
-  for (auto at = records_.begin(); at != records_.end() && at->first <= last;) {
+  for (auto at = records_.lower_bound(Offset(0)); at != records_.end() && at->first <= last;) {
     const auto next = std::next(at);
     if (reach.contains(at->first, at->second)) {
       taken.insert(taken.end(), records_.extract(at));
     }
     at = next;
   }
+  take_steps(reach, taken);
   taken_ = std::move(reach);
   return taken;
 }

@@ -47,6 +47,7 @@ struct RecordEffects {
   std::vector<OutputRecord> outputs;
   std::vector<StateWrite> state;
   std::uint64_t sequence = 0;  // the order of PendingEffects::add()
+  Offset step_of = kNoOffset;  // PendingEffects::add_step()
 
   std::size_t bytes() const;
 };
@@ -68,12 +69,20 @@ struct CommitReach {
 // Bounds:    none of its own; the engine throttles the partition according to bytes().
 class PendingEffects {
  public:
+  // Steps have negative keys, in the order in which they were added.
   using Records = std::map<Offset, RecordEffects>;
 
   // Replaces earlier effects of the record. Returns false and adds nothing after add_skipped().
   bool add(Offset offset, RecordEffects effects);
-  // Adds the dead-letter record of a gap timeout, unless the handler has finished first.
-  void add_skipped(Offset offset, RecordEffects effects);
+  // Adds the dead-letter record of a gap timeout. False: the handler has finished first.
+  bool add_skipped(Offset offset, RecordEffects effects);
+  // As add(), for a record that is not finished yet: one step of releasing a quarantined session.
+  // A commit takes the step without the record, once it is sealed and no earlier effects of its
+  // session are left.
+  bool add_step(Offset offset, RecordEffects effects);
+  // Call with the sequence() from before a flush of the outputs, when that has succeeded.
+  void seal(std::uint64_t sequence);
+  std::uint64_t sequence() const;
   // Copies the latest uncommitted value and timestamp of `entry.key`. False if there is none.
   bool read(StateWrite& entry) const;
 
@@ -91,12 +100,14 @@ class PendingEffects {
  private:
   void insert(Offset offset, RecordEffects effects) WEIR_REQUIRES(mutex_);
   void forget(RecordEffects& effects) WEIR_REQUIRES(mutex_);
+  void take_steps(const CommitReach& reach, Records& taken) WEIR_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
   Records records_ WEIR_GUARDED_BY(mutex_);
   // Keys and values point into records_ or into the result of take().
   std::unordered_map<ByteView, StateWrite*> latest_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::uint64_t sealed_ WEIR_GUARDED_BY(mutex_) = 0;
   CommitReach taken_ WEIR_GUARDED_BY(mutex_){kNoOffset, {}};
   std::set<Offset> skipped_ WEIR_GUARDED_BY(mutex_);  // the newest 65,536
   std::atomic<std::size_t> bytes_{0};

@@ -1,6 +1,8 @@
 #include "operators/session/session_changelog.h"
 
 #include "operators/commit/internal_topic_settings.h"
+#include "operators/commit/log_scan.h"
+#include "operators/commit/session_keys.h"
 #include "operators/session/session_partition.h"
 #include "operators/upgrade/accepted_changes.h"
 #include "operators/upgrade/changelog_editor.h"
@@ -131,6 +133,9 @@ class SessionChangelog {
   }
 
   Result<std::string> start_obstacle() const {
+    if (!options_.has_state) {
+      return std::string();  // an empty quarantine cannot be split
+    }
     WEIR_TRY_ASSIGN(const bool was_smaller, has_smaller_changelog());
     if (was_smaller || registry_.has_grown(input_.topic)) {
       return find_misplaced_key(log_, input_);
@@ -147,16 +152,41 @@ class SessionChangelog {
   bool is_accepted_ = false;
 };
 
+// A processor without a store would let quarantined sessions continue out of order.
+Status check_no_quarantine(Backend& log, const SessionProcessorOptions& options,
+                           const std::string& input) {
+  const std::string changelog = changelog_of(options, input);
+  // Any error: such a processor need not be authorized for the topic.
+  if (!log.admin().describe_topic(changelog).ok()) {
+    return {};
+  }
+  const std::string active = quarantine_prefix(QuarantineKeyKind::kActive);
+  const auto is_other = [&](PartitionId /*partition*/, const RecordView& entry) -> Result<bool> {
+    return !entry.key.view_or_empty().starts_with(active);
+  };
+  WEIR_TRY_ASSIGN(const bool has_none, scan_live_entries(log, changelog, is_other));
+  if (has_none) {
+    return {};
+  }
+  return Error(
+      Errc::kInvalidConfig,
+      fmt::format("group {} has quarantined sessions in {}, which would continue out of "
+                  "order: keep session.on.exhausted=quarantine until `weir dlq redrive` or "
+                  "`weir dlq discard` has released them, or delete that topic",
+                  options.group, changelog));
+}
+
 }  // namespace
 
 Status prepare_session_changelog(Backend& log, const SessionProcessorOptions& options,
                                  const TopicDescription& input) {
-  return options.has_state ? SessionChangelog(log, options, input).prepare() : Status();
+  return has_store(options) ? SessionChangelog(log, options, input).prepare()
+                            : check_no_quarantine(log, options, input.name);
 }
 
 Status check_session_changelog(Backend& log, const SessionProcessorOptions& options,
                                const TopicDescription& input) {
-  return options.has_state ? SessionChangelog(log, options, input).check() : Status();
+  return has_store(options) ? SessionChangelog(log, options, input).check() : Status();
 }
 
 }  // namespace weir::internal

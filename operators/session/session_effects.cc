@@ -10,6 +10,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir::internal {
@@ -29,6 +30,31 @@ std::string applied_value(const Uuid& topic, Offset offset) {
 
 }  // namespace
 
+StateWrite applied_mark(const SessionPartition& partition, NullableBytes session, Offset offset,
+                        Timestamp timestamp) {
+  return {session_key(session, SessionKeyKind::kApplied, {}),
+          applied_value(partition.source_id, offset), timestamp};
+}
+
+std::optional<Outcome> SessionEffects::Scope::judge_quarantine() {
+  Result<QuarantineVerdict> verdict =
+      Quarantine(*shared_, *partition_, attempt_.session).judge(*attempt_.record);
+  if (!verdict.ok()) {
+    return Outcome::stop(std::move(verdict).error().with_context("read the quarantine of " +
+                                                                 partition_->source.to_string()));
+  }
+  step_ = std::move(verdict->step);
+  if (verdict->kind == QuarantineVerdict::Kind::kRun ||
+      (step_ != nullptr && step_->held != nullptr)) {
+    return std::nullopt;
+  }
+  const bool is_held = verdict->kind == QuarantineVerdict::Kind::kHold;
+  Outcome outcome;
+  outcome.kind = is_held ? Outcome::Kind::kDead : Outcome::Kind::kOk;
+  outcome.quarantine = is_held ? Outcome::Quarantine::kHeld : Outcome::Quarantine::kDropped;
+  return outcome;
+}
+
 Result<NullableBytes> SessionEffects::Scope::read(std::string key) {
   if (const auto own = std::ranges::find(writes_, key, &StateWrite::key); own != writes_.end()) {
     return own->ref().value;
@@ -37,14 +63,7 @@ Result<NullableBytes> SessionEffects::Scope::read(std::string key) {
     return seen->ref().value;
   }
   StateWrite entry{std::move(key), std::nullopt};
-  // A commit updates the store before it removes the pending write.
-  if (!partition_->pending.read(entry)) {
-    WEIR_TRY_ASSIGN(auto stored, partition_->state->rows().get_committed(entry.key));
-    if (stored.has_value()) {
-      entry.value = std::move(stored->value);
-      entry.timestamp = stored->timestamp;
-    }
-  }
+  WEIR_TRY(partition_->read(entry));
   if (has_ttl() && entry.value.has_value()) {
     if (entry.timestamp < expiry_cutoff(shared_->options.lanes, shared_->clock)) {
       entry.value.reset();
@@ -57,7 +76,7 @@ Result<NullableBytes> SessionEffects::Scope::read(std::string key) {
 
 // A handler that never uses state does not depend on the partition of its session.
 Status SessionEffects::Scope::check_state_use() {
-  if (partition_->state == nullptr) {
+  if (partition_->state == nullptr || !shared_->options.has_state) {
     return Error(Errc::kUnsupported, "this session processor has no state: set has_state");
   }
   if (!admission_.has_value()) {
@@ -88,7 +107,7 @@ Status SessionEffects::Scope::put(ByteView name, NullableBytes value) {
 void SessionEffects::Scope::write(std::string key, NullableBytes value) {
   // Copied first: `value` may be a view of the write that it replaces.
   StateWrite entry{std::move(key), value.to_owned(),
-                   has_ttl() ? shared_->clock.now() : attempt_.record->timestamp};
+                   has_ttl() ? shared_->clock.now() : record().timestamp};
   std::erase_if(writes_, [&](const StateWrite& earlier) { return earlier.key == entry.key; });
   writes_.push_back(std::move(entry));
 }
@@ -108,13 +127,13 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
           ? PartitionId(static_cast<std::int32_t>(session_hash(attempt_.session.view_or_empty()) %
                                                   static_cast<std::uint64_t>(partitions)))
           : partition_for_key(record.key.view(), partitions);
-  outputs_.push_back({.topic = shared_->outputs[output].handle,
-                      .partition = partition,
-                      .key = record.key.to_owned(),
-                      .value = record.value.to_owned(),
-                      .timestamp = record.timestamp == kNoTimestamp ? attempt_.record->timestamp
-                                                                    : record.timestamp,
-                      .headers = Headers(record.headers)});
+  outputs_.push_back(
+      {.topic = shared_->outputs[output].handle,
+       .partition = partition,
+       .key = record.key.to_owned(),
+       .value = record.value.to_owned(),
+       .timestamp = record.timestamp == kNoTimestamp ? this->record().timestamp : record.timestamp,
+       .headers = Headers(record.headers)});
   return {};
 }
 
@@ -175,13 +194,37 @@ Status SessionEffects::route_outputs(Scope& scope) const {
   return {};
 }
 
+bool SessionEffects::add_pending(Scope& scope) {
+  SessionPartition& partition = *scope.partition_;
+  const Attempt& attempt = scope.attempt_;
+  RecordEffects effects{.lane_hash = lane_hash(attempt.session),
+                        .outputs = std::move(scope.outputs_),
+                        .state = std::move(scope.writes_)};
+  if (scope.step_ == nullptr) {
+    return partition.pending.add(attempt.record->offset, std::move(effects));
+  }
+  std::ranges::move(scope.step_->writes, std::back_inserter(effects.state));
+  const MutexLock lock(partition.quarantined.mutex);
+  if (!scope.step_->is_last) {
+    shared_.has_replayed = true;
+    return partition.pending.add_step(attempt.record->offset, std::move(effects));
+  }
+  const bool is_added = partition.pending.add(attempt.record->offset, std::move(effects));
+  if (is_added) {
+    partition.quarantined.remove(attempt.session);
+  }
+  return is_added;
+}
+
 void SessionEffects::discard(const Scope& scope) {
+  step_ = scope.step_;
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     refusal_ = scope.admission_;
   }
 }
 
 Status SessionEffects::promote(Scope scope) {
+  step_ = scope.step_;
   if (scope.admission_.has_value() && !scope.admission_->cause.ok()) {
     discard(scope);
     return scope.admission_->cause;
@@ -194,21 +237,24 @@ Status SessionEffects::promote(Scope scope) {
                                     " was revoked while a handler ran: its effects are "
                                     "discarded, and the next owner repeats the record");
   }
-  if (shared_.options.skips_applied && !scope.is_applied_) {
+  const bool is_finished = step_ == nullptr || step_->is_last;
+  if (shared_.options.skips_applied && !scope.is_applied_ && is_finished) {
     scope.write(session_key(attempt.session, SessionKeyKind::kApplied, {}),
                 ByteView(applied_value(partition.source_id, offset)));
   }
   const std::size_t outputs = scope.outputs_.size();
-  if (outputs == 0 && scope.writes_.empty()) {
+  // Without pending effects, a gap timeout could quarantine a record that has just succeeded.
+  const bool needs_entry =
+      step_ != nullptr ||
+      (shared_.options.lanes.gap_timeout > Duration::zero() && has_quarantine(shared_.options));
+  if (outputs == 0 && scope.writes_.empty() && !needs_entry) {
     return {};
   }
   // In this order, a rejected attempt leaves neither outputs nor state.
   WEIR_TRY(check_writes(scope));
   WEIR_TRY(route_outputs(scope));
-  const bool has_pending = !scope.outputs_.empty() || !scope.writes_.empty();
-  if (has_pending && !partition.pending.add(offset, {.lane_hash = lane_hash(attempt.session),
-                                                     .outputs = std::move(scope.outputs_),
-                                                     .state = std::move(scope.writes_)})) {
+  const bool has_pending = !scope.outputs_.empty() || !scope.writes_.empty() || needs_entry;
+  if (has_pending && !add_pending(scope)) {
     return Error(Errc::kFenced,
                  fmt::format("offset {} of {} was skipped (gap.timeout.ms) while its handler ran: "
                              "it was dead-lettered and its effects are discarded",

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/session/quarantine.h"
 #include "operators/session/session_shared.h"
 
 #include <weir/runtime/lanes.h>
@@ -32,6 +33,16 @@ class SessionEffects {
     bool is_revoked() const { return !partition_->is_owned_in(attempt_.fence.epoch); }
     // The effects of this record, or of a later one of its session, are in the state already.
     Result<bool> is_applied();
+    // Applies the session's quarantine. An outcome: no handler runs.
+    std::optional<Outcome> apply_quarantine() {
+      return Quarantine::may_concern(*partition_, *attempt_.record, attempt_.session)
+                 ? judge_quarantine()
+                 : std::nullopt;
+    }
+    // The record for the handler: the attempt's, or a held one that it releases.
+    const RecordView& record() const {
+      return step_ != nullptr && step_->held != nullptr ? step_->held->record : *attempt_.record;
+    }
 
    private:
     friend class SessionEffects;
@@ -39,6 +50,7 @@ class SessionEffects {
           const Attempt& attempt)
         : shared_(&shared), partition_(std::move(partition)), attempt_(attempt) {}
     bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
+    std::optional<Outcome> judge_quarantine();
     Status check_state_use();
     Result<NullableBytes> read(std::string key);
     void write(std::string key, NullableBytes value);
@@ -50,7 +62,8 @@ class SessionEffects {
     std::vector<StateWrite> writes_;       // one per key
     std::forward_list<StateWrite> reads_;  // one per key; get() returns views of them
     std::optional<Outcome> admission_;     // of the first use of state
-    bool is_applied_ = false;              // the mark is not set back
+    std::shared_ptr<ReplayStep> step_;
+    bool is_applied_ = false;  // the mark is not set back
   };
 
   // `shared` outlives it.
@@ -66,18 +79,28 @@ class SessionEffects {
   std::optional<Outcome> take_refusal() { return std::exchange(refusal_, std::nullopt); }
   // Returns, once, the attempt whose effects have reached pending_bytes_max.
   std::optional<Attempt> take_overflow() { return std::exchange(overflow_, std::nullopt); }
+  // Returns, once, the step of the scope that has just ended, which keeps its record() alive.
+  std::shared_ptr<const ReplayStep> take_step() { return std::move(step_); }
   // Call before the worker becomes idle, so that it keeps no revoked store in memory.
   void release_partitions() { cached_.clear(); }
 
  private:
   Status check_writes(const Scope& scope) const;
   Status route_outputs(Scope& scope) const;
+  // False: the record was skipped.
+  bool add_pending(Scope& scope);
 
   SessionShared& shared_;
   std::vector<std::shared_ptr<SessionPartition>> cached_;  // by number
   std::optional<Attempt> overflow_;
   std::optional<Outcome> refusal_;
+  std::shared_ptr<const ReplayStep> step_;
 };
+
+// The row that marks the record at `offset` as applied (skips_applied).
+StateWrite applied_mark(const SessionPartition& partition, NullableBytes session, Offset offset,
+                        Timestamp timestamp);
+
 static_assert(EffectScope<SessionEffects>);
 
 }  // namespace weir::internal

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/session/pending_effects.h"
+#include "operators/session/quarantine_filter.h"
 #include "operators/session/session_store.h"
 
 #include <weir/operators/session.h>
@@ -28,6 +29,24 @@ inline bool is_exactly_once(const SessionProcessorOptions& options) {
   return options.processing_guarantee == ProcessingGuarantee::kExactlyOnceV2;
 }
 
+inline bool has_quarantine(const SessionProcessorOptions& options) {
+  return options.lanes.retry.on_exhausted == OnExhausted::kQuarantine;
+}
+
+// The quarantine is kept in the store, so it needs one even if the handler has no state.
+inline bool has_store(const SessionProcessorOptions& options) {
+  return options.has_state || has_quarantine(options);
+}
+
+// The options of the engine, whose own quarantine would end with the assignment.
+inline SessionOptions engine_options(const SessionProcessorOptions& options) {
+  SessionOptions lanes = options.lanes;
+  if (has_quarantine(options)) {
+    lanes.retry.on_exhausted = OnExhausted::kDeadLetter;
+  }
+  return lanes;
+}
+
 // What a worker needs of a partition between its assignment and its release.
 //
 // Threading: created and restored on the polling thread, then shared with all workers.
@@ -35,16 +54,29 @@ struct SessionPartition {
   TopicPartition source;
   Uuid source_id;
   std::int32_t source_partitions = 0;
-  std::unique_ptr<SessionStore> state;  // null without has_state
+  std::unique_ptr<SessionStore> state;  // null without has_store()
   SinkTopic changelog = 0;              // in SessionTopics
   SessionGuard* guard = nullptr;        // null: its producers cannot split a session
   PendingEffects pending;
+  QuarantineFilter quarantined;
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};
   std::atomic<std::uint32_t> epoch{0};  // of this assignment, as in FencingToken
 
   bool is_owned_in(std::uint32_t assignment_epoch) const {
     return !is_retired && epoch == assignment_epoch;
+  }
+  // Sets the latest value and timestamp of `entry.key`, if there is one. Requires: a store.
+  Status read(StateWrite& entry) const {
+    // A commit updates the store before it removes the pending write.
+    if (!pending.read(entry)) {
+      WEIR_TRY_ASSIGN(auto stored, state->rows().get_committed(entry.key));
+      if (stored.has_value()) {
+        entry.value = std::move(stored->value);
+        entry.timestamp = stored->timestamp;
+      }
+    }
+    return {};
   }
 };
 

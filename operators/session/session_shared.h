@@ -43,6 +43,7 @@ struct SessionShared {
   SessionPartitions partitions;
   SessionCounters counters;
   std::atomic<bool> is_closing{false};
+  std::atomic<bool> has_replayed{false};  // PendingEffects::add_step() has been called
 };
 
 }  // namespace weir::internal

@@ -36,6 +36,9 @@ void count(std::atomic<std::uint64_t>& counter) {
 }
 
 void count_end(SessionCounters& counters, const Outcome& outcome) {
+  if (outcome.quarantine != Outcome::Quarantine::kNone) {
+    return;  // no handler ran
+  }
   if (outcome.kind == Outcome::Kind::kOk) {
     count(counters.handled);
     return;
@@ -89,6 +92,9 @@ std::optional<Outcome> SessionWorker::begin(const Attempt& attempt, SessionEffec
     count(shared_.counters.skipped_applied);
     return Outcome::ok();
   }
+  if (std::optional<Outcome> known = scope.apply_quarantine()) [[unlikely]] {
+    return known;
+  }
   count(shared_.counters.attempts);
   if (attempt.number > 1) {
     count(shared_.counters.retries);
@@ -101,10 +107,11 @@ std::optional<TraceContext> SessionWorker::begin_span(const Attempt& attempt,
   return attempt.record->headers.empty() ? std::nullopt : spans_.begin(attempt, scope.partition());
 }
 
-Outcome SessionWorker::handle(const Attempt& attempt, SessionEffects::Scope& scope) {
+Outcome SessionWorker::handle(Attempt attempt, SessionEffects::Scope& scope) {
   if (std::optional<Outcome> known = begin(attempt, scope)) {
     return *std::move(known);
   }
+  attempt.record = &scope.record();
   const TopicPartition& source = scope.partition()->source;
   const std::string event_id = event_id_of(source, *attempt.record);
   const std::optional<TraceContext> trace = begin_span(attempt, scope);
@@ -132,6 +139,10 @@ void SessionWorker::run(LaneRuns& runs) {
       }
       count_end(worker_.shared_.counters, outcome);
       worker_.spans_.end(run, outcome);
+      if (const auto step = worker_.effects_.take_step();
+          step != nullptr && !step->is_last && outcome.kind == Outcome::Kind::kOk) {
+        outcome.quarantine = Outcome::Quarantine::kProgress;
+      }
       if (const std::optional<Attempt> overflow = worker_.effects_.take_overflow()) {
         runs_.throttle_partition_of(*overflow);
       }
@@ -170,6 +181,7 @@ void SessionWorker::run_async(LaneRuns& runs) {
     if (std::optional<Outcome> known = begin(attempt, scope)) {
       end_attempt(runs, effects_, std::move(scope), attempt.run, *std::move(known));
     } else {
+      attempt.record = &scope.record();
       std::optional<TraceContext> trace = begin_span(attempt, scope);
       async_->start(attempt, std::move(scope), std::move(trace), on_ended);
     }

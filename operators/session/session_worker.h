@@ -33,7 +33,7 @@ class SessionWorker final : public LaneWorker {
  private:
   // What is to be done before a handler sees the attempt; an outcome: it need not.
   std::optional<Outcome> begin(const Attempt& attempt, SessionEffects::Scope& scope);
-  Outcome handle(const Attempt& attempt, SessionEffects::Scope& scope);
+  Outcome handle(Attempt attempt, SessionEffects::Scope& scope);
   void run_async(LaneRuns& runs);
   // Begins the attempt's span when its record has a trace context.
   std::optional<TraceContext> begin_span(const Attempt& attempt,

@@ -1,24 +1,25 @@
 #include "operators/session/session_writer.h"
 
+#include "operators/session/session_effects.h"
+
+#include <weir/runtime/logger.h>
 #include <weir/runtime/session_hash.h>
 
 #include <utility>
+#include <vector>
 
 namespace weir::internal {
 
 Result<std::unique_ptr<SessionWriter>> SessionWriter::open(Backend& backend,
                                                            SessionShared& shared) {
-  std::unique_ptr<RecordSink> sink;
-  LetterSink* collector = nullptr;
-  if (is_exactly_once(shared.options)) {
-    auto created = std::make_unique<LetterSink>(shared.topics);
-    collector = created.get();
-    sink = std::move(created);
-  } else {
-    WEIR_TRY_ASSIGN(sink,
+  std::unique_ptr<SessionWriter> writer(
+      new SessionWriter(shared, std::make_unique<LetterSink>(shared.topics)));
+  if (!is_exactly_once(shared.options) && !has_quarantine(shared.options)) {
+    WEIR_TRY_ASSIGN(auto sink,
                     backend.make_sink({.client_id = shared.options.group, .transactional_id = {}}));
+    writer->direct_.emplace(std::move(sink), shared.options, shared.partitions, shared.clock);
   }
-  return std::unique_ptr<SessionWriter>(new SessionWriter(shared, std::move(sink), collector));
+  return writer;
 }
 
 void SessionWriter::set_waker(std::function<void()> waker) {
@@ -27,39 +28,128 @@ void SessionWriter::set_waker(std::function<void()> waker) {
   }
 }
 
+// The steps of a release commit without their record, but not before their outputs are durable.
 Status SessionWriter::flush() {
-  return shared_.output_queue != nullptr ? shared_.output_queue->flush() : Status();
+  std::vector<std::pair<std::shared_ptr<SessionPartition>, std::uint64_t>> sequences;
+  if (shared_.has_replayed) {
+    for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
+      sequences.emplace_back(partition, partition->pending.sequence());
+    }
+  }
+  if (shared_.output_queue != nullptr) {
+    WEIR_TRY(shared_.output_queue->flush());
+    if (shared_.output_queue->is_withholding()) {
+      return {};
+    }
+  }
+  for (const auto& [partition, sequence] : sequences) {
+    partition->pending.seal(sequence);
+  }
+  return {};
 }
 
-bool SessionWriter::add_to_transaction(const DeadLetter& letter) {
-  const bool is_encoded = letters_.write({&letter, 1}, [](RunId /*id*/, bool /*ok*/) {}) == 1;
-  RecordEffects effects{
-      .lane_hash = lane_hash(letter.session), .outputs = collector_->take(), .state = {}};
-  const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
-  if (!is_encoded || !partition->is_owned_in(letter.epoch)) {
+bool SessionWriter::is_transactional(const DeadLetter& letter, SessionPartition& partition) const {
+  // A quarantine outlasts a change of session.on.exhausted.
+  return !direct_.has_value() ||
+         (partition.state != nullptr &&
+          (!Quarantine::load(partition).ok() ||
+           Quarantine::may_concern(partition, *letter.record, letter.session)));
+}
+
+bool SessionWriter::add_to_transaction(const DeadLetter& letter, SessionPartition& partition) {
+  if (partition.state == nullptr) {
+    return add_hold(letter, {.letter = letter}, partition);
+  }
+  Status status = Quarantine::load(partition);
+  bool is_added = false;
+  if (status.ok()) {
+    const MutexLock lock(partition.quarantined.mutex);
+    Result<QuarantineHold> hold = Quarantine(shared_, partition, letter.session).hold(letter);
+    status = hold.status();
+    if (hold.ok() && hold->is_overflow) {
+      status = Error(Errc::kNoSpace,
+                     "session.quarantine.max.sessions is reached, so the session continues without "
+                     "its dead-letter record; redrive or discard other sessions, or raise it");
+    }
+    is_added = hold.ok() && add_hold(letter, std::move(hold).value(), partition);
+  }
+  if (!status.ok() && shared_.clock.monotonic() >= next_warning_) {
+    next_warning_ = shared_.clock.monotonic() + DeadLetterLog::kInterval;
+    WEIR_WARN("cannot quarantine a record{} partition={} offset={} error=\"{}\"",
+              is_added ? "" : "; its session waits", partition.source.to_string(),
+              letter.record->offset.value(), status.error().to_string());
+  }
+  return is_added;
+}
+
+bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,
+                             SessionPartition& partition) {
+  if (!hold.letter.has_value()) {
+    return true;
+  }
+  const bool is_encoded = collected_.write({&*hold.letter, 1}, [](RunId /*id*/, bool /*ok*/) {},
+                                           {hold.head, hold.ticket}) == 1;
+  RecordEffects effects{.lane_hash = lane_hash(letter.session),
+                        .outputs = collector_.take(),
+                        .state = std::move(hold.writes)};
+  if (!is_encoded) {
     return false;
   }
-  if (letter.reason == DeadLetterReason::kGapTimeout) {
-    partition->pending.add_skipped(letter.record->offset, std::move(effects));
-  } else {
-    partition->pending.add(letter.record->offset, std::move(effects));
+  const Offset offset = letter.record->offset;
+  if (shared_.options.skips_applied && !effects.state.empty()) {
+    // After a rewind, the record would otherwise be held twice.
+    effects.state.push_back(applied_mark(partition, letter.session, offset, shared_.clock.now()));
+  }
+  const bool is_added = letter.reason == DeadLetterReason::kGapTimeout
+                            ? partition.pending.add_skipped(offset, std::move(effects))
+                            : partition.pending.add(offset, std::move(effects));
+  if (is_added) {
+    if (hold.is_new) {
+      partition.quarantined.add(letter.session);
+    }
+    note_written(*hold.letter);
   }
   return true;
 }
 
+void SessionWriter::note_written(const DeadLetter& letter) {
+  shared_.counters.dead_letters.fetch_add(1, std::memory_order_relaxed);
+  const TopicPartition source = shared_.partitions.get(letter.partition)->source;
+  log_.add(letter, source, dead_letter_topic_of(shared_.options, source.topic));
+}
+
+void SessionWriter::answer(RunId letter, bool ok, LaneRuns& runs) {
+  if (!ok) {
+    shared_.counters.letter_failures.fetch_add(1, std::memory_order_relaxed);
+  }
+  runs.answer_letter(letter, ok);
+}
+
 void SessionWriter::write(std::span<const DeadLetter> letters, LaneRuns& runs) {
-  const auto report = [&](RunId letter, bool ok) {
-    (ok ? shared_.counters.dead_letters : shared_.counters.letter_failures)
-        .fetch_add(1, std::memory_order_relaxed);
-    runs.answer_letter(letter, ok);
-  };
-  if (collector_ == nullptr) {
-    letters_.write(letters, report);
+  std::vector<DeadLetter> direct;
+  for (const DeadLetter& letter : letters) {
+    const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
+    if (!partition->is_owned_in(letter.epoch)) {
+      answer(letter.id, false, runs);
+    } else if (is_transactional(letter, *partition)) {
+      answer(letter.id, add_to_transaction(letter, *partition), runs);
+    } else if (shared_.lease.is_held()) {
+      direct.push_back(letter);
+    } else {
+      answer(letter.id, false, runs);
+    }
+  }
+  if (direct.empty() || !direct_.has_value()) {
     return;
   }
-  for (const DeadLetter& letter : letters) {
-    report(letter.id, add_to_transaction(letter));
-  }
+  std::size_t next = 0;  // they are answered in order
+  direct_->write(direct, [&](RunId letter, bool ok) {
+    if (ok) {
+      note_written(direct[next]);
+    }
+    ++next;
+    answer(letter, ok, runs);
+  });
 }
 
 }  // namespace weir::internal

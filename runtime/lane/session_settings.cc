@@ -240,7 +240,8 @@ const std::array kProperties{
            .min = 0,
            .max = kMsMax,
            .one_of = {},
-           .doc = "Maximum time to wait for running handlers when a partition is revoked."},
+           .doc = "How long a rebalance or a shutdown keeps a partition for its running handlers. "
+                  "After that, the next owner may run a session concurrently."},
     Member{.name = "session.state.ttl.ms",
            .member = &SessionSettings::state_ttl_ms,
            .min = 0,

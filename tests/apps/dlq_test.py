@@ -72,5 +72,26 @@ class Letters(Case):
         self.assert_fails(2, "--max-redrives", arguments=("dlq", "redrive", "chat.dlq", "--max-redrives", "0"))
 
 
+class Quarantine(Case):
+    def test_discard_marks_the_records_and_sends_one_request_for_each_session(self):
+        self.run_program("chat_sessions", "--quiet", "--sessions", "20", "--messages", "400", "--fail-rate", "0",
+                         "--nonsense-rate", "0.05", "--quarantine")
+
+        def dlq(verb, *arguments):
+            return [json.loads(line) for line in self.weir("dlq", verb, "chat.dlq", "-o", "json", *arguments).splitlines()]
+
+        letters = dlq("list")
+        sessions = len({letter["session"] for letter in letters})
+        self.assertGreater(len(letters), sessions)
+        expected = {"topic": "chat.dlq", "discarded": len(letters), "sessions": sessions, "held": 0, "executed": False}
+        self.assertEqual(dlq("discard"), [expected])
+        self.assertEqual(dlq("discard", "--first-only"), [{**expected, "discarded": sessions}])
+        before = len(self.weir("consume", "chat").splitlines())
+        self.assertEqual(dlq("discard", "--execute"), [{**expected, "executed": True}])
+        self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + sessions)
+        self.assertTrue(all(letter["discarded"] and not letter["redriven"] for letter in dlq("list")))
+        self.assertEqual(dlq("redrive", "--execute")[0]["redriven"], 0)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -29,6 +29,7 @@ struct StoredDeadLetter {
   bool is_value_omitted = false;
   bool is_redriven = false;       // from here
   bool is_from_pipeline = false;  // described by __streams.errors.* headers
+  bool is_discarded = false;      // by discard_quarantined()
 };
 
 struct DeadLetterFilter {
@@ -51,7 +52,7 @@ struct RedriveOptions {
 
 struct RedriveResult {
   std::uint64_t redriven = 0;  // or would be
-  std::uint64_t already = 0;   // by an earlier call
+  std::uint64_t already = 0;   // by an earlier call, or discarded
   std::uint64_t held = 0;      // cannot go, or stand behind one of their session that cannot
 };
 
@@ -63,9 +64,29 @@ using OnRedrive = std::function<void(const StoredDeadLetter&, std::string_view h
 // session. What was sent is kept in the compacted topic "<topic>.redriven", so that no later call
 // sends it again; a crash in between may send up to 1,000 letters twice, with the same event ids.
 // A redriven record comes behind records of its session that were handled meanwhile, unless the
-// session was in quarantine: then behind those that are letters too.
+// session is in quarantine: then its processor, which may be running, handles all records of the
+// session once and in their original order.
 // Errors: kUnknownTopic (the letters', or a source that was deleted), the log's.
 Result<RedriveResult> redrive_dead_letters(Backend& log, const RedriveOptions& options,
                                            const OnRedrive& on_redrive);
+
+struct DiscardOptions {
+  std::string topic;                        // of the dead letters
+  std::optional<std::string> session = {};  // none: every quarantined session
+  bool is_first_only = false;               // only the record that failed; the later ones run
+  bool executes = false;                    // false: only say what would be done
+};
+
+struct DiscardResult {
+  std::uint64_t sessions = 0;  // released, or would be
+  std::uint64_t records = 0;   // given up
+  std::uint64_t held = 0;      // sessions whose dead-letter record no longer identifies them
+};
+
+// Gives up the records that quarantined sessions have in the dead-letter topic now, and releases
+// the sessions. The request travels through the source partition as a marked copy of the record
+// that failed. Sessions whose redrive has been sent already are left alone.
+// Errors: as redrive_dead_letters().
+Result<DiscardResult> discard_quarantined(Backend& log, const DiscardOptions& options);
 
 }  // namespace weir

@@ -1,0 +1,132 @@
+#include "operators/commit/redriven_letters.h"
+#include "operators/session/quarantine_format.h"
+#include "operators/session/redrive_sender.h"
+
+#include <weir/operators/dead_letters.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <vector>
+
+namespace weir {
+namespace internal {
+namespace {
+
+// Reads the topic twice: first to find each session's last failure, then to send its copy.
+// Bounds: about 50 bytes for each quarantined record that is neither redriven nor discarded.
+class Discard {
+ public:
+  Discard(Backend& log, const DiscardOptions& options)
+      : log_(log), options_(options), sender_(log, options.topic) {}
+
+  Result<DiscardResult> run() {
+    WEIR_TRY(read(&Discard::survey));
+    if (options_.executes) {
+      WEIR_TRY(sender_.open());
+    }
+    const Status released = read(&Discard::release);
+    const Status marked = sender_.flush();
+    WEIR_TRY(Status(released));
+    WEIR_TRY(Status(marked));
+    return result_;
+  }
+
+ private:
+  struct Unmarked {
+    PartitionId partition;
+    Offset offset;
+    std::uint64_t sequence = 0;
+  };
+  struct Session {
+    std::uint64_t round = 0;  // the last
+    std::uint64_t last = 0;   // sequence
+    std::vector<Unmarked> unmarked;
+  };
+  using Step = Status (Discard::*)(const StoredDeadLetter&, const QuarantineTicket&);
+
+  Status read(Step step) {
+    return read_dead_letters(log_, options_.topic, {.session = options_.session, .reason = {}},
+                             [&](const StoredDeadLetter& letter) {
+                               const auto ticket = QuarantineTicket::read(letter.record.headers);
+                               return ticket.has_value() && !letter.is_from_pipeline
+                                          ? (this->*step)(letter, *ticket)
+                                          : Status();
+                             });
+  }
+
+  Status survey(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
+    Session& session = sessions_[ticket.id];
+    session.round = std::max(session.round, ticket.round);
+    session.last = std::max(session.last, ticket.sequence);
+    if (!letter.is_redriven && !letter.is_discarded) {
+      session.unmarked.push_back(
+          {letter.partition.partition, letter.record.offset, ticket.sequence});
+    }
+    return {};
+  }
+
+  Status release(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
+    const Session& session = sessions_[ticket.id];
+    if (ticket.round != session.round || letter.reason == "quarantined" || letter.is_redriven ||
+        letter.is_discarded) {
+      return {};
+    }
+    // Without the value, only the key can route the copy to its session.
+    if (!letter.source.has_value() ||
+        (letter.is_value_omitted && letter.record.key.to_owned() != letter.session.to_owned())) {
+      ++result_.held;
+      return {};
+    }
+    const std::uint64_t last = options_.is_first_only ? ticket.sequence : session.last;
+    ++result_.sessions;
+    result_.records += last - ticket.sequence + 1;
+    if (!options_.executes) {
+      return {};
+    }
+    WEIR_TRY(send(letter, last));
+    for (const Unmarked& one : session.unmarked) {
+      const bool is_given_up = one.sequence >= ticket.sequence && one.sequence <= last;
+      WEIR_TRY(sender_.mark({options_.topic, one.partition}, one.offset,
+                            is_given_up ? kMarkDiscarded : kMarkSent));
+    }
+    return {};
+  }
+
+  Status send(const StoredDeadLetter& letter, std::uint64_t last) {
+    Headers headers(letter.record.headers);
+    headers.add(kQuarantineDiscard, ByteView(std::to_string(last)));
+    RecordView record = letter.record;
+    record.headers = headers.view();
+    record.timestamp = kNoTimestamp;  // the topic may no longer accept the original one
+    if (letter.is_value_omitted) {
+      record.value = ByteView("");  // null would be a tombstone
+    }
+    return sender_.send({.partition = letter.partition,
+                         .record = record,
+                         .source = letter.source,
+                         .source_offset = {},
+                         .event_id = letter.event_id,
+                         .session = letter.session,
+                         .reason = {},
+                         .attempts = {},
+                         .error_class = {},
+                         .error_message = {},
+                         .redrive_count = letter.redrive_count});
+  }
+
+  Backend& log_;
+  const DiscardOptions& options_;
+  RedriveSender sender_;
+  std::map<std::uint64_t, Session> sessions_;  // by QuarantineTicket::id
+  DiscardResult result_;
+};
+
+}  // namespace
+}  // namespace internal
+
+Result<DiscardResult> discard_quarantined(Backend& log, const DiscardOptions& options) {
+  return internal::Discard(log, options).run();
+}
+
+}  // namespace weir

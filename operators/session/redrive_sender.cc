@@ -1,0 +1,95 @@
+#include "operators/session/redrive_sender.h"
+
+#include "operators/commit/redriven_letters.h"
+#include "operators/session/dead_letter_headers.h"
+#include "operators/session/quarantine_format.h"
+
+#include <weir/runtime/murmur2.h>
+
+#include <optional>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::size_t kUnmarkedMax = 1'000;
+
+// When partitions are added, a quarantine moves with its session's state.
+PartitionId redrive_partition(const StoredDeadLetter& letter, PartitionId source,
+                              std::int32_t partitions) {
+  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(letter.record.headers);
+  const NullableBytes key = letter.record.key;
+  const bool has_moved =
+      ticket.has_value() && !letter.is_from_pipeline && ticket->partitions > 0 &&
+      ticket->partitions < static_cast<std::uint64_t>(partitions) && !key.is_null() &&
+      key.view() == letter.session.view_or_empty() &&
+      partition_for_key(key.view(), static_cast<std::int32_t>(ticket->partitions)) == source;
+  return has_moved ? partition_for_key(key.view(), partitions) : source;
+}
+
+}  // namespace
+
+Status RedriveSender::open() {
+  WEIR_TRY_ASSIGN(const TopicDescription letters, log_.admin().describe_topic(topic_));
+  topic_id_ = letters.id;
+  const std::string name = redriven_topic_of(topic_);
+  const auto made = log_.admin().create_topic({name, 1, {{"cleanup.policy", "compact"}}});
+  if (!made.ok() && made.error().code() != Errc::kTopicExists) {
+    return made.status();
+  }
+  WEIR_TRY_ASSIGN(sink_, log_.make_sink({.client_id = "weir-redrive", .transactional_id = {}}));
+  WEIR_TRY_ASSIGN(marks_, sink_->open_topic(name));
+  return {};
+}
+
+Result<std::int32_t> RedriveSender::partitions_of(const std::string& topic) {
+  const auto known = partitions_.find(topic);
+  if (known != partitions_.end()) {
+    return known->second;
+  }
+  WEIR_TRY_ASSIGN(const TopicDescription description, log_.admin().describe_topic(topic));
+  partitions_.emplace(topic, description.partitions);
+  return description.partitions;
+}
+
+Status RedriveSender::send(const StoredDeadLetter& letter) {
+  WEIR_ASSERT(letter.source.has_value());
+  const TopicPartition& source = *letter.source;
+  if (!targets_.contains(source.topic)) {
+    WEIR_TRY_ASSIGN(const SinkTopicInfo target, sink_->open_topic(source.topic));
+    targets_.emplace(source.topic, target);
+  }
+  const SinkTopicInfo& target = targets_.at(source.topic);
+  Headers headers(letter.record.headers);
+  headers.remove(kRedriveCount);
+  headers.add(kRedriveCount, ByteView(std::to_string(letter.redrive_count + 1)));
+  if (!letter.is_from_pipeline && !letter.record.headers.last(kEventId).has_value()) {
+    headers.add(kEventId, letter.event_id);
+  }
+  const RecordRef record{.key = letter.record.key,
+                         .value = letter.record.value,
+                         .timestamp = letter.record.timestamp,
+                         .headers = headers.view()};
+  return sink_->send(target.handle, redrive_partition(letter, source.partition, target.partitions),
+                     {&record, 1});
+}
+
+Status RedriveSender::mark(const TopicPartition& partition, Offset offset, std::string_view mark) {
+  unwritten_.emplace_back(redriven_key(topic_id_, partition, offset), mark);
+  return unwritten_.size() >= kUnmarkedMax ? flush() : Status();
+}
+
+// The records first: a mark without its record would lose it.
+Status RedriveSender::flush() {
+  if (unwritten_.empty()) {
+    return {};
+  }
+  WEIR_TRY(sink_->flush().status());
+  for (const auto& [key, value] : unwritten_) {
+    const RecordRef mark{.key = ByteView(key), .value = value, .headers = {}};
+    WEIR_TRY(sink_->send(marks_.handle, PartitionId(0), {&mark, 1}));
+  }
+  unwritten_.clear();
+  return sink_->flush().status();
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,42 @@
+#pragma once
+
+#include <weir/operators/dead_letters.h>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+
+// Sends dead-letter records back to their source, and records that in "<topic>.redriven".
+//
+// Threading: not thread-safe.
+// Bounds:    marks are written after at most 1,000 records.
+class RedriveSender {
+ public:
+  // `log` outlives it. Nothing is written or created before open().
+  RedriveSender(Backend& log, std::string topic) : log_(log), topic_(std::move(topic)) {}
+
+  Status open();
+  Result<std::int32_t> partitions_of(const std::string& topic);
+  // Requires: the record has a source.
+  Status send(const StoredDeadLetter& letter);
+  // `mark` is kMarkSent or kMarkDiscarded. It is written after what has been sent before.
+  Status mark(const TopicPartition& partition, Offset offset, std::string_view mark);
+  Status flush();
+
+ private:
+  Backend& log_;
+  std::string topic_;
+  Uuid topic_id_;
+  std::unique_ptr<RecordSink> sink_;
+  SinkTopicInfo marks_;
+  std::map<std::string, SinkTopicInfo> targets_;
+  std::map<std::string, std::int32_t> partitions_;
+  std::vector<std::pair<std::string, std::string_view>> unwritten_;
+};
+
+}  // namespace weir::internal
