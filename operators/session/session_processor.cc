@@ -1,6 +1,7 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/departed_producers.h"
+#include "operators/session/quarantine.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
 #include "operators/session/session_rows.h"
@@ -64,7 +65,7 @@ class SessionProcessorImpl final : public SessionProcessor {
     if (done.ok() && transactions_ != nullptr) {
       done = transactions_->failure();
     }
-    if (done.ok() && options().has_state) {
+    if (done.ok() && has_store(options())) {
       done = maintain_stores();
     }
     if (done.ok()) {
@@ -118,7 +119,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   bool has_transactional_outputs() const {
     return is_exactly_once() || options().has_transactional_outputs;
   }
-  bool has_transactions() const { return options().has_state || has_transactional_outputs(); }
+  bool has_transactions() const { return has_store(options()) || has_transactional_outputs(); }
   bool reads_committed() const {
     return is_exactly_once() || options().isolation_level == "read_committed";
   }
@@ -218,7 +219,7 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
     inputs_[topic.name] = topic.partitions;
   }
   WEIR_TRY(prepare_state_topics(backend_, options(), topic));
-  if (options().has_state) {
+  if (has_store(options())) {
     const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
     WEIR_TRY_ASSIGN(const SinkTopicInfo known, shared_.topics.open(changelog.topic));
     opened->changelog = known.handle;
@@ -357,8 +358,8 @@ Status SessionProcessorImpl::start() {
     parts.lane_map_bytes_max = kLaneMapBytesMax;
   }
   parts.cpu_share = [this] { return cpu_.share(); };
-  WEIR_TRY_ASSIGN(engine_,
-                  SessionEngine::open(options().lanes, std::move(parts), options().topics));
+  WEIR_TRY_ASSIGN(
+      engine_, SessionEngine::open(engine_options(options()), std::move(parts), options().topics));
   status_file_.emplace(options(), shared_.clock);
   metrics_handle_ = metrics_.add(
       [this](std::vector<MetricSample>& samples) { collect_session_metrics(status({}), samples); });
@@ -382,6 +383,7 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
     asked.wait = Duration::zero();  // nobody polls any more
   }
   status.report = engine_->report(asked);
+  Quarantine::report(shared_, query, status.report);
   const auto& by_code = shared_.counters.failures_by_code;
   for (std::size_t code = 0; code < by_code.size(); ++code) {
     if (by_code[code] > 0) {

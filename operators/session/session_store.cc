@@ -143,7 +143,9 @@ Result<std::vector<StateWrite>> SessionStore::find_expired() {
                                                          kSweepPauseMin, kSweepPauseMax));
   tombstones.reserve(keys.size());
   for (std::string& key : keys) {
-    tombstones.push_back({std::move(key), std::nullopt, clock_.now()});
+    if (!is_quarantine_key(key)) {
+      tombstones.push_back({std::move(key), std::nullopt, clock_.now()});
+    }
   }
   return tombstones;
 }

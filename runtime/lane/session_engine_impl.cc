@@ -1,5 +1,6 @@
 #include "runtime/lane/session_engine_impl.h"
 
+#include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_settings.h>
 
@@ -359,12 +360,14 @@ void SessionEngineImpl::report_gaps() {
     WEIR_ERROR("records of a session were handled out of order: {} so far", violations);
   }
   for (const SkippedGap& gap : dispatcher_.gaps()) {
-    const StuckRecord record{names_[gap.partition], gap.offset, gap.age};
+    StuckRecord record{names_[gap.partition], gap.offset, gap.age};
+    record.session = gap.session;
     WEIR_ERROR(
         "offset {} of {} was skipped after {} ms and written to the dead-letter topic "
-        "(gap.timeout.ms)",
+        "(gap.timeout.ms) session={}",
         gap.offset.value(), record.partition.to_string(),
-        std::chrono::duration_cast<std::chrono::milliseconds>(gap.age).count());
+        std::chrono::duration_cast<std::chrono::milliseconds>(gap.age).count(),
+        gap.session.has_value() ? json_bytes(ByteView(*gap.session).substr(0, 100)) : "null");
     if (parts_.on_gap_skipped) {
       parts_.on_gap_skipped(record);
     }

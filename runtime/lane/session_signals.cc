@@ -272,6 +272,7 @@ SessionSignals SessionEngineImpl::signals() const {
       signals.lanes_dead_letter += survey.dead_letter;
       signals.records_behind_failures += survey.behind_failures;
       signals.depths.add(survey.depths);
+      signals.is_outage = signals.is_outage || survey.is_outage;
     }
     signals.lanes_created += survey.created;
     signals.lanes_evicted += survey.evicted;
