@@ -377,7 +377,8 @@ Result<MetadataPtr> Client::await_brokers(Duration timeout) {
   return metadata;
 }
 
-Result<EventPtr> Client::request(std::string_view action, Duration timeout, const Request& send) {
+Result<EventPtr> Client::request(std::string_view action, Duration timeout, const Request& send,
+                                 const std::atomic<bool>* cancel) {
   const Owned<rd_kafka_AdminOptions_t, rd_kafka_AdminOptions_destroy> options(
       rd_kafka_AdminOptions_new(handle_, RD_KAFKA_ADMIN_OP_ANY));
   rd_kafka_AdminOptions_set_request_timeout(options.get(), std::max(1, to_ms(timeout)), nullptr, 0);
@@ -385,7 +386,12 @@ Result<EventPtr> Client::request(std::string_view action, Duration timeout, cons
   rd_kafka_AdminOptions_set_operation_timeout(options.get(), to_ms(timeout * 4 / 5), nullptr, 0);
   const QueuePtr queue(rd_kafka_queue_new(handle_));
   send(options.get(), queue.get());
-  EventPtr event(rd_kafka_queue_poll(queue.get(), to_ms(timeout) + 100));
+  constexpr Duration kSlice = std::chrono::milliseconds(100);
+  const Deadline deadline(timeout + kSlice);
+  EventPtr event;
+  while (!event && !deadline.expired() && (cancel == nullptr || !*cancel)) {
+    event.reset(rd_kafka_queue_poll(queue.get(), to_ms(std::min(deadline.left(), kSlice))));
+  }
   if (!event) {
     return check(RD_KAFKA_RESP_ERR__TIMED_OUT, action).error();
   }

@@ -75,9 +75,10 @@ class Client {
   Result<MetadataPtr> await_brokers(Duration timeout);
   Status connect(Duration timeout) { return await_brokers(timeout).status(); }
 
-  // Sends an admin request and waits for its result event.
+  // Sends an admin request and waits for its result event, or until `cancel` is true.
   using Request = std::function<void(rd_kafka_AdminOptions_t*, rd_kafka_queue_t*)>;
-  Result<EventPtr> request(std::string_view action, Duration timeout, const Request& send);
+  Result<EventPtr> request(std::string_view action, Duration timeout, const Request& send,
+                           const std::atomic<bool>* cancel = nullptr);
 
   // Runs pending error and delivery callbacks.
   void serve(Duration timeout = Duration::zero()) const { rd_kafka_poll(handle_, to_ms(timeout)); }

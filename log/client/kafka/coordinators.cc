@@ -68,11 +68,13 @@ Status Coordinators::request(const std::string& group, const std::string& action
     return Error(Errc::kInvalidArgument, "a group id must not be empty");
   }
   const auto attempt = [&](Client& client, Duration timeout) {
-    const Result<EventPtr> event = client.request(action, timeout, [&](auto* options, auto* queue) {
+    const auto send_without_timeout = [&](auto* options, auto* queue) {
       // librdkafka's own timeout must not fire before the client is discarded.
       rd_kafka_AdminOptions_set_request_timeout(options, to_ms(std::chrono::hours(1)), nullptr, 0);
       send(client.get(), options, queue);
-    });
+    };
+    const Result<EventPtr> event =
+        client.request(action, timeout, send_without_timeout, limits.cancel);
     return event.ok() ? read(client, event->get()) : event.status();
   };
   const Duration total = limits.timeout.value_or(context_->config().api_timeout);

@@ -8,7 +8,7 @@ enum class PendingOffsets { kIgnore, kFail };
 
 struct RequestLimits {
   std::optional<Duration> timeout = {};       // of all attempts; none: the API timeout
-  const std::atomic<bool>* cancel = nullptr;  // once it is true, kClosed replaces the next attempt
+  const std::atomic<bool>* cancel = nullptr;  // once it is true, the request ends with an error
 };
 
 // Requests to group coordinators from outside the group.

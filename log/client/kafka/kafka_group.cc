@@ -10,6 +10,7 @@ namespace {
 constexpr const char* kUpgradeAssignor = "roundrobin";
 // How long a member that has switched waits for the others to leave the eager group.
 constexpr Duration kUpgradeWait = std::chrono::seconds(30);
+constexpr int kUpgradesMax = 3;
 // The group can change its protocol while a member is switching to it.
 constexpr int kCooperativeSwitchesMax = 4;
 
@@ -40,6 +41,7 @@ Status KafkaGroup::start_member(std::vector<std::string> assignors) {
   forget_membership();
   offers_upgrade_ = prefers_cooperative() && options.assignors.front() == kUpgradeAssignor;
   member_ = std::move(member);
+  assignors_ = std::move(options.assignors);
   return {};
 }
 
@@ -62,7 +64,7 @@ Status KafkaGroup::switch_assignor(Error refusal) {
   WEIR_INFO("other members rebalance eagerly, so every rebalance pauses all partitions group={}",
             id_);
   // A static member stays in the eager group after it has closed, and would keep the others out.
-  return has_tried_upgrade_ || !options_.instance_id.empty()
+  return upgrades_tried_ >= kUpgradesMax || !options_.instance_id.empty()
              ? start_member({"range"})
              : start_member({kUpgradeAssignor, "range"});
 }
@@ -79,7 +81,7 @@ bool KafkaGroup::may_become_cooperative() {
 Status KafkaGroup::become_cooperative() {
   WEIR_INFO("all members can rebalance cooperatively; rejoining group={}", id_);
   member_.reset();
-  has_tried_upgrade_ = true;
+  ++upgrades_tried_;
   switches_ = 0;
   upgrade_ends_ = Deadline(kUpgradeWait);
   return start_member({"cooperative-sticky"});
@@ -98,34 +100,57 @@ Status KafkaGroup::poll() {
     if (rebalance->kind == Rebalance::Kind::kAssigned && may_become_cooperative()) {
       return become_cooperative();
     }
-    deliver(*rebalance);
+    WEIR_TRY(deliver(*rebalance));
   }
   return {};
 }
 
-void KafkaGroup::deliver(const Rebalance& rebalance) {
+// If a JoinGroup response says that the member is unknown, librdkafka joins under a new id and keeps
+// the partitions of a static cooperative member, although others may have owned them meanwhile.
+bool KafkaGroup::was_expelled(const GroupMetadata& member) const {
+  return !owned_.empty() && member.member_id != assigned_member_id_;
+}
+
+// Only a new client forgets the partitions, and so reports them when they are assigned again.
+Status KafkaGroup::restart_expelled() {
+  const std::vector<TopicPartition> lost(owned_.begin(), owned_.end());
+  forget_membership();
+  listener_->on_lost(lost);
+  member_.reset();
+  return start_member(assignors_);
+}
+
+Status KafkaGroup::deliver(const Rebalance& rebalance) {
+  const GroupMetadata member = member_->metadata();
+  if (rebalance.kind != Rebalance::Kind::kLost && was_expelled(member)) {
+    return restart_expelled();
+  }
   if (rebalance.kind == Rebalance::Kind::kAssigned) {
     switches_ = 0;
     upgrade_ends_ = Deadline(Duration::zero());
-    assigned_member_id_ = member_->metadata().member_id;
+    assigned_member_id_ = member.member_id;
+    owned_.insert(rebalance.partitions.begin(), rebalance.partitions.end());
     listener_->on_assigned(rebalance.partitions);
-    return;
+    return {};
   }
-  if (rebalance.kind == Rebalance::Kind::kLost) {
-    forget_membership();
-  }
-  if (rebalance.partitions.empty()) {
-    return;
-  }
-  if (rebalance.kind == Rebalance::Kind::kRevoked) {
+  if (!rebalance.partitions.empty() && rebalance.kind == Rebalance::Kind::kRevoked) {
     listener_->on_revoked(rebalance.partitions);
-  } else {
+  } else if (!rebalance.partitions.empty()) {
     listener_->on_lost(rebalance.partitions);
   }
+  for (const TopicPartition& partition : rebalance.partitions) {
+    owned_.erase(partition);
+  }
+  // The partitions of a deleted topic are reported as lost too, and the others stay.
+  if (rebalance.kind == Rebalance::Kind::kLost && owned_.empty()) {
+    forget_membership();
+  }
+  return {};
 }
 
 void KafkaGroup::forget_membership() {
   assigned_member_id_.clear();
+  owned_.clear();
   if (watch_) {
     watch_->forget();
   }
@@ -148,6 +173,10 @@ Status KafkaGroup::commit(std::span<const PartitionOffset> offsets) {
     return coordinators_.commit(id_, offsets);
   }
   WEIR_TRY(check_not_rejoining());
+  if (was_expelled(member_->metadata())) {
+    return Error(Errc::kFenced, "cannot commit the offsets of group " + id_ +
+                                    ": this member was removed from it; poll to join it again");
+  }
   return member_->commit(offsets);
 }
 
@@ -195,7 +224,11 @@ Result<std::vector<std::optional<CommittedOffset>>> KafkaGroup::read_offsets(
 }
 
 GroupMetadata KafkaGroup::metadata() const {
-  return member_ ? member_->metadata() : GroupMetadata{id_, -1, ""};
+  GroupMetadata member = member_ ? member_->metadata() : GroupMetadata{id_, -1, ""};
+  if (was_expelled(member)) {
+    member.generation = -1;
+  }
+  return member;
 }
 
 }  // namespace weir::log::kafka

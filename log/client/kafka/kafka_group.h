@@ -5,6 +5,8 @@
 #include "log/client/kafka/membership_watch.h"
 #include "log/client/kafka/topic_catalog.h"
 
+#include <set>
+
 namespace weir::log::kafka {
 
 // Has a client of its own only between join() and leave().
@@ -50,7 +52,9 @@ class KafkaGroup final : public Group {
   Status switch_assignor(Error refusal);
   bool may_become_cooperative();
   Status become_cooperative();
-  void deliver(const Rebalance& rebalance);
+  bool was_expelled(const GroupMetadata& member) const;
+  Status restart_expelled();
+  Status deliver(const Rebalance& rebalance);
   void forget_membership();
   Status check_not_rejoining();
   Result<std::vector<std::optional<CommittedOffset>>> read_offsets(
@@ -65,11 +69,13 @@ class KafkaGroup final : public Group {
   GroupListener* listener_ = nullptr;
   std::vector<std::string> subscription_;
   std::unique_ptr<GroupMember> member_;
+  std::vector<std::string> assignors_;      // of member_
+  std::set<TopicPartition> owned_;          // as the listener was told
   std::string assigned_member_id_;          // that has the listener's partitions; empty: none
   std::unique_ptr<MembershipWatch> watch_;  // created by the first assured_time()
   int switches_ = 0;                        // of the assignor, since the last assignment
   bool offers_upgrade_ = false;             // the present member does
-  bool has_tried_upgrade_ = false;
+  int upgrades_tried_ = 0;
   Deadline upgrade_ends_{Duration::zero()};
 };
 

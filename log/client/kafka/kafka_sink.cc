@@ -1,8 +1,10 @@
 #include "log/client/kafka/kafka_sink.h"
 
+#include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 
 #include <bit>
+#include <charconv>
 #include <cstdlib>
 
 namespace weir::log::kafka {
@@ -27,6 +29,19 @@ void limit_property(ClientSpec& spec, const ClientConfig& config, const std::str
   if (std::strtod(config.property(name).c_str(), nullptr) > limit) {
     spec.required[name] = std::to_string(limit);
   }
+}
+
+// The property session.timeout.ms replaces a member's default session timeout, and therefore also
+// the delivery timeout that was derived from that default.
+Duration delivery_timeout_of(const SinkOptions& options, const ClientConfig& config) {
+  const std::string session = config.property("session.timeout.ms");
+  int session_ms = 0;
+  std::from_chars(session.data(), session.data() + session.size(), session_ms);
+  const bool follows_session =
+      session_ms > 0 &&
+      options.delivery_timeout == delivery_timeout_within(GroupOptions().session_timeout);
+  return follows_session ? delivery_timeout_within(std::chrono::milliseconds(session_ms))
+                         : options.delivery_timeout;
 }
 
 ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config) {
@@ -59,7 +74,7 @@ ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config)
     limit_property(spec, config, "linger.ms", transaction_ms / 2);
     return spec;
   }
-  const int delivery_ms = to_ms(options.delivery_timeout);
+  const int delivery_ms = to_ms(delivery_timeout_of(options, config));
   spec.required["message.timeout.ms"] =
       std::to_string(delivery_ms == 0 ? 0 : std::max(delivery_ms, 100));
   if (options.acks_all) {

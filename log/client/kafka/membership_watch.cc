@@ -7,7 +7,9 @@ namespace {
 
 constexpr int kRenewalsPerTerm = 8;
 constexpr Duration kMembershipBackoff = std::chrono::milliseconds(100);
-constexpr Duration kMembershipTimeout = std::chrono::seconds(7);
+// Of a request with its retries. A late response is safe, because the term counts from the request.
+constexpr Duration kMembershipTimeoutMin = std::chrono::seconds(7);
+constexpr Duration kMembershipTimeoutMax = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -61,11 +63,17 @@ std::optional<std::string> MembershipWatch::await_turn() {
   return std::nullopt;
 }
 
+Duration MembershipWatch::request_timeout() {
+  const MutexLock lock(mutex_);
+  return std::clamp(term_, kMembershipTimeoutMin, kMembershipTimeoutMax);
+}
+
 void MembershipWatch::run() {
   while (const std::optional<std::string> member_id = await_turn()) {
     const Lease::Moment asked_at = lease_.now();
+    const Duration timeout = request_timeout();
     take(*member_id, asked_at,
-         coordinators_.describe(group_, {.timeout = kMembershipTimeout, .cancel = &is_stopped_}));
+         coordinators_.describe(group_, {.timeout = timeout, .cancel = &is_stopped_}));
   }
 }
 

@@ -16,7 +16,7 @@ class MembershipWatch {
  public:
   // `coordinators` outlives it.
   MembershipWatch(Coordinators& coordinators, std::string group);
-  // Waits for a request in flight, a few seconds at most.
+  // Cancels a request in flight, but waits for an attempt to connect.
   ~MembershipWatch();
   MembershipWatch(const MembershipWatch&) = delete;
   MembershipWatch& operator=(const MembershipWatch&) = delete;
@@ -29,6 +29,7 @@ class MembershipWatch {
 
  private:
   void run();
+  Duration request_timeout();
   // Returns the member to ask about, once a request is due. nullopt: stopped.
   std::optional<std::string> await_turn();
   void take(const std::string& member_id, Lease::Moment asked_at,
