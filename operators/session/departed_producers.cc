@@ -1,9 +1,16 @@
 #include "operators/session/departed_producers.h"
 
+#include "operators/commit/committer.h"
+
+#include <weir/runtime/logger.h>
+
+#include <algorithm>
+
 namespace weir::internal {
 namespace {
 
 constexpr std::size_t kDepartedProducersMax = 1'024;
+constexpr int kFenceAttempts = 3;
 
 }  // namespace
 
@@ -11,16 +18,16 @@ constexpr std::size_t kDepartedProducersMax = 1'024;
 // lanes is "<application id>/<process id>/lanes", optionally followed by "@<server>".
 std::string DepartedProducers::transactional_id_of(const GroupMemberDescription& member) const {
   const std::string client = member.client_id.substr(0, member.client_id.find('@'));
-  if (member.client_id.starts_with(process_id_prefix(group_))) {
+  if (member.client_id.starts_with(process_id_prefix(options_.group))) {
     return member.client_id;
   }
   const std::size_t first = client.find('/');
   const std::size_t last = client.rfind('/');
   if (first < last && client.substr(last).starts_with("/lanes") &&
-      group_.starts_with(client.substr(0, first))) {
-    return process_id_prefix(group_) + client.substr(first + 1, last - first - 1);
+      options_.group.starts_with(client.substr(0, first))) {
+    return process_id_prefix(options_.group) + client.substr(first + 1, last - first - 1);
   }
-  return member_id_prefix(group_) + member.member_id;
+  return member_id_prefix(options_.group) + member.member_id;
 }
 
 void DepartedProducers::observe(const GroupDescription& group) {
@@ -35,15 +42,49 @@ void DepartedProducers::observe(const GroupDescription& group) {
   }
 }
 
-std::vector<std::string> DepartedProducers::take() {
+void DepartedProducers::fence(const std::string& own_id) {
   std::vector<std::string> departed;
   for (const auto& [id, is_member] : is_member_) {
-    if (!is_member) {
+    if (!is_member && id != own_id) {
       departed.push_back(id);
     }
   }
   std::erase_if(is_member_, [](const auto& entry) { return !entry.second; });
-  return departed;
+  std::erase_if(fencing_, [](const std::future<void>& task) {
+    return task.wait_for(Duration::zero()) == std::future_status::ready;
+  });
+  if (!options_.lanes.has_threads) {
+    fence_all(departed);
+  } else if (!departed.empty()) {
+    fencing_.push_back(std::async(std::launch::async, [this, departed] { fence_all(departed); }));
+  }
+}
+
+// A process that has restarted has the same id again.
+Status DepartedProducers::fence_if_absent(const std::string& id) const {
+  WEIR_TRY_ASSIGN(const GroupDescription group, log_.admin().describe_group(options_.group));
+  const bool is_back = std::ranges::any_of(
+      group.members,
+      [&](const GroupMemberDescription& member) { return transactional_id_of(member) == id; });
+  return is_back ? Status() : fence_producer(log_, id);
+}
+
+void DepartedProducers::fence_all(const std::vector<std::string>& ids) const {
+  for (const std::string& id : ids) {
+    Status fenced;
+    for (int attempt = 0; attempt < kFenceAttempts && !is_stopped_; ++attempt) {
+      fenced = fence_if_absent(id);
+      if (fenced.ok()) {
+        break;
+      }
+    }
+    if (!fenced.ok()) {
+      WEIR_WARN(
+          "cannot abort the transaction of a departed member; its partitions may wait for "
+          "transaction.timeout.ms transactional.id={} error=\"{}\"",
+          id, fenced.error().to_string());
+    }
+  }
 }
 
 }  // namespace weir::internal

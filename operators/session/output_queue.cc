@@ -16,7 +16,7 @@ constexpr std::size_t kQueuedBytesMax = 4U << 20U;
 // A larger record may exceed a limit of the client, which the topic's settings do not show.
 constexpr std::size_t kQueuedRecordBytesMax = 64U << 10U;
 constexpr std::size_t kEntriesPerLeaseCheck = 16;
-constexpr int kResendsMax = 3;
+constexpr Duration kResendTimeMax = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -90,6 +90,9 @@ Result<bool> OutputQueue::send_queued() {
   {
     const MutexLock lock(mutex_);
     WEIR_TRY(Status(failure_));
+    if (awaits_flush_) {
+      return false;
+    }
     entries.swap(queued_);
     queued_bytes_ = 0;
   }
@@ -120,10 +123,13 @@ void OutputQueue::keep_until_flush(Entry entry) {
 }
 
 bool OutputQueue::requeue_after(const Error& error) {
+  const MonotonicTime now = lease_.now().monotonic;
+  failing_since_ = failing_since_.value_or(now);
   if (on_timeout_ != OnTimeout::kResend || !is_retriable(error.code()) ||
-      ++resends_ > kResendsMax) {
+      now - *failing_since_ >= kResendTimeMax) {
     return false;
   }
+  awaits_flush_ = true;
   WEIR_WARN("outputs were not acknowledged in time and are written again error=\"{}\"",
             error.to_string());
   put_back(unflushed_);
@@ -169,7 +175,10 @@ Status OutputQueue::flush() {
     }
     unflushed_.clear();
   }
-  resends_ = is_complete ? 0 : resends_;
+  awaits_flush_ = false;
+  if (is_complete) {
+    failing_since_.reset();
+  }
   is_withholding_ = !is_complete;
   return {};
 }

@@ -10,6 +10,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <vector>
 
@@ -25,8 +26,8 @@ struct SessionPartition;
 // Bounds:    a worker that finds 4 MiB queued sends them itself, and so waits for the sink.
 class OutputQueue {
  public:
-  // kResend is for a sink with a delivery timeout: what it has not acknowledged is queued again, up
-  // to three times in a row.
+  // kResend is for a sink with a delivery timeout: what it has not acknowledged is queued again,
+  // until it has failed for five minutes.
   enum class OnTimeout : std::uint8_t { kFail, kResend };
 
   // `topics` and `lease` outlive it.
@@ -73,7 +74,9 @@ class OutputQueue {
   const std::unique_ptr<RecordSink> sink_ WEIR_PT_GUARDED_BY(sink_mutex_);
   std::map<SinkTopic, SinkTopic> handles_ WEIR_GUARDED_BY(sink_mutex_);
   std::vector<Entry> unflushed_ WEIR_GUARDED_BY(sink_mutex_);  // only with kResend
-  int resends_ WEIR_GUARDED_BY(sink_mutex_) = 0;
+  std::optional<MonotonicTime> failing_since_ WEIR_GUARDED_BY(sink_mutex_);
+  // A sink repeats a failure in every send() until a flush() has reported it.
+  bool awaits_flush_ WEIR_GUARDED_BY(sink_mutex_) = false;
   bool needs_flush_ WEIR_GUARDED_BY(sink_mutex_) = false;
 
   Mutex mutex_;

@@ -1,7 +1,5 @@
 #include "operators/session/session_producer.h"
 
-#include <weir/runtime/logger.h>
-
 #include <algorithm>
 
 namespace weir::internal {
@@ -11,7 +9,7 @@ SessionProducer::SessionProducer(Backend& log, Group& group, SessionShared& shar
       group_(group),
       topics_(shared.topics),
       options_(shared.options),
-      departed_(options_.group) {
+      departed_(log, options_) {
   if (has_configured_id()) {
     stable_id_ = options_.transactional_id;
   } else if (log.is_shared() && !shared.host.process_id.empty()) {
@@ -91,17 +89,9 @@ Result<bool> SessionProducer::follow_generation() {
 }
 
 void SessionProducer::fence_departed() {
-  const std::vector<std::string> departed = departed_.take();
-  if (has_configured_id()) {
-    return;  // the others have configured ids too, which only their own restart may fence
-  }
-  for (const std::string& id : departed) {
-    if (const Status fenced = id == open_id_ ? Status() : fence_producer(log_, id); !fenced.ok()) {
-      WEIR_WARN(
-          "cannot abort the transaction of a departed member; its partitions may wait for "
-          "transaction.timeout.ms transactional.id={} error=\"{}\"",
-          id, fenced.error().to_string());
-    }
+  // The others have configured ids too, which only their own restart may fence.
+  if (!has_configured_id()) {
+    departed_.fence(open_id_);
   }
 }
 

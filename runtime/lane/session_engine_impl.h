@@ -126,6 +126,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
 
   // session_engine_start.cc
   Status read_offsets(std::span<const std::uint32_t> numbers);
+  // Returns the error unless rejoining the group can mend it.
+  Status fail_starts(std::span<const std::uint32_t> numbers, Error error);
   Status retry_offset(std::uint32_t number);
   // Advances every starting partition without waiting. True: a restore has more to read now.
   Result<bool> step_starts();

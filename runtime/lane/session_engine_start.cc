@@ -31,17 +31,24 @@ void SessionEngineImpl::on_assigned(std::span<const TopicPartition> partitions) 
   renew_lease();
   // Also without partitions: the group's decorators follow each generation through this call.
   Status started = read_offsets(numbers);
-  if (!started.ok() && started.error().code() == Errc::kUnstableOffset) {
-    started = {};  // step_starts() asks for each partition separately
-  }
-  if (started.ok()) {
-    started = step_starts().status();
+  if (started.ok() || is_retriable(started.error().code())) {
+    started = step_starts().status();  // after an error, it asks for each partition separately
   } else {
-    for (const std::uint32_t number : numbers) {
-      cancel_start(number);
-    }
+    started = fail_starts(numbers, std::move(started).error());
   }
   callback_error_ = keep_first(std::move(started));
+}
+
+Status SessionEngineImpl::fail_starts(std::span<const std::uint32_t> numbers, Error error) {
+  if (error.code() == Errc::kFenced) {
+    WEIR_WARN("rejoining the group, because an assignment was fenced: {}", error.message());
+    lose_all();
+    return {};
+  }
+  for (const std::uint32_t number : numbers) {
+    cancel_start(number);
+  }
+  return error;
 }
 
 Status SessionEngineImpl::read_offsets(std::span<const std::uint32_t> numbers) {
@@ -124,8 +131,7 @@ Result<bool> SessionEngineImpl::step_starts() {
   for (const std::uint32_t number : starting_.numbers()) {
     const Result<RestoreStep> step = step_start(number, slice_end);
     if (!step.ok()) {
-      status = step.error();
-      cancel_start(number);
+      status = fail_starts({&number, 1}, step.error());
       break;
     }
     has_progress = has_progress || step->has_progress;

@@ -29,6 +29,7 @@ void StartingPartitions::add(std::uint32_t number, const TopicPartition& partiti
   starts_.try_emplace(number, Start{.partition = partition,
                                     .generation = generation,
                                     .assigned_at = now,
+                                    .cause = "its committed offset is not read yet",
                                     .next_notice = now + kFirstWaitNotice});
 }
 

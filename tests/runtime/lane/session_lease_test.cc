@@ -18,6 +18,7 @@ class LeasedGroup final : public testing::FakeGroup {
   }
   Result<std::vector<std::optional<CommittedOffset>>> committed(
       std::span<const TopicPartition> partitions) override {
+    WEIR_TRY(std::exchange(offsets_error, {}));
     if (unstable.has_value() && std::ranges::count(partitions, *unstable) > 0) {
       return Error(Errc::kUnstableOffset, "unstable");
     }
@@ -26,6 +27,7 @@ class LeasedGroup final : public testing::FakeGroup {
 
   Duration assured = seconds(10);
   std::optional<TopicPartition> unstable;
+  Status offsets_error;  // once
   std::function<void()> on_leave = [] {};
 };
 
@@ -128,6 +130,19 @@ TEST(SessionLease, AnUnstableOffsetHoldsOnlyItsPartition) {
   EXPECT_NE(log.text().find("waiting to start; other partitions continue group=g partition=chat-0"),
             std::string::npos);
   world.member.unstable.reset();
+  world.run_all();
+  world.expect_everything_in_order();
+}
+
+TEST(SessionLease, ATimeoutAtAnAssignmentIsRetriedAndAFenceRejoins) {
+  World world(testing::without_threads());
+  world.member.offsets_error = Error(Errc::kFenced, "fenced");
+  world.open();
+  world.produce(2, 5);
+  world.run_for(seconds(1));
+  EXPECT_EQ(world.member.joins, 2);
+  world.member.offsets_error = Error(Errc::kTimedOut, "no response");
+  world.member.due.emplace_back([&](GroupListener& listener) { listener.on_assigned(world.all); });
   world.run_all();
   world.expect_everything_in_order();
 }
