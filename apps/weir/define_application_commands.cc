@@ -142,6 +142,19 @@ void define_dlq(CommandLine& line) {
       ->capture_default_str();
   add_execute(redrive_command, redriven.execute);
 
+  auto [discard_command, discarded] =
+      line.add(dlq,
+               {"discard",
+                "Give up the records of quarantined sessions and release the sessions",
+                {"weir dlq discard chat.dlq",
+                 "weir dlq discard chat.dlq --session 1-17 --first-only --execute"}},
+               dlq_discard);
+  add_dlq_topic(discard_command, discarded);
+  discard_command.add_option("--session", discarded.session, "Only this session");
+  discard_command.add_flag("--first-only", discarded.first_only,
+                           "Give up only the record that failed, and run the later ones");
+  add_execute(discard_command, discarded.execute);
+
   add_dlq_topic(show_command, shown);
   add_dlq_selection(list_command, listed);
   add_dlq_selection(redrive_command, redriven);

@@ -45,6 +45,14 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   ApplicationPlan plan;
   std::set<std::string> auxiliary = internal::lane_map_topics(recorded);
   auxiliary.merge(recorded.obsolete_topics);
+  // Lanes without state have a changelog if they quarantine sessions.
+  for (const auto& lanes : recorded.lanes) {
+    if (lanes.changelog_topic.empty()) {
+      for (const std::string& source : recorded.sub_topologies[lanes.sub_topology].source_topics) {
+        auxiliary.insert(lanes.group + "-" + source + "-session-changelog");
+      }
+    }
+  }
   plan.auxiliary_topics.assign(auxiliary.begin(), auxiliary.end());
   plan.is_ordered = recorded.is_ordered;
   for (const auto& repartition : recorded.repartitions) {

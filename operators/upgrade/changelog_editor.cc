@@ -1,5 +1,7 @@
 #include "operators/upgrade/changelog_editor.h"
 
+#include "operators/commit/session_keys.h"
+
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
@@ -43,6 +45,20 @@ Result<std::unique_ptr<RecordSink>> make_changelog_sink(Backend& log) {
   return log.make_sink(options);
 }
 
+// Values and the quarantine follow their session to another partition.
+Status move_entry(const EntryOwner& owner, const RecordRef& entry, PartitionId home,
+                  const std::function<Status(PartitionId, const RecordRef&)>& send) {
+  if (owner.is_value) {
+    return send(home, entry);
+  }
+  if (!is_quarantine_key(entry.key.view())) {
+    return {};
+  }
+  const std::string flag = quarantine_key(QuarantineKeyKind::kFlag, {});
+  WEIR_TRY(send(home, {ByteView(flag), kQuarantineFlag, entry.timestamp, {}}));
+  return send(home, entry);
+}
+
 }  // namespace
 
 // The key format of sessions is in docs/formats/session_state.md.
@@ -50,7 +66,7 @@ EntryOwner entry_owner(ChangelogKind kind, std::size_t key_suffix, const RecordV
   if (kind == ChangelogKind::kStore) {
     return {entry.key.view().substr(0, entry.key.size() - key_suffix), true};
   }
-  ByteView rest = entry.key.view();
+  ByteView rest = key_from_session(entry.key.view());
   const Result<NullableBytes> session = take_element(rest);
   return session.ok() ? EntryOwner{*session, rest.starts_with('v')} : EntryOwner{{}, false};
 }
@@ -67,7 +83,7 @@ Result<std::string> ChangelogEditor::placement_obstacle(std::int32_t hashed_over
   std::unordered_map<std::string, PartitionId> seen;
   const auto check = [&](PartitionId partition, const RecordView& entry) -> Result<bool> {
     const EntryOwner owner = owner_of(entry);
-    if (owner.key.is_null() || !owner.is_value) {
+    if (owner.key.is_null() || !(owner.is_value || is_quarantine_key(entry.key.view()))) {
       return true;
     }
     if (hashed_over > 0 && home_of(entry, partition, hashed_over) != partition) {
@@ -149,8 +165,7 @@ Status ChangelogEditor::copy_to(const std::string& target) const {
     if (partition.value() < to.partitions) {
       return send(partition, copy);
     }
-    return owner_of(entry).is_value ? send(home_of(entry, partition, to.partitions), copy)
-                                    : Status();
+    return move_entry(owner_of(entry), copy, home_of(entry, partition, to.partitions), send);
   });
 }
 
@@ -164,9 +179,8 @@ Status ChangelogEditor::redistribute(std::int32_t partitions, PlanRegistry& regi
   // in another partition and is not copied.
   WEIR_TRY(rewrite(topic_, [&](PartitionId partition, const RecordView& entry, const Send& send) {
     const PartitionId home = home_of(entry, partition, partitions);
-    return home != partition && owner_of(entry).is_value
-               ? send(home, {entry.key, entry.value, entry.timestamp, entry.headers})
-               : Status();
+    const RecordRef copy{entry.key, entry.value, entry.timestamp, entry.headers};
+    return home != partition ? move_entry(owner_of(entry), copy, home, send) : Status();
   }));
   WEIR_TRY(rewrite(topic_, [&](PartitionId partition, const RecordView& entry, const Send& send) {
     return home_of(entry, partition, partitions) != partition

@@ -94,6 +94,8 @@ VERBS = [
         (("lines",), ("--partition",)), (("lines", "--partition", "x", "--offset", "0"), ("--partition", "x"))]),
     Verb("dlq", "redrive", good=("lines", "--execute"), without=("topic", "--help"), writes=True, wrong=[
         (("lines", "--max-redrives", "many"), ("--max-redrives", "many"))]),
+    Verb("dlq", "discard", good=("lines", "--execute"), without=("topic", "--help"), writes=True, wrong=[
+        (("lines", "more"), ("more",))]),
     Verb("session", "list", wrong=[(("--http", "a:b:c"), ("a:b:c", "[HOST:]PORT")), (("more",), ("more",))]),
     Verb("session", "show", good=("1-17",), without=("session", "--help"), wrong=[(("a", "b"), ("b",))]),
     Verb("config", "list", needs_data=False, wrong=[(("topics",), ("topics", "topic"))]),
