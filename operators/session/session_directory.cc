@@ -58,7 +58,12 @@ Result<SessionHost> SessionDirectory::open(const SessionProcessorOptions& option
     database_ = std::move(database).value();
     executor_ = options.lanes.has_threads ? make_asio_executor(1) : nullptr;
   }
-  return SessionHost{.process_id = *id, .database = database_.get(), .executor = executor_.get()};
+  const bool is_first = path_ == session_directory_path(options.state_dir, options.group, 0);
+  return SessionHost{.process_id = *id,
+                     .database = database_.get(),
+                     .executor = executor_.get(),
+                     .status_dir = is_first ? "" : path_,
+                     .files = &files};
 }
 
 Status SessionDirectory::close() {

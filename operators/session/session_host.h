@@ -21,6 +21,8 @@ struct SessionHost {
   std::string query_name = {};
   bool has_repartitioned_input = false;  // so its keys need no PlacementGuard
   bool accepts_split = false;            // keep: in the application's weir.upgrade.accept
+  std::string status_dir = {};           // for the status file; empty: the group's in state_dir
+  FileSystem* files = nullptr;           // of status_dir
 };
 
 // Exactly one of the two is set.

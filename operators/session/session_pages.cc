@@ -1,3 +1,5 @@
+#include "operators/session/session_pages.h"
+
 #include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 
@@ -25,18 +27,17 @@ bool is_paused_by(const PartitionSignals& one, PauseReason reason) {
   return (one.paused & static_cast<std::uint8_t>(reason)) != 0;
 }
 
-HttpAnswer sessions_answer(SessionProcessor& processor, const HttpRequest& request) {
-  SessionQuery query;
+}  // namespace
+
+SessionQuery internal::session_query_of(const HttpRequest& request) {
+  SessionQuery query{.wait = kSessionPageWait};
   const auto session = request.query.find("session");
   if (session != request.query.end()) {
     query.session = session->second;
     query.stuck_max = kOfOneSessionMax;
   }
-  return {.content_type = "application/json",
-          .body = session_status_json(processor.status(query)) + "\n"};
+  return query;
 }
-
-}  // namespace
 
 std::vector<std::string> session_problems(const SessionStatus& status) {
   const SessionReport& report = status.report;
@@ -83,7 +84,9 @@ HttpPages session_pages(SessionProcessor& processor) {
              return health_answer(session_problems(processor.status()));
            }},
           {"/sessions", [&processor](const HttpRequest& request) {
-             return sessions_answer(processor, request);
+             const SessionStatus status = processor.status(internal::session_query_of(request));
+             return HttpAnswer{.content_type = "application/json",
+                               .body = session_status_json(status) + "\n"};
            }}};
 }
 

@@ -18,14 +18,40 @@ namespace {
 constexpr Duration kEvery = std::chrono::seconds(5);
 constexpr std::size_t kStuckMax = 20;  // of each partition
 
+FileSystem& status_files(const SessionProcessorOptions& options, const SessionHost& host) {
+  FileSystem* const files = host.status_dir.empty() ? options.files : host.files;
+  return files != nullptr ? *files : posix_file_system();
+}
+
+std::string status_folder(const SessionProcessorOptions& options, const SessionHost& host) {
+  return host.status_dir.empty() && !options.state_dir.empty()
+             ? join_path(options.state_dir, state_folder_of(options.group))
+             : host.status_dir;
+}
+
 }  // namespace
 
-StatusFile::StatusFile(const SessionProcessorOptions& options, const Clock& clock)
-    : files_(options.files != nullptr ? *options.files : posix_file_system()),
+StatusFile::StatusFile(const SessionProcessorOptions& options, const Clock& clock,
+                       const SessionHost& host)
+    : files_(status_files(options, host)),
       clock_(clock),
-      folder_(options.state_dir.empty()
-                  ? ""
-                  : join_path(options.state_dir, state_folder_of(options.group))) {}
+      folder_(status_folder(options, host)),
+      checked_(clock.monotonic()) {}
+
+// Commits alone are not enough: a stuck record on a quiet partition is never committed.
+bool StatusFile::is_due(const SessionProcessor& processor) {
+  const bool is_first_commit = !has_committed_ && processor.signals().commits > 0;
+  const MonotonicTime now = clock_.monotonic();
+  if (!is_first_commit && now - checked_ < kEvery) {
+    return false;
+  }
+  checked_ = now;
+  const SessionSignals signals = processor.signals();
+  has_committed_ = signals.commits > 0;
+  const std::array<std::uint64_t, 4> activity{
+      signals.commits, signals.accepted, processor.counts().attempts, processor.positions().size()};
+  return std::exchange(activity_, activity) != activity;
+}
 
 void StatusFile::step(SessionProcessor& processor) {
   if (folder_.empty()) {
@@ -40,15 +66,10 @@ void StatusFile::step(SessionProcessor& processor) {
     }
     return;
   }
-  const std::uint64_t commits = processor.signals().commits;
-  const MonotonicTime now = clock_.monotonic();
-  if (commits == commits_ || (commits_ > 0 && now - asked_ < kEvery)) {
-    return;
+  if (is_due(processor)) {
+    is_asked_ = true;
+    before_ = processor.status(query).report.at;
   }
-  commits_ = commits;
-  asked_ = now;
-  is_asked_ = true;
-  before_ = processor.status(query).report.at;
 }
 
 void StatusFile::write(const SessionStatus& status) {

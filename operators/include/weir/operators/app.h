@@ -24,6 +24,9 @@
 
 namespace weir {
 
+struct SessionQuery;
+struct SessionStatus;
+
 // Settings of an application; the text names are Kafka's where Kafka has one (app_properties()).
 struct AppOptions {
   // application.id: consumer group, prefix of internal topics, folder of the state.
@@ -189,6 +192,8 @@ class App {
   Result<KeyLocation> locate_bytes(std::string_view store, ByteView key) const;
   // The store partitions of this instance that are being restored or are standby replicas.
   std::vector<RestoreProgress> restore_progress() const;
+  // SessionProcessor::status() of each in_lanes() operator. Lanes that are not running are closed.
+  std::vector<SessionStatus> session_status(const SessionQuery& query) const;
 
  private:
   class Impl;

@@ -3,6 +3,7 @@
 #include <weir/operators/session.h>
 #include <weir/runtime/metrics.h>
 
+#include <chrono>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -13,6 +14,9 @@ namespace weir {
 
 // In SessionProcessorOptions::state_dir: session_status_json() as of the file's last writing.
 inline constexpr std::string_view kSessionStatusFile = "sessions.json";
+
+// How long /sessions waits for the polling thread before it returns the previous status.
+inline constexpr Duration kSessionPageWait = std::chrono::seconds(1);
 
 // Name of a group's folder there: percent-encoded where it is no file name.
 std::string state_folder_of(std::string_view group);

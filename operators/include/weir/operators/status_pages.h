@@ -15,7 +15,8 @@ class SessionProcessor;
 
 // /metrics, /health and /sessions, "?session=S" for one. `processor` outlives the endpoint.
 HttpPages session_pages(SessionProcessor& processor);
-// /metrics, /health and /stores (docs/queries.md). `app` outlives the endpoint.
+// /metrics, /health, /stores (docs/queries.md) and, with lanes, /sessions. `app` outlives the
+// endpoint.
 HttpPages app_pages(App& app);
 
 // 200 and "ok", or 503 and a line for each problem.

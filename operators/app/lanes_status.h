@@ -1,0 +1,37 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+#include <weir/operators/app.h>
+#include <weir/operators/session.h>
+#include <weir/runtime/http_endpoint.h>
+#include <weir/runtime/thread_annotations.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+namespace weir::internal {
+
+// Gives other threads the status of the processors that run an application's lanes.
+//
+// Threading: thread-safe. status() holds the lock while it waits for a processor, so that withdraw()
+//            returns only when the processor can be destroyed.
+class LanesStatus {
+ public:
+  LanesStatus(const Plan& plan, const std::string& application_id);
+
+  void publish(const std::string& group, SessionProcessor& processor);
+  void withdraw(const SessionProcessor* processor);
+  // One entry for each lanes operator, ordered by group.
+  std::vector<SessionStatus> status(const SessionQuery& query) const;
+
+ private:
+  mutable Mutex mutex_;
+  std::map<std::string, SessionProcessor*> processors_ WEIR_GUARDED_BY(mutex_);  // null: closed
+};
+
+// /sessions, or no page if the application has no lanes. `app` outlives the endpoint.
+HttpPages lanes_pages(App& app);
+
+}  // namespace weir::internal
