@@ -168,9 +168,9 @@ int dlq_redrive(const CommonOptions& common, const DlqOptions& options);
 int dlq_discard(const CommonOptions& common, const DlqOptions& options);
 
 struct SessionCommandOptions {
-  std::string http;     // [HOST:]PORT of a running program; empty: what the data directory knows
-  std::string group;    // empty: all
-  std::string session;  // empty: all
+  std::vector<std::string> http;  // [HOST:]PORT of instances; none: search the state directory
+  std::string group;              // empty: all
+  std::string session;            // empty: all
 };
 int session_list(const CommonOptions& common, const SessionCommandOptions& options);
 

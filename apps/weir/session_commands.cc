@@ -1,14 +1,11 @@
 #include "apps/cli/columns.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/status_server.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/serde_text.h"
+#include "apps/weir/session_groups.h"
 
 #include <weir/operators/session_status.h>
-#include <weir/runtime/clock.h>
-#include <weir/runtime/file_system.h>
-#include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/json_text.h>
 
 #include <fmt/core.h>
@@ -21,15 +18,6 @@ namespace weir::cli {
 namespace {
 
 using Json = nlohmann::ordered_json;
-
-constexpr auto kAnswerTime = std::chrono::seconds(5);
-
-// What a processor says of its sessions: now, or when it last wrote its file.
-struct Told {
-  Json json;
-  std::string from;  // address or file
-  bool is_live = false;
-};
 
 // Sessions are any bytes. Those that a terminal cannot show are printed, and given, as 0x and hex.
 std::string printed_session(const std::string& bytes) {
@@ -47,89 +35,6 @@ std::string session_bytes(const std::string& given) {
     }
   }
   return given;
-}
-
-Result<Told> parse_told(const std::string& text, std::string from, bool is_live) {
-  Told told{Json::parse(text, nullptr, false), std::move(from), is_live};
-  if (!told.json.is_object() || !told.json.contains("group") || !told.json.contains("stuck")) {
-    return Error(Errc::kCorrupt, fmt::format("{} is not a session status report", told.from));
-  }
-  return told;
-}
-
-Result<Told> ask(const std::string& address, const SessionCommandOptions& options) {
-  std::string target = "/sessions";
-  if (!options.session.empty()) {
-    target += "?session=" + url_encoded(session_bytes(options.session));
-  }
-  WEIR_TRY_ASSIGN(const HttpAnswer answer, http_get(address, target, kAnswerTime));
-  if (answer.status != 200) {
-    return Error(
-        Errc::kNotFound,
-        fmt::format("http://{} returned status {} for {}: {}", address, answer.status, target,
-                    std::string_view(answer.body.begin(), std::ranges::find(answer.body, '\n'))));
-  }
-  WEIR_TRY_ASSIGN(Told told, parse_told(answer.body, "http://" + address, true));
-  if (!options.group.empty() && told.json["group"] != Json(options.group)) {
-    return Error(
-        Errc::kNotFound,
-        fmt::format("{} has sessions of group {}, not of {}; use another address or omit --group",
-                    told.from, told.json["group"].dump(), options.group));
-  }
-  return told;
-}
-
-// Of the processor that has `folder`: from its endpoint if one answers, else from its file.
-Result<std::optional<Told>> ask_or_read(const std::string& state, const std::string& name,
-                                        const SessionCommandOptions& options) {
-  const std::string folder = join_path(state, name);
-  FileSystem& files = posix_file_system();
-  const Result<std::string> address = read_file(files, join_path(folder, kAddressFile));
-  if (address.ok()) {
-    Result<Told> told = ask(address->substr(0, address->find('\n')), options);
-    // After a crash the port may be somebody else's.
-    if (told.ok() && told->json["group"].is_string() &&
-        state_folder_of(told->json["group"].get<std::string>()) == name) {
-      return std::optional<Told>(std::move(told).value());
-    }
-  }
-  const std::string path = join_path(folder, kSessionStatusFile);
-  if (!path_exists(files, path)) {
-    return std::optional<Told>();
-  }
-  WEIR_TRY_ASSIGN(const std::string text, read_file(files, path));
-  WEIR_TRY_ASSIGN(Told told, parse_told(text, path, false));
-  return std::optional<Told>(std::move(told));
-}
-
-// What cannot be read is named on stderr, and `code` tells of it: the other groups are fine.
-Result<std::vector<Told>> find_all(LogHandle& log, const SessionCommandOptions& options,
-                                   int& code) {
-  const std::string& state = log.state_directory();
-  std::vector<Told> all;
-  const Result<std::vector<DirectoryEntry>> entries = posix_file_system().list(state);
-  if (!entries.ok() && entries.error().code() != Errc::kNotFound) {
-    return entries.error();
-  }
-  for (const DirectoryEntry& entry : entries.ok() ? *entries : std::vector<DirectoryEntry>()) {
-    if (entry.kind != FileKind::kDirectory ||
-        (!options.group.empty() && entry.name != state_folder_of(options.group))) {
-      continue;
-    }
-    Result<std::optional<Told>> told = ask_or_read(state, entry.name, options);
-    if (!told.ok()) {
-      code = report(kProgram, told.error());
-    } else if (told->has_value()) {
-      all.push_back(**std::move(told));
-    }
-  }
-  if (all.empty() && code == kOk && !(options.group.empty() && options.session.empty())) {
-    return Error(Errc::kNotFound,
-                 fmt::format("no group{} has saved a session status in {}; specify the endpoint of "
-                             "a running program with --http",
-                             options.group.empty() ? "" : " " + options.group, state));
-  }
-  return all;
 }
 
 std::string duration_text(std::int64_t ms) {
@@ -182,80 +87,345 @@ void print_records(Output& out, const Json& records) {
   columns.print(out);
 }
 
-void print_text(Output& out, const Told& told, std::int64_t age_ms, const std::string& session) {
-  const Json& json = told.json;
+void print_waiting(Output& out, const Json& partitions) {
+  Columns columns({"TOPIC", "PARTITION", "WAITING-FOR", "CAUSE"});
+  for (const Json& one : partitions) {
+    columns.add({text_of(one.at("topic")), text_of(one.at("partition")),
+                 duration_text(one.at("ageMs").get<std::int64_t>()), text_of(one.at("cause"))});
+  }
+  columns.print(out);
+}
+
+void print_quarantined(Output& out, const Json& sessions) {
+  Columns columns({"SESSION", "TOPIC", "PARTITION", "STATE", "HELD", "HEAD"});
+  for (const Json& one : sessions) {
+    columns.add({session_text(one), text_of(one.at("topic")), text_of(one.at("partition")),
+                 "quarantined", text_of(one.at("records")), text_of(one.at("head"))});
+  }
+  columns.print(out);
+}
+
+std::string partition_names(const std::set<TopicPartition>& partitions) {
+  std::string names;
+  for (const TopicPartition& partition : partitions) {
+    names.append(names.empty() ? "" : ", ").append(escaped(partition.to_string()));
+  }
+  return names;
+}
+
+template <class Partitions>
+bool has_any(const Partitions& partitions, const std::set<TopicPartition>& wanted) {
+  return std::ranges::any_of(wanted, [&](const auto& one) { return partitions.contains(one); });
+}
+
+// An endpoint whose polling thread does not answer returns its previous status.
+bool is_unresponsive(const InstanceStatus& instance) {
+  const std::chrono::milliseconds silence(instance.json.value("silenceMs", std::int64_t{0}));
+  return instance.is_live && silence >= kSessionPageWait;
+}
+
+// A saved status has all sessions, whichever was asked for.
+void keep_session(Json& status, const std::string& session) {
+  for (const char* const key : {"stuck", "quarantined"}) {
+    if (const auto rows = status.find(key); rows != status.end()) {
+      rows->erase(std::remove_if(rows->begin(), rows->end(),
+                                 [&](const Json& one) { return session_text(one) != session; }),
+                  rows->end());
+    }
+  }
+}
+
+bool lists_sessions(const InstanceStatus& instance) {
+  return !instance.json.at("stuck").empty() ||
+         !instance.json.value("quarantined", Json::array()).empty();
+}
+
+std::string absence_text(const SessionGroup& group, const InstanceStatus& instance,
+                         const std::string& bytes) {
+  const std::string session = "Session " + printed_session(bytes);
+  const std::set<TopicPartition> homes = group.partitions_of(bytes);
+  if (!homes.empty() && !has_any(instance.partitions, homes)) {
+    return fmt::format("{} belongs to {}, which is not assigned to this instance", session,
+                       partition_names(homes));
+  }
+  if (homes.empty() ? !instance.waiting.empty() : has_any(instance.waiting, homes)) {
+    return session + " may have records in a partition that is waiting";
+  }
+  if (!instance.is_live || is_unresponsive(instance)) {
+    return session +
+           " is not in this status, which has only the first unfinished records of each partition";
+  }
+  return fmt::format("{} has no unfinished record in the partitions of this instance ({})", session,
+                     instance.partitions.empty() ? "none" : partition_names(instance.partitions));
+}
+
+void print_heading(Output& out, const InstanceStatus& instance) {
+  const Json& json = instance.json;
   const Json& signals = json.at("signals");
   out.line(fmt::format(
       "Group: {}\tState: {}\tSessions: {}\tRetrying: {}\tDead letters: {}\t"
-      "Order violations: {}",
+      "Order violations: {}\tQuarantined: {}",
       text_of(json.at("group")), text_of(json.at("state")), text_of(signals.at("lanes")),
       text_of(signals.at("lanesRetrying")), text_of(json.at("counts").at("deadLetters")),
-      text_of(signals.at("orderViolations"))));
-  if (!told.is_live) {
+      text_of(signals.at("orderViolations")),
+      text_of(json.value("sessionsQuarantined", Json("-")))));
+  if (!instance.is_live) {
     out.line(fmt::format("As of {} ago, from {}: the program has no reachable HTTP endpoint",
-                         duration_text(age_ms), told.from));
+                         duration_text(instance.age_ms), instance.from));
+  } else if (is_unresponsive(instance)) {
+    out.line(fmt::format("From {}, which has not polled for {}: this is its previous status",
+                         instance.from, duration_text(json.at("silenceMs").get<std::int64_t>())));
+  } else {
+    out.line("From " + instance.from);
   }
   if (!json.at("failure").is_null()) {
     out.line("Failure: " + text_of(json.at("failure")));
   }
-  if (session.empty()) {
-    print_partitions(out, json.at("partitions"));
-  } else if (json.at("stuck").empty()) {
-    out.line(told.is_live ? fmt::format("Session {} has no unfinished record", session)
-                          : fmt::format("Session {} is not in the file, which has only the first "
-                                        "unfinished records of each partition",
-                                        session));
+  if (json.value("leaseExpired", false)) {
+    out.line("Lease expired: no attempt starts until the group confirms the membership");
   }
-  print_records(out, json.at("stuck"));
+  if (signals.value("outage", false)) {
+    out.line("Outage: nearly all attempts fail, so records wait and are not dead-lettered");
+  }
 }
 
-// Returns the exit code. What cannot be shown is named on stderr, and the others are shown.
-int print_all(const CommonOptions& common, const SessionCommandOptions& options,
-              std::vector<Told> all) {
-  Output out;
-  int code = kOk;
-  const std::string session = printed_session(session_bytes(options.session));
-  for (Told& told : all) {
-    try {
-      const std::int64_t age =
-          std::max<std::int64_t>(0, system_clock().now() - told.json.at("at").get<std::int64_t>());
-      Json& records = told.json.at("stuck");
-      if (!options.session.empty() && !told.is_live) {
-        records.erase(std::remove_if(records.begin(), records.end(),
-                                     [&](const Json& one) { return session_text(one) != session; }),
-                      records.end());
-      }
-      if (common.format == Format::kJson) {
-        told.json["live"] = told.is_live;
-        told.json["reportAgeMs"] = age;
-        out.line(told.json.dump(-1, ' ', false, Json::error_handler_t::replace));
-      } else {
-        print_text(out, told, age, session);
-      }
-    } catch (const Json::exception& mismatch) {
-      code = report(kProgram, {Errc::kCorrupt,
-                               fmt::format("{} has an unexpected format: {} (another version?)",
-                                           told.from, mismatch.what())});
+void print_instance(Output& out, const SessionGroup& group, const InstanceStatus& instance,
+                    const std::optional<std::string>& session) {
+  print_heading(out, instance);
+  if (!session.has_value()) {
+    print_partitions(out, instance.json.at("partitions"));
+  } else if (!lists_sessions(instance)) {
+    out.line(absence_text(group, instance, *session));
+  }
+  print_waiting(out, instance.json.value("waiting", Json::array()));
+  print_records(out, instance.json.at("stuck"));
+  print_quarantined(out, instance.json.value("quarantined", Json::array()));
+}
+
+Json unseen_json(const SessionGroup& group) {
+  const auto number = [](std::optional<std::int64_t> value) {
+    return value.has_value() ? Json(*value) : Json();
+  };
+  Json rows = Json::array();
+  for (const auto& [partition, known] : group.unseen) {
+    rows.push_back({{"topic", partition.topic},
+                    {"partition", partition.partition.value()},
+                    {"committed", number(known.committed)},
+                    {"end", number(known.end)},
+                    {"lag", number(known.lag)},
+                    {"clientId", known.owner.has_value() ? Json(known.owner->client_id) : Json()},
+                    {"host", known.owner.has_value() ? Json(known.owner->host) : Json()}});
+  }
+  return rows;
+}
+
+void print_unseen(Output& out, const SessionGroup& group) {
+  if (group.instances.empty()) {
+    out.line(fmt::format("Group: {}\tState: unknown", escaped(group.name)));
+  }
+  if (group.unseen.empty()) {
+    return;
+  }
+  out.line(fmt::format(
+      "Not seen: no current status of {} of group {}; add --http for each running instance",
+      count_with_noun(group.unseen.size(), "partition"), escaped(group.name)));
+  Columns columns({"TOPIC", "PARTITION", "COMMITTED", "END", "LAG", "CLIENT", "HOST"});
+  for (const Json& one : unseen_json(group)) {
+    columns.add({text_of(one.at("topic")), text_of(one.at("partition")),
+                 text_of(one.at("committed")), text_of(one.at("end")), text_of(one.at("lag")),
+                 text_of(one.at("clientId")), text_of(one.at("host"))});
+  }
+  columns.print(out);
+}
+
+void print_status_json(Output& out, const SessionGroup& group, const InstanceStatus* instance) {
+  Json json = instance != nullptr ? instance->json
+                                  : Json{{"group", group.name},
+                                         {"state", "unknown"},
+                                         {"partitions", Json::array()},
+                                         {"stuck", Json::array()}};
+  json["live"] = instance != nullptr && instance->is_live;
+  json["reportAgeMs"] = instance != nullptr ? Json(instance->age_ms) : Json();
+  json["from"] = instance != nullptr ? Json(instance->from) : Json();
+  json["unseenPartitions"] = unseen_json(group);
+  out.line(json.dump(-1, ' ', false, Json::error_handler_t::replace));
+}
+
+// One run of `session list` or `show`. A source that fails is reported, and the others are shown.
+class SessionCommand {
+ public:
+  SessionCommand(const CommonOptions& common, const SessionCommandOptions& options)
+      : common_(common), options_(options) {
+    if (!options.group.empty()) {
+      filter_.groups = {options.group};
+    }
+    if (!options.session.empty()) {
+      filter_.session = session_bytes(options.session);
     }
   }
-  return code;
-}
+
+  // `log` may be null if there are addresses. Returns the exit code.
+  int run(LogHandle* log) {
+    if (log != nullptr && !options_.group.empty()) {
+      filter_.groups = selected_groups(*log, options_.group);
+    }
+    if (options_.http.empty() && log != nullptr) {
+      search(*log);
+    } else {
+      query_addresses();
+    }
+    for (SessionGroup& group : groups_) {
+      find_unseen(group, log);
+      print(group);
+    }
+    if (!has_shown_session_) {
+      std::ranges::for_each(groups_, [this](const auto& group) { check_session_seen(group); });
+    }
+    int code = kOk;
+    for (const Error& error : errors_) {
+      code = std::max(code, report(kProgram, error));
+    }
+    return code;
+  }
+
+ private:
+  SessionGroup& group_named(const std::string& name) {
+    const auto found = std::ranges::find(groups_, name, &SessionGroup::name);
+    return found != groups_.end() ? *found : groups_.emplace_back(SessionGroup{.name = name});
+  }
+
+  void add(std::vector<InstanceStatus> instances) {
+    std::ranges::stable_sort(instances, {}, &InstanceStatus::group);
+    for (InstanceStatus& instance : instances) {
+      SessionGroup& group = group_named(instance.group);
+      group.instances.push_back(std::move(instance));
+    }
+  }
+
+  void query_addresses() {
+    for (const std::string& address : options_.http) {
+      if (auto found = query_instance(address, filter_); found.ok()) {
+        add(std::move(found).value());
+      } else {
+        errors_.push_back(std::move(found).error());
+      }
+    }
+  }
+
+  void search(LogHandle& log) {
+    add(find_instances(log.state_directory(), filter_, errors_));
+    if (const auto names = list_session_groups(log, filter_); names.ok()) {
+      std::ranges::for_each(*names, [this](const std::string& name) { group_named(name); });
+    } else if (groups_.empty()) {
+      errors_.push_back(names.error());
+    } else {
+      say("{}: warning: other groups may be missing: {}\n", kProgram, names.error().to_string());
+    }
+    if (!groups_.empty() || !errors_.empty()) {
+      return;
+    }
+    const std::string message = fmt::format(
+        "no session group{} was found in the log or in {}; specify the endpoint of a running "
+        "program with --http{}",
+        options_.group.empty() ? "" : " " + options_.group, log.state_directory(),
+        options_.group.empty() ? ", or its group with --group" : "");
+    if (!options_.group.empty() || filter_.session.has_value()) {
+      errors_.emplace_back(Errc::kNotFound, message);
+    } else if (!common_.quiet) {
+      say("{}: {}\n", kProgram, message);
+    }
+  }
+
+  static void find_unseen(SessionGroup& group, LogHandle* log) {
+    if (log == nullptr) {
+      group.find_unseen();
+    } else if (const Status found = group.find_unseen(log->backend()); !found.ok()) {
+      say("{}: warning: cannot read the offsets and members of group {}: {}\n", kProgram,
+          group.name, found.error().to_string());
+    }
+    if (group.inputs.empty() && !group.instances.empty() && log == nullptr) {
+      say("{}: warning: {} does not report its input topics, so group {} may have other "
+          "partitions; add --bootstrap-server to see them\n",
+          kProgram, group.instances.front().from, group.name);
+    }
+  }
+
+  void print(SessionGroup& group) {
+    Output out;
+    const bool is_json = common_.format == Format::kJson;
+    for (InstanceStatus& instance : group.instances) {
+      try {
+        if (filter_.session.has_value() && !instance.is_live) {
+          keep_session(instance.json, printed_session(*filter_.session));
+        }
+        has_shown_session_ = has_shown_session_ || lists_sessions(instance);
+        if (is_json) {
+          print_status_json(out, group, &instance);
+        } else {
+          print_instance(out, group, instance, filter_.session);
+        }
+      } catch (const Json::exception& mismatch) {
+        errors_.push_back(unexpected_status_format(instance.from, mismatch));
+      }
+    }
+    if (!is_json) {
+      print_unseen(out, group);
+    } else if (group.instances.empty()) {
+      print_status_json(out, group, nullptr);
+    }
+  }
+
+  // An empty answer about a session is an error unless it comes from the session's owner.
+  void check_session_seen(const SessionGroup& group) {
+    if (!filter_.session.has_value()) {
+      return;
+    }
+    const std::set<TopicPartition> homes = group.partitions_of(*filter_.session);
+    std::set<TopicPartition> missing;
+    for (const auto& [partition, known] : group.unseen) {
+      if (homes.empty() || homes.contains(partition)) {
+        missing.insert(partition);
+      }
+    }
+    if (!missing.empty() || group.instances.empty()) {
+      errors_.emplace_back(
+          Errc::kNotFound,
+          fmt::format("cannot see session {} of group {}: there is no current status of {}; "
+                      "specify the owner's endpoint with --http",
+                      printed_session(*filter_.session), group.name,
+                      missing.empty() ? "its partition" : partition_names(missing)));
+    }
+  }
+
+  const CommonOptions& common_;
+  const SessionCommandOptions& options_;
+  InstanceFilter filter_;
+  std::vector<SessionGroup> groups_;
+  std::vector<Error> errors_;
+  bool has_shown_session_ = false;
+};
 
 }  // namespace
 
 int session_list(const CommonOptions& common, const SessionCommandOptions& options) {
-  if (!options.http.empty()) {
-    Result<Told> told = ask(options.http, options);
-    return told.ok() ? print_all(common, options, {std::move(told).value()})
-                     : report(kProgram, told.error());
+  SessionCommand command(common, options);
+  if (options.http.empty()) {
+    int code = kOk;
+    const int done = with_log(common, Access::kRead, [&](LogHandle& log) {
+      code = command.run(&log);
+      return Status();
+    });
+    return done == kOk ? code : done;
   }
-  int code = kOk;
-  const int done = with_log(common, Access::kRead, [&](LogHandle& log) -> Status {
-    WEIR_TRY_ASSIGN(std::vector<Told> all, find_all(log, options, code));
-    code = std::max(code, print_all(common, options, std::move(all)));
-    return {};
-  });
-  return done == kOk ? code : done;
+  if (!common.is_cluster()) {
+    return command.run(nullptr);
+  }
+  // The instances can answer while the cluster is down.
+  const auto log = LogHandle::open(common, Access::kRead);
+  if (!log.ok()) {
+    say("{}: warning: {}\n", kProgram, log.error().to_string());
+  }
+  return command.run(log.ok() ? log->get() : nullptr);
 }
 
 }  // namespace weir::cli
