@@ -36,14 +36,33 @@ std::string partition_json(const PartitionSignals& one) {
       pause_reason_names(one.paused), ms(one.paused_time), ms(one.gap_age), oldest);
 }
 
+std::string session_json(const std::optional<std::string>& session) {
+  return session.has_value() ? json_bytes(ByteView(*session)) : "null";
+}
+
+std::string input_json(const std::pair<const std::string, std::int32_t>& input) {
+  return fmt::format(R"({{"topic":{},"partitions":{}}})", json_string(input.first), input.second);
+}
+
+std::string waiting_json(const WaitingPartition& one) {
+  return fmt::format(R"({{"topic":{},"partition":{},"ageMs":{},"cause":{}}})",
+                     json_string(one.partition.topic), one.partition.partition.value(), ms(one.age),
+                     json_string(one.cause));
+}
+
+std::string quarantined_json(const QuarantinedSession& one) {
+  return fmt::format(R"({{"topic":{},"partition":{},"session":{},"head":{},"records":{}}})",
+                     json_string(one.partition.topic), one.partition.partition.value(),
+                     session_json(one.session), json_string(one.head), one.records);
+}
+
 std::string record_json(const StuckRecord& one) {
   return fmt::format(
       R"({{"topic":{},"partition":{},"offset":{},"session":{},"state":"{}","ageMs":{},)"
       R"("stateMs":{},"failures":{},"behind":{},"cause":{}}})",
       json_string(one.partition.topic), one.partition.partition.value(), one.offset.value(),
-      one.session.has_value() ? json_bytes(ByteView(*one.session)) : "null",
-      record_state_name(one.state), ms(one.age), ms(one.state_age), one.failures, one.behind,
-      one.cause.empty() ? "null" : json_string(one.cause));
+      session_json(one.session), record_state_name(one.state), ms(one.age), ms(one.state_age),
+      one.failures, one.behind, one.cause.empty() ? "null" : json_string(one.cause));
 }
 
 template <class Items, class Text>
@@ -66,10 +85,11 @@ std::string counts_json(const SessionCounts& counts) {
 std::string signals_json(const SessionSignals& signals) {
   return fmt::format(
       R"({{"lanes":{},"lanesReady":{},"lanesRunning":{},"lanesRetrying":{},"lanesDeadLetter":{},)"
-      R"("orderViolations":{},"gapsSkipped":{},"commits":{},"commitFailures":{},"bytes":{}}})",
+      R"("orderViolations":{},"gapsSkipped":{},"commits":{},"commitFailures":{},"bytes":{},)"
+      R"("outage":{}}})",
       signals.lanes, signals.lanes_ready, signals.lanes_running, signals.lanes_retrying,
       signals.lanes_dead_letter, signals.order_violations, signals.gaps_skipped, signals.commits,
-      signals.commit_failures, signals.bytes);
+      signals.commit_failures, signals.bytes, signals.is_outage);
 }
 
 }  // namespace
@@ -78,12 +98,16 @@ std::string session_status_json(const SessionStatus& status) {
   const SessionReport& report = status.report;
   return fmt::format(
       R"({{"group":{},"state":"{}","failure":{},"at":{},"silenceMs":{},"workers":{},)"
-      R"("workersBusy":{},"scaleOut":{},"counts":{},"signals":{},"partitions":[{}],"stuck":[{}]}})",
+      R"("workersBusy":{},"scaleOut":{},"counts":{},"signals":{},"partitions":[{}],"stuck":[{}],)"
+      R"("inputs":[{}],"keySessions":{},"leaseExpired":{},"waiting":[{}],)"
+      R"("sessionsQuarantined":{},"quarantined":[{}]}})",
       json_string(status.group), state_of(status),
       status.failure.empty() ? "null" : json_string(status.failure), report.at, ms(report.silence),
       report.workers, report.workers_busy, report.wants_scale_out, counts_json(status.counts),
       signals_json(report.signals), joined(report.partitions, partition_json),
-      joined(report.stuck, record_json));
+      joined(report.stuck, record_json), joined(status.inputs, input_json), status.has_key_sessions,
+      report.is_lease_expired, joined(report.waiting, waiting_json), report.sessions_quarantined,
+      joined(report.quarantined, quarantined_json));
 }
 
 }  // namespace weir

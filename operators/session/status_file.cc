@@ -48,8 +48,9 @@ bool StatusFile::is_due(const SessionProcessor& processor) {
   checked_ = now;
   const SessionSignals signals = processor.signals();
   has_committed_ = signals.commits > 0;
-  const std::array<std::uint64_t, 4> activity{
-      signals.commits, signals.accepted, processor.counts().attempts, processor.positions().size()};
+  const std::array<std::uint64_t, 5> activity{
+      signals.commits, signals.accepted, processor.counts().attempts, processor.positions().size(),
+      processor.starting_partitions()};
   return std::exchange(activity_, activity) != activity;
 }
 

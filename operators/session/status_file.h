@@ -32,7 +32,7 @@ class StatusFile {
   const Clock& clock_;
   const std::string folder_;  // empty: no file
   MonotonicTime checked_;
-  std::array<std::uint64_t, 4> activity_{};  // counters, when the last report was asked for
+  std::array<std::uint64_t, 5> activity_{};  // counters, when the last report was asked for
   bool has_committed_ = false;
   Timestamp before_ = 0;  // of the report that was there then
   bool is_asked_ = false;
