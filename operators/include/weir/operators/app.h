@@ -201,8 +201,9 @@ class App {
 };
 
 // An App as a program of its own: runs on the system's clock, files and one background thread until
-// SIGINT, SIGTERM or an error. It allows 10 seconds for stopping and then waits for running
-// handlers; a second signal ends the process at once.
+// SIGINT, SIGTERM or an error. It allows 10 seconds for stopping, or what
+// session.rebalance.drain.max.ms of its lanes needs, and then waits for running handlers; a second
+// signal ends the process at once.
 // Threading: one call at a time; it takes over the process's signals while it runs.
 // Errors: those of App::start(), App::error() and App::stop().
 Status run_until_signal(Topology topology, AppOptions options, Backend& backend);
