@@ -1,0 +1,186 @@
+// One instance of a session processor or of a pipeline with lanes, for session_cases.py.
+//
+//   session_program BOOTSTRAP_SERVER FOLDER NAME [SETTING=VALUE]...
+//
+// A record has its session as the key and "SEQUENCE [GATE]" as the value. The handler appends
+// "EVENT NAME SESSION SEQUENCE GENERATION" to FOLDER/journal when it starts and when it ends, and in
+// between blocks while the file FOLDER/GATE exists. It fails while FOLDER/down or
+// FOLDER/down-SESSION exists. Its reply is "SEQUENCE STATE", where the state is a hash of the
+// session's history. If FOLDER/crash-NAME exists, the process is killed in its next transaction.
+#include <weir/log/kafka_backend.h>
+#include <weir/operators/status_pages.h>
+#include <weir/runtime/session_settings.h>
+#include <weir/runtime/thread_annotations.h>
+#include <weir/weir.h>
+
+#include <librdkafka/rdkafka.h>
+
+#include <chrono>
+#include <csignal>
+#include <dlfcn.h>
+#include <filesystem>
+#include <fstream>
+#include <iostream>
+#include <map>
+#include <sstream>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::session_program {
+namespace {
+
+using Settings = std::map<std::string, std::string>;
+using Text = Topic<std::string, std::string>;
+
+std::filesystem::path& crash_file() {
+  static std::filesystem::path path;
+  return path;
+}
+
+class Handler {
+ public:
+  Handler(std::string folder, std::string name)
+      : folder_(std::move(folder)), name_(std::move(name)) {}
+
+  template <class Lane>
+  Outcome operator()(const Record<std::string, std::string>& record, Lane& lane) const {
+    std::int64_t sequence = 0;
+    std::string gate;
+    std::istringstream(record.value) >> sequence >> gate;
+    const std::string attempt = record.key + " " + std::to_string(sequence) + " " +
+                                std::to_string(lane.attempt().fence.generation);
+    note("start", attempt);
+    while (!gate.empty() && exists(gate)) {
+      Mutex mutex;
+      const MutexLock lock(mutex);
+      CondVar().wait_for(mutex, std::chrono::milliseconds(10));
+    }
+    if (exists("down") || exists("down-" + record.key)) {
+      note("fail", attempt);
+      return Outcome::retry({Errc::kIo, "the dependency is down"});
+    }
+    const std::int64_t state = (lane.state().value_or(0) * 31 + sequence + 1) % 1'000'000'007;
+    lane.state() = state;
+    lane.forward(
+        {.key = record.key, .value = std::to_string(sequence) + " " + std::to_string(state)});
+    note("end", attempt);
+    return Outcome::ok();
+  }
+
+ private:
+  bool exists(const std::string& file) const { return std::filesystem::exists(folder_ / file); }
+  // A single write in append mode, so the journal orders the events of all instances.
+  void note(const std::string& event, const std::string& attempt) const {
+    std::ofstream(folder_ / "journal", std::ios::app) << event + " " + name_ + " " + attempt + "\n";
+  }
+
+  std::filesystem::path folder_;
+  std::string name_;
+};
+
+std::string take(Settings& settings, const std::string& name) {
+  auto setting = settings.extract(name);
+  return setting.empty() ? std::string() : std::move(setting.mapped());
+}
+
+Result<std::unique_ptr<HttpEndpoint>> serve(HttpPages pages) {
+  WEIR_TRY_ASSIGN(auto endpoint, HttpEndpoint::open({}, std::move(pages)));
+  std::cerr << "serving " + endpoint->address() + "\n";
+  return endpoint;
+}
+
+Status run_processor(Backend& log, const SessionProcessorOptions& options, const Handler& handler) {
+  WEIR_TRY_ASSIGN(
+      const auto processor,
+      SessionProcessor::open(
+          log, system_clock(), options,
+          typed_session_handler<std::string, std::string, std::string, std::string, std::int64_t>(
+              handler)));
+  WEIR_TRY_ASSIGN(const auto endpoint, serve(session_pages(*processor)));
+  return run_until_signal(*processor);
+}
+
+// run_until_signal() does not expose its App, so a pipeline with an endpoint runs until it is killed.
+Status serve_application(Topology topology, const AppOptions& options, Backend& log) {
+  const std::unique_ptr<Executor> executor = make_asio_executor(1);
+  App app(std::move(topology), options, log, {system_clock(), posix_file_system(), *executor});
+  WEIR_TRY(app.start());
+  WEIR_TRY_ASSIGN(const auto endpoint, serve(app_pages(app)));
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  while (app.error().ok()) {
+    CondVar().wait_for(mutex, std::chrono::seconds(1));
+  }
+  return app.error();
+}
+
+SessionProcessorOptions processor_options(const AppOptions& app, const SessionOptions& lanes) {
+  SessionProcessorOptions options;
+  options.group = app.application_id + "-lanes";
+  options.topics = {app.application_id + ".in"};
+  options.outputs = {app.application_id + ".out"};
+  options.lanes = lanes;
+  options.state_dir = app.state_dir;
+  if (app.processing_guarantee == "exactly_once_v2") {
+    options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
+  }
+  options.transaction_timeout = std::chrono::milliseconds(app.transaction_timeout_ms);
+  options.member.emplace().session_timeout = std::chrono::milliseconds(app.session_timeout_ms);
+  return options;
+}
+
+// The settings are an application's, the session.* settings, `kind` (processor, lanes or
+// served-lanes) and a processor's `assignor`.
+Status run(const std::vector<std::string>& arguments) {
+  Settings settings;
+  Settings of_sessions;
+  for (std::size_t i = 4; i < arguments.size(); ++i) {
+    const std::string name = arguments[i].substr(0, arguments[i].find('='));
+    const bool is_of_sessions = name.starts_with("session.") && name != "session.timeout.ms";
+    (is_of_sessions ? of_sessions : settings)[name] = arguments[i].substr(name.size() + 1);
+  }
+  const std::string kind = take(settings, "kind");
+  const std::string assignor = take(settings, "assignor");
+  WEIR_TRY_ASSIGN(const AppOptions app, AppOptions::parse(settings));
+  SessionProcessorOptions options;
+  WEIR_TRY_ASSIGN(options.lanes, parse_session_options(of_sessions));
+  crash_file() = std::filesystem::path(arguments.at(2)) / ("crash-" + arguments.at(3));
+  WEIR_TRY_ASSIGN(const auto log, log::KafkaBackend::open(
+                                      arguments.at(1), {.api_timeout = std::chrono::seconds(60)}));
+  const Handler handler(arguments.at(2), arguments.at(3));
+  if (kind == "processor") {
+    options = processor_options(app, options.lanes);
+    if (!assignor.empty()) {
+      options.member->assignors = {assignor};
+    }
+    return run_processor(*log, options, handler);
+  }
+  StreamBuilder builder;
+  builder.from(Text::named(app.application_id + ".in"))
+      .in_lanes(Lanes<std::string, std::string, std::int64_t>{"lanes"}, options, handler)
+      .to(Text::named(app.application_id + ".out"));
+  return kind == "lanes" ? run_until_signal(std::move(builder).build(), app, *log)
+                         : serve_application(std::move(builder).build(), app, *log);
+}
+
+}  // namespace
+}  // namespace weir::session_program
+
+// Overrides librdkafka's function, so that a crash leaves records and offsets in an open transaction.
+rd_kafka_error_t* rd_kafka_commit_transaction(rd_kafka_t* rk, int timeout_ms) {
+  if (std::filesystem::exists(weir::session_program::crash_file())) {
+    rd_kafka_flush(rk, timeout_ms);
+    static_cast<void>(std::raise(SIGKILL));
+  }
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-reinterpret-cast): dlsym() returns void*
+  const auto commit = reinterpret_cast<decltype(&rd_kafka_commit_transaction)>(
+      dlsym(RTLD_NEXT, "rd_kafka_commit_transaction"));
+  return commit(rk, timeout_ms);
+}
+
+int main(int argc, char** argv) {
+  const weir::Status done = weir::session_program::run({argv, argv + argc});
+  std::cerr << (done.ok() ? "" : done.error().to_string() + "\n");
+  return done.ok() ? 0 : 1;
+}
