@@ -168,7 +168,7 @@ def unstable_offset_delays_one_partition(fleet):
 def outage_dead_letters_nothing(fleet):
     """The limits are the defaults, 15 attempts and 2 minutes. Only the backoff is shortened."""
     fleet.settings |= {"session.retry.backoff.base.ms": 10, "session.retry.backoff.max.ms": 100}
-    sessions = [f"s{n}" for n in range(40)]
+    sessions = [fleet.session(f"s{n}-", 0) for n in range(40)]  # in one batch, so that they fail together
     fleet.start("a")
     fleet.probe()
     fleet.file("down").touch()
@@ -248,8 +248,9 @@ def tool_sees_the_group_or_says_what_it_misses(fleet):
     a, b = (("--http", fleet.address(name)) for name in "ab")
     stuck = rf"(?m)^{session} +{fleet.input} +{owned['a'][0]} +\d+ +running "
 
-    assert numbers(unseen(*a, log=False)) == owned["b"]
-    assert unseen(*a, *b, log=False) == []
+    # An instance that is slow to answer returns its previous status.
+    fleet.wait_until(lambda: numbers(unseen(*a, log=False)) == owned["b"], "b's partitions are not seen")
+    fleet.wait_until(lambda: unseen(*a, *b, log=False) == [], "all partitions are seen")
     assert "Not seen: no current status of 2 partitions" in fleet.weir("session", "list", *a, log=False)
     fleet.wait_until(lambda: [row["lag"] for row in unseen(*b)] == [1, 0], "the log shows the lag of a's partitions")
     assert all(row["clientId"] and row["host"] for row in unseen(*b))
@@ -412,7 +413,7 @@ class SessionCase(unittest.TestCase):
             with self.subTest(case.__name__, mode=mode):
                 result.result()
 
-    def run_turmoil(self, nodes, node_ids):
-        for mode in MODES:
+    def run_turmoil(self, nodes, node_ids, modes):
+        for mode in modes:
             with self.subTest(mode=mode, seed=SEED):
                 self.run_case(nodes.bootstrap, lambda fleet: Turmoil(fleet, nodes, node_ids).run(), mode)

@@ -4,7 +4,7 @@ import tempfile
 import unittest
 
 from nodes import Nodes
-from session_cases import SessionCase
+from session_cases import MODES, SessionCase
 from session_fleet import Event, expected_replies, violations
 from support import BIN, FULL
 
@@ -29,16 +29,20 @@ class Checks(unittest.TestCase):
                 self.assertRegex("\n".join(found(journal)), word)
 
 
-class OnCluster(SessionCase):
+class ClusterCase(SessionCase):
     def setUp(self):
         folder = self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-"))
         settings = {"group.min.session.timeout.ms": 500, "group.initial.rebalance.delay.ms": 0,
                     "broker.session.timeout.ms": 6000}
         self.nodes = self.enterContext(Nodes(folder, os.path.join(BIN, "weir"), settings=settings))
 
+
+class Operations(ClusterCase):
     def test_deployments_pauses_and_outages(self):
         self.run_cases(self.nodes.bootstrap)
 
+
+class Turmoil(ClusterCase):
     @unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
-    def test_turmoil(self):
-        self.run_turmoil(self.nodes, self.nodes.ids)
+    def test_instances_and_nodes_come_and_go(self):
+        self.run_turmoil(self.nodes, self.nodes.ids, MODES)

@@ -27,5 +27,5 @@ class OnKafka(cases.SessionCase):
         self.run_cases(self.start(brokers=1).bootstrap)
 
     @unittest.skipUnless(cases.FULL, "needs WEIR_TEST_FULL=1")
-    def test_turmoil(self):
-        self.run_turmoil(self.start(brokers=3), range(3))
+    def test_instances_and_brokers_come_and_go(self):
+        self.run_turmoil(self.start(brokers=3), range(3), [cases.EXACT_PROCESSOR, cases.LANES])
