@@ -1,6 +1,7 @@
 #include "operators/session/session_directory.h"
 
 #include "operators/commit/session_keys.h"
+#include "operators/session/session_partition.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
@@ -47,7 +48,7 @@ Result<SessionHost> SessionDirectory::open(const SessionProcessorOptions& option
         options.group, id.error().to_string());
     return SessionHost();
   }
-  if (options.has_state) {
+  if (has_store(options)) {
     const std::string path = join_path(path_, "rocksdb");
     auto database = state::open_rocksdb_checkpoints(files, path, {});
     if (!database.ok()) {
