@@ -314,7 +314,8 @@ Status many_partitions(Run& run) {
   run.stop();
   WEIR_TRY(partitions->directory().checkpoint());
   WEIR_TRY(partitions->directory().checkpoint());  // nothing came since the one before
-  run.note("memory", static_cast<double>(allocated_bytes() - before) / count, "bytes/partition");
+  run.note("memory", static_cast<double>(std::max(allocated_bytes(), before) - before) / count,
+           "bytes/partition");
   run.note("descriptors", static_cast<double>(open_descriptors()), "files");
   return partitions->directory().close();
 }

@@ -3,6 +3,7 @@
 
 #include <fmt/core.h>
 
+#include <chrono>
 #include <memory>
 #include <set>
 #include <string>
@@ -57,8 +58,9 @@ Result<Member> join(Backend& log, const std::string& strategy) {
 
 // Polls until everybody has had `rounds` polls without news and all partitions have an owner.
 Status settle(std::vector<Member>& members, std::uint64_t partitions) {
-  for (int idle = 0, polls = 0; idle < 2; ++polls) {
-    WEIR_TRY(expect(polls < 1'000, "the group does not settle"));
+  const MonotonicTime deadline = system_clock().monotonic() + std::chrono::minutes(2);
+  for (int idle = 0; idle < 2;) {
+    WEIR_TRY(expect(system_clock().monotonic() < deadline, "the group does not settle"));
     std::uint64_t calls = 0;
     std::uint64_t owned = 0;
     for (Member& member : members) {

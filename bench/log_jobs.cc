@@ -258,8 +258,8 @@ class Readers {
 
   Status poll(Reader& reader) {
     WEIR_TRY_ASSIGN(const log::ConsumerRecords records,
-                    reader.consumer->poll(std::chrono::seconds(10)));
-    WEIR_TRY(expect(!records.empty(), "records within ten seconds"));
+                    reader.consumer->poll(std::chrono::seconds(60)));
+    WEIR_TRY(expect(!records.empty(), "records within a minute"));
     for (const auto& [partition, record] : records) {
       sum_ += touch(record.key, record.value);
       ++reader.seen;

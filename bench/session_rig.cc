@@ -103,15 +103,15 @@ Status SessionRig::close(std::uint64_t messages) {
 }
 
 Status SessionRig::measure(Run& run) {
-  const double before = thread_cpu_ns();
   run.start();
+  const double before = thread_cpu_ns();
   WEIR_TRY(run_until(run.items()));
   WEIR_TRY(close(run.items()));
+  const double polling = thread_cpu_ns() - before;  // within the run, so that it is a part of it
   run.stop();
-  const double polling = thread_cpu_ns() - before;
   const auto messages = static_cast<double>(run.items());
   run.note("polling_cpu", polling / messages, "ns/message");
-  run.note("others_cpu", (run.cpu_ns() - polling) / messages, "ns/message");
+  run.note("others_cpu", std::max(0.0, run.cpu_ns() - polling) / messages, "ns/message");
   return {};
 }
 
@@ -129,7 +129,7 @@ void WakeProbe::stop() {
 
 void WakeProbe::run() {
   constexpr auto kStep = std::chrono::milliseconds(1);
-  while (!is_stopping_.load()) {
+  while (lateness_.empty() || !is_stopping_.load()) {
     const MonotonicTime before = system_clock().monotonic();
     std::this_thread::sleep_for(kStep);
     lateness_.push_back(system_clock().monotonic() - before - kStep);

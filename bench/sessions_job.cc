@@ -217,7 +217,8 @@ Status run_memory(Run& run) {
     for (int i = 0; i < kRoundsLeft; ++i) {
       WEIR_TRY(engine->run_once(Duration::zero()));
     }
-    run.note(name, (bytes() - before) / sessions, "bytes/session");
+    // The threads of earlier cases may free memory meanwhile.
+    run.note(name, std::max(0.0, bytes() - before) / sessions, "bytes/session");
     return {};
   };
   run.start();
