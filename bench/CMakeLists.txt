@@ -9,7 +9,7 @@ add_executable(weir_bench ${sources}
                           ${PROJECT_SOURCE_DIR}/apps/word_count/words.cc)
 weir_compile_fast(weir_bench)
 target_include_directories(weir_bench PRIVATE ${PROJECT_SOURCE_DIR})
-target_link_libraries(weir_bench PRIVATE weir::runtime weir::log weir::state weir::operators Boost::headers
+target_link_libraries(weir_bench PRIVATE weir::runtime weir::server weir::state weir::operators Boost::headers
                                          RocksDB::rocksdb-shared TBB::tbb CLI11::CLI11 nlohmann_json::nlohmann_json
                                          simdjson::simdjson weir_warnings)
 

@@ -27,6 +27,8 @@ std::vector<Case> restore_cases();
 std::vector<Case> count_cases();
 std::vector<Case> word_count_cases();
 std::vector<Case> averages_cases();
+std::vector<Case> ordering_cases();
+std::vector<Case> latency_cases();
 std::vector<Case> query_cases();
 std::vector<Case> app_restart_cases();
 std::vector<Case> sessions_cases();

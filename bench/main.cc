@@ -51,6 +51,8 @@ const std::array kJobs{
     Job{"averages", "quotes to average prices, as shipped", averages_cases},
     Job{"windows", "windowed counts through App", windows_cases},
     Job{"join", "a stream-table join through App", join_cases},
+    Job{"ordering", "event-time order after a repartition against arrival order", ordering_cases},
+    Job{"latency", "from a producer to a consumer at 50 records/s", latency_cases},
     Job{"queries", "latency of live queries under full load", query_cases},
     Job{"app-restart", "first output after a restart with 5 million keys", app_restart_cases},
     Job{"sessions", "lanes in memory: order per session with retries", sessions_cases},

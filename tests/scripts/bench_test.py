@@ -9,10 +9,11 @@ import sys
 
 JOBS = ["append", "replay", "tail", "many-consumers", "groups", "compression", "compaction", "many-topics", "json",
         "store-hot", "store-cold", "store-big", "scan", "restore", "count", "word-count", "averages", "sessions",
-        "queries", "app-restart", "windows", "join"]
+        "queries", "app-restart", "windows", "join", "ordering"]
 # Of these one case: they sync hundreds of partitions one by one, for minutes.
 SYNCING_JOBS = {"durable": "1p.64", "transactions": "10_partitions.1_at_once", "restart": "fsync",
                 "session-pool": "blocking.512"}
+LATENCY_CASES = ["embedded.2", "clients.0"]  # each takes four seconds
 SESSIONS_CASES = {"b1a.simulated", "b1b.simulated", "b1a.real", "b1d.memory", "b1d.log", "b2.1k", "b2.100k",
                   "b2.1k.failing", "b2.100k.failing", "b2.1k.saturated", "b2.100k.saturated", "b3.1.memory",
                   "b3.1.memory.1m", "b3.1.log", "b3.5.hot", "million"}
@@ -23,9 +24,9 @@ def run(program, *arguments):
     return subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
 
 
-def figures_of(program, *arguments):
-    done = run(program, *arguments, "--records", "2000", "--no-instructions", "-o", "json")
-    assert done.returncode == 0, done.stderr
+def figures_of(program, *arguments, records=2000):
+    done = run(program, *arguments, "--records", str(records), "--no-instructions", "-o", "json")
+    assert done.returncode == 0, f"exit code {done.returncode} after {done.stdout.splitlines()[-1:]}\n{done.stderr}"
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
@@ -33,6 +34,8 @@ def check_json(program):
     figures = figures_of(program, *JOBS)
     for job, case in SYNCING_JOBS.items():
         figures += figures_of(program, job, "--case", case)
+    for case in LATENCY_CASES:
+        figures += figures_of(program, "latency", "--case", case, records=100)
     for figure in figures:
         assert list(figure) == COLUMNS, figure
         assert isinstance(figure["value"], (int, float)) and figure["value"] >= 0, figure
@@ -40,7 +43,7 @@ def check_json(program):
         assert figure["ratio"] is None or figure["against"], figure
         if figure["against"].startswith("measured elsewhere"):
             assert figure["ratio"] is None, figure
-    for job in [*JOBS, *SYNCING_JOBS]:
+    for job in [*JOBS, *SYNCING_JOBS, "latency"]:
         mine = [figure for figure in figures if figure["job"] == job]
         for metric in ("cpu", "cpu_min", "cpu_max", "rate"):
             assert any(figure["metric"].endswith("weir." + metric) for figure in mine), (job, metric)
