@@ -89,6 +89,9 @@ void add_window_options(CLI::App& app, WindowOptions& windows) {
       ->type_name("day|week|month|quarter|year")
       ->check(CLI::IsMember(units()).description(""))
       ->excludes("--window");
+  cli::add_duration_option(
+      app, "--grace", windows.grace,
+      "How late a quote may arrive for its window; bounds the state (default: unlimited)");
   app.add_option("--time-zone", windows.time_zone,
                  "Time zone of --calendar and of dates without an offset, such as Asia/Tokyo "
                  "(default: UTC)")
@@ -120,12 +123,15 @@ Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOption
   if (!windows.calendar && !windows.time_zone.empty() && !options.common.quiet) {
     cli::say("averages: --window is aligned to UTC; use --calendar for local days or weeks\n");
   }
-  const std::string name = fmt::format(
+  std::string name = fmt::format(
       "averages-{}{}",
       windows.calendar ? calendar_name(app["--calendar"]->as<std::string>(), windows.time_zone)
                        : cli::duration_text(windows.size),
       windows.advance == windows.size ? ""
                                       : fmt::format("-{}", cli::duration_text(windows.advance)));
+  if (windows.grace != cli::kUnlimitedGrace) {
+    name += fmt::format("-grace-{}", cli::duration_text(windows.grace));
+  }
   if (app.count("--application-id") == 0) {
     options.application_id = name;
   }
@@ -136,7 +142,7 @@ Status use_windows(const CLI::App& app, WindowOptions windows, cli::StreamOption
     return average_windows(options.input, options.output, windows);
   };
   program.store = kWindowStore;
-  program.table = make_window_table();
+  program.table = make_window_table(windows);
   if (windows.calendar) {
     program.window_end = [all = windows.definition()](Timestamp start) {
       return all.end_of(start);
@@ -187,6 +193,9 @@ int run(int argc, char** argv) {
     if (const Status used = use_windows(app, windows, options, program); !used.ok()) {
       return cli::report(kProgram, used.error());
     }
+  } else if (windows.grace != cli::kUnlimitedGrace) {
+    return cli::report(kProgram,
+                       Error(Errc::kInvalidArgument, "--grace requires --window or --calendar"));
   }
   if (!quotes.path.empty()) {
     program.open_feeder = [&quotes](Backend& log) { return QuoteFeeder::open(log, quotes); };

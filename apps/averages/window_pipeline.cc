@@ -47,9 +47,9 @@ Result<Numbers> output_numbers(ByteView bytes) {
 }  // namespace
 
 TimeWindows WindowOptions::definition() const {
-  const Grace grace{cli::kUnlimitedGrace};
-  return calendar ? TimeWindows::calendar(*calendar, time_zone.empty() ? "UTC" : time_zone, grace)
-                  : TimeWindows::hopping(size, advance, grace);
+  return calendar
+             ? TimeWindows::calendar(*calendar, time_zone.empty() ? "UTC" : time_zone, Grace{grace})
+             : TimeWindows::hopping(size, advance, Grace{grace});
 }
 
 Topology average_windows(std::string_view input, std::string_view output,
@@ -72,9 +72,10 @@ Topology average_windows(std::string_view input, std::string_view output,
   return std::move(builder).build();
 }
 
-std::unique_ptr<cli::ResultTable> make_window_table() {
+std::unique_ptr<cli::ResultTable> make_window_table(const WindowOptions& windows) {
   return std::make_unique<cli::WindowTable>(
-      cli::WindowTable::Layout{"symbol", {"average", "count"}, stored_numbers, output_numbers});
+      cli::WindowTable::Layout{"symbol", {"average", "count"}, stored_numbers, output_numbers},
+      windows.definition(), windows.grace);
 }
 
 }  // namespace weir::averages

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/result_view.h"
+#include "apps/cli/window_text.h"
 
 #include <weir/operators/topology.h>
 #include <weir/operators/windows.h>
@@ -20,15 +21,16 @@ struct WindowOptions {
   std::chrono::milliseconds advance{0};
   std::optional<CalendarUnit> calendar;  // instead of a size
   std::string time_zone;                 // of the calendar; empty: UTC
+  std::chrono::milliseconds grace = cli::kUnlimitedGrace;
 
   TimeWindows definition() const;
 };
 
 // The average price of each symbol in each window. Price files are often sorted by symbol or newest
-// first, so windows never close and the result does not depend on the order of the quotes.
+// first, so by default windows never close and the order of the quotes does not matter.
 Topology average_windows(std::string_view input, std::string_view output,
                          const WindowOptions& windows);
 
-std::unique_ptr<cli::ResultTable> make_window_table();
+std::unique_ptr<cli::ResultTable> make_window_table(const WindowOptions& windows);
 
 }  // namespace weir::averages

@@ -6,6 +6,10 @@ namespace weir::cli {
 
 Status ResultView::load() {
   table_.clear();
+  if (table_.outlives_store()) {
+    WEIR_TRY_ASSIGN(const auto output, TopicReader::open(log_, output_topic_));
+    WEIR_TRY(output->update_to_end([this](const RecordView& record) { return apply(record); }));
+  }
   WEIR_TRY_ASSIGN(const auto reader, StoreReader::open(log_, posix_file_system(), store_));
   Status loaded;
   if (reader->schema().is_timed()) {
@@ -23,9 +27,9 @@ Status ResultView::load() {
   return loaded;
 }
 
-Status ResultView::follow(const std::string& output_topic) {
+Status ResultView::follow() {
   load().ignore("a new application has no store, and starting it reports or repairs a damaged one");
-  WEIR_TRY_ASSIGN(output_, TopicReader::open(log_, output_topic));
+  WEIR_TRY_ASSIGN(output_, TopicReader::open(log_, output_topic_));
   return output_->update_to_end([](const RecordView&) { return Status(); });
 }
 
@@ -33,13 +37,15 @@ Result<bool> ResultView::update() {
   if (!output_) {
     return false;
   }
-  const auto apply = [this](const RecordView& record) {
-    return record.key.is_null() || record.value.is_null()
-               ? Status()
-               : table_.update(std::string(record.key.view()), record.value.view());
-  };
-  WEIR_TRY_ASSIGN(const bool changed, output_->update(apply));
+  WEIR_TRY_ASSIGN(const bool changed,
+                  output_->update([this](const RecordView& record) { return apply(record); }));
   return !std::exchange(is_drawn_, true) || changed;
+}
+
+Status ResultView::apply(const RecordView& output) {
+  return output.key.is_null() || output.value.is_null()
+             ? Status()
+             : table_.update(std::string(output.key.view()), output.value.view());
 }
 
 }  // namespace weir::cli

@@ -24,29 +24,40 @@ class ResultTable {
   virtual Status update(const std::string& key, ByteView output) = 0;
   // `top`: the maximum number of rows.
   virtual std::string text(std::optional<std::size_t> top, Format format) const = 0;
+  // Whether the store deletes rows that the table still shows.
+  virtual bool outlives_store() const { return false; }
 };
 
 // Keeps a ResultTable equal to an application's store. The output topic only supplies live changes:
-// its older records outlive an application reset, and it can be deleted or shared.
+// its older records outlive an application reset, and it can be deleted or shared. They are read
+// only for a table that outlives its store.
 // Threading: confined to its owner. Ownership: the log and the table outlive it.
 class ResultView {
  public:
   // The end of a window by its start. Needed for calendar windows, whose store has no fixed size.
   using WindowEnd = std::function<Timestamp(Timestamp start)>;
 
-  ResultView(Backend& log, StoreReader::Options store, ResultTable& table, WindowEnd window_end)
-      : log_(log), store_(std::move(store)), table_(table), window_end_(std::move(window_end)) {}
+  ResultView(Backend& log, StoreReader::Options store, std::string output_topic, ResultTable& table,
+             WindowEnd window_end)
+      : log_(log),
+        store_(std::move(store)),
+        output_topic_(std::move(output_topic)),
+        table_(table),
+        window_end_(std::move(window_end)) {}
 
   // Replaces the table with the committed contents of the store.
   Status load();
   // Prepares update(). Requires: the application has not started.
-  Status follow(const std::string& output_topic);
+  Status follow();
   // Applies newly committed output. Returns whether the table needs to be redrawn.
   Result<bool> update();
 
  private:
+  Status apply(const RecordView& output);
+
   Backend& log_;
   const StoreReader::Options store_;
+  const std::string output_topic_;
   ResultTable& table_;
   const WindowEnd window_end_;
   std::unique_ptr<TopicReader> output_;

@@ -106,9 +106,9 @@ class Run {
     view_.emplace(
         log_->backend(),
         StoreReader::Options{app_options.state_dir, options_.application_id, program_.store},
-        *program_.table, program_.window_end);
+        options_.output, *program_.table, program_.window_end);
     if (stdout_is_terminal() && options_.common.format == Format::kText) {
-      WEIR_TRY(view_->follow(options_.output));
+      WEIR_TRY(view_->follow());
     }
     WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
 

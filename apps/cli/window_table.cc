@@ -1,7 +1,9 @@
 #include "apps/cli/window_table.h"
 
 #include "apps/cli/escape.h"
+#include "apps/cli/iso_time.h"
 #include "apps/cli/json_text.h"
+#include "apps/cli/window_text.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -16,7 +18,21 @@ Status WindowTable::load(const std::string& key, ByteView stored) {
 }
 
 Status WindowTable::update(const std::string& key, ByteView output) {
-  return put(key, layout_.read_output(output));
+  return is_of_other_size(key) ? Status() : put(key, layout_.read_output(output));
+}
+
+bool WindowTable::outlives_store() const {
+  return grace_ != kUnlimitedGrace;
+}
+
+bool WindowTable::is_of_other_size(const std::string& key) const {
+  const std::size_t at = key.rfind('@');
+  const std::size_t slash = key.find('/', at);
+  if (slash == std::string::npos) {
+    return false;
+  }
+  const Result<Timestamp> start = parse_iso_time(key.substr(at + 1, slash - at - 1));
+  return start.ok() && key != window_key(key.substr(0, at), *start, windows_.end_of(*start));
 }
 
 Status WindowTable::put(const std::string& key, Result<Numbers> numbers) {

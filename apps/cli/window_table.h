@@ -2,6 +2,9 @@
 
 #include "apps/cli/result_view.h"
 
+#include <weir/operators/windows.h>
+
+#include <chrono>
 #include <functional>
 #include <map>
 #include <string>
@@ -22,21 +25,28 @@ class WindowTable final : public ResultTable {
     std::function<Result<Numbers>(ByteView)> read_output;
   };
 
-  explicit WindowTable(Layout layout) : layout_(std::move(layout)) {}
+  // `windows` identify this application's records in a shared output topic. With a limited `grace`,
+  // closed windows are only in that topic.
+  WindowTable(Layout layout, TimeWindows windows, std::chrono::milliseconds grace)
+      : layout_(std::move(layout)), windows_(std::move(windows)), grace_(grace) {}
 
   void clear() override { rows_.clear(); }
   Status load(const std::string& key, ByteView stored) override;
   Status update(const std::string& key, ByteView output) override;
   // `top` selects the latest windows.
   std::string text(std::optional<std::size_t> top, Format format) const override;
+  bool outlives_store() const override;
 
  private:
   using Rows = std::map<std::tuple<std::string, std::string, std::string>, Numbers>;
 
+  bool is_of_other_size(const std::string& key) const;
   Status put(const std::string& key, Result<Numbers> numbers);
   std::string line(const Rows::value_type& row, Format format) const;
 
   Layout layout_;
+  TimeWindows windows_;
+  std::chrono::milliseconds grace_;
   Rows rows_;  // by start, name and end
 };
 

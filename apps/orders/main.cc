@@ -87,8 +87,10 @@ int run(int argc, char** argv) {
       .topology = topology,
       .open_feeder = {},
       .store = kRevenueStore,
-      .table = std::make_unique<cli::WindowTable>(cli::WindowTable::Layout{
-          "region", {"revenue", "payments"}, revenue_numbers, revenue_numbers})};
+      .table = std::make_unique<cli::WindowTable>(
+          cli::WindowTable::Layout{
+              "region", {"revenue", "payments"}, revenue_numbers, revenue_numbers},
+          periods.windows(), periods.grace)};
   if (!files.customers.empty() || !files.orders.empty() || !files.payments.empty()) {
     program.open_feeder = [&](Backend&) { return EventFeeder::open(files, topics); };
   }

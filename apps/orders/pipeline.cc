@@ -109,8 +109,7 @@ Topology revenue_by_region(const Inputs& topics, const std::string& output, cons
                  {.name = "by-customer"})
       .map([](const std::pair<std::string, std::int64_t>& by_region) { return by_region; })
       .group_by_key()
-      // During a replay, the tasks that write the repartition topic may be far apart in event time.
-      .windowed_by(TimeWindows::tumbling(periods.window, Grace{cli::kUnlimitedGrace}))
+      .windowed_by(periods.windows())
       .aggregate(
           WindowStore<std::string, Revenue>{kRevenueStore}, [] { return Revenue(); }, &add_payment)
       .to_stream()

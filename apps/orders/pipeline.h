@@ -4,6 +4,7 @@
 #include "apps/orders/unmatched_payments.h"
 
 #include <weir/operators/topology.h>
+#include <weir/operators/windows.h>
 
 #include <chrono>
 #include <string>
@@ -23,6 +24,8 @@ struct Periods {
   std::chrono::milliseconds window = std::chrono::days(1);
   std::chrono::milliseconds pay_within = std::chrono::days(30);
   std::chrono::milliseconds grace = cli::kUnlimitedGrace;
+
+  TimeWindows windows() const { return TimeWindows::tumbling(window, Grace{grace}); }
 };
 
 // Joins each payment with its order and with the customer's region at the time of the order, and
