@@ -1,6 +1,8 @@
 // Replays cases that Kafka Streams recorded: tests/data/streams/README.md.
+#include "tests/streams_cases/app_runner.h"
 #include "tests/streams_cases/case_file.h"
 #include "tests/streams_cases/runner.h"
+#include "tests/support/size_of_run.h"
 
 #include <weir/runtime/file_system.h>
 #include <weir/runtime/logger.h>
@@ -29,6 +31,8 @@ struct Options {
   std::vector<std::string> paths;
   std::string filter;
   bool verbose = false;
+  bool through_app = false;
+  std::size_t every = 1;
 };
 
 // A substring, or a pattern of the whole name if it has a character of one.
@@ -112,12 +116,12 @@ class Program {
       if (const auto found = differences.find(c.name); found != differences.end()) {
         WEIR_TRY(apply(found->second, c));
       }
-      if (matches(c.name, options_.filter)) {
-        count(c.name, c.place, run_case(c));
+      if (is_chosen(c)) {
+        count(c.name, c.place, options_.through_app ? run_case_in_app(c) : run_case(c));
       }
     }
     for (const BytesRow& row : file.bytes) {
-      if (matches(row.what, options_.filter)) {
+      if (!options_.through_app && matches(row.what, options_.filter)) {
         count(row.what, row.place, check_bytes(row));
       }
     }
@@ -126,6 +130,11 @@ class Program {
                  path);
     }
     return {};
+  }
+
+  bool is_chosen(const Case& c) {
+    return matches(c.name, options_.filter) && (!options_.through_app || is_comparable_in_app(c)) &&
+           matching_++ % options_.every == 0;
   }
 
   void count(const std::string& name, const std::string& place, const CaseResult& result) {
@@ -146,6 +155,7 @@ class Program {
   FileSystem& files_ = posix_file_system();
   std::map<Outcome, std::size_t> counts_;
   std::set<std::string> names_;
+  std::size_t matching_ = 0;
 };
 
 int run(int argc, char** argv) {
@@ -156,6 +166,12 @@ int run(int argc, char** argv) {
   app.add_option("--filter", options.filter, "Only cases whose name has this, or matches *?[]")
       ->type_name("NAME");
   app.add_flag("-v,--verbose", options.verbose, "Say why a case is skipped or different");
+  app.add_flag(
+      "--through-app", options.through_app,
+      "Run the cases with one input topic through App and a log, and compare their outputs");
+  app.add_option("--every", options.every, "Only every Nth case, unless WEIR_TEST_FULL is set")
+      ->type_name("N")
+      ->check(CLI::PositiveNumber);
   app.footer(
       "Exit code: 0 none failed, 1 some failed, 2 a file cannot be read or no case was run.\n"
       "Example:\n  streams_cases tests/data/streams --filter 'agg-*' -v");
@@ -164,6 +180,7 @@ int run(int argc, char** argv) {
   } catch (const CLI::ParseError& error) {
     return app.exit(error) == 0 ? 0 : kCannotRun;
   }
+  options.every = testing::is_full_run() ? 1 : options.every;
   set_log_level(LogLevel::kError);  // drops are expected, and counted
   Program program(std::move(options));
   const Status done = program.run();

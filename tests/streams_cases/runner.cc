@@ -3,6 +3,7 @@
 #include "operators/plan/plan.h"
 #include "operators/window/buffered_update.h"
 #include "tests/streams_cases/family.h"
+#include "tests/streams_cases/record_lines.h"
 #include "tests/streams_cases/stores.h"
 #include "tests/streams_cases/values.h"
 #include "tests/streams_cases/window_defects.h"
@@ -22,61 +23,6 @@ namespace {
 
 // Where internal records were not recorded, those of this topic still are.
 constexpr std::string_view kDeadLetterTopic = "dlq";
-// Recorded by its first line only.
-constexpr std::string_view kErrorText = "(text of the error)";
-constexpr std::size_t kHeadersAt = 4;  // in a record's line
-
-bool is_error_text(std::string_view header) {
-  return header == "__streams.errors.exception" || header == "__streams.errors.message" ||
-         header == "__streams.errors.stacktrace";
-}
-constexpr std::size_t kShownBytesMax = 4000;
-
-std::string shown(const Json& value) {
-  std::string text = value.dump(-1, ' ', false, Json::error_handler_t::replace);
-  if (text.size() > kShownBytesMax) {
-    text = fmt::format("{}... ({} bytes)", text.substr(0, kShownBytesMax), text.size());
-  }
-  return text;
-}
-
-Json headers_of(const testing::RawTestRecord& record) {
-  Json headers = Json::array();
-  for (const auto& [name, value] : record.headers) {
-    if (!value.has_value()) {
-      headers.push_back({text_of(name), nullptr});
-      continue;
-    }
-    headers.push_back({text_of(name), is_error_text(name) ? Json(kErrorText) : text_of(*value)});
-  }
-  return headers;
-}
-
-// Records of a case file: what Java says of an error is not what C++ says.
-Json without_error_texts(Json records) {
-  for (Json& record : records) {
-    if (record.size() <= kHeadersAt) {
-      continue;
-    }
-    for (Json& header : record[kHeadersAt]) {
-      if (is_error_text(header.at(0).get_ref<const std::string&>()) && !header.at(1).is_null()) {
-        header[1] = kErrorText;
-      }
-    }
-  }
-  return records;
-}
-
-// [topic,key,value,timestamp(,headers)]
-Json line_of(const testing::RawTestRecord& record, Json key, Json value) {
-  Json line = {record.topic, std::move(key), std::move(value),
-               record.timestamp == kNoTimestamp ? Json(nullptr) : Json(record.timestamp)};
-  if (!record.headers.empty()) {
-    line.push_back(headers_of(record));
-  }
-  return line;
-}
-
 bool is_suppress_changelog(const std::string& topic) {
   return topic.find("-SUPPRESS-") != std::string::npos;
 }
@@ -254,28 +200,8 @@ class CaseRun {
   }
 
   Status pipe(const Json& input) {
-    const auto& topic = input[0].get_ref<const std::string&>();
-    const auto serdes = case_.topology->in.find(topic);
-    if (serdes == case_.topology->in.end()) {
-      return Error(Errc::kInvalidArgument, fmt::format("the case has no input topic {}", topic));
-    }
-    WEIR_TRY_ASSIGN(const MaybeBytes key, encode(input[1], serdes->second.key));
-    WEIR_TRY_ASSIGN(const MaybeBytes value, encode(input[2], serdes->second.value));
-    Headers headers;
-    if (input.size() > 4) {
-      for (const Json& header : input[4]) {
-        const MaybeBytes text =
-            header.at(1).is_null() ? MaybeBytes() : MaybeBytes(header.at(1).get<std::string>());
-        headers.add(header.at(0).get_ref<const std::string&>(), view(text));
-      }
-    }
-    return driver_->pipe_bytes(topic, {.key = view(key),
-                                       .value = view(value),
-                                       .timestamp = input[3].get<Timestamp>(),
-                                       .headers = headers.view()});
-  }
-  static NullableBytes view(const MaybeBytes& bytes) {
-    return bytes.has_value() ? NullableBytes(ByteView(*bytes)) : NullableBytes();
+    WEIR_TRY_ASSIGN(const InputRecord record, input_record(input, case_.topology->in));
+    return driver_->pipe_bytes(record.topic, record.view());
   }
 
   // Splits what was written as the file does: `o` the topics of `out`, `x` all others as hex.
