@@ -161,8 +161,10 @@ void define_dlq(CommandLine& line) {
 }
 
 void add_session_source(CLI::App& command, SessionCommandOptions& options) {
-  command.add_option("--group", options.group, "Show only this group")->type_name("GROUP");
-  command.add_option("--http", options.http, "Query the program at this address")
+  command.add_option("--group", options.group, "Show only this group, or this application's lanes")
+      ->type_name("GROUP");
+  command.add_option("--http", options.http, "Query the instance at this address (repeatable)")
+      ->allow_extra_args(false)
       ->type_name("[HOST:]PORT");
 }
 
@@ -173,7 +175,7 @@ void define_session(CommandLine& line) {
                {"list",
                 "List partition lag and unfinished records",
                 {"weir session list", "weir session list --group travel-bot -o json",
-                 "weir session list --http 127.0.0.1:8080"},
+                 "weir session list --http 8080 --http 8081"},
                 "Queries programs that run with --http; otherwise shows their last saved status."},
                session_list);
   add_session_source(list_command, listed);

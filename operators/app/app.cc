@@ -3,6 +3,7 @@
 #include "operators/app/global_runner.h"
 #include "operators/app/lanes_runner.h"
 #include "operators/app/lanes_setup.h"
+#include "operators/app/lanes_status.h"
 #include "operators/app/peer_watcher.h"
 #include "operators/app/repartition_purger.h"
 #include "operators/app/worker.h"
@@ -27,6 +28,7 @@ class App::Impl {
       : core_(std::move(topology), std::move(options), backend, environment),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
+        lanes_status_(core_.plan(), core_.options().application_id),
         purger_(core_) {
     internal::declare_lanes_state(core_.plan(), *registry_);
   }
@@ -39,6 +41,7 @@ class App::Impl {
   Status stop(Duration deadline);
   internal::AppCore& core() { return core_; }
   const std::shared_ptr<internal::StoreRegistry>& registry() const { return registry_; }
+  const internal::LanesStatus& lanes_status() const { return lanes_status_; }
 
  private:
   void leave();
@@ -50,7 +53,8 @@ class App::Impl {
 
   internal::AppCore core_;
   std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
-  internal::RepartitionPurger purger_;                 // stepped with the first runner
+  internal::LanesStatus lanes_status_;
+  internal::RepartitionPurger purger_;  // stepped with the first runner
   std::vector<std::unique_ptr<internal::Runner>> runners_;
   std::vector<std::thread> threads_;
   MetricsRegistry::Handle restore_metrics_;
@@ -90,7 +94,8 @@ Status App::Impl::open() {
     runners_.push_back(std::move(worker));
   }
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
-    runners_.push_back(std::make_unique<internal::LanesRunner>(core_, *registry_, count + i));
+    runners_.push_back(
+        std::make_unique<internal::LanesRunner>(core_, *registry_, lanes_status_, count + i));
   }
   runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
   if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
@@ -265,6 +270,10 @@ Result<KeyLocation> App::locate_bytes(std::string_view store, ByteView key) cons
 
 std::vector<RestoreProgress> App::restore_progress() const {
   return impl_->core().stores().progress();
+}
+
+std::vector<SessionStatus> App::session_status(const SessionQuery& query) const {
+  return impl_->lanes_status().status(query);
 }
 
 std::map<TopicPartition, Offset> App::committed_offsets() const {

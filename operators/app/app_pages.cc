@@ -1,3 +1,4 @@
+#include "operators/app/lanes_status.h"
 #include "operators/query/store_pages.h"
 
 #include <weir/operators/app.h>
@@ -47,6 +48,7 @@ HttpPages app_pages(App& app) {
       {"/tasks", [&app](const HttpRequest&) { return tasks_answer(app); }},
       {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
   pages.merge(internal::store_pages(app));
+  pages.merge(internal::lanes_pages(app));
   return pages;
 }
 

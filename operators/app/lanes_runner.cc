@@ -35,9 +35,11 @@ bool accepts_split(const AppOptions& app, const PlanNode& lanes,
 
 }  // namespace
 
-LanesRunner::LanesRunner(AppCore& core, StoreRegistry& registry, std::size_t slot)
+LanesRunner::LanesRunner(AppCore& core, StoreRegistry& registry, LanesStatus& status,
+                         std::size_t slot)
     : core_(core),
       registry_(registry),
+      status_(status),
       slot_(slot),
       sub_topology_(core.plan().sub_topologies[core.lanes()[slot - core.first_lanes_slot()]]),
       dropped_metric_(core.metrics_registry().add(
@@ -112,9 +114,11 @@ Status LanesRunner::open() {
   const PlanNode& lanes = core_.plan().nodes[*sub_topology_.lanes];
   SessionProcessorOptions options = lanes_options(core_.plan(), sub_topology_, core_.options());
   options.member = core_.member_options("lanes");
+  const std::string group = options.group;
+  const std::string folder =
+      StateDirectory::path_of(core_.options().state_dir, core_.options().application_id);
   if (options.state_dir.empty() && has_own_crash_limit(options.lanes)) {
-    options.state_dir =
-        StateDirectory::path_of(core_.options().state_dir, core_.options().application_id);
+    options.state_dir = folder;
     options.files = &core_.environment().files;
   }
   order_.emplace(core_, core_.lanes()[slot_ - core_.first_lanes_slot()]);
@@ -127,11 +131,14 @@ Status LanesRunner::open() {
                          .query_name = lanes.name,
                          .stamps = order_->stamps(),
                          .has_repartitioned_input = core_.is_repartition(options.topics.front()),
-                         .accepts_split = accepts_split(core_.options(), lanes, options)};
+                         .accepts_split = accepts_split(core_.options(), lanes, options),
+                         .status_dir = options.state_dir.empty() ? join_path(folder, group) : "",
+                         .files = &core_.environment().files};
   WEIR_TRY_ASSIGN(processor_,
                   open_sessions(core_.backend(), core_.environment().clock, std::move(options),
                                 lanes_handlers(lanes, dropped_), host));
   opened_at_ = core_.now();
+  status_.publish(group, *processor_);
   session_metrics_ = core_.metrics_registry().add(
       [processor = processor_.get()](std::vector<MetricSample>& samples) {
         collect_session_metrics(processor->status({.stuck_max = 0}), samples);
@@ -242,6 +249,7 @@ void LanesRunner::forget() {
     wake_processor_ = nullptr;
   }
   session_metrics_ = MetricsRegistry::Handle();
+  status_.withdraw(processor_.get());
   processor_.reset();
 }
 

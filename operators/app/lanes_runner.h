@@ -2,6 +2,7 @@
 
 #include "operators/app/app_core.h"
 #include "operators/app/lanes_order.h"
+#include "operators/app/lanes_status.h"
 #include "operators/app/runner.h"
 
 #include <weir/operators/session.h>
@@ -23,8 +24,8 @@ namespace weir::internal {
 // Threading: as Runner; handlers run on the processor's workers.
 class LanesRunner final : public Runner {
  public:
-  // Borrows `core` and `registry`. `slot`: its number among the application's threads, behind those of tasks.
-  LanesRunner(AppCore& core, StoreRegistry& registry, std::size_t slot);
+  // Borrows the references. `slot`: its number among the application's threads, behind those of tasks.
+  LanesRunner(AppCore& core, StoreRegistry& registry, LanesStatus& status, std::size_t slot);
   ~LanesRunner() override;
   LanesRunner(const LanesRunner&) = delete;
   LanesRunner& operator=(const LanesRunner&) = delete;
@@ -48,6 +49,7 @@ class LanesRunner final : public Runner {
 
   AppCore& core_;
   StoreRegistry& registry_;
+  LanesStatus& status_;
   const std::size_t slot_;
   const SubTopology& sub_topology_;
   std::uint64_t generation_ = 0;
