@@ -360,7 +360,7 @@ Status SessionProcessorImpl::start() {
   parts.cpu_share = [this] { return cpu_.share(); };
   WEIR_TRY_ASSIGN(
       engine_, SessionEngine::open(engine_options(options()), std::move(parts), options().topics));
-  status_file_.emplace(options(), shared_.clock);
+  status_file_.emplace(options(), shared_.clock, shared_.host);
   metrics_handle_ = metrics_.add(
       [this](std::vector<MetricSample>& samples) { collect_session_metrics(status({}), samples); });
   return {};
