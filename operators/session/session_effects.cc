@@ -1,6 +1,7 @@
 #include "operators/session/session_effects.h"
 
 #include "operators/commit/session_keys.h"
+#include "operators/session/lane_stamps.h"
 #include "operators/session/session_guards.h"
 
 #include <weir/runtime/endian.h>
@@ -134,6 +135,11 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
        .value = record.value.to_owned(),
        .timestamp = record.timestamp == kNoTimestamp ? this->record().timestamp : record.timestamp,
        .headers = Headers(record.headers)});
+  if (LaneStamps* stamps = shared_->host.stamps; stamps != nullptr) {
+    stamps->stamp({partition_->source, attempt_.record->offset, attempt_.session.view_or_empty()},
+                  outputs_.back().timestamp, record.key.size() + record.value.size(),
+                  outputs_.back().headers);
+  }
   return {};
 }
 

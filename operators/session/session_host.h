@@ -9,6 +9,7 @@
 
 namespace weir::internal {
 
+class LaneStamps;
 class StoreRegistry;
 
 // What a session processor borrows from its application or from its own SessionDirectory.
@@ -19,6 +20,7 @@ struct SessionHost {
   Executor* executor = nullptr;                   // null: the polling thread builds checkpoints
   StoreRegistry* registry = nullptr;              // serves the state as `query_name`
   std::string query_name = {};
+  LaneStamps* stamps = nullptr;          // null: no input or output has stamps
   bool has_repartitioned_input = false;  // so its keys need no PlacementGuard
   bool accepts_split = false;            // keep: in the application's weir.upgrade.accept
   std::string status_dir = {};           // for the status file; empty: the group's in state_dir

@@ -1,6 +1,7 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/session/checked_group.h"
 #include "operators/session/departed_producers.h"
+#include "operators/session/lane_stamps.h"
 #include "operators/session/quarantine.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
@@ -275,6 +276,10 @@ Status SessionProcessorImpl::maintain_stores() {
 
 Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
   WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = reads_committed()}));
+  LaneStamps* const stamps = shared_.host.stamps;
+  if (stamps != nullptr) {
+    source_ = stamps->wrap(std::move(source_));
+  }
   parts.source = source_.get();
   parts.start_offset = [this](const TopicPartition& partition) -> Result<Offset> {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
@@ -289,6 +294,9 @@ Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
     WEIR_TRY_ASSIGN(spill_source_, backend_.make_source({.poll_bytes_max = kSpillPollBytes,
                                                          .partition_bytes_max = kSpillPollBytes,
                                                          .read_committed = reads_committed()}));
+    if (stamps != nullptr) {
+      spill_source_ = stamps->wrap_rereading(std::move(spill_source_));
+    }
     parts.spill_source = spill_source_.get();
     parts.log_start = parts.start_offset;
   }

@@ -2,6 +2,7 @@
 
 #include "operators/commit/lane_map_topic.h"
 #include "operators/commit/state_topics.h"
+#include "operators/session/lane_stamps.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>
@@ -47,6 +48,7 @@ SessionTransactions::SessionTransactions(Backend& log, SessionShared& shared,
                                          std::unique_ptr<Group> group)
     : log_(log),
       options_(shared.options),
+      stamps_(shared.host.stamps),
       group_(std::move(group)),
       producer_(log, *group_, shared),
       keeps_maps_in_topic_(is_exactly_once(options_)) {}
@@ -128,6 +130,10 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
             .records = {}};
   CommitReach reach{offset.second.offset, {}};
   WEIR_TRY_ASSIGN(CommitMetadata metadata, decode_commit_metadata(offset.second.metadata));
+  if (stamps_ != nullptr) {
+    metadata.order = stamps_->progress(offset.first, offset.second.offset);
+    part.offset.metadata = encode_commit_metadata(metadata);
+  }
   if (!metadata.lane_map.empty()) {
     WEIR_TRY_ASSIGN(LaneMap map, decode_lane_map(metadata.lane_map));
     if (is_exactly_once(options_) && options_.transaction == SessionTransaction::kPrefix) {

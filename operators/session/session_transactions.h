@@ -104,6 +104,7 @@ class SessionTransactions final : public Group {
 
   Backend& log_;
   const SessionProcessorOptions& options_;
+  LaneStamps* stamps_;  // may be null
   std::unique_ptr<Group> group_;
   SessionProducer producer_;
   std::map<TopicPartition, Owned> owned_;
