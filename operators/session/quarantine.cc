@@ -8,8 +8,10 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
 #include <functional>
+#include <iterator>
 #include <utility>
 
 namespace weir::internal {
@@ -48,17 +50,6 @@ void list_quarantine(SessionPartition& partition, const SessionQuery& query,
     }
     return listed.size() < end;
   }).ignore("the next attempt of the session reports it");
-}
-
-// The record is a redriven copy of one that this entry holds or has held.
-bool is_copy_of(const std::optional<QuarantineTicket>& ticket,
-                const std::optional<QuarantineEntry>& entry) {
-  return ticket.has_value() && entry.has_value() && ticket->id == entry->id;
-}
-
-// Copies that were made before the last failure must not repeat it.
-bool is_release(const QuarantineTicket& ticket, const QuarantineEntry& entry) {
-  return entry.is_active() && ticket.round == entry.round;
 }
 
 }  // namespace
@@ -128,23 +119,65 @@ Result<std::optional<QuarantineEntry>> Quarantine::read_entry() const {
   return std::optional<QuarantineEntry>();
 }
 
-Result<std::unique_ptr<HeldRecord>> Quarantine::read_next(const QuarantineEntry& entry,
-                                                          std::vector<StateWrite>* deletes) const {
-  auto held = std::make_unique<HeldRecord>();
+Result<Quarantine::Copy> Quarantine::classify(const RecordView& record,
+                                              const std::optional<QuarantineEntry>& entry) const {
+  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(record.headers);
+  if (!ticket.has_value()) {
+    return Copy::kNone;
+  }
+  const bool is_signal = record.headers.last(kQuarantineDiscard).has_value() ||
+                         record.headers.last(kValueOmitted).has_value();
+  if (!entry.has_value() || ticket->id != entry->id) {
+    return is_signal ? Copy::kStale : Copy::kNone;
+  }
+  if (!entry->is_active()) {
+    return Copy::kStale;
+  }
+  // Copies that were made before the last failure must not repeat it.
+  if (ticket->round == entry->round) {
+    WEIR_TRY_ASSIGN(const auto next, read(held_key(entry->next, 0)));
+    const std::optional<std::uint64_t> last = number_header(record.headers, kQuarantineDiscard);
+    if (next.has_value() || (last.has_value() && entry->next <= *last) ||
+        (ticket->sequence == entry->next && !is_signal)) {
+      return Copy::kRelease;
+    }
+  }
+  if (ticket->sequence < entry->next || is_signal) {
+    return Copy::kStale;
+  }
+  WEIR_TRY_ASSIGN(const auto own, read(held_key(ticket->sequence, 0)));
+  return own.has_value() ? Copy::kStale : Copy::kEarly;
+}
+
+Result<std::string> Quarantine::read_held(std::uint64_t sequence,
+                                          std::vector<StateWrite>& deletes) const {
+  std::string record;
   bool has_more = true;
   for (std::uint32_t chunk = 0; has_more; ++chunk) {
-    WEIR_TRY_ASSIGN(const std::optional<std::string> bytes, read(held_key(entry.next, chunk)));
+    WEIR_TRY_ASSIGN(const std::optional<std::string> bytes, read(held_key(sequence, chunk)));
     if (!bytes.has_value() || bytes->empty()) {
-      return Error(Errc::kCorrupt,
-                   fmt::format("a held record of the quarantined session {} is missing from {}; "
-                               "give it up with `weir dlq discard`",
-                               json_bytes(session_), partition_.state->changelog().to_string()));
+      return std::string();
     }
     has_more = bytes->front() == kMoreChunks;
-    held->bytes.append(*bytes, 1);
-    if (deletes != nullptr) {
-      deletes->push_back(row(held_key(entry.next, chunk), std::nullopt));
+    record.append(*bytes, 1);
+    deletes.push_back(row(held_key(sequence, chunk), std::nullopt));
+  }
+  return record;
+}
+
+Result<std::unique_ptr<HeldRecord>> Quarantine::read_next(const QuarantineEntry& entry,
+                                                          const RecordView& copy,
+                                                          std::vector<StateWrite>& deletes) const {
+  auto held = std::make_unique<HeldRecord>();
+  WEIR_TRY_ASSIGN(held->bytes, read_held(entry.next, deletes));
+  if (held->bytes.empty()) {
+    if (QuarantineTicket::read(copy.headers).value_or(QuarantineTicket()).sequence != entry.next) {
+      return Error(Errc::kCorrupt,
+                   fmt::format("a held record of the quarantined session {} is incomplete in {}",
+                               json_bytes(session_), partition_.state->changelog().to_string()));
     }
+    held->record = copy;  // it was not stored
+    return held;
   }
   WEIR_TRY_ASSIGN(held->record, decode_held_record(held->bytes, held->headers));
   const std::uint64_t before = number_header(held->headers.view(), kRedriveCount).value_or(0);
@@ -160,14 +193,11 @@ Result<std::shared_ptr<ReplayStep>> Quarantine::next_step(QuarantineEntry entry,
   const std::optional<std::uint64_t> last = number_header(copy.headers, kQuarantineDiscard);
   const auto discards = [&] { return last.has_value() && entry.next <= *last; };
   if (!discards()) {
-    WEIR_TRY_ASSIGN(step->held, read_next(entry, &step->writes));
+    WEIR_TRY_ASSIGN(step->held, read_next(entry, copy, step->writes));
     ++entry.next;
   }
   for (int i = 0; i < kDiscardedPerStep && entry.is_active() && discards(); ++i, ++entry.next) {
-    const Status found = read_next(entry, &step->writes).status();
-    if (!found.ok() && found.error().code() != Errc::kCorrupt) {
-      return found.error();
-    }
+    WEIR_TRY(read_held(entry.next, step->writes).status());
   }
   entry.redrives = 0;
   step->is_last = !entry.is_active();
@@ -187,22 +217,19 @@ Result<QuarantineVerdict> Quarantine::judge(const RecordView& record) const {
     WEIR_TRY(load(partition_));
     WEIR_TRY_ASSIGN(entry, read_entry());
   }
-  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(record.headers);
-  if (is_copy_of(ticket, entry)) {
-    if (!is_release(*ticket, *entry)) {
-      return QuarantineVerdict{Kind::kDrop};
-    }
-    WEIR_TRY_ASSIGN(std::shared_ptr<ReplayStep> step, next_step(*std::move(entry), record));
-    return QuarantineVerdict{Kind::kReplay, std::move(step)};
+  WEIR_TRY_ASSIGN(const Copy copy, classify(record, entry));
+  if (copy == Copy::kStale) {
+    return QuarantineVerdict{Kind::kDrop};
   }
-  if (record.headers.last(kQuarantineDiscard).has_value()) {
-    return QuarantineVerdict{Kind::kDrop};  // meant for another group
+  if (copy == Copy::kRelease) {
+    WEIR_TRY_ASSIGN(auto step, next_step(entry.value_or(QuarantineEntry()), record));
+    return QuarantineVerdict{Kind::kReplay, std::move(step)};
   }
   return QuarantineVerdict{entry.has_value() && entry->is_active() ? Kind::kHold : Kind::kRun};
 }
 
-Status Quarantine::append(const RecordView& record, QuarantineEntry& entry,
-                          std::vector<StateWrite>& writes) const {
+Status Quarantine::store(const RecordView& record, std::uint64_t sequence,
+                         std::vector<StateWrite>& writes) const {
   // The event id must not change if the session moves to an added partition.
   Headers headers(record.headers);
   if (headers.view().last(kEventId).value_or(NullableBytes()).is_null()) {
@@ -214,14 +241,15 @@ Status Quarantine::append(const RecordView& record, QuarantineEntry& entry,
   // Half of a store in memory is left to the handlers, or a release could not succeed.
   WEIR_TRY(partition_.state->check_room(bytes.size() + partition_.pending.state_bytes() +
                                         shared_.options.state_bytes_max / 2));
-  std::uint32_t chunk = 0;
-  for (std::size_t at = 0; at < bytes.size(); at += kHeldChunkBytes, ++chunk) {
+  std::vector<StateWrite> chunks;
+  for (std::size_t at = 0; at < bytes.size(); at += kHeldChunkBytes) {
     std::string value(1, at + kHeldChunkBytes < bytes.size() ? kMoreChunks : '\0');
     value.append(bytes, at, kHeldChunkBytes);
-    writes.push_back(row(held_key(entry.end, chunk), std::move(value)));
-    WEIR_TRY(shared_.topics.check(partition_.changelog, writes.back().ref()));
+    chunks.push_back(
+        row(held_key(sequence, static_cast<std::uint32_t>(chunks.size())), std::move(value)));
+    WEIR_TRY(shared_.topics.check(partition_.changelog, chunks.back().ref()));
   }
-  ++entry.end;
+  std::ranges::move(chunks, std::back_inserter(writes));
   return {};
 }
 
@@ -245,10 +273,8 @@ bool Quarantine::is_full() const {
 
 Result<QuarantineHold> Quarantine::hold(const DeadLetter& letter) const {
   WEIR_TRY_ASSIGN(const std::optional<QuarantineEntry> found, read_entry());
-  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(letter.record->headers);
-  const bool is_copy = is_copy_of(ticket, found);
-  if (is_copy ? !is_release(*ticket, *found)
-              : letter.record->headers.last(kQuarantineDiscard).has_value()) {
+  WEIR_TRY_ASSIGN(const Copy copy, classify(*letter.record, found));
+  if (copy == Copy::kStale) {
     return QuarantineHold{.letter = std::nullopt};
   }
   // Unlike the id of any other session or group, or of one whose state was deleted.
@@ -256,20 +282,36 @@ Result<QuarantineHold> Quarantine::hold(const DeadLetter& letter) const {
                                static_cast<std::uint64_t>(shared_.clock.now());
   QuarantineEntry entry = found.value_or(QuarantineEntry{.id = new_id});
   QuarantineHold hold{.letter = letter};
-  DeadLetter& written = *hold.letter;
-  hold.is_new = !entry.is_active();
-  if (hold.is_new && (!may_enter(letter) || is_full())) {
-    return QuarantineHold{.letter = letter, .is_overflow = may_enter(letter)};
+  DeadLetter written = letter;
+  if (!entry.is_active() && !may_enter(letter)) {
+    return hold;
   }
-  const std::uint64_t sequence = is_copy ? entry.next : entry.end;
-  if (is_copy) {
-    WEIR_TRY_ASSIGN(hold.held, read_next(entry, nullptr));
+  if (!entry.is_active() && is_full()) {
+    hold.warning =
+        "session.quarantine.max.sessions is reached, so a session continues without its "
+        "dead-letter record; redrive or discard other sessions, or raise the setting";
+    return hold;
+  }
+  hold.is_new = !entry.is_active();
+  std::uint64_t sequence = entry.next;
+  if (copy == Copy::kRelease) {
+    std::vector<StateWrite> unused;
+    WEIR_TRY_ASSIGN(hold.held, read_next(entry, *letter.record, unused));
     written.record = &hold.held->record;
     ++entry.redrives;
+  } else if (copy == Copy::kEarly) {
+    sequence = QuarantineTicket::read(letter.record->headers).value_or(QuarantineTicket()).sequence;
   } else {
-    WEIR_TRY(append(*letter.record, entry, hold.writes));
+    sequence = entry.end++;
+    // Waiting for room would also block the release, which is behind this record in the lane.
+    if (const Status stored = store(*letter.record, sequence, hold.writes); !stored.ok()) {
+      hold.warning =
+          "a quarantined record is only in the dead-letter topic, so releasing its "
+          "session may take several redrives: " +
+          stored.error().to_string();
+    }
   }
-  if (is_copy || hold.is_new) {
+  if (copy == Copy::kRelease || hold.is_new) {
     ++entry.round;
     entry.head = event_id_of(partition_.source, *written.record).substr(0, kHeadBytesMax);
     hold.writes.push_back(
@@ -278,6 +320,7 @@ Result<QuarantineHold> Quarantine::hold(const DeadLetter& letter) const {
     written.reason = DeadLetterReason::kQuarantined;
   }
   hold.writes.push_back(row(quarantine_key(QuarantineKeyKind::kActive, session_), entry.encode()));
+  hold.letter = std::move(written);
   hold.head = entry.head;
   const auto partitions = static_cast<std::uint64_t>(partition_.source_partitions);
   hold.ticket = QuarantineTicket{entry.id, sequence, entry.round, partitions}.text();

@@ -49,7 +49,7 @@ struct QuarantineHold {
   std::string ticket = {};
   std::vector<StateWrite> writes = {};
   bool is_new = false;                    // the session enters the quarantine
-  bool is_overflow = false;               // it would, but session.quarantine.max.sessions are there
+  std::string warning = {};               // a limit is reached
   std::unique_ptr<HeldRecord> held = {};  // that `letter` may borrow
 };
 
@@ -76,19 +76,31 @@ class Quarantine {
 
   Result<QuarantineVerdict> judge(const RecordView& record) const;
   // Requires: load(), and the filter's mutex until the writes are pending.
-  // Errors also: kNoSpace (the held records fill their share of a store in memory).
   Result<QuarantineHold> hold(const DeadLetter& letter) const;
 
  private:
+  enum class Copy : std::uint8_t {
+    kNone,     // not a redriven copy from this quarantine
+    kStale,    // nothing is to be done with it
+    kRelease,  // record `next` can run, or be discarded
+    kEarly,    // of a record that is not stored and whose turn has not come
+  };
+
   Result<std::optional<std::string>> read(std::string key) const;
   Result<std::optional<QuarantineEntry>> read_entry() const;
-  // Record `entry.next`. If `deletes` is set, tombstones for its rows are added to it.
+  Result<Copy> classify(const RecordView& record,
+                        const std::optional<QuarantineEntry>& entry) const;
+  // Empty if the record is not stored. Adds tombstones for its rows to `deletes`.
+  Result<std::string> read_held(std::uint64_t sequence, std::vector<StateWrite>& deletes) const;
+  // Record `entry.next`, which borrows `copy` if it is not stored.
   Result<std::unique_ptr<HeldRecord>> read_next(const QuarantineEntry& entry,
-                                                std::vector<StateWrite>* deletes) const;
+                                                const RecordView& copy,
+                                                std::vector<StateWrite>& deletes) const;
   Result<std::shared_ptr<ReplayStep>> next_step(QuarantineEntry entry,
                                                 const RecordView& copy) const;
-  Status append(const RecordView& record, QuarantineEntry& entry,
-                std::vector<StateWrite>& writes) const;
+  // Errors: there is no room, and `writes` is unchanged.
+  Status store(const RecordView& record, std::uint64_t sequence,
+               std::vector<StateWrite>& writes) const;
   bool may_enter(const DeadLetter& letter) const;
   bool is_full() const;
   std::string held_key(std::uint64_t sequence, std::uint32_t chunk) const;

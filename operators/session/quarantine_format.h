@@ -14,6 +14,7 @@ namespace weir::internal {
 
 inline constexpr std::string_view kQuarantineTicket = "__session.dlq.quarantine.ticket";
 inline constexpr std::string_view kQuarantineDiscard = "__session.dlq.quarantine.discard";
+inline constexpr std::string_view kValueOmitted = "__session.dlq.value.omitted";
 
 // The quarantine of one session. It outlives its release, so that late copies are recognized.
 struct QuarantineEntry {

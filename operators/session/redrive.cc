@@ -82,13 +82,15 @@ class Redrive {
   static bool lacks_record(const StoredDeadLetter& letter) {
     return letter.is_from_pipeline && letter.record.key.is_null() && letter.record.value.is_null();
   }
-  // The processor has the record in its quarantine and runs it in order, with or without a copy.
-  static bool is_stored(const StoredDeadLetter& letter) {
-    return letter.reason == "quarantined" &&
-           QuarantineTicket::read(letter.record.headers).has_value();
+  static bool has_ticket(const StoredDeadLetter& letter) {
+    return !letter.is_from_pipeline && QuarantineTicket::read(letter.record.headers).has_value();
+  }
+  // The processor keeps the order of a quarantine, and any later copy releases it.
+  static bool may_be_passed(const StoredDeadLetter& letter) {
+    return has_ticket(letter) && (letter.reason == "quarantined" || !can_reach_session(letter));
   }
   void hold(const StoredDeadLetter& letter) {
-    if (!lacks_record(letter) && !is_stored(letter)) {
+    if (!lacks_record(letter) && !may_be_passed(letter)) {
       held_sessions_.insert(session_of(letter));
     }
   }
@@ -102,7 +104,7 @@ class Redrive {
           "it has no __session.dlq.topic and .partition to go back to, nor those of "
           "__streams.errors");
     }
-    if (letter.is_value_omitted) {
+    if (has_ticket(letter) ? !can_reach_session(letter) : letter.is_value_omitted) {
       return std::string("its value was too large for the dead-letter topic and is not in it");
     }
     if (letter.redrive_count >= options_.redrives_max) {

@@ -42,6 +42,8 @@ class Discard {
     std::uint64_t round = 0;  // the last
     std::uint64_t last = 0;   // sequence
     std::vector<Unmarked> unmarked;
+    std::optional<std::uint64_t> first;  // sequence to give up
+    bool is_released = false;
   };
   using Step = Status (Discard::*)(const StoredDeadLetter&, const QuarantineTicket&);
 
@@ -67,26 +69,34 @@ class Discard {
   }
 
   Status release(const StoredDeadLetter& letter, const QuarantineTicket& ticket) {
-    const Session& session = sessions_[ticket.id];
-    if (ticket.round != session.round || letter.reason == "quarantined" || letter.is_redriven ||
-        letter.is_discarded) {
+    Session& session = sessions_[ticket.id];
+    if (ticket.round != session.round || letter.is_redriven || letter.is_discarded ||
+        session.is_released) {
       return {};
     }
-    // Without the value, only the key can route the copy to its session.
-    if (!letter.source.has_value() ||
-        (letter.is_value_omitted && letter.record.key.to_owned() != letter.session.to_owned())) {
+    if (!session.first.has_value()) {
+      // The head has been redriven, so this record has probably run. Only the user can know.
+      if (letter.reason == "quarantined" && !options_.session.has_value()) {
+        return {};
+      }
+      session.first = ticket.sequence;
       ++result_.held;
-      return {};
     }
-    const std::uint64_t last = options_.is_first_only ? ticket.sequence : session.last;
+    if (!letter.source.has_value() || !can_reach_session(letter)) {
+      return {};  // a later record may
+    }
+    const std::uint64_t first = *session.first;
+    const std::uint64_t last = options_.is_first_only ? first : session.last;
+    session.is_released = true;
+    --result_.held;
     ++result_.sessions;
-    result_.records += last - ticket.sequence + 1;
+    result_.records += last - first + 1;
     if (!options_.executes) {
       return {};
     }
     WEIR_TRY(send(letter, last));
     for (const Unmarked& one : session.unmarked) {
-      const bool is_given_up = one.sequence >= ticket.sequence && one.sequence <= last;
+      const bool is_given_up = one.sequence >= first && one.sequence <= last;
       WEIR_TRY(sender_.mark({options_.topic, one.partition}, one.offset,
                             is_given_up ? kMarkDiscarded : kMarkSent));
     }
@@ -99,9 +109,6 @@ class Discard {
     RecordView record = letter.record;
     record.headers = headers.view();
     record.timestamp = kNoTimestamp;  // the topic may no longer accept the original one
-    if (letter.is_value_omitted) {
-      record.value = ByteView("");  // null would be a tombstone
-    }
     return sender_.send({.partition = letter.partition,
                          .record = record,
                          .source = letter.source,
@@ -112,7 +119,8 @@ class Discard {
                          .attempts = {},
                          .error_class = {},
                          .error_message = {},
-                         .redrive_count = letter.redrive_count});
+                         .redrive_count = letter.redrive_count,
+                         .is_value_omitted = letter.is_value_omitted});
   }
 
   Backend& log_;

@@ -65,10 +65,12 @@ Status RedriveSender::send(const StoredDeadLetter& letter) {
   if (!letter.is_from_pipeline && !letter.record.headers.last(kEventId).has_value()) {
     headers.add(kEventId, letter.event_id);
   }
-  const RecordRef record{.key = letter.record.key,
-                         .value = letter.record.value,
-                         .timestamp = letter.record.timestamp,
-                         .headers = headers.view()};
+  // A null value would be a tombstone.
+  const RecordRef record{
+      .key = letter.record.key,
+      .value = letter.is_value_omitted ? NullableBytes(ByteView("")) : letter.record.value,
+      .timestamp = letter.record.timestamp,
+      .headers = headers.view()};
   return sink_->send(target.handle, redrive_partition(letter, source.partition, target.partitions),
                      {&record, 1});
 }

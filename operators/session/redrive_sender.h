@@ -11,6 +11,11 @@
 
 namespace weir::internal {
 
+// Whether a copy of the record belongs to the same session. Without the value, only the key can tell.
+inline bool can_reach_session(const StoredDeadLetter& letter) {
+  return !letter.is_value_omitted || letter.record.key.to_owned() == letter.session.to_owned();
+}
+
 // Sends dead-letter records back to their source, and records that in "<topic>.redriven".
 //
 // Threading: not thread-safe.

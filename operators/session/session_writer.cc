@@ -2,6 +2,7 @@
 
 #include "operators/session/session_effects.h"
 
+#include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/session_hash.h>
 
@@ -15,8 +16,13 @@ Result<std::unique_ptr<SessionWriter>> SessionWriter::open(Backend& backend,
   std::unique_ptr<SessionWriter> writer(
       new SessionWriter(shared, std::make_unique<LetterSink>(shared.topics)));
   if (!is_exactly_once(shared.options) && !has_quarantine(shared.options)) {
-    WEIR_TRY_ASSIGN(auto sink,
-                    backend.make_sink({.client_id = shared.options.group, .transactional_id = {}}));
+    SinkOptions options{.client_id = shared.options.group, .transactional_id = {}};
+    if (backend.is_shared()) {
+      // A process that resumes after a pause must not send what it had queued.
+      options.delivery_timeout =
+          delivery_timeout_within(shared.options.member.value_or(GroupOptions()).session_timeout);
+    }
+    WEIR_TRY_ASSIGN(auto sink, backend.make_sink(options));
     writer->direct_.emplace(std::move(sink), shared.options, shared.partitions, shared.clock);
   }
   return writer;
@@ -60,26 +66,26 @@ bool SessionWriter::add_to_transaction(const DeadLetter& letter, SessionPartitio
   if (partition.state == nullptr) {
     return add_hold(letter, {.letter = letter}, partition);
   }
-  Status status = Quarantine::load(partition);
-  bool is_added = false;
-  if (status.ok()) {
-    const MutexLock lock(partition.quarantined.mutex);
-    Result<QuarantineHold> hold = Quarantine(shared_, partition, letter.session).hold(letter);
-    status = hold.status();
-    if (hold.ok() && hold->is_overflow) {
-      status = Error(Errc::kNoSpace,
-                     "session.quarantine.max.sessions is reached, so the session continues without "
-                     "its dead-letter record; redrive or discard other sessions, or raise it");
+  const auto warn = [&](std::string_view text) {
+    if (shared_.clock.monotonic() >= next_warning_) {
+      next_warning_ = shared_.clock.monotonic() + DeadLetterLog::kInterval;
+      WEIR_WARN("{} partition={} offset={}", text, partition.source.to_string(),
+                letter.record->offset.value());
     }
-    is_added = hold.ok() && add_hold(letter, std::move(hold).value(), partition);
+  };
+  const Status loaded = Quarantine::load(partition);
+  const MutexLock lock(partition.quarantined.mutex);
+  Result<QuarantineHold> hold = loaded.ok()
+                                    ? Quarantine(shared_, partition, letter.session).hold(letter)
+                                    : Result<QuarantineHold>(loaded.error());
+  if (!hold.ok()) {
+    warn("cannot read the quarantine, so a session waits: " + hold.error().to_string());
+    return false;
   }
-  if (!status.ok() && shared_.clock.monotonic() >= next_warning_) {
-    next_warning_ = shared_.clock.monotonic() + DeadLetterLog::kInterval;
-    WEIR_WARN("cannot quarantine a record{} partition={} offset={} error=\"{}\"",
-              is_added ? "" : "; its session waits", partition.source.to_string(),
-              letter.record->offset.value(), status.error().to_string());
+  if (!hold->warning.empty()) {
+    warn(hold->warning);
   }
-  return is_added;
+  return add_hold(letter, std::move(hold).value(), partition);
 }
 
 bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,

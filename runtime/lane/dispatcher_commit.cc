@@ -402,7 +402,8 @@ void Dispatcher::check_gaps(MonotonicTime now) {
                  {.kind = ShardCommand::Kind::kSkip,
                   .partition = number,
                   .epoch = partition.epoch,
-                  .seq = static_cast<std::uint32_t>(first)});
+                  .seq = static_cast<std::uint32_t>(first),
+                  .is_guarded = options_.has_gap_guard});
   }
 }
 

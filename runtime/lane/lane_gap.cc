@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 // Skipping records that hold back their partition's offset (session.gap.timeout.ms).
@@ -76,6 +77,16 @@ bool LaneShard::is_blocked(const Lane& lane) const {
 
 bool LaneShard::skips_head(std::uint32_t index) const {
   return lanes_[index].has(Lane::kFailing) && failures_.at(index).skips_head;
+}
+
+bool LaneShard::waits_out_outage(const ShardCommand& skip, MonotonicTime now) const {
+  return outage_.is_outage() && std::ranges::any_of(failures_, [&](const auto& entry) {
+           const Lane& lane = lanes_[entry.first];
+           const std::uint32_t node = lane.current != kNone ? lane.current : lane.head;
+           return lane.partition == skip.partition && node != kNone &&
+                  nodes_[node].seq == skip.seq &&
+                  now - entry.second.first < options_.retry.outage_wait();
+         });
 }
 
 void LaneShard::skip_blocked(const ShardCommand& command, MonotonicTime now) {

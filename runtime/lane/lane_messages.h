@@ -52,6 +52,7 @@ struct ShardCommand {
   std::uint32_t seq = 0;         // kSkip*, kAdmit; kHold, kRunSuspect: the hold or turn
   // kOpen: RunningRecords::partition_id(); kEndSpill, kSkipBlocked: session_hash()
   std::uint64_t id = 0;
+  bool is_guarded = false;  // kSkip: spares a record that waits out an outage
 };
 
 // Commands first, then records.

@@ -70,7 +70,9 @@ void LaneShard::apply(std::span<const ShardCommand> commands, MonotonicTime now)
         detach(command.partition, command.epoch);
         break;
       case ShardCommand::Kind::kSkip:
-        skip(command.partition, command.epoch, command.seq, now);
+        if (!command.is_guarded || !waits_out_outage(command, now)) {
+          skip(command.partition, command.epoch, command.seq, now);
+        }
         break;
       case ShardCommand::Kind::kSkipBlocked:
         skip_blocked(command, now);

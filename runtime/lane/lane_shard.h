@@ -275,6 +275,7 @@ class LaneShard {
   // The lane waits for a handler whose record no longer holds back the offset.
   bool is_blocked(const Lane& lane) const;
   bool skips_head(std::uint32_t index) const;
+  bool waits_out_outage(const ShardCommand& skip, MonotonicTime now) const;
   void skip_blocked(const ShardCommand& command, MonotonicTime now);
   void skip_behind_handler(std::uint32_t index, std::uint32_t end, MonotonicTime now);
   void finish_head_letter(std::uint32_t index, bool ok);

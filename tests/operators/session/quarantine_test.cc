@@ -261,6 +261,42 @@ TEST_P(QuarantineWorld, HoldsARecordThatIsTooLargeForTheDeadLetterTopic) {
   EXPECT_EQ(last_size, 600'001U);
 }
 
+TEST_P(QuarantineWorld, RunsAFirstRecordThatIsTooLargeForTheDeadLetterTopic) {
+  ASSERT_TRUE(
+      world.log->admin().create_topic({"chat.dlq", 2, {{"max.message.bytes", "10000"}}}).ok());
+  failing = {{"a", 0}};
+  open();
+  send("a", 1, 20'000);
+  world.run_to_end();
+  failing.clear();
+  EXPECT_EQ(redrive().redriven, 1U);
+  world.run_to_end();
+  EXPECT_EQ(handled["a"], up_to(1));
+  EXPECT_EQ(last_size, 20'001U);
+}
+
+TEST_P(QuarantineWorld, KeepsTheOrderWhenTheStoreIsFull) {
+  world.options.state_bytes_max = 100'000;
+  quarantine_a();
+  send("a", 3, 60'000);  // these are not stored
+  world.run_to_end();
+  EXPECT_THAT(log.lines(), ::testing::Contains(::testing::Pair(
+                               LogLevel::kWarn, ::testing::HasSubstr("several redrives"))));
+  failing = {{"a", 5}};
+  redrive();
+  send("a");
+  world.run_to_end();
+  EXPECT_EQ(handled["a"], up_to(5));
+  failing.clear();
+  send("a", 1, 60'000);
+  for (int i = 0; i < 2; ++i) {
+    redrive();
+    world.run_to_end();
+  }
+  EXPECT_EQ(handled["a"], up_to(9));
+  EXPECT_EQ(report().sessions_quarantined, 0U);
+}
+
 TEST_P(QuarantineWorld, OutlastsTheStateTtl) {
   world.options.lanes.state_ttl = std::chrono::milliseconds(400);
   quarantine_a();

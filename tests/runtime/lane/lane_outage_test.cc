@@ -118,6 +118,19 @@ TEST(LaneOutage, TheWaitIsBounded) {
   EXPECT_EQ(test.counters().dead_lettered, 20U);
 }
 
+TEST(LaneOutage, AGuardedGapTimeoutSparesItsRecords) {
+  for (const bool has_guard : {true, false}) {
+    LanesTest test({}, {.gap_timeout = seconds(2), .has_gap_guard = has_guard});
+    test.assign();
+    feed_sessions(test, "s", 20);
+    for (int second = 0; second < 100; ++second) {
+      run_for(test, seconds(1), kAlways);
+      test.engine.dispatcher.check_gaps(test.engine.now);
+    }
+    EXPECT_EQ(test.counters().dead_lettered == 0, has_guard);
+  }
+}
+
 TEST(LaneOutage, SettingALimitTurnsItOffUnlessItIsSetToo) {
   const auto wait = [](const std::map<std::string, std::string>& settings) {
     return parse_session_options(settings).value().retry.outage_wait();

@@ -85,7 +85,8 @@ struct DiscardResult {
 
 // Gives up the records that quarantined sessions have in the dead-letter topic now, and releases
 // the sessions. The request travels through the source partition as a marked copy of the record
-// that failed. Sessions whose redrive has been sent already are left alone.
+// that failed. A session whose redrive has been sent is left alone, unless
+// `options.session` names it.
 // Errors: as redrive_dead_letters().
 Result<DiscardResult> discard_quarantined(Backend& log, const DiscardOptions& options);
 
