@@ -71,7 +71,9 @@ class Generator {
     // Withheld results reach the next operator through a repartition.
     withholds_ = step.op == Op::kWindow || step.op == Op::kThrottle || step.op == Op::kLeftJoin ||
                  step.op == Op::kOuterJoin;
-    if (withholds_ && !can_repartition()) {
+    // After lanes, a quiet task closes its windows only at its next record (docs/time.md).
+    const bool closes_late = !scenario_.steps.empty() && scenario_.steps.back().op == Op::kLanes;
+    if ((withholds_ && !can_repartition()) || (closes_late && must_ignore_order())) {
       left = 1;
     }
     step.size = rng_.between(5, 60);
@@ -80,6 +82,7 @@ class Generator {
                                   : lag_ + pick<std::int64_t>({0, 0, 1, 20});
     is_specified_ = configure(step, left == 1) && is_specified_;
     step.is_specified = is_specified_;
+    is_specified_ = is_specified_ && !closes_late;
     if (withholds_) {
       is_ordered_ = has_input_times_ = false;
     }
