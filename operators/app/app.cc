@@ -247,7 +247,7 @@ Result<std::unique_ptr<DrainWatch>> App::watch_drain() {
 
 Result<std::unique_ptr<DrainWatch>> App::finish_input() {
   internal::AppCore& core = impl_->core();
-  const auto drain = [this, &core]() -> Result<std::unique_ptr<DrainWatch>> {
+  const auto check_alone = [&core]() -> Status {
     const std::string& id = core.options().application_id;
     if (const auto view = core.peers().describe(id);
         view.ok() && view->is_stable && !view->is_local()) {
@@ -256,10 +256,16 @@ Result<std::unique_ptr<DrainWatch>> App::finish_input() {
                                "tasks; stop the other instances",
                                id));
     }
+    return {};
+  };
+  const auto drain = [this, check_alone]() -> Result<std::unique_ptr<DrainWatch>> {
+    WEIR_TRY(check_alone());
     return watch_drain();
   };
   return core.end_of_input().watch(core.plan(), core.first_lanes_slot(),
                                    {.drain = drain,
+                                    .check_alone = check_alone,
+                                    .tasks = [&core] { return core.task_count(); },
                                     .prepare = [&core] { return core.order().prepare_closing(); },
                                     .error = [this] { return error(); }});
 }

@@ -118,6 +118,11 @@ Result<std::unique_ptr<StoreLifecycle>> AppCore::open_store(const StorePool::Id&
       environment_.clock);
 }
 
+std::size_t AppCore::task_count() const {
+  const MutexLock lock(mutex_);
+  return missing_.empty() && !slots_.empty() ? slots_[watcher_slot()].assignment.tasks.size() : 0;
+}
+
 std::vector<RecordedState> AppCore::states() const {
   const MutexLock lock(mutex_);
   return states_;

@@ -84,6 +84,8 @@ class AppCore {
     return static_cast<std::size_t>(options_.num_stream_threads);
   }
   std::size_t watcher_slot() const { return first_lanes_slot() + lanes_.size(); }
+  // The tasks of all instances, without lanes; 0 while an input topic is missing.
+  std::size_t task_count() const;
   // The partitioned stores and stateful lanes.
   std::vector<RecordedState> states() const;
 

@@ -31,7 +31,11 @@ class EndOfInput::Watch final : public DrainWatch {
       return true;
     }
     if (draining_ == nullptr) {
-      if (!rounds_.try_end_round(threads_)) {
+      const Progress progress = rounds_.try_end_round(threads_, callbacks_.tasks());
+      if (progress == Progress::kLacksTasks) {
+        WEIR_TRY(callbacks_.check_alone());
+      }
+      if (progress != Progress::kEnded) {
         return false;
       }
       WEIR_TRY_ASSIGN(draining_, callbacks_.drain());
@@ -79,21 +83,24 @@ bool EndOfInput::is_closing() const {
   return stage_.has_value();
 }
 
-std::optional<EndOfInput::Round> EndOfInput::pending(std::size_t thread,
-                                                     std::uint64_t generation) const {
+std::optional<EndOfInput::Round> EndOfInput::pending(std::size_t thread, std::uint64_t generation,
+                                                     const std::set<TaskId>& tasks) const {
   const MutexLock lock(mutex_);
   if (!stage_.has_value()) {
     return std::nullopt;
   }
   const Round round{number_, *stage_, generation};
   const auto found = completed_.find(thread);
-  return found != completed_.end() && found->second == round ? std::nullopt : std::optional(round);
+  const bool is_complete =
+      found != completed_.end() && found->second == round && std::ranges::includes(closed_, tasks);
+  return is_complete ? std::nullopt : std::optional(round);
 }
 
-void EndOfInput::complete(std::size_t thread, const Round& round) {
+void EndOfInput::complete(std::size_t thread, const Round& round, const std::set<TaskId>& tasks) {
   const MutexLock lock(mutex_);
   if (round.number == number_) {
     completed_[thread] = round;
+    closed_.insert(tasks.begin(), tasks.end());
   }
 }
 
@@ -102,17 +109,22 @@ void EndOfInput::begin_round(std::uint32_t stage) {
   ++number_;
   stage_ = stage;
   completed_.clear();
+  closed_.clear();
 }
 
 // Tasks move between threads from one generation to the next, so all must report the same one.
-bool EndOfInput::try_end_round(std::size_t threads) {
+// The tasks of an instance that has just left may not have reached any thread yet.
+EndOfInput::Progress EndOfInput::try_end_round(std::size_t threads, std::size_t tasks) {
   const MutexLock lock(mutex_);
   const auto differ = [](const auto& a, const auto& b) { return a.second != b.second; };
   if (completed_.size() == threads &&
       std::ranges::adjacent_find(completed_, differ) == completed_.end()) {
+    if (stage_.has_value() && closed_.size() < tasks) {
+      return Progress::kLacksTasks;
+    }
     stage_.reset();
   }
-  return !stage_.has_value();
+  return stage_.has_value() ? Progress::kRunning : Progress::kEnded;
 }
 
 void EndOfInput::release() {

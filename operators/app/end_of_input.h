@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/task/task_id.h"
+
 #include <weir/operators/app.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -8,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 
 namespace weir::internal {
 
@@ -26,8 +29,10 @@ class EndOfInput {
 
   struct Callbacks {
     Drain drain;
-    std::function<Status()> prepare;  // after each drain that a round follows
-    std::function<Status()> error;    // returns the application's error
+    std::function<Status()> check_alone;  // an error if other instances have tasks
+    std::function<std::size_t()> tasks;   // how many must close their windows
+    std::function<Status()> prepare;      // after each drain that a round follows
+    std::function<Status()> error;        // returns the application's error
   };
 
   // The watch borrows this object, and proceeds only while it is polled.
@@ -38,15 +43,17 @@ class EndOfInput {
   // Whether a round has begun that some thread may not have completed.
   bool is_closing() const;
   // The round that this thread has yet to complete with its current tasks.
-  std::optional<Round> pending(std::size_t thread, std::uint64_t generation) const;
+  std::optional<Round> pending(std::size_t thread, std::uint64_t generation,
+                               const std::set<TaskId>& tasks) const;
   // Call after the commit.
-  void complete(std::size_t thread, const Round& round);
+  void complete(std::size_t thread, const Round& round, const std::set<TaskId>& tasks);
 
  private:
   class Watch;
 
   void begin_round(std::uint32_t stage);
-  bool try_end_round(std::size_t threads);
+  enum class Progress { kRunning, kLacksTasks, kEnded };
+  Progress try_end_round(std::size_t threads, std::size_t tasks);
   void release();
 
   mutable Mutex mutex_;
@@ -54,6 +61,7 @@ class EndOfInput {
   std::uint64_t number_ WEIR_GUARDED_BY(mutex_) = 0;
   std::optional<std::uint32_t> stage_ WEIR_GUARDED_BY(mutex_);
   std::map<std::size_t, Round> completed_ WEIR_GUARDED_BY(mutex_);
+  std::set<TaskId> closed_ WEIR_GUARDED_BY(mutex_);  // in this round
 };
 
 }  // namespace weir::internal

@@ -230,7 +230,14 @@ void Worker::lose_tasks() {
 }
 
 Status Worker::close_windows() {
-  const auto round = core_.end_of_input().pending(index_, generation_);
+  if (!core_.end_of_input().is_closing()) {
+    return {};
+  }
+  std::set<TaskId> ids;
+  for (const Task* task : tasks_.tasks()) {
+    ids.insert(task->id());
+  }
+  const auto round = core_.end_of_input().pending(index_, generation_, ids);
   if (!round.has_value()) {
     return {};
   }
@@ -241,7 +248,7 @@ Status Worker::close_windows() {
   if (!tasks_.tasks().empty()) {
     WEIR_TRY(commit());
   }
-  core_.end_of_input().complete(index_, *round);
+  core_.end_of_input().complete(index_, *round, ids);
   return {};
 }
 
