@@ -38,7 +38,10 @@ ReleasePacer::Step ReleasePacer::next(const PendingOutput& output, MonotonicTime
 // Idle time of up to one window counts as credit, so that a record can cross several repartition
 // topics without a pause.
 void ReleasePacer::released(MonotonicTime began, MonotonicTime now) {
-  rested_at_ = std::max(rested_at_, began - kWindow) + (options_.cost_factor * (now - began));
+  const std::uint64_t records = processed_ - processed_before_window_;
+  if (!options_.exempts_trickle || records == 0 || records > kTrickleRecordsMax) {
+    rested_at_ = std::max(rested_at_, began - kWindow) + (options_.cost_factor * (now - began));
+  }
   released_at_ = now;
 }
 
@@ -52,7 +55,9 @@ ReleasePacer::Options release_options(const Plan& plan, const AppOptions& option
       options.early_commit == "auto"
           ? !has_stores || options.commit_interval_ms == AppOptions().commit_interval_ms
           : options.early_commit == "always";
-  return {.commits_early = awaits_commits && is_allowed, .cost_factor = is_shared_log ? 5 : 2};
+  return {.commits_early = awaits_commits && is_allowed,
+          .exempts_trickle = !is_shared_log,
+          .cost_factor = is_shared_log ? 5 : 2};
 }
 
 }  // namespace weir::internal

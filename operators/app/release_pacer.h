@@ -29,9 +29,13 @@ class ReleasePacer {
  public:
   static constexpr Duration kWindow = std::chrono::milliseconds(100);
   static constexpr std::uint64_t kRecordsMax = 100;
+  static constexpr std::uint64_t kTrickleRecordsMax = 30;
 
   struct Options {
     bool commits_early = false;  // otherwise only the producer is flushed
+    // Up to kTrickleRecordsMax records per kWindow are released without a pause, even if the disk
+    // is so slow that this takes more than the share of time.
+    bool exempts_trickle = false;
     int cost_factor = 2;
   };
   enum class Action { kNone, kFlush, kCommit };

@@ -62,6 +62,18 @@ TEST(ReleasePacer, SlowCommitsGetABurstAndThenTheirShareOfTheTime) {
   EXPECT_EQ(starts, (std::vector{0, 10, 20, 50, 100, 150, 200}));
 }
 
+TEST(ReleasePacer, ATrickleIsNotPacedOnASlowDisk) {
+  const auto wait_after = [](std::uint64_t records) {
+    ReleasePacer pacer({.commits_early = true, .exempts_trickle = true});
+    pacer.observe(records, at(0));
+    pacer.released(at(0), at(200));
+    return pacer.next(kWaiting, at(200)).wait;
+  };
+  EXPECT_EQ(wait_after(30), Duration::zero());
+  EXPECT_EQ(wait_after(31), Ms(100));
+  EXPECT_EQ(wait_after(0), Ms(100));  // the output of a punctuator
+}
+
 Topology copy() {
   StreamBuilder builder;
   builder.from(kIn).to(kOut);
