@@ -78,7 +78,8 @@ class Quarantine(Case):
                          "--nonsense-rate", "0.05", "--quarantine")
 
         def dlq(verb, *arguments):
-            return [json.loads(line) for line in self.weir("dlq", verb, "chat.dlq", "-o", "json", *arguments).splitlines()]
+            output = self.weir("dlq", verb, "chat.dlq", "-o", "json", *arguments)
+            return [json.loads(line) for line in output.splitlines()]
 
         letters = dlq("list")
         sessions = len({letter["session"] for letter in letters})

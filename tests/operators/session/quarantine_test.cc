@@ -66,6 +66,10 @@ class QuarantineWorld : public ::testing::TestWithParam<Mode> {
     return to_outcome(
         session.emit_as(0, name, std::to_string(number) + ":" + std::to_string(before)));
   }
+  SessionTask handle_later(const SessionRecord& record, AsyncSessionContext& session) {
+    co_await session.wait_for(std::chrono::milliseconds(7));
+    co_return handle(record, session);
+  }
   void open() {
     world.processor =
         SessionProcessor::open(*world.stepped, world.clock, world.options,
@@ -393,10 +397,8 @@ TEST_P(QuarantineWorld, MovesToAnotherMember) {
 TEST_P(QuarantineWorld, ReleasesThroughACoroutine) {
   quarantine_a();
   world.close();
-  const auto later = [this](const SessionRecord& record,
-                            AsyncSessionContext& session) -> SessionTask {
-    co_await session.wait_for(std::chrono::milliseconds(7));
-    co_return handle(record, session);
+  const auto later = [this](const SessionRecord& record, AsyncSessionContext& session) {
+    return handle_later(record, session);
   };
   world.processor = open_async_sessions(*world.log, world.clock, world.options, later).value();
   redrive();
