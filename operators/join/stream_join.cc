@@ -114,14 +114,22 @@ class TwoStreamJoin final : public WindowedJoin {
       unmatched_.emplace(
           wiring.store(spec.unmatched_store).store(),
           std::array{spec.reach_ms[0] + spec.grace_ms, spec.reach_ms[1] + spec.grace_ms});
+      committed_trigger_ = &wiring.operator_time(spec.unmatched_store + "#");
     }
   }
 
   bool init() override {
     if (unmatched_.has_value()) {
-      check(unmatched_->load());
+      check(unmatched_->load(*committed_trigger_));
     }
     return false;
+  }
+
+  // The trigger may decrease, which is safe because a change is committed with all inputs.
+  void flush_buffered(Timestamp /*stream_time*/, bool /*early*/) override {
+    if (unmatched_.has_value()) {
+      *committed_trigger_ = unmatched_->trigger();
+    }
   }
 
   void advance_time(Timestamp time, Flow& flow) override {
@@ -208,7 +216,8 @@ class TwoStreamJoin final : public WindowedJoin {
   ProcessorHost& host_;
   StoreBounds& bounds_;
   std::optional<UnmatchedRecords> unmatched_;
-  Timestamp next_release_ = 0;  // wall-clock time
+  Timestamp* committed_trigger_ = nullptr;  // with unmatched_
+  Timestamp next_release_ = 0;              // wall-clock time
 };
 
 // Each record is joined first as the left and then as the right side, with one store for both.

@@ -53,7 +53,7 @@ Result<std::vector<ByteView>> parse_unmatched_values(ByteView list) {
   return values;
 }
 
-Status UnmatchedRecords::load() {
+Status UnmatchedRecords::load(Timestamp trigger) {
   WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
   for (; rows->valid(); rows->next()) {
     WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
@@ -61,6 +61,7 @@ Status UnmatchedRecords::load() {
     counts_[key.side][key.timestamp] += values.size();
     trigger_ = std::min(trigger_, key.timestamp);
   }
+  trigger_ = trigger < 0 ? trigger_ : trigger;
   return rows->status();
 }
 

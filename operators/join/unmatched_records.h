@@ -47,8 +47,10 @@ class UnmatchedRecords {
   UnmatchedRecords(state::KeyValueStore& store, const std::array<std::int64_t, 2>& wait_ms)
       : store_(store), wait_ms_(wait_ms) {}
 
-  // Call once, after the store has been restored.
-  Status load();
+  // Call once, after the store has been restored, with the trigger() of the same commit.
+  Status load(Timestamp trigger = kNoTimestamp);
+  // Decides is_release_due(), and cannot be derived from the store; kNoTimestamp if there is none.
+  Timestamp trigger() const { return trigger_ == INT64_MAX ? kNoTimestamp : trigger_; }
   Status add(const UnmatchedKey& key, ByteView value);
   // Removes all records of this key. `now` is the timestamp of the tombstone.
   Status remove(const UnmatchedKey& key, Timestamp now);
