@@ -40,6 +40,10 @@ void OrderBoard::warn_unordered() const {
         "results, see docs/time.md application={} topic={}",
         reason, options_.application_id, topic);
   }
+  for (const auto& [name, reason] : order_.inexact) {
+    WEIR_WARN("the results of an operator can differ between runs: {} application={} operator={}",
+              reason, options_.application_id, name);
+  }
 }
 
 void OrderBoard::set_tasks(std::span<const TaskSpec> tasks) {

@@ -32,7 +32,7 @@ class OrderBoard {
   const OrderPlan& plan() const { return order_; }
   // Whether the plan has an ordered topic, and weir.repartition.order allows it.
   bool is_wanted() const;
-  // Logs the topics that should be ordered but cannot.
+  // Logs where the plan cannot give equal results in every run.
   void warn_unordered() const;
 
   // Call with all tasks and lanes of the application, before any of them starts.

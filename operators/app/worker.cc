@@ -15,6 +15,7 @@ namespace weir::internal {
 
 namespace {
 
+constexpr Duration kUnstableWarningInterval = std::chrono::seconds(10);
 constexpr Duration kTaskRetryInterval = std::chrono::milliseconds(100);
 // How long running tasks wait for a restore that has no records.
 constexpr Duration kRestoreWait = std::chrono::milliseconds(2);
@@ -187,9 +188,11 @@ Status Worker::restore(Duration timeout) {
   const auto started = tasks_.restored_tasks();
   const Status opened = inputs_.open(membership_.group(), started);
   if (!opened.ok() && opened.error().code() == Errc::kUnstableOffset) {
+    warn_unstable(opened.error());
     core_.wait_for_news(timeout);  // the previous owner's transaction ends within its timeout
     return {};
   }
+  unstable_warning_at_.reset();
   WEIR_TRY(Status(opened));
   if (const std::uint64_t restored = tasks_.activate(); restored != 0) {
     restored_records_.add(restored);
@@ -198,8 +201,37 @@ Status Worker::restore(Duration timeout) {
   WEIR_TRY(committer_->commit({}, inputs_.uncommitted(false)));  // offsets that were reset
   inputs_.committed();
   for (const auto& [spec, task] : started) {
-    order_.add(*task);
-    WEIR_TRY(task->init());
+    WEIR_TRY(init_task(*task));
+  }
+  return {};
+}
+
+void Worker::warn_unstable(const Error& error) {
+  const MonotonicTime now = core_.now();
+  if (unstable_warning_at_.has_value() && now < *unstable_warning_at_) {
+    return;
+  }
+  if (std::exchange(unstable_warning_at_, now + kUnstableWarningInterval).has_value()) {
+    std::string partitions;
+    for (const auto& [spec, task] : tasks_.restored_tasks()) {
+      partitions += (partitions.empty() ? "" : ",") + spec->lead.to_string();
+    }
+    WEIR_WARN(
+        "tasks wait for an open transaction of their previous owner, which ends within its "
+        "transaction.timeout.ms thread={} partitions={} error=\"{}\"",
+        index_, partitions, error.to_string());
+  }
+}
+
+Status Worker::init_task(Task& task) {
+  order_.add(task);
+  WEIR_TRY(task.init());
+  if (task.repeats_punctuation() && core_.options().repartition_order != "arrival" &&
+      !std::exchange(has_warned_of_punctuation_, true)) {
+    WEIR_WARN(
+        "a stream-time punctuator runs again at the first record after a restart, so its results "
+        "can differ from those of an uninterrupted run task={}",
+        task.id().to_string());
   }
   return {};
 }

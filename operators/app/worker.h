@@ -40,6 +40,8 @@ class Worker final : public Runner {
   bool may_run_tasks();
   Status create_tasks();
   Status restore(Duration timeout);
+  void warn_unstable(const Error& error);
+  Status init_task(Task& task);
   Status revoke(const std::set<TaskId>& ids);
   void lose_tasks();
   Status close_windows();
@@ -79,6 +81,8 @@ class Worker final : public Runner {
   Timestamp busy_since_ = 0;  // wall-clock time, which the log uses for transaction timeouts
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};
+  std::optional<MonotonicTime> unstable_warning_at_;  // set while offsets are unstable
+  bool has_warned_of_punctuation_ = false;
 };
 
 }  // namespace weir::internal

@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/erased.h>
 #include <weir/operators/internal/window_node.h>
+#include <weir/operators/lanes.h>
 
 #include <algorithm>
 #include <utility>
@@ -55,10 +56,8 @@ class OrderPlanner {
     connect_parts();
     find_reread_topics();
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
-      if (must_release(id)) {
-        order_.parts[part_of_[id]].releases = true;
-        follow_stamps(id);
-      }
+      plan_release(id);
+      check_lanes(plan_.nodes[id]);
     }
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
       OrderPlan::Part& part = order_.parts[i];
@@ -244,20 +243,41 @@ class OrderPlanner {
     }
   }
 
-  // Stamps say nothing about the timestamps that a user's code has chosen.
   bool must_release(NodeId id) const {
-    if (!withholds_results(plan_.nodes[id])) {
-      return false;
+    return withholds_results(plan_.nodes[id]) &&
+           std::ranges::any_of(downstream_of(id), [&](NodeId sink) {
+             return part_of_[sink] == part_of_[id] && is_ordered_sink(plan_.nodes[sink]) &&
+                    leads_to(sink, depends_on_time);
+           });
+  }
+
+  // Stamps say nothing about the timestamps that a user's code has chosen.
+  void plan_release(NodeId id) {
+    if (!must_release(id)) {
+      return;
     }
     for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
       if (may_change_timestamps(plan_.nodes[other]) && downstream_of(other).contains(id)) {
-        return false;
+        order_.inexact.emplace(
+            plan_.nodes[id].name,
+            "it follows '" + plan_.nodes[other].name +
+                "', which may change timestamps, so a quiet task releases its results only at its "
+                "next record; give the next window or join a grace period that covers this");
+        return;
       }
     }
-    return std::ranges::any_of(downstream_of(id), [&](NodeId sink) {
-      return part_of_[sink] == part_of_[id] && is_ordered_sink(plan_.nodes[sink]) &&
-             leads_to(sink, depends_on_time);
-    });
+    order_.parts[part_of_[id]].releases = true;
+    follow_stamps(id);
+  }
+
+  void check_lanes(const PlanNode& node) {
+    if (node.lanes != nullptr && !node.lanes->state_serde.empty() &&
+        plan_.is_repartition_topic(plan_.nodes[node.parents.front()].topics.front())) {
+      order_.inexact.emplace(
+          node.name,
+          "lanes update their state in order of arrival after a repartition; "
+          "key the input by session if the order of different input keys matters");
+    }
   }
 
   // The windows that feed a suppress must close with it.

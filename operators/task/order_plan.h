@@ -42,6 +42,8 @@ struct OrderPlan {
   std::vector<ReleaseRole> roles;  // by NodeId
   // Topics that the application writes and that should be ordered but cannot, with the reason.
   std::map<std::string, std::string> unordered;
+  // Operators whose results can differ between runs for another reason, with that reason.
+  std::map<std::string, std::string> inexact;
 };
 
 OrderPlan plan_order(const Plan& plan);

@@ -112,6 +112,9 @@ class Task final : private ProcessorHost {
   Status close_windows(std::uint32_t stage, Timestamp stamp_time = kNoTimestamp);
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
+  // After init(): a stream-time punctuator will run at the next record, although the task has
+  // processed others in an earlier run.
+  bool repeats_punctuation() const { return !stream_punctuations_.empty() && event_time() >= 0; }
   // A processor or a full store needs a commit.
   bool wants_commit() const;
   // See StoreBounds.

@@ -223,6 +223,12 @@ TEST(EqualResults, WithAnyInstancesStopsAndCrashes) {
   check_seeds(0, testing::rounds<std::uint64_t>(60, 2000), false);
 }
 
+// In these runs, finish_input() begins before the tasks of a departed instance have moved.
+TEST(EqualResults, WhenTheInputEndsDuringARebalance) {
+  EXPECT_EQ(check(generate_scenario(2025, kMidnight), false), "");
+  EXPECT_EQ(check(generate_scenario(2042, kMidnight), false), "");
+}
+
 TEST(EqualResults, WithRealThreadsOnTheEmbeddedLog) {
   check_seeds(10'000, testing::rounds<std::uint64_t>(6, 200), true);
 }

@@ -14,6 +14,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace weir::test::repartition_order_test {
 namespace {
@@ -77,6 +78,55 @@ TEST(OrderPlan, ReportsTheTopicsThatItCannotOrder) {
 
   EXPECT_THAT(plan.topics, IsEmpty());
   EXPECT_THAT(plan.unordered, ElementsAre(Key("loop-repartition"), Key("through")));
+}
+
+TEST(OrderPlan, ReportsTheOperatorsWhoseResultsCanDiffer) {
+  const auto windows = TimeWindows::tumbling(Ms(1000), kNoGrace);
+  StreamBuilder builder;
+  builder.from(kIn)
+      .repartition({.name = "before"})
+      .in_lanes(Lanes<Text, Text, std::int64_t>{"lanes"},
+                [](const Record<Text, Text>& /*record*/, auto& /*lane*/) { return Outcome::ok(); })
+      .group_by_key()
+      .windowed_by(windows)
+      .emit(Emit::kOnClose)
+      .count(WindowStore<Text, std::int64_t>{"first"})
+      .to_stream()
+      .map([](const Windowed<Text>& window, std::int64_t count) {
+        return std::pair(window.key, count);
+      })
+      .group_by_key()
+      .windowed_by(windows)
+      .count(WindowStore<Text, std::int64_t>{"second"});
+
+  EXPECT_THAT(internal::plan_order(std::move(builder).build().plan()).inexact,
+              ElementsAre(Key(::testing::StartsWith("KSTREAM-AGGREGATE-")), Key("lanes")));
+}
+
+// The number of keys that a left join has released after each record. As in Kafka Streams, the record at 16
+// does not release the one at 5, although its window has closed.
+TEST(LeftJoin, ReleasesAtTheSameRecordsAfterARestart) {
+  World world;
+  for (const char* topic : {"in", "right", "out"}) {
+    world.make_topic(topic, 1);
+  }
+  std::vector<std::size_t> released;
+  for (const Timestamp time : {0, 5, 8, 11, 16, 19}) {
+    StreamBuilder builder;
+    builder.from(kIn)
+        .left_join(builder.from(Topic<Text, Text>{"right"}), JoinWindows{Ms(10), Ms(10), Ms(0)},
+                   [](const Text& /*left*/, const Text* /*right*/) { return std::int64_t{1}; },
+                   {.name = "pairs"})
+        .to(kOut);
+    const std::unique_ptr<App> app = world.make_app(std::move(builder).build(), world.options());
+    ASSERT_TRUE(app->start().ok());
+    const Text key = std::to_string(time);
+    world.produce("in", 0, {{.key = ByteView(key), .value = ByteView(key), .timestamp = time}});
+    ASSERT_TRUE(drain(world, *app).ok());
+    released.push_back(world.last_counts("out").size());
+  }
+
+  EXPECT_THAT(released, ElementsAre(0U, 0U, 0U, 1U, 1U, 3U));
 }
 
 // Record i has the key k<i % 97>, the value v<i % 10> and the timestamp 10 i.
