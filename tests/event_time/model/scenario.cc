@@ -167,7 +167,8 @@ class Generator {
       scenario_.has_cache = false;
     }
     const bool is_in_order = lag_ == 0;
-    lag_ = step.size + step.grace + 2;
+    // A window that receives withheld results closes later by as much.
+    lag_ = (has_input_times_ ? 0 : lag_) + step.size + step.grace + 2;
     if (step.may_be_late) {
       return step.is_aligned() && is_ordered_ && is_last;
     }
