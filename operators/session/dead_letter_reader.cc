@@ -1,5 +1,6 @@
 #include "operators/commit/redriven_letters.h"
 #include "operators/session/dead_letter_headers.h"
+#include "operators/session/quarantine_progress.h"
 
 #include <weir/operators/dead_letters.h>
 
@@ -177,6 +178,7 @@ Status read_dead_letters(Backend& log, const std::string& topic, const DeadLette
                          const TakeDeadLetter& take) {
   WEIR_TRY_ASSIGN(const internal::RedrivenLetters redriven,
                   internal::RedrivenLetters::read(log, topic));
+  internal::QuarantineProgress progress(log);
   return internal::read_to_end(
       log, topic, [&](const TopicPartition& partition, const RecordView& record) -> Status {
         StoredDeadLetter letter = internal::parse(partition, record);
@@ -185,6 +187,7 @@ Status read_dead_letters(Backend& log, const std::string& topic, const DeadLette
         }
         letter.is_discarded = redriven.is_discarded(partition, record.offset);
         letter.is_redriven = !letter.is_discarded && redriven.contains(partition, record.offset);
+        letter.is_redriven = progress.has_run(letter) || letter.is_redriven;
         return take(letter);
       });
 }

@@ -5,6 +5,7 @@
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
@@ -52,6 +53,18 @@ void list_quarantine(SessionPartition& partition, const SessionQuery& query,
   }).ignore("the next attempt of the session reports it");
 }
 
+// With keep:TOPIC, state stays where it is when partitions are added, and so does a quarantine.
+void warn_if_left_behind(const SessionPartition& partition, const RecordView& record) {
+  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(record.headers);
+  if (ticket.has_value() &&
+      ticket->partitions < static_cast<std::uint64_t>(partition.source_partitions)) {
+    WEIR_WARN(
+        "redriven records reached {} without their quarantine, which predates added partitions: "
+        "they are handled as new records, possibly out of order",
+        partition.source.to_string());
+  }
+}
+
 }  // namespace
 
 Status Quarantine::load(SessionPartition& partition) {
@@ -77,6 +90,29 @@ Status Quarantine::load(SessionPartition& partition) {
     filter.add(session.has_value() ? NullableBytes(*session) : NullableBytes());
   }
   filter.set_loaded();
+  return {};
+}
+
+Status Quarantine::spare(SessionPartition& partition, std::vector<StateWrite>& expired) {
+  if (expired.empty()) {
+    return {};
+  }
+  StateWrite flag{quarantine_key(QuarantineKeyKind::kFlag, {}), std::nullopt};
+  WEIR_TRY(partition.read(flag));
+  if (!flag.value.has_value()) {
+    return {};
+  }
+  for (StateWrite& row : std::exchange(expired, {})) {
+    ByteView key = row.key;
+    WEIR_TRY_ASSIGN(const NullableBytes session, take_element(key));
+    StateWrite latest{quarantine_key(QuarantineKeyKind::kActive, session), std::nullopt};
+    WEIR_TRY(partition.read(latest));
+    // A release that is not committed yet may have to be repeated.
+    WEIR_TRY_ASSIGN(const auto committed, partition.state->rows().get_committed(latest.key));
+    if (!latest.value.has_value() && !committed.has_value()) {
+      expired.push_back(std::move(row));
+    }
+  }
   return {};
 }
 
@@ -220,6 +256,9 @@ Result<QuarantineVerdict> Quarantine::judge(const RecordView& record) const {
   WEIR_TRY_ASSIGN(const Copy copy, classify(record, entry));
   if (copy == Copy::kStale) {
     return QuarantineVerdict{Kind::kDrop};
+  }
+  if (copy == Copy::kNone && has_quarantine(shared_.options)) {
+    warn_if_left_behind(partition_, record);
   }
   if (copy == Copy::kRelease) {
     WEIR_TRY_ASSIGN(auto step, next_step(entry.value_or(QuarantineEntry()), record));

@@ -71,6 +71,8 @@ class Quarantine {
   }
   // Fills the partition's filter, once.
   static Status load(SessionPartition& partition);
+  // Removes the rows of quarantined sessions from `expired`.
+  static Status spare(SessionPartition& partition, std::vector<StateWrite>& expired);
   // Sets the report's quarantine fields.
   static void report(const SessionShared& shared, const SessionQuery& query, SessionReport& report);
 

@@ -75,7 +75,7 @@ class Discard {
       return {};
     }
     if (!session.first.has_value()) {
-      // The head has been redriven, so this record has probably run. Only the user can know.
+      // The head has been redriven, so this record is probably about to run.
       if (letter.reason == "quarantined" && !options_.session.has_value()) {
         return {};
       }

@@ -8,12 +8,23 @@
 #include "operators/upgrade/changelog_editor.h"
 #include "operators/upgrade/key_placement.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
 
 namespace weir::internal {
 namespace {
+
+Result<bool> has_quarantined_sessions(Backend& log, const std::string& changelog) {
+  const std::string active = quarantine_prefix(QuarantineKeyKind::kActive);
+  const auto is_other = [&](PartitionId /*partition*/, const RecordView& entry) -> Result<bool> {
+    return !entry.key.view_or_empty().starts_with(active);
+  };
+  WEIR_TRY_ASSIGN(const bool has_none, scan_live_entries(log, changelog, is_other));
+  return !has_none;
+}
 
 class SessionChangelog {
  public:
@@ -52,7 +63,7 @@ class SessionChangelog {
       WEIR_TRY(registry_.note_input({input_.topic.name, input_.topic.id, partitions_}));
     }
     if (!has_state || !obstacle.empty()) {
-      return resize();
+      return has_state ? keep_in_place() : resize();
     }
     if (const Result<GroupDescription> group = log_.admin().describe_group(options_.group);
         group.ok() && !group->members.empty()) {
@@ -67,7 +78,10 @@ class SessionChangelog {
       return {};
     }
     WEIR_TRY_ASSIGN(const bool has_state, has_live_entries(log_, name_));
-    return has_state && !is_accepted_ ? must_restart() : resize();
+    if (!has_state) {
+      return resize();
+    }
+    return is_accepted_ ? keep_in_place() : must_restart();
   }
 
  private:
@@ -88,6 +102,19 @@ class SessionChangelog {
   Status resize() {
     return ensure_state_topic(log_.admin(), name_, input_.topic.partitions,
                               options_.internal_durability, options_.replication_factor);
+  }
+
+  Status keep_in_place() {
+    if (has_quarantine(options_)) {
+      WEIR_TRY_ASSIGN(const bool has_any, has_quarantined_sessions(log_, name_));
+      if (has_any) {
+        WEIR_WARN(
+            "group {0} has quarantined sessions, and keep:{1} leaves each quarantine in its "
+            "partition: a session that moves continues before its held records",
+            options_.group, input_.topic.name);
+      }
+    }
+    return resize();
   }
 
   Status must_restart() const {
@@ -160,12 +187,8 @@ Status check_no_quarantine(Backend& log, const SessionProcessorOptions& options,
   if (!log.admin().describe_topic(changelog).ok()) {
     return {};
   }
-  const std::string active = quarantine_prefix(QuarantineKeyKind::kActive);
-  const auto is_other = [&](PartitionId /*partition*/, const RecordView& entry) -> Result<bool> {
-    return !entry.key.view_or_empty().starts_with(active);
-  };
-  WEIR_TRY_ASSIGN(const bool has_none, scan_live_entries(log, changelog, is_other));
-  if (has_none) {
+  WEIR_TRY_ASSIGN(const bool has_any, has_quarantined_sessions(log, changelog));
+  if (!has_any) {
     return {};
   }
   return Error(

@@ -66,7 +66,9 @@ Result<NullableBytes> SessionEffects::Scope::read(std::string key) {
   StateWrite entry{std::move(key), std::nullopt};
   WEIR_TRY(partition_->read(entry));
   if (has_ttl() && entry.value.has_value()) {
-    if (entry.timestamp < expiry_cutoff(shared_->options.lanes, shared_->clock)) {
+    // Held records see the state that their session had when it was quarantined.
+    if (step_ == nullptr &&
+        entry.timestamp < expiry_cutoff(shared_->options.lanes, shared_->clock)) {
       entry.value.reset();
     } else {
       write(entry.key, entry.ref().value);  // reading renews the TTL

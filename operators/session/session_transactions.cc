@@ -3,6 +3,7 @@
 #include "operators/commit/lane_map_topic.h"
 #include "operators/commit/state_topics.h"
 #include "operators/session/lane_stamps.h"
+#include "operators/session/quarantine.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/clock.h>
@@ -448,6 +449,7 @@ Status SessionTransactions::expire_state() {
       continue;
     }
     WEIR_TRY_ASSIGN(std::vector<StateWrite> expired, owned.partition->state->find_expired());
+    WEIR_TRY(Quarantine::spare(*owned.partition, expired));
     if (!expired.empty()) {
       parts.push_back(
           {source, owned.partition, *owned.stored, {}, owned.ahead, {}, std::move(expired)});

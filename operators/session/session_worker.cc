@@ -35,6 +35,15 @@ void count(std::atomic<std::uint64_t>& counter) {
   counter.fetch_add(1, std::memory_order_relaxed);
 }
 
+// Tells the lanes that the outcome is a held record's, not that of the attempt's record.
+void mark_step(const ReplayStep& step, Outcome& outcome) {
+  if (outcome.kind == Outcome::Kind::kOk && !step.is_last) {
+    outcome.quarantine = Outcome::Quarantine::kProgress;
+  } else if (outcome.kind == Outcome::Kind::kRetry) {
+    outcome.quarantine = Outcome::Quarantine::kHeld;
+  }
+}
+
 void count_end(SessionCounters& counters, const Outcome& outcome) {
   if (outcome.quarantine != Outcome::Quarantine::kNone) {
     return;  // no handler ran
@@ -139,9 +148,8 @@ void SessionWorker::run(LaneRuns& runs) {
       }
       count_end(worker_.shared_.counters, outcome);
       worker_.spans_.end(run, outcome);
-      if (const auto step = worker_.effects_.take_step();
-          step != nullptr && !step->is_last && outcome.kind == Outcome::Kind::kOk) {
-        outcome.quarantine = Outcome::Quarantine::kProgress;
+      if (const auto step = worker_.effects_.take_step()) {
+        mark_step(*step, outcome);
       }
       if (const std::optional<Attempt> overflow = worker_.effects_.take_overflow()) {
         runs_.throttle_partition_of(*overflow);

@@ -85,6 +85,12 @@ void LaneShard::retry(std::uint32_t index, Outcome outcome, MonotonicTime now) {
   if (discard_if_draining(index)) {
     return;
   }
+  // Dropping the redriven copy would leave the held record that failed without a way to release it.
+  if (is_exhausted && outcome.quarantine == Outcome::Quarantine::kHeld &&
+      options_.retry.on_exhausted == OnExhausted::kDrop) {
+    begin_letter(index, DeadLetterReason::kExhausted, now);
+    return;
+  }
   if (is_exhausted) {
     exhaust(index, DeadLetterReason::kExhausted, outcome.min_delay, now);
     return;

@@ -183,7 +183,10 @@ TEST_P(QuarantineWorld, ARecordThatArrivesBeforeTheCopiesRunsAfterThem) {
   world.run_to_end();
   EXPECT_EQ(handled["a"], up_to(6));
 
-  EXPECT_EQ(redrive().redriven, 1U);  // record 4, which has run already
+  // Record 4 has run without a copy.
+  const DiscardOptions discard{.topic = "chat.dlq", .session = "a", .executes = true};
+  EXPECT_EQ(discard_quarantined(*world.log, discard).value().records, 0U);
+  EXPECT_EQ(redrive().already, 4U);
   world.run_to_end();
   EXPECT_EQ(handled["a"], up_to(6));
 }
@@ -304,10 +307,15 @@ TEST_P(QuarantineWorld, KeepsTheOrderWhenTheStoreIsFull) {
 TEST_P(QuarantineWorld, OutlastsTheStateTtl) {
   world.options.lanes.state_ttl = std::chrono::milliseconds(400);
   quarantine_a();
+  send("c");  // idle, so its state expires
   run(300);
+  if (world.options.has_state) {
+    EXPECT_FALSE(world.processor->query_value("c", "count").value().has_value());
+  }
   redrive();
   world.run_to_end();
   EXPECT_EQ(handled["a"], up_to(4));
+  expect_complete("a");
 }
 
 TEST_P(QuarantineWorld, AtItsLimitASessionContinuesWithAWarning) {
@@ -461,6 +469,34 @@ using QuarantineWithState = QuarantineWorld;
 INSTANTIATE_TEST_SUITE_P(Modes, QuarantineWithState,
                          ::testing::Values(Mode{"AtLeastOnce"}, Mode{"Prefix", true}),
                          [](const auto& mode) { return mode.param.name; });
+
+TEST_P(QuarantineWithState, AHeldRecordIsNotDroppedAfterAChangeOfThePolicy) {
+  quarantine_a();
+  world.close();
+  world.options.lanes.retry.on_exhausted = OnExhausted::kDrop;
+  open();
+  failing = {{"a", 2}};
+  redrive();
+  world.run_to_end();
+  failing.clear();
+  redrive();
+  world.run_to_end();
+  EXPECT_EQ(handled["a"], up_to(4));
+}
+
+TEST_P(QuarantineWithState, WarnsIfItCannotMoveToAnAddedPartition) {
+  world.options.lanes.extractor_id = 1;
+  world.options.extractor = [](const RecordBlock& block) {
+    return std::vector<NullableBytes>(block.records.size(), ByteView("a"));
+  };
+  quarantine_a();
+  world.close();
+  ASSERT_TRUE(world.log->admin().grow_topic("chat", 4).ok());
+  world.options.accepted_changes = "keep:chat";
+  open();
+  EXPECT_THAT(log.lines(), ::testing::Contains(::testing::Pair(
+                               LogLevel::kWarn, ::testing::HasSubstr("leaves each quarantine"))));
+}
 
 TEST_P(QuarantineWithState, ARewindWithSkipsAppliedHoldsNothingTwice) {
   world.options.skips_applied = true;
