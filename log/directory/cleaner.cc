@@ -37,6 +37,18 @@ std::int64_t passed(Timestamp since, Timestamp now) {
   return std::max<std::int64_t>(now - since, 0);
 }
 
+// When the last segment that begins below `end` was written. 0 if that is not known.
+Timestamp last_write_below(FileSystem& files, Partition& partition, Offset end) {
+  std::string path;
+  for (const std::shared_ptr<Segment>& segment : partition.segments()) {
+    if (segment->base_offset() < end) {
+      path = segment->path(kLogSuffix);
+    }
+  }
+  const Result<FileInfo> info = files.info(path);
+  return info.ok() ? info->modified : 0;
+}
+
 }  // namespace
 
 Cleaner::Cleaner(FileSystem& files, const Clock& clock, std::string horizons_path,
@@ -284,15 +296,25 @@ Status Cleaner::retain(const CleanupTarget& target) {
     const bool is_left = segments.size() > 1 && segments[1].base <= at.log_start;
     return is_left ? host_.give_up(*partition, at.log_start) : Status();
   }
+  const bool by_time = decision.reason == RetentionReason::kTime;
+  const bool is_premature =
+      by_time && now - last_write_below(files_, *partition, decision.log_start) <
+                     target.settings.retention_ms / 2;
   if (decision.rolls_active) {
     WEIR_TRY(partition->roll_active());
   }
   WEIR_TRY(host_.give_up(*partition, decision.log_start));
-  const bool by_time = decision.reason == RetentionReason::kTime;
   // The time too: a producer that stamps in seconds has all its records removed.
   WEIR_INFO("old records removed partition={} log_start={} setting={} newest_timestamp={} now={}",
             target.name.to_string(), decision.log_start.value(),
             by_time ? "retention.ms" : "retention.bytes", decision.newest, now);
+  if (is_premature) {
+    WEIR_WARN(
+        "recently written records were deleted, because their timestamps are older than "
+        "retention.ms; to keep such records, set retention.ms=-1 and write them again partition={} "
+        "retention_ms={} newest_timestamp={}",
+        target.name.to_string(), target.settings.retention_ms, decision.newest);
+  }
   const MutexLock lock(mutex_);
   progress_.records_expired +=
       static_cast<std::uint64_t>(decision.log_start.value() - at.log_start.value());

@@ -122,6 +122,15 @@ TEST_F(TopicDefaults, RetentionStaysWhenTheDirectoryIsOpenedWithoutTheSetting) {
   EXPECT_TRUE(eventually([&] { return log_start(*log_, "t") == Offset(1); }));
 }
 
+TEST_F(TopicDefaults, RetentionWarnsWhenItDeletesWhatWasJustWritten) {
+  reopen({});
+  const weir::testing::CapturedLog captured;
+  await_retention(*log_, "replayed");
+  EXPECT_TRUE(eventually([&] {
+    return captured.text().find("write them again partition=replayed-0") != std::string::npos;
+  }));
+}
+
 TEST_F(TopicDefaults, ATopicsOwnValueTakesPrecedence) {
   reopen({{"message.max.bytes", "500"}});
   const std::string large(1000, 'x');
