@@ -35,8 +35,7 @@ class RedrivenLetters {
   bool is_discarded(const TopicPartition& partition, Offset offset) const;
 
  private:
-  Uuid topic_id_;
-  std::unordered_map<std::string, bool> keys_;  // true: discarded
+  std::unordered_map<std::string, bool> keys_;  // without their topic id; true: discarded
 };
 
 }  // namespace weir::internal

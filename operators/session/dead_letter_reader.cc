@@ -146,17 +146,22 @@ std::string redriven_key(const Uuid& topic_id, const TopicPartition& partition, 
   return fmt::format("{}/{}/{}", topic_id.to_string(), partition.partition.value(), offset.value());
 }
 
+// A remote client does not learn topic ids, so an unknown id on either side matches every id.
 Result<RedrivenLetters> RedrivenLetters::read(Backend& log, const std::string& topic) {
   RedrivenLetters redriven;
   WEIR_TRY_ASSIGN(const TopicDescription letters, log.admin().describe_topic(topic));
-  redriven.topic_id_ = letters.id;
-  Status read =
-      read_to_end(log, redriven_topic_of(topic),
-                  [&](const TopicPartition&, const RecordView& record) -> Status {
-                    redriven.keys_.emplace(record.key.view_or_empty(),
-                                           record.value.view_or_empty() == kMarkDiscarded);
-                    return {};
-                  });
+  const std::string own_id = letters.id.to_string();
+  const std::string unknown_id = Uuid().to_string();
+  const auto take = [&](const TopicPartition&, const RecordView& record) -> Status {
+    const ByteView key = record.key.view_or_empty();
+    const ByteView id = key.substr(0, key.find('/'));
+    if (id == own_id || id == unknown_id || own_id == unknown_id) {
+      redriven.keys_.emplace(std::string(unknown_id).append(key.substr(id.size())),
+                             record.value.view_or_empty() == kMarkDiscarded);
+    }
+    return {};
+  };
+  Status read = read_to_end(log, redriven_topic_of(topic), take);
   if (!read.ok() && read.error().code() != Errc::kUnknownTopic) {
     return std::move(read).error();
   }
@@ -164,11 +169,11 @@ Result<RedrivenLetters> RedrivenLetters::read(Backend& log, const std::string& t
 }
 
 bool RedrivenLetters::contains(const TopicPartition& partition, Offset offset) const {
-  return keys_.contains(redriven_key(topic_id_, partition, offset));
+  return keys_.contains(redriven_key(Uuid(), partition, offset));
 }
 
 bool RedrivenLetters::is_discarded(const TopicPartition& partition, Offset offset) const {
-  const auto found = keys_.find(redriven_key(topic_id_, partition, offset));
+  const auto found = keys_.find(redriven_key(Uuid(), partition, offset));
   return found != keys_.end() && found->second;
 }
 

@@ -2,7 +2,8 @@
 import json
 import unittest
 
-from support import Case
+import serve_test
+from support import TIMEOUT, Case
 
 
 class Letters(Case):
@@ -92,6 +93,20 @@ class Quarantine(Case):
         self.assertEqual(len(self.weir("consume", "chat").splitlines()), before + sessions)
         self.assertTrue(all(letter["discarded"] and not letter["redriven"] for letter in dlq("list")))
         self.assertEqual(dlq("redrive", "--execute")[0]["redriven"], 0)
+
+
+class RemoteRedrive(serve_test.ServeCase):
+    def test_a_server_and_its_directory_agree_on_what_was_redriven(self):
+        self.run_program("chat_sessions", "--quiet", "--sessions", "5", "--messages", "50", "--fail-rate", "0",
+                         "--nonsense-rate", "0.2")
+        count = len(self.weir("consume", "chat.dlq").splitlines())
+        self.assertGreater(count, 0)
+        redrive = ("dlq", "redrive", "chat.dlq", "--execute", "-o", "json")
+        self.assertEqual(json.loads(self.client(self.serve("--listen", "127.0.0.1:0"), *redrive))["redriven"], count)
+        self.server.terminate()
+        self.server.wait(TIMEOUT)
+        again = json.loads(self.weir(*redrive))
+        self.assertEqual((again["redriven"], again["already"]), (0, count))
 
 
 if __name__ == "__main__":
