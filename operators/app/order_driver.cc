@@ -221,7 +221,9 @@ void OrderDriver::update_tasks(Part& part) {
     } else if (order.is_paused()) {
       order.set_wait(part.readers.wait());
     } else if (const std::optional<TaskOrder::Gap> gap = order.gap()) {
-      order.set_wait(TaskWait{task->inputs()[gap->input], gap->offsets, kNoTimestamp});
+      // A gap that lasts is the open transaction of a writer, which is then behind too.
+      order.set_wait(part.outcome.wait.value_or(
+          TaskWait{task->inputs()[gap->input], gap->offsets, kNoTimestamp}));
     } else {
       order.set_wait(order.is_holding() ? part.outcome.wait : std::nullopt);
     }
