@@ -120,16 +120,17 @@ class Tables(TerminalCase):
         self.check_table("--quiet", size=(10, 40))
 
     def test_lines_of_the_log_and_progress_stand_beside_a_live_table(self):
-        self.check_table("--verbose", size=(20, 300))
+        self.check_table("--verbose", size=(20, 300), awaited=b" records processed")
         self.assertIn(b"tasks assigned", self.shown)
         self.assertIn(b" records processed", self.shown)
 
-    def check_table(self, *arguments, size):
+    def check_table(self, *arguments, size, awaited=b""):
         self.start("word_count", "--text", "-", "--top", "30", *arguments, size=size)
         for count in range(1, 4):
             more = b"w" * 100 + b" " + " ".join(f"wörter{i:02}" for i in range(40)).encode() + b"\n"
             self.send(more)
             self.read_until(lambda count=count: f"{count}\twwww".encode() in self.shown)
+        self.read_until(lambda: awaited in self.shown)
         self.end()
         whole = self.word_count("--top", "30")
         self.assertEqual(len(whole.splitlines()), 30)

@@ -293,7 +293,8 @@ TEST(RegroupLife, ChainsContinueWhatTheChangelogHeldThroughCrashes) {
 }
 
 TEST(RegroupLife, AggregatesAreTheirChangesThroughCrashesOnSeveralPartitions) {
-  ModelWorld world(model_seed(304), {.partitions = 3});
+  // The model takes every change after the committed offset to be unprocessed.
+  ModelWorld world(model_seed(304), {.partitions = 3, .repartition_order = "arrival"});
   Regroups{world}.run();
 }
 

@@ -31,7 +31,7 @@ AppOptions app_options_of(const testing::TopologyTestDriver::Options& driver) {
   options.application_id = driver.application_id;
   options.state_dir = "/state";
   options.manual_stepping = true;
-  options.processing_guarantee = "exactly_once_v2";  // at_least_once may repeat tombstones
+  options.processing_guarantee = "exactly_once_v2";
   options.statestore_cache_max_bytes = static_cast<std::int64_t>(driver.cache_bytes_max);
   options.deserialization_exception_handler = handler(driver.errors.deserialization);
   options.processing_exception_handler = handler(driver.errors.processing);
@@ -51,6 +51,10 @@ class AppCaseRun {
     WEIR_TRY(open_log());
     app_.emplace(topology_, options_, *log_, Environment{clock_, files_, executor_});
     WEIR_TRY(app_->start());
+    // A task omits no tombstone for input that is older than itself, so it must start first.
+    for (int step = 0; step < kAppStepsMax && app_->state() != AppState::kRunning; ++step) {
+      WEIR_TRY(drain());
+    }
     WEIR_TRY_ASSIGN(const auto sink, log_->make_sink({}));
     WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(case_.topology->in.begin()->first));
     for (const Event& event : case_.events) {
