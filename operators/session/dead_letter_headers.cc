@@ -76,12 +76,8 @@ class Writer {
   static bool is_of_a_letter(ByteView name) {
     constexpr std::array<std::string_view, 5> kPrefixes{
         kDeadLetterPrefix, "__dlq.errors.", "__streams.errors.", "__connect.errors.", "kafka_dlt-"};
-    for (const std::string_view prefix : kPrefixes) {
-      if (name.starts_with(prefix)) {
-        return true;
-      }
-    }
-    return false;
+    return std::ranges::any_of(
+        kPrefixes, [name](std::string_view prefix) { return name.starts_with(prefix); });
   }
 
   void add(std::string_view family, std::string_view name, ByteView value) {

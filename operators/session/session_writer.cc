@@ -135,11 +135,10 @@ void SessionWriter::write(std::span<const DeadLetter> letters, LaneRuns& runs) {
   std::vector<DeadLetter> direct;
   for (const DeadLetter& letter : letters) {
     const std::shared_ptr<SessionPartition> partition = shared_.partitions.get(letter.partition);
-    if (!partition->is_owned_in(letter.epoch)) {
-      answer(letter.id, false, runs);
-    } else if (is_transactional(letter, *partition)) {
+    const bool is_owned = partition->is_owned_in(letter.epoch);
+    if (is_owned && is_transactional(letter, *partition)) {
       answer(letter.id, add_to_transaction(letter, *partition), runs);
-    } else if (shared_.lease.is_held()) {
+    } else if (is_owned && shared_.lease.is_held()) {
       direct.push_back(letter);
     } else {
       answer(letter.id, false, runs);

@@ -245,6 +245,8 @@ class LaneShard {
   void run(std::uint32_t index, Attempt& attempt, MonotonicTime now);
   void count_retry(const Status& cause);
   LaneDepths depths(const OpenRuns& runs) const;
+  // Adds at most `left` of the lanes that wait to run alone or have only stashed records.
+  void add_waiting_depths(LaneDepths& depths, std::size_t left) const;
   ActiveRecord active_record(std::uint32_t index, RecordState state, MonotonicTime since) const;
 
   // lane_failure.cc

@@ -55,11 +55,17 @@ LaneDepths LaneShard::depths(const OpenRuns& runs) const {
       add(failure->first);
     }
   }
+  add_waiting_depths(depths, left);
+  return depths;
+}
+
+void LaneShard::add_waiting_depths(LaneDepths& depths, std::size_t left) const {
   std::unordered_set<std::uint32_t> seen;  // both may name a lane again and again
   const auto add_once = [&](std::uint32_t index, LaneState state) {
     const Lane& lane = lanes_[index];
     if (lane.state == state && !lane.has(Lane::kFailing) && seen.insert(index).second) {
-      add(index);
+      depths.add(lane.length + lane.stashed + (lane.current == kNone ? 0U : 1U));
+      --left;
     }
   };
   for (auto suspect = suspects_.begin(); suspect != suspects_.end() && left > 0; ++suspect) {
@@ -73,7 +79,6 @@ LaneDepths LaneShard::depths(const OpenRuns& runs) const {
       add_once(nodes_[node].lane, LaneState::kIdle);
     }
   }
-  return depths;
 }
 
 LaneSurvey LaneShard::survey(const OpenRuns& runs) const {

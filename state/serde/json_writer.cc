@@ -68,7 +68,8 @@ class ShapedJsonWriter {
   void write_escape(unsigned char byte) {
     constexpr std::string_view kSpecial = "\"\\\b\t\n\f\r";
     constexpr std::string_view kLetters = "\"\\btnfr";
-    if (const std::size_t at = kSpecial.find(static_cast<char>(byte)); at != kSpecial.npos) {
+    if (const std::size_t at = kSpecial.find(static_cast<char>(byte));
+        at != std::string_view::npos) {
       out_ += {'\\', kLetters[at]};
     } else {
       out_ += fmt::format("\\u{:04x}", byte);

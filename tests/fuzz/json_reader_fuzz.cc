@@ -33,6 +33,7 @@ std::size_t weir::fuzz::allocation_max(std::size_t input) {
   return small_allocation_max(input);
 }
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer requires this name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string bytes(data, data + size);
   if (const weir::Result<Trade> trade = weir::JsonSerde<Trade>::read(bytes); trade.ok()) {

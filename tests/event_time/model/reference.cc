@@ -198,6 +198,20 @@ Events distinct_events(const Events& events, const Step& step) {
   return results;
 }
 
+void add_unmatched(const Events& all, const std::vector<bool>& is_matched, const Step& step,
+                   Events& results) {
+  for (std::size_t index = 0; index < all.size(); ++index) {
+    const Event& event = all[index];
+    const bool is_outer = step.op == Op::kOuterJoin || (step.op == Op::kLeftJoin && !event.is_side);
+    if (is_outer && !is_matched[index]) {
+      results.push_back(
+          {event.key,
+           event.is_side ? pair_of(nullptr, &event.value) : pair_of(&event.value, nullptr),
+           event.time});
+    }
+  }
+}
+
 Events streams_joined(const Events& all, const Step& step) {
   Events results;
   std::vector<bool> is_matched(all.size());
@@ -216,16 +230,7 @@ Events streams_joined(const Events& all, const Step& step) {
     }
     arrived[event.key].push_back(index);
   }
-  for (std::size_t index = 0; index < all.size(); ++index) {
-    const Event& event = all[index];
-    const bool is_outer = step.op == Op::kOuterJoin || (step.op == Op::kLeftJoin && !event.is_side);
-    if (is_outer && !is_matched[index]) {
-      results.push_back(
-          {event.key,
-           event.is_side ? pair_of(nullptr, &event.value) : pair_of(&event.value, nullptr),
-           event.time});
-    }
-  }
+  add_unmatched(all, is_matched, step, results);
   return results;
 }
 

@@ -11,7 +11,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 class SessionOutage : public ::testing::Test {
- protected:
+ public:
   void run_seconds(int count) {
     for (int i = 0; i < count; ++i) {
       world.run_ok(5);

@@ -35,7 +35,7 @@ struct Mode {
 // Each session's records are numbered from 0. The answer to one is its number and, with state, how
 // many records came before it.
 class QuarantineWorld : public ::testing::TestWithParam<Mode> {
- protected:
+ public:
   void SetUp() override {
     world.options.processing_guarantee = GetParam().is_exactly_once
                                              ? ProcessingGuarantee::kExactlyOnceV2
@@ -99,7 +99,7 @@ class QuarantineWorld : public ::testing::TestWithParam<Mode> {
   }
   RedriveResult redrive(
       const OnRedrive& on_each = [](const auto&, std::string_view) {},
-      std::uint32_t redrives_max = 3) {
+      std::uint32_t redrives_max = 3) const {
     return redrive_dead_letters(
                *world.log,
                {.topic = "chat.dlq", .filter = {}, .redrives_max = redrives_max, .executes = true},
@@ -111,7 +111,9 @@ class QuarantineWorld : public ::testing::TestWithParam<Mode> {
     ASSERT_TRUE(world.start());
     open();
   }
-  SessionReport report() { return world.processor->status({.wait = Duration::zero()}).report; }
+  SessionReport report() const {
+    return world.processor->status({.wait = Duration::zero()}).report;
+  }
   // Every record is applied once and in order. At least once, answers may repeat after a kill.
   void expect_complete(const std::string& session) {
     int next = 0;

@@ -11,7 +11,7 @@ using Names = std::vector<std::string>;
 
 // The first record of session "a" is stuck, and the gap timeout is 10 seconds.
 class GapTimeout : public ::testing::Test {
- protected:
+ public:
   GapTimeout() : test({}, {.gap_timeout = seconds(10), .has_gap_guard = false}) {
     test.assign();
     test.feed({"a"});
