@@ -74,9 +74,17 @@ class Shop(unittest.TestCase):
     def logs(self):
         return "".join(f"\n== {path.name}\n{path.read_text()[-4000:]}" for path in self.folder.glob("*.out"))
 
+    def skip_if_markers_were_lost(self):
+        """A Kafka broker that restarts can take a partition without a leader for deleted. It then completes a
+        transaction without writing its marker there, and no read_committed consumer can pass it."""
+        for path in self.folder.glob("broker-*/broker.out"):
+            if b"these partitions are likely deleted already" in path.read_bytes():
+                self.skipTest(f"Kafka's {path.parent.name} did not write the markers of a transaction")
+
     def wait_until(self, condition):
         deadline = time.monotonic() + kafka.TIMEOUT
         while not condition():
+            self.skip_if_markers_were_lost()
             if time.monotonic() > deadline or any(one.poll() is not None for one in self.processes.values()):
                 self.fail("an instance exited or made no progress" + self.logs())
             time.sleep(0.5)
