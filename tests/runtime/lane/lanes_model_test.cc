@@ -19,7 +19,16 @@ TEST(LanesModelTest, KeepsEveryRuleUnderRandomInterleavings) {
   const std::uint64_t first_seed = weir::testing::given_seed().value_or(1);
   std::uint64_t seed = first_seed;
   std::map<std::string, std::uint64_t> counts;
-  for (std::uint64_t done = 0; done < steps; done += kStepsOfAWorld, ++seed) {
+  const std::vector<const char*> events = {
+      "attempts",       "oks",     "dead letters", "drops",        "gaps skipped",
+      "commits",        "crashes", "drained",      "deadlines",    "lost",
+      "replay skipped", "stops",   "suspects",     "last chances", "spilled"};
+  // Some events are rare, so the run continues for a while if one has not happened yet.
+  const auto is_over = [&](std::uint64_t done) {
+    const auto has_happened = [&](const char* what) { return counts[what] > 0; };
+    return done >= (std::ranges::all_of(events, has_happened) ? steps : 10 * steps);
+  };
+  for (std::uint64_t done = 0; !is_over(done); done += kStepsOfAWorld, ++seed) {
     LanesModel world(seed);
     for (std::uint64_t step = 0; step < kStepsOfAWorld; ++step) {
       world.step();
@@ -37,9 +46,7 @@ TEST(LanesModelTest, KeepsEveryRuleUnderRandomInterleavings) {
   }
   RecordProperty("counts", text);
   std::puts(text.c_str());
-  for (const char* what :
-       {"attempts", "oks", "dead letters", "drops", "gaps skipped", "commits", "crashes", "drained",
-        "deadlines", "lost", "replay skipped", "stops", "suspects", "last chances", "spilled"}) {
+  for (const char* what : events) {
     EXPECT_GT(counts[what], 0U) << what << " never happened";
   }
 }
