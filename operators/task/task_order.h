@@ -77,7 +77,7 @@ class TaskOrder {
   bool has_fetched(std::span<const Offset> ends) const;
 
   // The task does not start a record above this stamp (OutputBacklog).
-  // It is set anew after the task has written `turn_bytes`.
+  // It is set again after the task has written `turn_bytes`.
   void set_limit(Stamp limit, std::size_t turn_bytes) {
     limit_ = limit;
     turn_bytes_ = turn_bytes;

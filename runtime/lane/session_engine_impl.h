@@ -126,7 +126,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
 
   // session_engine_start.cc
   Status read_offsets(std::span<const std::uint32_t> numbers);
-  // Returns the error unless rejoining the group can mend it.
+  // Returns the error unless rejoining the group can resolve it.
   Status fail_starts(std::span<const std::uint32_t> numbers, Error error);
   Status retry_offset(std::uint32_t number);
   // Advances every starting partition without waiting. True: a restore has more to read now.

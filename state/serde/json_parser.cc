@@ -15,7 +15,8 @@ bool copy_array(simdjson::dom::array elements, nlohmann::json& document, int dep
   document = nlohmann::json::array();
   auto& array = document.get_ref<nlohmann::json::array_t&>();
   array.reserve(elements.size());
-  for (const simdjson::dom::element element : elements) {  // NOLINT(readability-use-anyofallof)
+  // NOLINTNEXTLINE(readability-use-anyofallof): the loop copies; it is not a predicate
+  for (const simdjson::dom::element element : elements) {
     if (!copy_to_document(element, array.emplace_back(), depth + 1)) {
       return false;
     }
@@ -26,7 +27,8 @@ bool copy_array(simdjson::dom::array elements, nlohmann::json& document, int dep
 bool copy_object(simdjson::dom::object fields, nlohmann::json& document, int depth) {
   document = nlohmann::json::object();
   auto& object = document.get_ref<nlohmann::json::object_t&>();
-  for (const simdjson::dom::key_value_pair field : fields) {  // NOLINT(readability-use-anyofallof)
+  // NOLINTNEXTLINE(readability-use-anyofallof): the loop copies; it is not a predicate
+  for (const simdjson::dom::key_value_pair field : fields) {
     if (!copy_to_document(field.value, object[std::string(field.key)], depth + 1)) {
       return false;
     }

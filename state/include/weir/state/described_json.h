@@ -20,7 +20,7 @@
 
 namespace weir::internal {
 
-// Finds a program's from_json() without finding those of nlohmann::json itself.
+// Converts implicitly, to find a program's from_json() but not those of nlohmann::json itself.
 struct JsonProbe {
   operator const nlohmann::json&() const;  // NOLINT(google-explicit-constructor)
 };
