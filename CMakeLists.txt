@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 3.25)
 project(weir VERSION 0.3.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-set(WEIR_TEST_PARTS "runtime;log;state;operators;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;released;readme" CACHE STRING
+set(WEIR_TEST_PARTS "runtime;log;state;operators;components;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;released;readme" CACHE STRING
     "Which tests are built (a sanitizer leaves out what runs no code of ours)")
 set(WEIR_TEST_MENTIONS "" CACHE STRING "Only test files with a line that matches this (empty: all)")
 set(WEIR_TEST_OPTIONS "" CACHE STRING "Compiler options of the tests alone, after all others")
@@ -57,7 +57,8 @@ weir_library(server DEPENDS log kafka SOURCES ${server_sources}
 foreach(part raft controller replica shard)
   weir_messages(server log/format/protocol/${part}_messages.schema)
 endforeach()
-weir_library(state DEPENDS runtime LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
+weir_library(state DEPENDS runtime EXCLUDE "/state/(avro|schemas|registry)/"
+  LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
   LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf simdjson::simdjson)
 weir_proto(state state/checkpoint/position_record.proto)
 weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
@@ -79,6 +80,11 @@ weir_library(runtime_testing DEPENDS runtime SOURCES ${runtime_testing_sources} 
 file(GLOB testing_sources CONFIGURE_DEPENDS operators/testing/*.cc)
 file(GLOB testing_headers CONFIGURE_DEPENDS operators/include/weir/operators/testing/*.h)
 weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_sources} HEADERS ${testing_headers})
+
+# The optional components, each after those that it uses.
+foreach(component schemas registry_client registry export)
+  include(components/${component} OPTIONAL)
+endforeach()
 
 if(WEIR_BUILD_APPS)
   add_subdirectory(apps)

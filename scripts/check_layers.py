@@ -27,6 +27,8 @@ LAYERS = {
     "tests": {"runtime", "log", "state", "operators"},
 }
 LIBRARIES = ("runtime", "log", "state", "operators")
+# Installed libraries above all of those; each has its public headers in apps/NAME/include.
+COMPONENTS_IN_APPS = ("registry", "export")
 SEES_INTERNALS = ("bench", "tests")
 
 # The parts of a library, lowest first. Each may include itself and the parts before it.
@@ -60,6 +62,8 @@ THIRD_PARTY = {
     "openssl": ("OpenSSL", {"log"}),
     "cctz": ("cctz", {"operators"}),
     "simdjson": ("simdjson", {"state"}),
+    "valijson": ("Valijson", {"state"}),
+    "curl": ("libcurl", {"state"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state"}),
 }
@@ -71,6 +75,7 @@ OPT_IN = {
     **{pathlib.Path(f"state/include/weir/state/json_{name}.h"): "nlohmann/json.hpp"
        for name in ("serde", "document", "shape")},
     pathlib.Path("state/include/weir/state/described_json.h"): "boost/describe.hpp",
+    pathlib.Path("state/include/weir/state/schemas/described_avro.h"): "boost/describe.hpp",
     pathlib.Path("operators/include/weir/operators/asio_session.h"): "boost/asio.hpp",
 }
 
@@ -94,7 +99,7 @@ def without_comments(text):
 
 
 def is_public(relative):
-    return len(relative.parts) > 3 and relative.parts[1:3] == ("include", "weir")
+    return "/include/weir/" in relative.as_posix()
 
 
 def is_for_tests(parts):
@@ -108,6 +113,8 @@ def check_public_include(relative, included):
         return f"<{included}> is for applications, not for {folder}" if folder in LIBRARIES else None
     parts = included.split("/")
     target = parts[1]
+    if target in COMPONENTS_IN_APPS:
+        return f"<{included}> stands above {folder}" if folder in LIBRARIES else None
     if target not in LIBRARIES:
         return f"<{included}>: there is no folder {target}"
     if target != folder and target not in LAYERS[folder]:
@@ -128,8 +135,8 @@ def check_quoted(relative, included):
         return f'a public header includes public headers only, as <weir/...>, not "{included}"'
     if len(parts) < 2 or parts[0] not in LAYERS:
         return f'"{included}": write the path from the project\'s root, or <...> for a library'
-    if len(parts) > 3 and parts[1:3] == ["include", "weir"]:
-        return f'"{included}" is a public header: write <{"/".join(parts[2:])}>'
+    if "/include/weir/" in included:
+        return f'"{included}" is a public header: write <{included.partition("/include/")[2]}>'
     if parts[0] != folder and folder not in SEES_INTERNALS:
         return f'"{included}" is internal to {parts[0]}: use its public headers'
     if "testing" in parts and not is_for_tests(relative.parts):
