@@ -277,14 +277,12 @@ bool FetchService::add_records(Replica& replica, NodeId node, FetchPosition posi
 
 void FetchService::tick(MonotonicTime now) {
   const NodeConfig& config = context_.config;
-  std::erase_if(followers_, [&](const auto& item) {
-    const Follower& follower = item.second;
-    return !follower.session.has_open_request() &&
-           now - follower.requested > config.replica_lag_max;
-  });
   for (auto& [node, follower] : followers_) {
-    if (follower.session.has_open_request() &&
-        now - follower.requested > fetch_wait(config) - fetch_tick(config)) {
+    const Duration waited = now - follower.requested;
+    if (!follower.session.has_open_request() && waited > config.replica_lag_max) {
+      follower.session.expire();
+    } else if (follower.session.has_open_request() &&
+               waited > fetch_wait(config) - fetch_tick(config)) {
       respond(node, follower.session, Reply::kAlways);
     }
   }

@@ -12,6 +12,9 @@ FetchSession::Admission FetchSession::admit(const protocol::ReplicaFetchRequest&
   if (std::is_lt(order) || (std::is_eq(order) && request.sequence < sequence_)) {
     return Admission::kStale;
   }
+  if (std::is_eq(order) && is_expired_) {
+    return Admission::kBroken;
+  }
   if (std::is_eq(order) && request.sequence == sequence_) {
     return is_open_ ? Admission::kRepeated : Admission::kBroken;  // the response may be lost
   }
@@ -36,6 +39,13 @@ FetchSession::Admission FetchSession::admit(const protocol::ReplicaFetchRequest&
     entry.is_counted = false;
   }
   return Admission::kAccepted;
+}
+
+void FetchSession::expire() {
+  is_expired_ = true;
+  entries_.clear();
+  data_.clear();
+  news_.clear();
 }
 
 protocol::ReplicaFetchResponse FetchSession::close_request() {

@@ -32,6 +32,9 @@ class FetchSession {
   };
 
   Admission admit(const protocol::ReplicaFetchRequest& request);
+  // Frees the partitions and refuses the session's further requests. A repeated first request would
+  // otherwise start it again, and the follower would ignore the records in that second response.
+  void expire();
   bool has_open_request() const { return is_open_; }
   // An empty response to the open request, which is thereby closed.
   protocol::ReplicaFetchResponse close_request();
@@ -55,6 +58,7 @@ class FetchSession {
   std::int64_t id_ = -1;
   std::int64_t sequence_ = -1;
   bool is_open_ = false;
+  bool is_expired_ = false;
   std::map<ReplicaKey, Entry> entries_;
   std::deque<ReplicaKey> data_;
   std::deque<ReplicaKey> news_;

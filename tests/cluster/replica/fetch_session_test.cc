@@ -57,6 +57,17 @@ TEST_F(FetchSessionTest, OnlyChangesTravelAfterTheFirstRequest) {
   EXPECT_EQ(session.find(key(2)), nullptr);
 }
 
+TEST_F(FetchSessionTest, AnExpiredSessionCannotBeStartedAgain) {
+  const Request first = round_trip();
+  session.expire();
+  EXPECT_EQ(session.admit(first), Admission::kBroken);
+  EXPECT_EQ(session.admit(poll().value()), Admission::kBroken);
+  EXPECT_EQ(session.find(key(0)), nullptr);
+  client.restart();
+  now += milliseconds(50);
+  EXPECT_EQ(round_trip().partitions.size(), 3U);
+}
+
 TEST_F(FetchSessionTest, ALostRequestIsRepeatedWithinTheSession) {
   round_trip();
   const Request lost = poll().value();

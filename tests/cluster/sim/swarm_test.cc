@@ -58,6 +58,11 @@ TEST(SimulatedCompaction, AFailedLeaderDoesNotKeepItsPartition) {
   }
 }
 
+// With this seed, a paused follower repeats the first request of a session that has expired.
+TEST(SimulatedPause, AFollowerCatchesUpOnAPartitionWithoutNewWrites) {
+  EXPECT_EQ(run_seed(1054).failure, "");
+}
+
 TEST(SimulatedTrace, ASeedRepeatsIt) {
   std::set<std::uint64_t> hashes;
   const std::uint64_t seeds = weir::testing::rounds<std::uint64_t>(4, 200);
