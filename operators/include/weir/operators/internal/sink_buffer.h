@@ -47,6 +47,7 @@ class SinkBuffer {
 
   // The topic is ordered: each record gets a stamp. Borrows `stamper`.
   void set_stamper(Stamper& stamper) { stamper_ = &stamper; }
+  Stamper* stamper() const { return stamper_; }  // null unless the topic is ordered
 
   // The arena: append the key, then the value, then call add().
   std::string& bytes() { return bytes_; }
