@@ -174,6 +174,13 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
     creation.set_changelog_topic(changelog);
     creation.set_generation(generation);
   }
+  for (const auto& [changelog, layouts] : plan.earlier_layouts) {
+    for (const std::string& layout : layouts) {
+      File::EarlierLayout& earlier = *file.add_earlier_layouts();
+      earlier.set_changelog_topic(changelog);
+      earlier.set_value_layout(layout);
+    }
+  }
   return file.SerializeAsString();
 }
 
@@ -227,6 +234,9 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
   plan.generation = file.generation();
   for (const File::Creation& creation : file.creations()) {
     plan.created_in[creation.changelog_topic()] = creation.generation();
+  }
+  for (const File::EarlierLayout& earlier : file.earlier_layouts()) {
+    plan.earlier_layouts[earlier.changelog_topic()].push_back(earlier.value_layout());
   }
   return plan;
 }

@@ -74,6 +74,8 @@ struct RecordedPlan {
   // Repartition topics and committed offsets may hold ordering data, which version 0.2 would
   // misread. Stored as format 2, and cleared only by a reset or a downgrade.
   bool is_ordered = false;
+  // By changelog, oldest first: the layouts with Avro that some of its values may still have.
+  std::map<std::string, std::vector<std::string>> earlier_layouts = {};
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;
