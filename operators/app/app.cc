@@ -9,6 +9,7 @@
 #include "operators/app/worker.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/session.h>
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
@@ -46,6 +47,7 @@ class App::Impl {
  private:
   void leave();
   Status check_options() const;
+  Status prepare_outputs() const;
   Status open();
   void step(internal::Runner& runner, Duration timeout);
   void run_thread(internal::Runner& runner);
@@ -84,8 +86,32 @@ Status App::Impl::check_options() const {
   return {};
 }
 
+// The tasks wait out an outage. Refused credentials are reported at once.
+Status App::Impl::prepare_outputs() const {
+  for (const internal::PlanNode& node : core_.plan().nodes) {
+    if (node.kind != internal::NodeKind::kSink || node.is_internal || node.topics.empty()) {
+      continue;
+    }
+    Status prepared;
+    try {
+      prepared = node.factory->prepare_output(core_.serdes());
+    } catch (const std::exception& thrown) {
+      prepared = Error(Errc::kHandlerThrew, thrown.what());
+    }
+    if (!prepared.ok()) {
+      return is_retriable(prepared.error().code())
+                 ? Status()
+                 : std::move(prepared).error().with_context(
+                       fmt::format("prepare output topic '{}'", node.topics.front()));
+    }
+  }
+  return {};
+}
+
 Status App::Impl::open() {
   WEIR_TRY(check_options());
+  WEIR_TRY(core_.plan().status);
+  WEIR_TRY(prepare_outputs());
   WEIR_TRY(core_.open());
   const auto count = static_cast<std::size_t>(core_.options().num_stream_threads);
   for (std::size_t i = 0; i < count; ++i) {
@@ -298,6 +324,14 @@ std::vector<StoreDescription> App::stores() const {
 
 std::vector<TaskTime> App::task_times() const {
   return impl_->core().time_monitor().times();
+}
+
+std::vector<std::string> App::serde_outages() const {
+  std::vector<std::string> lines = impl_->core().serde_outages().problems();
+  for (const SessionStatus& lanes : session_status({.stuck_max = 0, .wait = Duration::zero()})) {
+    lines.insert(lines.end(), lanes.serde_outages.begin(), lanes.serde_outages.end());
+  }
+  return lines;
 }
 
 MetricsRegistry& App::metrics() {

@@ -7,6 +7,8 @@
 #include "operators/commit/state_directory.h"
 #include "operators/instances/peers.h"
 #include "operators/instances/store_pool.h"
+#include "operators/task/key_samples.h"
+#include "operators/task/serde_outages.h"
 #include "operators/task/task_id.h"
 #include "operators/upgrade/placement_guard.h"
 #include "operators/upgrade/plan_comparison.h"
@@ -59,6 +61,9 @@ class AppCore {
 
   const Plan& plan() const { return topology_.plan(); }
   const AppOptions& options() const { return options_; }
+  const SerdeEnvironment& serdes() const { return serdes_; }
+  SerdeOutages& serde_outages() { return serde_outages_; }
+  KeySamples& key_samples() { return *key_samples_; }
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
@@ -173,6 +178,9 @@ class AppCore {
 
   const Topology topology_;
   const AppOptions options_;
+  const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
+  SerdeOutages serde_outages_;
+  const std::unique_ptr<KeySamples> key_samples_ = std::make_unique<KeySamples>();
   Backend& backend_;
   Environment environment_;
   Peers peers_{backend_, options_};

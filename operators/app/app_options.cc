@@ -191,7 +191,22 @@ const std::array kProperties{
                          .min = 1,
                          .one_of = {},
                          .doc = "How far a thread may write ahead of the tasks that order it."},
+    Property<AppOptions>{.name = "weir.repartition.omit.values",
+                         .member = &AppOptions::repartition_omits_values,
+                         .one_of = {},
+                         .doc = "Repartition records without their values if only counts follow."},
 };
+
+bool is_serde_flag(std::string_view name) {
+  return name == "auto.register.schemas" || name == "use.latest.version" ||
+         name == "json.fail.invalid.schema";
+}
+
+bool is_serde_setting(std::string_view name) {
+  return is_serde_flag(name) || name == "key.subject.name.strategy" ||
+         name == "value.subject.name.strategy" || name == "key.schema.id.serializer" ||
+         name == "value.schema.id.serializer" || name.starts_with("weir.schema.");
+}
 
 }  // namespace
 
@@ -206,7 +221,17 @@ Result<AppOptions> AppOptions::parse(const std::map<std::string, std::string>& g
       interval != given.end() && interval->second == std::to_string(defaults.commit_interval_ms)) {
     defaults.early_commit = "never";
   }
-  return parse_settings<AppOptions>("application", kProperties, given, std::move(defaults));
+  std::map<std::string, std::string> own;
+  std::vector<std::string> problems;
+  for (const auto& [name, text] : given) {
+    (is_serde_setting(name) ? defaults.serde_settings : own).emplace(name, text);
+    if (const Result<bool> flag = is_serde_flag(name) ? internal::parse_flag(name, text) : true;
+        !flag.ok()) {
+      problems.push_back(flag.error().message());
+    }
+  }
+  return parse_settings<AppOptions>("application", kProperties, own, std::move(defaults),
+                                    std::move(problems));
 }
 
 ErrorPolicies error_policies_of(const AppOptions& options) {

@@ -13,7 +13,7 @@ std::vector<std::string> problems_of(const App& app) {
   }
   switch (app.state()) {
     case AppState::kRunning:
-      return {};
+      return app.serde_outages();
     case AppState::kRebalancing:
       return {"the application is restoring its stores or waiting for an input topic"};
     default:

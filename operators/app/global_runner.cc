@@ -27,7 +27,9 @@ Result<std::vector<state::KeyValueStore*>> GlobalRunner::load() {
   for (const PlanGlobalTable& table : core_.plan().global_tables) {
     auto replica = std::make_unique<GlobalReplica>(table, core_.options(), core_.backend(),
                                                    core_.environment());
-    if (Status loaded = replica->load(core_.directory().database()); !loaded.ok()) {
+    SerdeRetry& retry =
+        retries_.emplace_back(&core_.serde_outages(), "global store " + table.store.name);
+    if (Status loaded = load(*replica, retry); !loaded.ok()) {
       return std::move(loaded).error().with_context("load global store " + table.store.name);
     }
     registry_.publish(replica->store(), PartitionId(0), 1);
@@ -39,6 +41,21 @@ Result<std::vector<state::KeyValueStore*>> GlobalRunner::load() {
   }
   checkpointed_at_ = core_.now();
   return stores;
+}
+
+Status GlobalRunner::load(GlobalReplica& replica, SerdeRetry& retry) {
+  Status loaded = replica.load(core_.directory().database());
+  Duration left = std::chrono::milliseconds(core_.options().task_timeout_ms);
+  while (!loaded.ok() && replica.is_paused() && is_retriable(loaded.error().code()) &&
+         left > Duration::zero() && !core_.options().manual_stepping) {
+    const MonotonicTime now = core_.now();
+    retry.failed(loaded.error(), now);
+    left -= retry.due() - now;
+    core_.wait_for_news(retry.due() - now);
+    loaded = replica.catch_up();
+  }
+  retry.succeeded();
+  return loaded;
 }
 
 void GlobalRunner::step(Duration timeout) {
@@ -58,9 +75,16 @@ void GlobalRunner::step(Duration timeout) {
     core_.wait_for_news(wait);
     return;
   }
-  for (const std::unique_ptr<GlobalReplica>& replica : replicas_) {
-    if (Status polled = replica->poll(wait / std::ssize(replicas_)); !polled.ok()) {
-      handle(*replica, std::move(polled).error());
+  for (std::size_t i = 0; i < replicas_.size(); ++i) {
+    const Duration share = wait / std::ssize(replicas_);
+    if (core_.now() < retries_[i].due()) {
+      core_.wait_for_news(share);
+    } else if (Status polled = replicas_[i]->poll(share); polled.ok()) {
+      retries_[i].succeeded();
+    } else if (replicas_[i]->is_paused() && is_serde_outage(polled.error().code())) {
+      retries_[i].failed(std::move(polled).error(), core_.now());
+    } else {
+      handle(*replicas_[i], std::move(polled).error());
       return;
     }
   }

@@ -5,6 +5,7 @@
 #include "operators/join/global_replica.h"
 #include "operators/query/store_registry.h"
 
+#include <deque>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -12,7 +13,8 @@
 namespace weir::internal {
 
 // Loads the global tables of an application and keeps them up to date. A failure is retried for
-// task.timeout.ms and then stops the application.
+// task.timeout.ms and then stops the application. Once the tables are loaded, a serde outage is
+// retried for as long as it lasts.
 //
 // Ownership: must outlive the tasks, and be destroyed before the state directory is closed.
 class GlobalRunner final : public Runner {
@@ -30,12 +32,14 @@ class GlobalRunner final : public Runner {
   bool is_stopped() const override { return is_stopped_; }
 
  private:
+  Status load(GlobalReplica& replica, SerdeRetry& retry);
   void checkpoint();
   void handle(GlobalReplica& replica, Error error);
 
   AppCore& core_;
   StoreRegistry& registry_;
   std::vector<std::unique_ptr<GlobalReplica>> replicas_;
+  std::deque<SerdeRetry> retries_;  // by replica
   std::vector<MetricsRegistry::Handle> metrics_;
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};

@@ -26,7 +26,7 @@ bool TaskInputs::Input::has_moved() const {
 }
 
 bool TaskInputs::Input::is_full(std::size_t records_max) const {
-  return ordered() == nullptr ? task->fifos().buffered(fifo) > records_max
+  return ordered() == nullptr ? task->buffered(fifo) > records_max
                               : task->order()->is_full(fifo, records_max);
 }
 
@@ -181,6 +181,10 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
     const PartitionGroup& fifos = input.task->fifos();
     if (input.task->is_ready()) {
       return Duration::zero();
+    }
+    if (!input.task->outage().ok()) {
+      timeout = std::min<Duration>(timeout, std::chrono::milliseconds(100));
+      continue;
     }
     if (!fifos.empty() && fifos.is_waiting_for(input.fifo) && input.ordered() == nullptr) {
       if (input.is_end_outdated && confirm_at_ > core_.now()) {
@@ -344,7 +348,7 @@ bool TaskInputs::is_awaited(std::uint32_t index) {
 
 void TaskInputs::mark_gone(Input& input) {
   input.gone = true;
-  input.task->fifos().reset(input.fifo);
+  input.task->reset_input(input.fifo);
   input.task->fifos().set_awaited(input.fifo, false);
   input.start(kNoOffset, kNoLeaderEpoch, {});
   core_.topic_gone(input.partition.topic);
@@ -365,9 +369,14 @@ Status TaskInputs::handle_bad_block(const RecordBlock& block) {
     InputProgress progress = input.progress();
     progress.cursor.cut(start < input.position() ? start : log.high_watermark);
     if (start <= input.position()) {
-      input.task->fifos().reset(input.fifo);  // the buffered records are fetched again
+      input.task->reset_input(input.fifo);  // the buffered records are fetched again
     }
     input.start(start, kNoLeaderEpoch, std::move(progress));
+    if (input.task->buffered(input.fifo) > input.task->fifos().buffered(input.fifo)) {
+      RecordBlock gap;  // the staged records would otherwise set the position back
+      gap.next_offset = start;
+      input.task->add(input.fifo, std::move(gap));
+    }
     return source_->seek(block.assignment, start);
   }
   return Error(block.status.error()).with_context("read " + input.partition.to_string());

@@ -2,6 +2,7 @@
 
 #include "operators/app/drop_metrics.h"
 #include "operators/commit/guarantee.h"
+#include "operators/plan/record_path.h"
 
 #include <weir/runtime/logger.h>
 
@@ -17,6 +18,25 @@ namespace {
 constexpr std::size_t kRecordsPerTurn = 32'768;
 constexpr std::size_t kWarmKeys = 32'768;
 constexpr Duration kProgressLogInterval = std::chrono::seconds(10);
+
+// Version 0.2 cannot read omitted values. Its threads announce no ordering, so an application that
+// orders nothing omits values only while this instance is the only one.
+bool may_omit_values(AppCore& core, std::size_t sub_topology) {
+  const Plan& plan = core.plan();
+  const std::vector<std::string>& sinks = plan.sub_topologies[sub_topology].sink_topics;
+  const auto counts_sink = [&](const PlanNode& node) {
+    return node.kind == NodeKind::kSource && is_only_counted(plan, node) &&
+           std::ranges::count(sinks, node.topics.front()) > 0;
+  };
+  if (!core.options().repartition_omits_values || std::ranges::none_of(plan.nodes, counts_sink)) {
+    return false;
+  }
+  if (core.peers().is_ordering() || !core.peers().has_groups()) {
+    return true;
+  }
+  const Result<GroupView> group = core.peers().describe(core.options().application_id);
+  return group.ok() && group->is_local();
+}
 
 }  // namespace
 
@@ -42,7 +62,13 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
                   .exposes_aborted_output = !is_exactly_once(options),
                   .commit_interval_ms =
                       std::min(options.commit_interval_ms, options.transaction_timeout_ms / 2),
-                  .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr};
+                  .order = core_.peers().is_ordering() ? &core_.order().plan() : nullptr,
+                  .serdes = &core_.serdes(),
+                  .outages = &core_.serde_outages(),
+                  .repartition_values = may_omit_values(core_, spec.id.sub_topology)
+                                            ? RepartitionValues::kOmitted
+                                            : RepartitionValues::kAsRead,
+                  .place = {.partition = spec.id.partition, .keys = &core_.key_samples()}};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));
@@ -54,6 +80,7 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
     owned.stores.push_back(store);
     WEIR_TRY(store->attach(sink));
     parts.stores.push_back(&store->store());
+    parts.place.partitions = store->partitions();
   }
   WEIR_TRY_ASSIGN(owned.task, Task::make(std::move(parts)));
   register_metrics(owned);

@@ -47,8 +47,11 @@ struct PlanNode {
   FactoryPtr factory;
   LanesPtr lanes;  // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
+  bool has_context_keys = false;     // kSource: see SourceDeclaration
+  bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
 
   // Tables.
+  bool stores_input_bytes = false;  // a table of a topic, whose values are compared as bytes
   bool sends_old_values = false;
   // A store that the table gets when something asks for its old values.
   std::optional<PlanStore> deferred_store;

@@ -1,4 +1,5 @@
 #include "operators/plan/plan.h"
+#include "operators/plan/record_path.h"
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
@@ -109,6 +110,7 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
   node.topics = std::move(topics);
   node.key = source.key;
   node.value = source.value;
+  node.has_context_keys = source.has_context_keys;
   return id;
 }
 
@@ -222,6 +224,47 @@ NodeId PlanBuilder::add_repartition(std::string_view name, std::int32_t partitio
                                factories);
 }
 
+NodeId PlanBuilder::add_partition_claim(NodeId parent, FactoryPtr factory) {
+  const NodeId node = add_processor("KSTREAM-ASSUME-PARTITIONED-", {parent}, std::move(factory));
+  plan_->nodes[node].assumes_partitioned = true;
+  return node;
+}
+
+// The key of such a row does not tell its partition, so the row cannot move when a topic grows.
+void PlanBuilder::pin_claimed_stores() {
+  for (NodeId claim = 0; claim < plan_->nodes.size(); ++claim) {
+    if (!plan_->nodes[claim].assumes_partitioned) {
+      continue;
+    }
+    const std::vector<bool> follows = nodes_from(*plan_, claim);
+    for (PlanStore& store : plan_->stores) {
+      for (NodeId id = 0; id < plan_->nodes.size(); ++id) {
+        if (follows[id] && std::ranges::count(plan_->nodes[id].stores, store.name) > 0) {
+          store.is_keyed_by_record = false;
+        }
+      }
+    }
+  }
+}
+
+bool PlanBuilder::has_context_keys(NodeId node) const {
+  const PlanNode& last = plan_->nodes[node];
+  return last.has_context_keys ||
+         (!last.assumes_partitioned &&
+          std::ranges::any_of(last.parents, [this](NodeId id) { return has_context_keys(id); }));
+}
+
+NodeId PlanBuilder::add_key_repartition(const std::string& name, NodeId parent,
+                                        const RepartitionFactories& factories) {
+  std::string unused = name;
+  for (int number = 2; plan_->is_repartition_topic(unused + "-repartition"); ++number) {
+    unused = fmt::format("{}-{}", name, number);
+  }
+  const NodeId source = add_repartition_nodes(unused, false, 0, parent, factories);
+  plan_->nodes[source - 1].keeps_null_keys = true;
+  return source;
+}
+
 GroupId PlanBuilder::add_group(NodeId parent, bool key_changed, bool owns_node) {
   WEIR_ASSERT(!built_);
   groups_.push_back({.parent = parent,
@@ -325,13 +368,19 @@ NodeId PlanBuilder::add_aggregation(GroupId group, bool is_reduce, const StoreDe
 // ---- tables ----------------------------------------------------------------------------------
 
 NodeId PlanBuilder::add_table_source(SourceDeclaration source, const StoreDeclaration& store,
-                                     FactoryPtr factory) {
+                                     FactoryPtr factory, const RepartitionFactories& repartition) {
   WEIR_ASSERT(!built_);
   // The number of the store's name is taken before the source's.
   const std::string name =
       store_name(store, source.topics.empty() ? "" : source.topics.front() + "-");
-  const NodeId parent = add_source(std::move(source));
+  NodeId parent = add_source(std::move(source));
+  if (has_context_keys(parent)) {
+    parent = add_key_repartition(
+        store.name.empty() ? plan_->nodes[parent].topics.front() + "-table" : name, parent,
+        repartition);
+  }
   const NodeId node = add_node({parent}, next_name("KTABLE-SOURCE-"), std::move(factory));
+  plan_->nodes[node].stores_input_bytes = true;
   keep_table(node, name, store);
   return node;
 }
@@ -374,6 +423,7 @@ NodeId PlanBuilder::add_to_table(NodeId parent, bool key_changed, const StoreDec
     parent = add_repartition_nodes(by_store ? name : node_name, !by_store, 0, parent, repartition);
   }
   const NodeId node = add_node({parent}, std::move(node_name), std::move(factory));
+  plan_->nodes[node].stores_input_bytes = true;
   keep_table(node, name, store);
   return node;
 }
@@ -511,6 +561,7 @@ std::shared_ptr<const Plan> PlanBuilder::build() {
   separate_lanes();
   shorten_lanes();
   check_upgrades();
+  pin_claimed_stores();
   std::map<std::string_view, NodeId> names;
   for (NodeId id = 0; id < plan_->nodes.size(); ++id) {
     if (!names.emplace(plan_->nodes[id].name, id).second) {

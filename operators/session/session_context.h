@@ -44,6 +44,13 @@ class ScopedContext : public Base {
   }
 
  private:
+  SerdeContext* serde_context(std::optional<std::uint32_t> output, RecordSide side,
+                              const void* type) override {
+    return scope_.serde_context(output, side, type);
+  }
+  void note_serde_failure(const Error& error) override { scope_.note_serde_failure(error); }
+  const RecordView* input_record() const override { return &scope_.record(); }
+
   // The handler's; a copy of what came with the record is none. Requires: trace_.
   bool has_own_trace(HeadersView headers) const {
     if (!headers.last(kTraceParent).has_value()) {

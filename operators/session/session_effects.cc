@@ -5,6 +5,7 @@
 #include "operators/session/session_guards.h"
 
 #include <weir/runtime/endian.h>
+#include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
 #include <weir/runtime/session_hash.h>
 
@@ -145,6 +146,38 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
   return {};
 }
 
+SerdeContext* SessionEffects::Scope::serde_context(std::optional<std::uint32_t> output,
+                                                   RecordSide side, const void* type) {
+  const SessionProcessorOptions& options = shared_->options;
+  if (output.has_value() && *output >= options.outputs.size()) {
+    return nullptr;  // emit() writes nothing
+  }
+  const std::string& topic =
+      output.has_value() ? options.outputs[*output] : partition_->source.topic;
+  if (std::ranges::count(options.internal_topics, topic) > 0) {
+    return nullptr;
+  }
+  if (!output.has_value() && side == RecordSide::kKey && !options.extractor &&
+      !shared_->has_warned_of_context_keys && !shared_->has_warned_of_context_keys.exchange(true)) {
+    WEIR_WARN(
+        "sessions are the bytes of their keys, so a key that is written with another schema id is "
+        "another session; use in_lanes(), which repartitions such keys group={} topic={}",
+        options.group, topic);
+  }
+  return &contexts_->find(topic, side, type);
+}
+
+void SessionEffects::Scope::note_serde_failure(const Error& error) {
+  if (!is_serde_outage(error.code())) {
+    admission_ = Outcome::stop(error);
+    return;
+  }
+  Outcome retry = Outcome::retry(error, kSessionSerdeBackoff);
+  retry.is_counted = false;
+  admission_ = std::move(retry);
+  shared_->serde_outages.report(partition_->source.to_string(), error, shared_->clock.monotonic());
+}
+
 Result<bool> SessionEffects::Scope::is_applied() {
   if (!shared_->options.skips_applied) {
     return false;
@@ -177,7 +210,7 @@ SessionEffects::Scope SessionEffects::begin_attempt(const Attempt& attempt) {
     cached = shared_.partitions.get(attempt.partition);
   }
   WEIR_ASSERT(cached != nullptr);  // on_assigned() comes before the first attempt
-  return {shared_, cached, attempt};
+  return {shared_, contexts_, cached, attempt};
 }
 
 Status SessionEffects::check_writes(const Scope& scope) const {

@@ -26,6 +26,10 @@ class SessionEffects {
     Result<NullableBytes> get(ByteView name);
     Status put(ByteView name, NullableBytes value);
     Status emit(std::uint32_t output, const RecordRef& record);
+    // As in SessionContext.
+    SerdeContext* serde_context(std::optional<std::uint32_t> output, RecordSide side,
+                                const void* type);
+    void note_serde_failure(const Error& error);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
     // For an attempt that is never resumed. Views that get() has returned stay valid.
     void release_partition() { partition_.reset(); }
@@ -46,9 +50,12 @@ class SessionEffects {
 
    private:
     friend class SessionEffects;
-    Scope(const SessionShared& shared, std::shared_ptr<SessionPartition> partition,
-          const Attempt& attempt)
-        : shared_(&shared), partition_(std::move(partition)), attempt_(attempt) {}
+    Scope(const SessionShared& shared, SerdeContexts& contexts,
+          std::shared_ptr<SessionPartition> partition, const Attempt& attempt)
+        : shared_(&shared),
+          contexts_(&contexts),
+          partition_(std::move(partition)),
+          attempt_(attempt) {}
     bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
     std::optional<Outcome> judge_quarantine();
     Status check_state_use();
@@ -56,12 +63,13 @@ class SessionEffects {
     void write(std::string key, NullableBytes value);
 
     const SessionShared* shared_;
+    SerdeContexts* contexts_;
     std::shared_ptr<SessionPartition> partition_;  // an attempt may outlive the assignment
     Attempt attempt_;
     std::vector<OutputRecord> outputs_;
     std::vector<StateWrite> writes_;       // one per key
     std::forward_list<StateWrite> reads_;  // one per key; get() returns views of them
-    std::optional<Outcome> admission_;     // of the first use of state
+    std::optional<Outcome> admission_;     // of the first use of state, or of a serde outage
     std::shared_ptr<ReplayStep> step_;
     bool is_applied_ = false;  // the mark is not set back
   };
@@ -75,7 +83,7 @@ class SessionEffects {
   Status promote(Scope scope);
   void discard(const Scope& scope);
   // Returns, once, the outcome that replaces the handler's for the scope that has just ended: its
-  // session has state in another partition.
+  // session has state in another partition, or it met a serde outage.
   std::optional<Outcome> take_refusal() { return std::exchange(refusal_, std::nullopt); }
   // Returns, once, the attempt whose effects have reached pending_bytes_max.
   std::optional<Attempt> take_overflow() { return std::exchange(overflow_, std::nullopt); }
@@ -91,6 +99,7 @@ class SessionEffects {
   bool add_pending(Scope& scope);
 
   SessionShared& shared_;
+  SerdeContexts contexts_{&shared_.serdes};
   std::vector<std::shared_ptr<SessionPartition>> cached_;  // by number
   std::optional<Attempt> overflow_;
   std::optional<Outcome> refusal_;

@@ -47,7 +47,7 @@ std::vector<std::string> session_problems(const SessionStatus& status) {
   if (report.is_closed) {
     return {"the processor is closed"};
   }
-  std::vector<std::string> problems;
+  std::vector<std::string> problems = status.serde_outages;
   if (report.silence > kSilenceMax) {
     problems.push_back(fmt::format(
         "nothing was polled for {} s: it restores state, or a call of the program does not return",

@@ -327,6 +327,7 @@ Status SessionProcessorImpl::note_input(const std::string& name) {
 
 Status SessionProcessorImpl::start() {
   WEIR_TRY(check_processor_options(options()));
+  shared_.serdes = {options().schema_registry, options().serde_settings};
   if (!shared_.handlers.blocking && !shared_.handlers.coroutine) {
     return Error(Errc::kInvalidConfig, "a session processor needs a handler");
   }
@@ -386,6 +387,8 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
     status.failure = failure_;
     status.inputs = inputs_;
   }
+  status.serde_outages =
+      shared_.serde_outages.problems(shared_.clock.monotonic() - (5 * kSessionSerdeBackoff));
   status.has_key_sessions = !options().extractor;
   if (!status.failure.empty()) {
     asked.wait = Duration::zero();  // nobody polls any more

@@ -4,6 +4,7 @@
 #include "operators/session/session_host.h"
 #include "operators/session/session_partition.h"
 #include "operators/session/session_topics.h"
+#include "operators/task/serde_outages.h"
 
 #include <weir/runtime/lease.h>
 
@@ -13,6 +14,9 @@
 #include <vector>
 
 namespace weir::internal {
+
+// How long a record waits after a serde outage.
+inline constexpr Duration kSessionSerdeBackoff = std::chrono::seconds(1);
 
 // Counters of all workers. Threading: thread-safe.
 struct SessionCounters {
@@ -35,6 +39,9 @@ struct SessionShared {
   const Clock& clock;
   Lease lease{clock};  // renewed by the engine
   SessionProcessorOptions options;
+  SerdeEnvironment serdes;
+  mutable SerdeOutages serde_outages;
+  mutable std::atomic<bool> has_warned_of_context_keys{false};
   SessionHandlers handlers;
   SessionHost host;
   SessionTopics topics;

@@ -17,6 +17,7 @@ SinkBuffer::SinkBuffer(RecordSink& sink, std::string topic, SinkTopicInfo info, 
       topic_(std::move(topic)),
       info_(info),
       task_(task),
+      contexts_(task.serdes()),
       records_max_(std::min(records_max, kRecordsMax)) {
   WEIR_ASSERT(info.partitions > 0);
   counts_.resize(static_cast<std::size_t>(info.partitions));
@@ -34,6 +35,17 @@ std::uint32_t SinkBuffer::choose_partition(const SinkMark& mark) {
   }
   const ByteView key(bytes_.data() + mark.begin, mark.key_end - mark.begin);
   return static_cast<std::uint32_t>(partition_for_key(key, info_.partitions).value());
+}
+
+HeadersView SinkBuffer::result_headers(const SinkMark& mark, const Flow& flow) {
+  const ByteView key = ByteView(bytes_).substr(mark.begin, mark.key_end - mark.begin);
+  const ByteView value = ByteView(bytes_).substr(mark.key_end);
+  const HeadersView headers = headers_.of_result(
+      flow.record.headers, flow.source,
+      {mark.key_is_null ? NullableBytes() : key, mark.key_has_context_serde},
+      {mark.value_is_null ? NullableBytes() : value, mark.value_has_context_serde});
+  headers_.added().clear();
+  return headers;
 }
 
 void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView headers,

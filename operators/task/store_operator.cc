@@ -89,7 +89,8 @@ bool StoreOperator::check(const RecordView& record, const Flow& flow) {
     }
     return site_.read(flow, what, [&] { return read(bytes.view()); });
   };
-  return holds(checks_.key, record.key, "key") && holds(checks_.value, record.value, "value");
+  return holds(checks_.key, record.key, "key") &&
+         (flow.is_value_checked || holds(checks_.value, record.value, "value"));
 }
 
 void StoreOperator::receive_one(const RecordView& record, std::uint64_t hash, Flow& flow) {

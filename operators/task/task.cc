@@ -1,5 +1,7 @@
 #include "operators/task/task.h"
 
+#include "operators/plan/record_path.h"
+
 #include <weir/runtime/assert.h>
 
 #include <fmt/core.h>
@@ -10,6 +12,21 @@
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// The values that are decoded for their timestamps are still in the CPU's cache when they are used.
+constexpr std::size_t kAdmittedRecordsMax = 256;
+
+// weir.upgrade.accept=repartition:TOPIC puts a copy of TOPIC between it and its source.
+std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
+  constexpr std::string_view kCopySuffix = "-by-key-repartition";
+  if (topic.ends_with(kCopySuffix) && plan.is_repartition_topic(topic)) {
+    topic.remove_suffix(kCopySuffix.size());
+  }
+  return topic;
+}
+
+}  // namespace
 
 // Makes the nodes of one sub-topology, parents first.
 class Task::Builder final : public Wiring, public StoreBoundsProvider {
@@ -79,7 +96,14 @@ bool Task::run_users_code(F&& function) {
 }
 
 Task::Task(TaskParts parts)
-    : parts_(std::move(parts)), task_id_(parts_.id.to_string()), idle_(parts_.idle_advance_ms) {}
+    : parts_(std::move(parts)),
+      task_id_(parts_.id.to_string()),
+      retry_(parts_.outages, "task " + task_id_),
+      idle_(parts_.idle_advance_ms) {
+  context_.set_serdes(parts_.serdes);
+  context_.set_repartition_values(parts_.repartition_values);
+  context_.set_place(parts_.place);
+}
 
 Task::~Task() {
   context_.fail(Error(Errc::kClosed, "the task is closed"));  // its sinks send nothing more
@@ -136,6 +160,9 @@ Status Task::build() {
     if (order_ != nullptr && parts_.order->topics.contains(topic)) {
       sink->set_stamper(order_->stamper());
     }
+    if (plan.is_repartition_topic(topic)) {
+      sink->set_internal();
+    }
     sinks_.emplace(topic, std::move(sink));
   }
   dynamic_sinks_ = std::make_unique<DynamicSinks>(*parts_.sink, context_, parts_.sink_records_max);
@@ -156,7 +183,27 @@ Status Task::build() {
   return context_.status();
 }
 
+// During an outage the task processes nothing, because a write that fails rolls the thread back.
+Status Task::prepare_outputs() {
+  Status prepared;
+  run_users_code([&] {
+    for (auto step = steps_.begin(); step != steps_.end() && prepared.ok(); ++step) {
+      prepared = step->node->prepare_output();
+    }
+  });
+  are_outputs_prepared_ = prepared.ok();
+  if (!prepared.ok() && is_serde_outage(prepared.error().code())) {
+    is_paused_ = true;
+    retry_.failed(std::move(prepared).error().with_context("prepare an output topic"),
+                  parts_.clock->monotonic());
+  } else if (!prepared.ok()) {
+    context_.fail(std::move(prepared).error());
+  }
+  return status_in("preparing its output topics");
+}
+
 Status Task::init() {
+  WEIR_TRY(prepare_outputs());
   if (timer_time_ != nullptr) {
     fifos_.raise_stream_time(*timer_time_);
   }
@@ -253,12 +300,17 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
   });
   WEIR_ASSERT(source != sources_.end());
   inputs_.push_back(partition);
-  TimestampExtractor extractor = source->node->factory->timestamp_extractor();
+  const PlanNode& node = *source->node;
+  const SourceInput input{.topic = topic_for_serdes(*parts_.plan, *source->planned_topic),
+                          .is_internal = node.is_internal,
+                          .is_only_counted = is_only_counted(*parts_.plan, node),
+                          .extractor = node.factory->timestamp_extractor()};
   // Internal topics always have the timestamps that we gave them.
-  const bool is_checked = source->is_internal && !extractor;
-  readers_.push_back({&*source, TimestampAssigner(std::move(extractor),
-                                                  is_checked ? -1 : parts_.timestamp_after_max_ms,
-                                                  partition_time)});
+  const bool is_checked = source->is_internal && !input.extractor;
+  std::unique_ptr<SourceEntry> entry = source->entry->open_input(input);
+  TimestampAssigner timestamps(input.extractor ? entry.get() : nullptr,
+                               is_checked ? -1 : parts_.timestamp_after_max_ms, partition_time);
+  readers_.push_back({&*source, std::move(entry), std::move(timestamps)});
   const std::size_t index = fifos_.add_partition(
       partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
   if (source->node->feeds_joined_table) {
@@ -277,16 +329,66 @@ void Task::add(std::size_t index, RecordBlock block) {
     order_->add(index, std::move(block));
     return;
   }
-  Flow flow;
-  flow.record.topic = inputs_[index].topic;
-  flow.record.partition = inputs_[index].partition;
-  readers_[index].timestamps.assign(block.records, flow.record, *parts_.clock);
+  readers_[index].staged.add(std::move(block));
+  admit(index);
+}
+
+void Task::reset_input(std::size_t index) {
+  fifos_.reset(index);
+  readers_[index].staged = {};
+  readers_[index].timestamps.forget_records();
+}
+
+void Task::admit(std::size_t index) {
+  Reader& reader = readers_[index];
+  // A task that holds its input must know how far in time it has fetched.
+  const bool takes_all = !reader.timestamps.has_extractor() || holds_input();
+  while (!reader.staged.empty() && (takes_all || fifos_.buffered(index) == 0) &&
+         !(is_paused_ && reader.timestamps.has_extractor())) {
+    RecordContext context;
+    context.topic = inputs_[index].topic;
+    context.partition = inputs_[index].partition;
+    const auto records = reader.staged.front(takes_all ? SIZE_MAX : kAdmittedRecordsMax);
+    Status outage;
+    const std::size_t count = reader.timestamps.assign(records, context, *parts_.clock, outage);
+    const Offset stopped_at = outage.ok() ? kNoOffset : records[count].offset;
+    enqueue(index, reader.staged.take(count));
+    if (!outage.ok()) {
+      if (fifos_.buffered(index) == 0) {  // otherwise the earlier records are processed first
+        pause(std::move(outage).error(), index, stopped_at);
+      }
+      return;
+    }
+  }
+}
+
+void Task::enqueue(std::size_t index, RecordBlock block) {
   if (order_ != nullptr) {
     order_->observe(block.records);
   }
+  Flow flow;
+  flow.record.topic = inputs_[index].topic;
+  flow.record.partition = inputs_[index].partition;
   for (std::size_t left_out = fifos_.add(index, std::move(block)); left_out > 0; --left_out) {
     context_.drop(DropReason::kInvalidTimestamp, flow);
   }
+}
+
+// The whole task waits, because no record of another input may overtake this one.
+void Task::pause(Error outage, std::size_t index, Offset offset) {
+  is_paused_ = true;
+  retry_.failed(std::move(outage).with_context(
+                    fmt::format("{} offset {}", inputs_[index].to_string(), offset.value())),
+                parts_.clock->monotonic());
+}
+
+Status Task::resume() {
+  is_paused_ = false;
+  WEIR_TRY(are_outputs_prepared_ ? Status() : prepare_outputs());
+  for (std::size_t index = 0; index < readers_.size(); ++index) {
+    admit(index);
+  }
+  return {};
 }
 
 void Task::take(const PartitionGroup::Run& run, std::size_t count) {
@@ -313,7 +415,8 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
     if (accepted == 0) {
       reader.timestamps.refuse(run.records.front(), {context_, reader.source->node->name}, flow);
     } else {
-      reader.source->entry->consume(run.records.first(accepted), flow, progress_);
+      SourceEntry& entry = reader.own_entry ? *reader.own_entry : *reader.source->entry;
+      entry.consume(run.records.first(accepted), flow, progress_);
     }
   });
   if (!returned) {
@@ -322,7 +425,13 @@ Result<std::size_t> Task::process_run(const PartitionGroup::Run& run) {
   if (context_.failed()) {
     return stop_at(run, progress_ == 0 ? 0 : progress_ - 1);
   }
-  const std::size_t done = std::max<std::size_t>(1, context_.stops_run() ? progress_ : accepted);
+  std::size_t done = std::max<std::size_t>(1, context_.stops_run() ? progress_ : accepted);
+  if (Status outage = context_.take_outage(); !outage.ok()) {
+    if (done > 1) {
+      retry_.succeeded();  // this outage is a new one
+    }
+    pause(std::move(outage).error(), run.partition, run.records[--done].offset);
+  }
   if (timer_time_ != nullptr) {
     for (const RecordView& record : run.records.first(done)) {
       *timer_time_ = std::max(*timer_time_, record.timestamp);
@@ -376,16 +485,18 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   }
   WEIR_TRY_ASSIGN(const std::size_t count, process_run(run));
   processed_.add(count);
-  if (!stream_punctuations_.empty()) {
+  if (!stream_punctuations_.empty() && count != 0) {
     WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
   }
+  admit(run.partition);
   // The block may go now: what borrows from it was copied into the sinks' arenas.
   return count;
 }
 
 Result<std::size_t> Task::process(std::size_t records_max) {
   std::size_t processed = 0;
-  while (processed < records_max) {
+  WEIR_TRY(is_paused_ ? resume() : Status());
+  while (processed < records_max && !is_paused_) {
     WEIR_TRY_ASSIGN(const std::optional<PartitionGroup::Run> run,
                     next_run(records_max - processed));
     if (releases_ != nullptr) {
@@ -399,6 +510,9 @@ Result<std::size_t> Task::process(std::size_t records_max) {
     if (count == 0 || ends_turn()) {
       break;
     }
+  }
+  if (!is_paused_) {
+    retry_.succeeded();
   }
   if (releases_ != nullptr) {
     run_users_code([&] { releases_->publish(); });
@@ -454,7 +568,8 @@ void Task::advance(const Step& step, Timestamp time) {
 }
 
 bool Task::is_idle() const {
-  return !is_lagging_ && fifos_.empty() && held_records() == 0 && fifos_.stream_time() >= 0;
+  return !is_lagging_ && !is_paused_ && fifos_.empty() && held_records() == 0 &&
+         fifos_.stream_time() >= 0;
 }
 
 bool Task::awaits_quiet_upstream(MonotonicTime now) const {

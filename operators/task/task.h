@@ -7,6 +7,8 @@
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
 #include "operators/task/release_schedule.h"
+#include "operators/task/serde_outages.h"
+#include "operators/task/staged_records.h"
 #include "operators/task/store_bounds.h"
 #include "operators/task/task_id.h"
 #include "operators/task/task_order.h"
@@ -47,6 +49,10 @@ struct TaskParts {
   bool exposes_aborted_output = false;       // see TaskContext
   std::int64_t commit_interval_ms = 0;       // delays the records of repartition topics
   const OrderPlan* order = nullptr;          // null: arrival order
+  const SerdeEnvironment* serdes = nullptr;
+  SerdeOutages* outages = nullptr;
+  RepartitionValues repartition_values = RepartitionValues::kEncoded;  // the most that is allowed
+  TaskPlace place = {};
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.
@@ -76,6 +82,12 @@ class Task final : private ProcessorHost {
   const std::vector<TopicPartition>& inputs() const { return inputs_; }
   // Takes a block of input `index`.
   void add(std::size_t index, RecordBlock block);
+  // Discards the records of input `index`.
+  void reset_input(std::size_t index);
+  // The records of a direct input that are fetched and not processed.
+  std::size_t buffered(std::size_t index) const {
+    return fifos_.buffered(index) + readers_[index].staged.size();
+  }
   // Restore them before init().
   OperatorTimes& times() { return times_; }
   // Whether an input has records that were not fetched yet. A lagging task is not idle.
@@ -89,7 +101,14 @@ class Task final : private ProcessorHost {
     return order_ == nullptr ? nullptr : order_->ordered(index);
   }
   // Whether process() has something to do.
-  bool is_ready() const { return order_ == nullptr ? fifos_.is_ready() : order_->is_ready(); }
+  bool is_ready() const {
+    if (!outage().ok()) {
+      return parts_.clock->monotonic() >= retry_.due();
+    }
+    return order_ == nullptr ? fifos_.is_ready() : order_->is_ready();
+  }
+  // The serde outage for which the task waits; ok if there is none. process() tries again.
+  const Status& outage() const { return retry_.status(); }
   // It has written so much to ordered topics that it may have to pause.
   bool ends_turn() const { return order_ != nullptr && order_->ends_turn(); }
   bool holds_input() const { return order_ != nullptr && order_->options().holds; }
@@ -156,7 +175,9 @@ class Task final : private ProcessorHost {
   };
   struct Reader {
     const Source* source;
+    std::unique_ptr<SourceEntry> own_entry;  // null if the source's serves all its inputs
     TimestampAssigner timestamps;
+    StagedRecords staged = {};
   };
   struct Step {
     NodeId id = 0;
@@ -170,6 +191,12 @@ class Task final : private ProcessorHost {
   Result<std::unique_ptr<SinkBuffer>> make_sink(const std::string& topic_on_log);
   void make_order();
   void make_nodes();
+  Status prepare_outputs();
+  void enqueue(std::size_t index, RecordBlock block);
+  // Extracts the timestamps of the next staged records, if the input's FIFO needs them.
+  void admit(std::size_t index);
+  void pause(Error outage, std::size_t index, Offset offset);
+  Status resume();
   template <class F>
   bool run_users_code(F&& function);
 
@@ -224,6 +251,7 @@ class Task final : private ProcessorHost {
   std::unique_ptr<DynamicSinks> dynamic_sinks_;
   std::unique_ptr<SinkBuffer> dead_letters_;  // null without a topic for them
   std::string task_id_;
+  SerdeRetry retry_;
   PunctuationQueue stream_punctuations_;
   PunctuationQueue wall_clock_punctuations_;
   std::uint64_t next_punctuation_ = 1;
@@ -236,6 +264,8 @@ class Task final : private ProcessorHost {
   IdleTimer idle_;
   MonotonicTime upstream_quiet_at_{};
   std::vector<Step> steps_;  // parents first; go before what they use
+  bool are_outputs_prepared_ = false;
+  bool is_paused_ = false;  // an outage has occurred since process() last began
   bool is_lagging_ = false;
   bool has_work_ = false;
   bool wants_commit_ = false;

@@ -1,9 +1,10 @@
 #include <weir/operators/internal/flow.h>
-#include <weir/operators/internal/sink_buffer.h>
+#include <weir/operators/internal/sink_nodes.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <cxxabi.h>
 #include <memory>
@@ -67,6 +68,46 @@ std::string_view drop_reason_name(DropReason reason) {
 void throw_returned(Error error) {
   // NOLINTNEXTLINE(hicpp-exception-baseclass): must pass a processor's catch (std::exception&)
   throw ReturnedError{std::move(error)};
+}
+
+void throw_write_error(Error error, TaskContext& task) {
+  if (is_serde_outage(error.code())) {
+    task.fail(Error(error).with_context("serialize a result"), FailureKind::kInfrastructure);
+  } else if (error.code() == Errc::kInvalidConfig) {
+    task.fail(Error(error).with_context("serialize a result"));
+  }
+  throw_returned(std::move(error));
+}
+
+bool refuse_omitted_values(std::span<const RecordView> records, TaskContext& task,
+                           std::size_t& progress) {
+  const auto omitted = std::ranges::find_if(records, [](const RecordView& record) {
+    return !record.value.is_null() && record.value.view().empty();
+  });
+  if (omitted == records.end()) {
+    return false;
+  }
+  progress = static_cast<std::size_t>(omitted - records.begin()) + 1;
+  task.fail(Error(Errc::kInvalidConfig,
+                  "the record has no value, because the program that wrote it only counted; run "
+                  "that program with weir.repartition.omit.values=false until it has processed "
+                  "these records, and then start this one"));
+  return true;
+}
+
+void TaskContext::pause(Error outage) {
+  outage_ = std::move(outage);
+  stops_run_ = true;
+}
+
+void TaskContext::reject_unread(Error error, const Flow& flow) {
+  if (is_serde_outage(error.code())) {
+    pause(std::move(error));
+  } else if (error.code() == Errc::kInvalidConfig) {
+    fail(std::move(error));
+  } else {
+    reject(ErrorStage::kDeserialization, std::move(error), flow);
+  }
 }
 
 void TaskContext::fail(Error error, FailureKind kind) {

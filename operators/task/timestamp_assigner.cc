@@ -9,29 +9,31 @@
 
 namespace weir::internal {
 
-TimestampAssigner::TimestampAssigner(TimestampExtractor extractor, std::int64_t future_max_ms,
+TimestampAssigner::TimestampAssigner(SourceEntry* extractor, std::int64_t future_max_ms,
                                      Timestamp partition_time)
-    : extractor_(std::move(extractor)),
-      future_max_ms_(future_max_ms),
-      partition_time_(partition_time) {}
+    : extractor_(extractor), future_max_ms_(future_max_ms), partition_time_(partition_time) {}
 
-void TimestampAssigner::assign(std::span<RecordView> records, RecordContext context,
-                               const Clock& clock) {
-  if (!extractor_ && future_max_ms_ < 0) {
-    return;
+std::size_t TimestampAssigner::assign(std::span<RecordView> records, RecordContext context,
+                                      const Clock& clock, Status& outage) {
+  if (extractor_ == nullptr && future_max_ms_ < 0) {
+    return records.size();
   }
   const Timestamp limit = future_max_ms_ < 0 ? INT64_MAX : add_or_max(clock.now(), future_max_ms_);
   for (RecordView& record : records) {
     const Timestamp neutral = std::max<Timestamp>(partition_time_, 0);
     Timestamp time = record.timestamp;
     std::exception_ptr exception;
-    if (extractor_) {
+    if (extractor_ != nullptr) {
       context.timestamp = record.timestamp;
       context.headers = record.headers;
       context.offset = record.offset;
       context.stream_time = partition_time_;
       try {
-        time = extractor_(record, context).value_or(neutral);
+        time = neutral;
+        if (Status read = extractor_->extract_time(record, context, time); !read.ok()) {
+          outage = std::move(read);
+          return static_cast<std::size_t>(&record - records.data());
+        }
       } catch (...) {
         exception = std::current_exception();
       }
@@ -42,6 +44,14 @@ void TimestampAssigner::assign(std::span<RecordView> records, RecordContext cont
     }
     record.timestamp = time;
     partition_time_ = std::max(partition_time_, time);
+  }
+  return records.size();
+}
+
+void TimestampAssigner::forget_records() {
+  refusals_.clear();
+  if (extractor_ != nullptr) {
+    extractor_->forget_records();
   }
 }
 

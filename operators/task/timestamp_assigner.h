@@ -17,12 +17,17 @@ namespace weir::internal {
 // Threading: confined to the task. Bounds: at most one refusal per queued record.
 class TimestampAssigner {
  public:
-  // `extractor` may be empty. `future_max_ms` < 0: no limit.
-  TimestampAssigner(TimestampExtractor extractor, std::int64_t future_max_ms,
-                    Timestamp partition_time);
+  // Borrows `extractor`, which is null if records keep their timestamps. `future_max_ms` < 0: no
+  // limit.
+  TimestampAssigner(SourceEntry* extractor, std::int64_t future_max_ms, Timestamp partition_time);
 
-  // `context` names the topic and partition.
-  void assign(std::span<RecordView> records, RecordContext context, const Clock& clock);
+  bool has_extractor() const { return extractor_ != nullptr; }
+  // `context` names the topic and partition. Returns the number of records before the first one
+  // that meets a serde outage, which is then stored in `outage`.
+  std::size_t assign(std::span<RecordView> records, RecordContext context, const Clock& clock,
+                     Status& outage);
+  // The queued records were discarded.
+  void forget_records();
   // The number of records before the first refused one.
   std::size_t accepted(std::span<const RecordView> records) const;
   // Reports the record for which accepted() returned 0. Throws as TaskContext::function_threw().
@@ -36,7 +41,7 @@ class TimestampAssigner {
     std::exception_ptr exception;  // null: too far in the future
   };
 
-  TimestampExtractor extractor_;
+  SourceEntry* extractor_;
   std::int64_t future_max_ms_;
   Timestamp partition_time_;
   std::deque<Refusal> refusals_;

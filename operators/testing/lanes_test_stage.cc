@@ -24,8 +24,8 @@ constexpr int kRounds = 8;
 }  // namespace
 
 LanesTestStage::LanesTestStage(const internal::Plan& plan, std::size_t sub_topology,
-                               const std::string& application_id, ManualClock& clock,
-                               RecordSink& sink)
+                               const std::string& application_id, const SerdeEnvironment& serdes,
+                               ManualClock& clock, RecordSink& sink)
     : group_(internal::lanes_group(application_id,
                                    plan.nodes[*plan.sub_topologies[sub_topology].lanes])),
       clock_(clock),
@@ -35,6 +35,8 @@ LanesTestStage::LanesTestStage(const internal::Plan& plan, std::size_t sub_topol
   AppOptions app;
   app.application_id = application_id;
   app.manual_stepping = true;
+  app.schema_registry = serdes.schema_registry;
+  app.serde_settings = serdes.settings;
   SessionProcessorOptions options = internal::lanes_options(plan, part, app);
   options.lanes.commit_records_max = 1;
   input_ = options.topics.front();

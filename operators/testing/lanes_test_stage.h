@@ -23,7 +23,8 @@ class LanesTestStage {
  public:
   // Borrows all. `sub_topology`: of the plan, with lanes.
   LanesTestStage(const internal::Plan& plan, std::size_t sub_topology,
-                 const std::string& application_id, ManualClock& clock, RecordSink& sink);
+                 const std::string& application_id, const SerdeEnvironment& serdes,
+                 ManualClock& clock, RecordSink& sink);
 
   const std::string& input() const { return input_; }
   // Returns when the record is finished and committed. Errors: what stopped the program; kTimedOut

@@ -107,11 +107,14 @@ struct TopologyTestDriver::State {
   Status process_waiting();
   Status process_one();
   Status process_in_task(RawTestRecord record);
+  Status run(internal::Task& task);
   Status commit(internal::Task& task);
   void collect();
 
   Topology topology;
   Options options;
+  SerdeEnvironment serdes{options.schema_registry, options.serde_settings};
+  internal::SerdeContexts contexts{&serdes};
   ManualClock clock;
   CapturingSink& sink;  // owned by the committer
   internal::Committer committer;
@@ -139,12 +142,12 @@ void TopologyTestDriver::State::build() {
     state::KeyValueStore& store = open_store(table.store.name);
     global_stores.push_back(&store);
     global_writers.emplace(std::piecewise_construct, std::tie(table.topic),
-                           std::forward_as_tuple(table, store, ErrorResponse::kContinue));
+                           std::forward_as_tuple(table, store, ErrorResponse::kContinue, &serdes));
   }
   for (std::uint32_t i = 0; i < topology.plan().sub_topologies.size(); ++i) {
     if (topology.plan().sub_topologies[i].lanes.has_value()) {
       lanes.push_back(std::make_unique<LanesTestStage>(topology.plan(), i, options.application_id,
-                                                       clock, sink));
+                                                       serdes, clock, sink));
     } else {
       tasks.push_back(make_task(i));
     }
@@ -190,6 +193,7 @@ std::unique_ptr<internal::Task> TopologyTestDriver::State::make_task(std::uint32
                             .stores = {},
                             .sink_records_max = 1};  // the order over all topics stays visible
   parts.global_stores = global_stores;
+  parts.serdes = &serdes;
   parts.idle_advance_ms = options.idle_advance_ms;
   parts.timestamp_after_max_ms = options.timestamp_after_max_ms;
   for (const std::string& name : plan.sub_topologies[sub_topology].stores) {
@@ -248,9 +252,7 @@ Status TopologyTestDriver::State::process_one() {
 Status TopologyTestDriver::State::process_in_task(RawTestRecord record) {
   auto owned = std::make_shared<OwnedInput>();
   owned->record = std::move(record);
-  for (const auto& [name, value] : owned->record.headers) {
-    owned->headers.add(name, value.has_value() ? NullableBytes(*value) : NullableBytes());
-  }
+  owned->headers = headers_of(owned->record);
   Input& input = inputs.find(owned->record.topic)->second;
   RecordBlock block;
   block.next_offset = Offset(input.next_offset + 1);
@@ -261,10 +263,37 @@ Status TopologyTestDriver::State::process_in_task(RawTestRecord record) {
                            .headers = owned->headers.view()});
   block.owner = owned;
   input.task->add(input.index, std::move(block));
-  WEIR_TRY(input.task->process(1).status());
-  WEIR_TRY(commit(*input.task));
-  collect();
+  return run(*input.task);
+}
+
+// More than one record waits only after a serde outage.
+Status TopologyTestDriver::State::run(internal::Task& task) {
+  do {
+    WEIR_TRY(task.process(1).status());
+    WEIR_TRY(commit(task));
+    collect();
+    WEIR_TRY(Status(task.outage()));
+  } while (task.is_ready());
   return {};
+}
+
+Headers TopologyTestDriver::headers_of(const RawTestRecord& record) {
+  Headers headers;
+  for (const auto& [name, value] : record.headers) {
+    headers.add(name, borrow(value));
+  }
+  return headers;
+}
+
+SerdeContext* TopologyTestDriver::serde_context(std::string_view topic, Side side,
+                                                const void* type) {
+  const std::string prefix = internal::internal_topic_name(state_->options.application_id, "");
+  if (topic.starts_with(prefix) &&
+      (topic.ends_with("-changelog") ||
+       state_->topology.plan().is_repartition_topic(topic.substr(prefix.size())))) {
+    return nullptr;
+  }
+  return &state_->contexts.find(topic, side, type);
 }
 
 Status TopologyTestDriver::State::commit(internal::Task& task) {
@@ -371,6 +400,7 @@ Timestamp TopologyTestDriver::now() const {
 Status TopologyTestDriver::advance_wall_clock(Duration by) {
   state_->clock.advance(by);
   for (const std::unique_ptr<internal::Task>& task : state_->tasks) {
+    WEIR_TRY(task->outage().ok() ? Status() : state_->run(*task));
     WEIR_TRY(task->punctuate_wall_clock());
     WEIR_TRY(state_->commit(*task));
   }

@@ -103,7 +103,7 @@ void WindowAggregator::receive_raw(const RecordView& record, Flow& flow) {
            site_.read(flow, what, [&] { return read(bytes.view()); });
   };
   if (!is_valid(input_.check_key, record.key, "key") ||
-      !is_valid(input_.check_value, record.value, "value")) {
+      (!flow.is_value_checked && !is_valid(input_.check_value, record.value, "value"))) {
     return;
   }
   if (record.key.is_null()) [[unlikely]] {

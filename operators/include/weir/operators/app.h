@@ -13,6 +13,7 @@
 #include <weir/runtime/metrics.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/settings.h>
+#include <weir/state/serde_context.h>
 
 #include <cstdint>
 #include <map>
@@ -82,6 +83,12 @@ struct AppOptions {
   // weir.repartition.order: "event_time" or "arrival" (docs/time.md#order).
   std::string repartition_order = "event_time";
   std::int64_t repartition_ahead_max_bytes = 32LL << 20;  // weir.repartition.ahead.max.bytes
+  // weir.repartition.omit.values: write empty values where the records are only counted.
+  bool repartition_omits_values = true;
+  // The SerdeEnvironment (docs/serdes.md). parse() fills the settings, such as
+  // auto.register.schemas and weir.schema.*.
+  std::shared_ptr<SchemaRegistry> schema_registry = {};
+  std::map<std::string, std::string> serde_settings = {};
 
   // Errors: kInvalidConfig that lists every unknown key and bad value.
   static Result<AppOptions> parse(const std::map<std::string, std::string>& given);
@@ -138,7 +145,8 @@ class App {
   // Locks the state directory, makes the internal topics, opens the stores and starts the threads;
   // the stores are restored behind it. Input topics need not exist yet; output topics must.
   // Errors: the topology's and the options'; kLocked (names the holder); kUnknownTopic (an output
-  //         topic); kInvalidConfig (partition counts that do not fit); kIo, kCorrupt.
+  //         topic); kInvalidConfig (partition counts that do not fit); kIo, kCorrupt; that of a
+  //         serde's prepare_output(), unless it is retriable.
   Status start();
   // One step of every thread, on the caller's thread; waits up to `timeout` for records when there
   // is nothing to do. Returns error() in kError. Requires: manual_stepping.
@@ -162,6 +170,8 @@ class App {
   MetricsRegistry& metrics();
   // The event time of this instance's running tasks, and what they wait for.
   std::vector<TaskTime> task_times() const;
+  // A line for each task, global table or partition of lanes that waits out a serde outage.
+  std::vector<std::string> serde_outages() const;
 
   // Queries on the committed contents of a store, from any thread (docs/queries.md). A query waits
   // up to `timeout` for a store that is being restored.

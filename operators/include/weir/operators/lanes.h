@@ -81,14 +81,8 @@ class LaneContext {
   }
   // To the operators behind the lanes. Without a timestamp it gets that of the record at hand.
   void forward(const Record<KOut, VOut>& record) {
-    std::string key;
-    std::string value;
-    const bool has_key = internal::append_bytes(record.key, key);
-    const bool has_value = internal::append_bytes(record.value, value);
-    keep_first(session_.emit(0, {.key = has_key ? NullableBytes(key) : NullableBytes(),
-                                 .value = has_value ? NullableBytes(value) : NullableBytes(),
-                                 .timestamp = record.timestamp,
-                                 .headers = record.headers.view()}));
+    keep_first(
+        session_.emit_as(0, record.key, record.value, record.timestamp, record.headers.view()));
   }
   // Delivery attempt, event id, fencing token, place in the topic.
   const SessionRecord& attempt() const { return record_; }
@@ -100,13 +94,14 @@ class LaneContext {
     return *async_;
   }
 
+  SessionContext& session() const { return session_; }  // for the library
   // For the library: around the handler. Errors: the store's, kCorrupt (no such State).
   Status load() {
     if constexpr (kHasState) {
       WEIR_TRY_ASSIGN(const NullableBytes bytes, session_.get(kStateName));
       if (!bytes.is_null()) {
         loaded_ = bytes.to_owned();
-        WEIR_TRY_ASSIGN(state_, Serde<State>::read(*loaded_));
+        WEIR_TRY_ASSIGN(state_, session_.checked_serde_result(Serde<State>::read(*loaded_)));
       }
     }
     return {};
@@ -174,19 +169,20 @@ Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed) {
     return Outcome::dead(
         {Errc::kInvalidRecord, "the key or value is null; use std::optional to accept it"});
   }
-  std::optional<K> key;
-  std::optional<V> value;
-  if (Status decoded = decode_to(read.key, key); !decoded.ok()) {
-    return Outcome::dead(std::move(decoded).error().with_context("key"));
+  // After a serde outage the session processor retries the record, whatever the outcome.
+  Result<K> key = lane.session().template key_as<K>(lane.attempt());
+  if (!key.ok()) {
+    return Outcome::dead(std::move(key).error().with_context("key"));
   }
-  if (Status decoded = decode_to(read.value, value); !decoded.ok()) {
-    return Outcome::dead(std::move(decoded).error().with_context("value"));
+  Result<V> value = lane.session().template value_as<V>(lane.attempt());
+  if (!value.ok()) {
+    return Outcome::dead(std::move(value).error().with_context("value"));
   }
   if (Status loaded = lane.load(); !loaded.ok()) {
     return Outcome::stop(std::move(loaded).error().with_context("state of a session"));
   }
-  typed.emplace(Record<K, V>{.key = *std::move(key),
-                             .value = *std::move(value),
+  typed.emplace(Record<K, V>{.key = std::move(key).value(),
+                             .value = std::move(value).value(),
                              .timestamp = read.timestamp,
                              .headers = Headers(read.headers)});
   return Outcome::ok();

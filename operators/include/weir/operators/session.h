@@ -8,6 +8,7 @@
 #include <weir/runtime/metrics.h>
 #include <weir/runtime/session_engine.h>
 #include <weir/state/serde.h>
+#include <weir/state/topic_serde.h>
 
 #include <cstdint>
 #include <exception>
@@ -17,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 // Handlers of sessions without a topology: one record of a session at a time, in order, with state,
@@ -62,7 +64,7 @@ class SessionContext {
     if (bytes.is_null()) {
       return std::optional<T>();
     }
-    WEIR_TRY_ASSIGN(T value, Serde<T>::read(bytes.view()));
+    WEIR_TRY_ASSIGN(T value, checked_serde_result(Serde<T>::read(bytes.view())));
     return std::optional<T>(std::move(value));
   }
   template <Serdeable T>
@@ -71,14 +73,68 @@ class SessionContext {
     Serde<T>::write(value, bytes);
     return put(name, ByteView(bytes));
   }
+  // Decode the record at hand. Null is an error unless T is a std::optional. After a serde outage
+  // here or in emit_as(), the record is retried whatever the handler returns, and the attempt does
+  // not count. A serde's kInvalidConfig stops the processor.
+  template <Serdeable T>
+  Result<T> key_as(const SessionRecord& record) {
+    return decode<T>(record.record.key, internal::RecordSide::kKey, record.record.headers);
+  }
+  template <Serdeable T>
+  Result<T> value_as(const SessionRecord& record) {
+    return decode<T>(record.record.value, internal::RecordSide::kValue, record.record.headers);
+  }
+  // An empty std::optional is written as null.
   template <Serdeable K, Serdeable V>
-  Status emit_as(std::uint32_t output, const K& key, const V& value) {
+  Status emit_as(std::uint32_t output, const K& key, const V& value,
+                 Timestamp timestamp = kNoTimestamp, HeadersView headers = {}) {
+    using internal::RecordSide;
+    internal::OutputHeaders written;
     std::string key_bytes;
     std::string value_bytes;
-    Serde<K>::write(key, key_bytes);
-    Serde<V>::write(value, value_bytes);
-    return emit(output,
-                {.key = ByteView(key_bytes), .value = ByteView(value_bytes), .headers = {}});
+    const auto encode = [&]<class T>(const T& field, RecordSide side, std::string& bytes) {
+      return checked_serde_result(internal::write_nullable_field(
+          field, bytes,
+          internal::with_headers(context_of<T>(output, side), headers, &written.added())));
+    };
+    RecordRef record{.key = {}, .value = {}, .timestamp = timestamp, .headers = {}};
+    WEIR_TRY_ASSIGN(record.key, encode(key, RecordSide::kKey, key_bytes));
+    WEIR_TRY_ASSIGN(record.value, encode(value, RecordSide::kValue, value_bytes));
+    record.headers =
+        written.of_result(headers, input_record(), {record.key, internal::kHasContextSerde<K>},
+                          {record.value, internal::kHasContextSerde<V>});
+    return emit(output, record);
+  }
+
+  // For the library: passes the result of a serde's read() on, and notes an error that is not
+  // the record's.
+  template <class T>
+  Result<T> checked_serde_result(Result<T> result) {
+    if (!result.ok() &&
+        (is_serde_outage(result.error().code()) || result.error().code() == Errc::kInvalidConfig)) {
+      note_serde_failure(result.error());
+    }
+    return result;
+  }
+
+ private:
+  // `output`: none for the input topic. Null if the serde gets no context.
+  virtual SerdeContext* serde_context(std::optional<std::uint32_t> /*output*/,
+                                      internal::RecordSide /*side*/, const void* /*type*/) {
+    return nullptr;
+  }
+  virtual void note_serde_failure(const Error& /*error*/) {}
+  virtual const RecordView* input_record() const { return nullptr; }
+
+  template <class T>
+  SerdeContext* context_of(std::optional<std::uint32_t> output, internal::RecordSide side) {
+    return internal::kHasContextSerde<T> ? serde_context(output, side, &internal::kTypeTag<T>)
+                                         : nullptr;
+  }
+  template <class T>
+  Result<T> decode(NullableBytes bytes, internal::RecordSide side, HeadersView headers) {
+    return checked_serde_result(internal::read_nullable_field<T>(
+        bytes, internal::with_headers(context_of<T>(std::nullopt, side), headers)));
   }
 };
 
@@ -177,6 +233,12 @@ struct SessionProcessorOptions {
   Duration transaction_timeout = std::chrono::minutes(1);  // transaction.timeout.ms
   std::optional<GroupOptions> member =
       {};  // such as session.timeout.ms; none: the backend's defaults
+
+  // The SerdeEnvironment of the typed functions (docs/serdes.md).
+  std::shared_ptr<SchemaRegistry> schema_registry = {};
+  std::map<std::string, std::string> serde_settings = {};
+  // Inputs and outputs for which serdes get no context, such as repartition topics.
+  std::vector<std::string> internal_topics = {};
 };
 
 struct SessionCounts {
@@ -200,6 +262,7 @@ struct SessionStatus {
   SessionReport report;
   std::map<std::string, std::int32_t> inputs = {};  // the partition count of each input topic
   bool has_key_sessions = true;                     // false: an extractor defines the sessions
+  std::vector<std::string> serde_outages = {};      // a line for each partition that waits
 };
 
 // Returns false to end a scan.

@@ -5,6 +5,7 @@
 #include <weir/operators/internal/distinct.h>
 #include <weir/operators/internal/emit_on_change.h>
 #include <weir/operators/internal/nodes.h>
+#include <weir/operators/internal/partition_claim.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
 #include <weir/operators/lanes.h>
@@ -219,6 +220,18 @@ class Stream {
             false};
   }
 
+  // Declares that all records with equal keys are in one partition although the key was changed, so
+  // that what follows needs no repartition. Before a join, that must be the partition that the
+  // default partitioner chooses. A sample of the records is checked; a key that contradicts the
+  // declaration stops the application.
+  Stream assume_partitioned() const {
+    static_assert(internal::kRequireSerdes<K>);
+    return {{handle_.plan,
+             handle_.plan->add_partition_claim(
+                 handle_.node, std::make_shared<internal::PartitionClaimFactory<K, V>>())},
+            false};
+  }
+
   // Drops records whose key, or key and id, was forwarded less than `within` ago in event time.
   // `name` names the store.
   template <class F = internal::DistinctByKey>
@@ -369,13 +382,31 @@ class Stream {
   internal::Handle add_processor(std::string_view prefix, F supply, Stores... stores) const {
     using Factory = internal::ProcessorFactory<Node, K, V, F>;
     const internal::NodeId node = handle_.plan->add_processor(
-        prefix, {handle_.node}, std::make_shared<Factory>(std::move(supply)));
+        prefix, {input_of_stores(stores...)}, std::make_shared<Factory>(std::move(supply)));
     (handle_.plan->connect_store(
          node, internal::declare_store<typename Stores::Key, typename Stores::Value>(
                    stores.name, stores.schema())),
      ...);
     handle_.plan->set_order_use(node, internal::OrderUse::kProcessor);
     return {handle_.plan, node};
+  }
+  // The records of a source with context keys are brought together before a processor's stores.
+  internal::NodeId input_of_stores() const { return handle_.node; }
+  template <class Store, class... Others>
+  internal::NodeId input_of_stores([[maybe_unused]] const Store& store,
+                                   const Others&... /*others*/) const {
+    if constexpr (internal::kHasContextSerde<K>) {
+      if (handle_.plan->has_context_keys(handle_.node)) {
+        if constexpr (internal::NullableSerdeable<V>) {
+          return handle_.plan->add_key_repartition(std::string(store.name), handle_.node,
+                                                   internal::repartition_factories<K, V>());
+        } else {
+          handle_.plan->mistake("the input of store '" + std::string(store.name) +
+                                "' has keys with schema ids: call repartition() on its source");
+        }
+      }
+    }
+    return handle_.node;
   }
   Table<internal::PlainOf<K>, V> add_to_table(
       const internal::TableStore<internal::PlainOf<K>, internal::PlainOf<V>>& store) const {

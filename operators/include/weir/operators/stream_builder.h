@@ -146,19 +146,25 @@ class StreamBuilder {
       names.emplace_back(topic.name);
     }
     return {{plan_, plan_->add_source({std::move(names), internal::type_info<K>(),
-                                       internal::type_info<V>(), std::move(source)})},
-            false};
+                                       internal::type_info<V>(), std::move(source),
+                                       internal::kHasContextSerde<K>})},
+            internal::kHasContextSerde<K>};
   }
   template <class K, class V>
   auto add_table(Topic<K, V> topic, const StoreOf<K, V>& store, internal::FactoryPtr source) {
+    internal::RepartitionFactories repartition;
+    if constexpr (internal::kHasContextSerde<K>) {
+      repartition = internal::repartition_factories<K, Nullable<V>>();
+    }
     return Table<internal::PlainOf<K>, Nullable<V>>(
-        {plan_,
-         plan_->add_table_source({{std::string(topic.name)},
-                                  internal::type_info<K>(),
-                                  internal::type_info<Nullable<V>>(),
-                                  std::move(source)},
-                                 store.declaration(),
-                                 std::make_shared<internal::TableInputFactory<K, Nullable<V>>>())});
+        {plan_, plan_->add_table_source(
+                    {{std::string(topic.name)},
+                     internal::type_info<K>(),
+                     internal::type_info<Nullable<V>>(),
+                     std::move(source),
+                     internal::kHasContextSerde<K>},
+                    store.declaration(),
+                    std::make_shared<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;

@@ -2,6 +2,7 @@
 
 #include <weir/runtime/types.h>
 #include <weir/state/serde.h>
+#include <weir/state/topic_serde.h>
 
 #include <compare>
 #include <cstddef>
@@ -50,12 +51,31 @@ struct Serde<Windowed<K>> {
     Serde<K>::write(value.key, out);
     Serde<Timestamp>::write(value.start, out);
   }
-  static Result<Windowed<K>> read(ByteView bytes) {
+  static Result<Windowed<K>> read(ByteView bytes) { return read_with(bytes, nullptr); }
+
+  static Status write(const Windowed<K>& value, std::string& out, SerdeContext& context)
+    requires ContextSerdeable<K>
+  {
+    WEIR_TRY(Serde<K>::write(value.key, out, context));
+    Serde<Timestamp>::write(value.start, out);
+    return {};
+  }
+  static Result<Windowed<K>> read(ByteView bytes, SerdeContext& context)
+    requires ContextSerdeable<K>
+  {
+    return read_with(bytes, &context);
+  }
+  static Status prepare_output(SerdeContext& context) {
+    return internal::prepare_field<K>(&context);
+  }
+
+ private:
+  static Result<Windowed<K>> read_with(ByteView bytes, SerdeContext* context) {
     if (bytes.size() < sizeof(Timestamp)) {
       return internal::malformed_value(kName, bytes);
     }
     const std::size_t size = bytes.size() - sizeof(Timestamp);
-    WEIR_TRY_ASSIGN(K key, Serde<K>::read(bytes.substr(0, size)));
+    WEIR_TRY_ASSIGN(K key, internal::read_field<K>(bytes.substr(0, size), context));
     return Windowed<K>{std::move(key), load_be<Timestamp>(bytes.data() + size)};
   }
 };
@@ -72,12 +92,32 @@ struct Serde<SessionWindowed<K>> {
     Serde<Timestamp>::write(value.end, out);
     Serde<Timestamp>::write(value.start, out);
   }
-  static Result<SessionWindowed<K>> read(ByteView bytes) {
+  static Result<SessionWindowed<K>> read(ByteView bytes) { return read_with(bytes, nullptr); }
+
+  static Status write(const SessionWindowed<K>& value, std::string& out, SerdeContext& context)
+    requires ContextSerdeable<K>
+  {
+    WEIR_TRY(Serde<K>::write(value.key, out, context));
+    Serde<Timestamp>::write(value.end, out);
+    Serde<Timestamp>::write(value.start, out);
+    return {};
+  }
+  static Result<SessionWindowed<K>> read(ByteView bytes, SerdeContext& context)
+    requires ContextSerdeable<K>
+  {
+    return read_with(bytes, &context);
+  }
+  static Status prepare_output(SerdeContext& context) {
+    return internal::prepare_field<K>(&context);
+  }
+
+ private:
+  static Result<SessionWindowed<K>> read_with(ByteView bytes, SerdeContext* context) {
     if (bytes.size() < 2 * sizeof(Timestamp)) {
       return internal::malformed_value(kName, bytes);
     }
     const std::size_t size = bytes.size() - (2 * sizeof(Timestamp));
-    WEIR_TRY_ASSIGN(K key, Serde<K>::read(bytes.substr(0, size)));
+    WEIR_TRY_ASSIGN(K key, internal::read_field<K>(bytes.substr(0, size), context));
     return SessionWindowed<K>{std::move(key),
                               load_be<Timestamp>(bytes.data() + size + sizeof(Timestamp)),
                               load_be<Timestamp>(bytes.data() + size)};

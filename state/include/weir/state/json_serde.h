@@ -23,6 +23,8 @@ namespace weir {
 template <class T>
 struct JsonSerde {
   static constexpr std::string_view kName = "json";
+  static constexpr bool kIsNeverEmpty = true;
+  using InPlaceSerde = JsonSerde;
 
   static std::string type_layout() {
     if constexpr (internal::has_described_struct<T>()) {
@@ -66,6 +68,13 @@ struct JsonSerde {
         return Error(Errc::kCorrupt, std::string("cannot read JSON: ").append(cause.what()));
       }
     }
+  }
+
+  // As read(), but reuses the memory of a value that was read before.
+  static Status read_into(ByteView bytes, T& value)
+    requires(internal::has_described_struct<T>())
+  {
+    return internal::read_shaped_json(bytes, internal::json_shape_of<T>(), &value);
   }
 };
 

@@ -27,7 +27,14 @@ struct SerdeEnvironment {
 //   static Status write(const T& value, std::string& out, SerdeContext& context);
 //   static Status prepare_output(SerdeContext& context);  // optional; called at the start
 //
+// A serde can also offer to overwrite a value that it has read before, to reuse its memory:
+//
+//   using InPlaceSerde = Serde;  // the class that declares read() and read_into()
+//   static Status read_into(ByteView bytes, T& value);
+//   static Status read_into(ByteView bytes, T& value, SerdeContext& context);
+//
 // An error for which is_serde_outage() holds pauses the partition, and the call is repeated.
+// kInvalidConfig stops the application under every error policy.
 //
 // Threading: one thread at a time. One context serves one topic and one side of its records.
 struct SerdeContext {

@@ -19,19 +19,21 @@ class ErasedSerde {
   // The object and the bytes are valid until the next call of the same function.
   virtual Result<const void*> read(ByteView bytes) = 0;
   virtual ByteView write(const void* object) = 0;
+  // For a user's topic.
+  virtual bool has_context() const = 0;
+  virtual Result<const void*> read(ByteView bytes, SerdeContext* context) = 0;
 };
 using SerdeFactory = std::unique_ptr<ErasedSerde> (*)();
 
 template <class T>
 class ErasedSerdeOf final : public ErasedSerde {
  public:
-  Result<const void*> read(ByteView bytes) override {
-    Result<T> decoded = Serde<T>::read(bytes);
-    if (!decoded.ok()) {
-      return std::move(decoded).error();
-    }
-    return static_cast<const void*>(&object_.emplace(std::move(decoded).value()));
+  Result<const void*> read(ByteView bytes) override { return read(bytes, nullptr); }
+  Result<const void*> read(ByteView bytes, SerdeContext* context) override {
+    WEIR_TRY(reread_field(bytes, object_, context));
+    return static_cast<const void*>(&*object_);
   }
+  bool has_context() const override { return ContextSerdeable<T>; }
   ByteView write(const void* object) override {
     bytes_.clear();
     Serde<T>::write(*static_cast<const T*>(object), bytes_);

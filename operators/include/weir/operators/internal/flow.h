@@ -16,6 +16,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 // The typed half of a task: nodes joined by edges that are direct calls (one predicted virtual call
@@ -28,6 +29,7 @@ class KeyValueStore;
 namespace weir::internal {
 
 class DynamicSinks;
+class KeySamples;
 class ProcessorHost;
 class SinkBuffer;
 class StoreCache;
@@ -42,6 +44,8 @@ struct Flow {
   bool has_key_bytes = false;
   // Set by a versioned table: the change is older than the key's latest version.
   bool is_out_of_order = false;
+  // For a RawReceiver: the values are valid or omitted, and must not be decoded to check them.
+  bool is_value_checked = false;
   // The record as the task read it; null when a result leaves its cache and in punctuators.
   const RecordView* source = nullptr;
 };
@@ -69,6 +73,27 @@ enum class FailureKind : std::uint8_t { kRecord, kInfrastructure };
 // Where an error of a record arose: each has its policy.
 enum class ErrorStage : std::uint8_t { kDeserialization, kProcessing, kProduction };
 
+// How a value enters a repartition topic. Each allows those before it.
+enum class RepartitionValues : std::uint8_t {
+  kEncoded,
+  kAsRead,   // an unchanged value keeps the bytes of the input record
+  kOmitted,  // zero bytes, because the records are only counted
+};
+
+// The value that a source is forwarding. An operator that changes it forwards another object.
+struct SourceValue {
+  const void* object = nullptr;
+  const void* type = nullptr;
+  NullableBytes bytes;
+};
+
+// Where a task stands among those of its sub-topology.
+struct TaskPlace {
+  PartitionId partition{0};
+  std::int32_t partitions = 1;  // 1 for a task without stores
+  KeySamples* keys = nullptr;
+};
+
 // What a task's nodes share: the first error, error policies, counters.
 class TaskContext {
  public:
@@ -76,6 +101,10 @@ class TaskContext {
   void fail(Error error, FailureKind kind = FailureKind::kRecord);
   bool failed() const { return failed_; }
   void begin_run() { stops_run_ = failed_; }
+  // A serde outage: ends the run before the present record, which is tried again later.
+  void pause(Error outage);
+  // Returns, once, the error of pause().
+  Status take_outage() { return std::exchange(outage_, Status()); }
   // Ends the run of records that is under way behind the present one.
   void interrupt() { stops_run_ = true; }
   // What a loop over a run looks at: failed or interrupted.
@@ -92,6 +121,16 @@ class TaskContext {
   bool awaits_commit() const { return awaits_commit_; }
   const Status& status() const { return status_; }
   FailureKind failure_kind() const { return kind_; }
+
+  // Null means an empty environment.
+  void set_serdes(const SerdeEnvironment* serdes) { serdes_ = serdes; }
+  const SerdeEnvironment* serdes() const { return serdes_; }
+  void set_repartition_values(RepartitionValues most) { repartition_values_ = most; }
+  RepartitionValues repartition_values() const { return repartition_values_; }
+  void set_source_value(const SourceValue& value) { source_value_ = value; }
+  const SourceValue& source_value() const { return source_value_; }
+  void set_place(const TaskPlace& place) { place_ = place; }
+  const TaskPlace& place() const { return place_; }
 
   // Counts a record that an operator could not take; warns about the first of each reason.
   void drop(DropReason reason, const Flow& flow);
@@ -122,6 +161,8 @@ class TaskContext {
   // A record could not be read, processed or written. Writes the dead letter; then the record is
   // skipped and counted, or fail() was called.
   void reject(ErrorStage stage, Error error, const Flow& flow);
+  // The same for the error of a serde's read(), but an outage calls pause() and kInvalidConfig fail().
+  void reject_unread(Error error, const Flow& flow);
   // The same for the exception that is being handled, thrown by a function of node `name`. Throws
   // it again when the task has failed: it goes on to the task.
   void function_threw(ErrorStage stage, std::string_view name, const Flow& flow);
@@ -135,7 +176,12 @@ class TaskContext {
   std::array<Counter, kDropReasons> dropped_by_reason_;
   LateRecords late_records_;
   Status status_;
+  Status outage_;
   ErrorPolicies policies_;
+  const SerdeEnvironment* serdes_ = nullptr;
+  SourceValue source_value_;
+  TaskPlace place_;
+  RepartitionValues repartition_values_ = RepartitionValues::kEncoded;
   SinkBuffer* dead_letters_ = nullptr;
   bool failed_ = false;
   bool stops_run_ = false;
@@ -175,7 +221,8 @@ struct NodeSite {
   }
 
   // Runs `read_bytes`, which turns bytes of the record into a value. False: they are none, or the
-  // serde threw; the record was rejected.
+  // serde threw; the record was rejected, or waits out an outage. Call it before the record has
+  // any effect.
   template <class Read>
   bool read(const Flow& flow, const char* what, Read&& read_bytes) const {
     Status done;
@@ -185,7 +232,7 @@ struct NodeSite {
     if (done.ok()) {
       return true;
     }
-    task.reject(ErrorStage::kDeserialization, std::move(done).error().with_context(what), flow);
+    task.reject_unread(std::move(done).error().with_context(what), flow);
     return false;
   }
 };
@@ -208,6 +255,8 @@ class RawReceiver {
   // messages when a user's function throws.
   virtual void receive_run(std::span<const RecordView> records, Flow& flow,
                            std::size_t& progress) = 0;
+  // Whether it needs no decoded value if Flow::is_value_checked is set.
+  virtual bool keeps_bytes() const { return false; }
 };
 
 class EmitterBase {
@@ -251,6 +300,8 @@ class Node {
   // True for a processor between init() and close().
   virtual bool is_open() const { return false; }
   virtual void close() {}
+  // Calls prepare_output() of a sink's serdes. Repeated after an outage.
+  virtual Status prepare_output() { return {}; }
 
   // Event time has reached `time` without a record: the input is idle or has ended. The operator
   // raises its own time, unless that is higher already, and forwards what has become final.
@@ -276,9 +327,23 @@ class StreamTimer {
   virtual void fire(Timestamp stream_time) = 0;
 };
 
-// Returns the event time of a record, or nothing if the record has no readable payload. May throw.
-using TimestampExtractor =
-    std::function<std::optional<Timestamp>(const RecordView& record, const RecordContext& context)>;
+// A user's timestamp function.
+struct TimestampExtractor {
+  // Takes pointers to what the source emits. May throw.
+  std::function<Timestamp(const void* key, const void* value, const RecordContext&)> time_of = {};
+  bool takes_key = false;
+  bool takes_null_value = false;
+
+  explicit operator bool() const { return static_cast<bool>(time_of); }
+};
+
+// One topic of a source.
+struct SourceInput {
+  std::string_view topic;  // as serdes know it
+  bool is_internal = false;
+  bool is_only_counted = false;
+  TimestampExtractor extractor = {};
+};
 
 // The untyped half of a source: gets runs of records of one partition.
 class SourceEntry {
@@ -288,6 +353,16 @@ class SourceEntry {
   // behind a record that made the task fail. flow.record's topic, partition and stream time are
   // set by the caller; `progress` as in RawReceiver.
   virtual void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) = 0;
+  // The entry for one input; null if this one serves all.
+  virtual std::unique_ptr<SourceEntry> open_input(const SourceInput& /*input*/) { return nullptr; }
+  // Sets `time` unless the record has no readable payload. Called in the order of the records,
+  // before they are consumed. May throw. Errors: a serde outage.
+  virtual Status extract_time(const RecordView& /*record*/, const RecordContext& /*context*/,
+                              Timestamp& /*time*/) {
+    return {};
+  }
+  // The records that extract_time() has seen will not be consumed.
+  virtual void forget_records() {}
 };
 
 using NodeId = std::uint32_t;
@@ -297,8 +372,6 @@ struct TypeInfo {
   const void* id = nullptr;
   std::string_view serde;
 };
-template <class T>
-inline constexpr char kTypeTag = 0;
 template <class T>
 TypeInfo type_info() {
   if constexpr (NullableSerdeable<T>) {
@@ -358,6 +431,10 @@ class NodeFactory {
   // How far the node's time may be past the timestamp of a result that it still withholds, such as
   // window size plus grace period.
   virtual std::int64_t result_delay_ms() const { return 0; }
+  // Whether the node uses of a value only whether it is null.
+  virtual bool only_counts() const { return false; }
+  // Of a sink to a user's topic: calls prepare_output() of its serdes.
+  virtual Status prepare_output(const SerdeEnvironment& /*serdes*/) const { return {}; }
   // Of a source; empty if records keep their timestamps.
   virtual TimestampExtractor timestamp_extractor() const { return {}; }
 };

@@ -47,55 +47,13 @@ template <class T>
 bool decode_own(NullableBytes bytes, std::optional<T>& out, TaskContext& task, const char* what) {
   Status read = decode_to(bytes, out);
   if (!read.ok()) {
-    task.fail(std::move(read).error().with_context(what));
+    const bool is_outage = is_serde_outage(read.error().code());
+    task.fail(std::move(read).error().with_context(what),
+              is_outage ? FailureKind::kInfrastructure : FailureKind::kRecord);
     return false;
   }
   return true;
 }
-
-template <class K, class V>
-class SourceNode final : public EmittingNode<K, V>, public SourceEntry {
- public:
-  explicit SourceNode(const NodeSite& site) : site_(site) {}
-
-  void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
-    if (RawReceiver* raw = this->emitter_.raw(); raw != nullptr) {
-      raw->receive_run(records, flow, progress);
-      return;
-    }
-    flow.has_key_bytes = true;
-    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
-      consume_one(records[progress], flow);
-    }
-  }
-
- private:
-  void consume_one(const RecordView& record, Flow& flow) {
-    begin_record(record, flow);
-    flow.key_bytes = record.key;
-    // Key, then value, as Kafka reads them: bad bytes are rejected before nulls are looked at.
-    const bool has_key = kIsOptional<K> || !record.key.is_null();
-    const bool has_value = kIsOptional<V> || !record.value.is_null();
-    if ((has_key && !read(record.key, key_, "key", flow)) ||
-        (has_value && !read(record.value, value_, "value", flow))) {
-      return;
-    }
-    if (!has_value) {
-      site_.task.drop(DropReason::kNullValue, flow);
-      return;
-    }
-    this->emitter_.forward(has_key ? &*key_ : nullptr, *value_, flow);
-  }
-
-  template <class T>
-  bool read(NullableBytes bytes, std::optional<T>& out, const char* what, const Flow& flow) {
-    return site_.read(flow, what, [&] { return decode_to(bytes, out); });
-  }
-
-  NodeSite site_;
-  std::optional<K> key_;  // reused, so that long strings keep their buffers
-  std::optional<V> value_;
-};
 
 // Drops (and counts) a record that has no key for a function that must have one.
 template <class F, class K, class V>
@@ -341,8 +299,6 @@ class SourceNodeFactory final : public NodeFactory {
     return node;
   }
 };
-template <class K, class V>
-using SourceFactory = SourceNodeFactory<SourceNode<K, V>>;
 
 // A node that only exists in the plan: the filter of a repartition, which its sink does.
 class PassFactory final : public NodeFactory {

@@ -75,6 +75,9 @@ bool has_versioned_input(const NodeSlot& slot);
 // Whether a repartition sink must pass null keys on to a left or outer join.
 bool keeps_null_keys(const NodeSlot& slot);
 
+// The least that the readers of a sink's topic need of its values.
+RepartitionValues repartition_values(const NodeSlot& slot);
+
 // Converts the stored values of a store or of lanes from an earlier type.
 struct StateUpgrade {
   std::string name;
@@ -106,6 +109,8 @@ struct SourceDeclaration {
   TypeInfo key;
   TypeInfo value;
   FactoryPtr factory;
+  // Equal keys may have different bytes, and so be in different partitions.
+  bool has_context_keys = false;
 };
 
 // The two ends of a repartition topic.
@@ -144,6 +149,13 @@ class PlanBuilder {
   // `name` empty: generated. `partitions` 0: follows from the sources. Returns the new source.
   NodeId add_repartition(std::string_view name, std::int32_t partitions, NodeId parent,
                          const RepartitionFactories& factories);
+  // Stream::assume_partitioned().
+  NodeId add_partition_claim(NodeId parent, FactoryPtr factory);
+  // Whether records reach `node` from a source with context keys, without a repartition.
+  bool has_context_keys(NodeId node) const;
+  // Repartitions such records, also those without a key. The topic is named after `name`.
+  NodeId add_key_repartition(const std::string& name, NodeId parent,
+                             const RepartitionFactories& factories);
   // `name` empty: generated. Its branches are its children, in order; `branch` empty: `number`.
   NodeId add_split(std::string_view name, NodeId parent, FactoryPtr factory);
   NodeId add_branch(NodeId split, std::string_view branch, std::size_t number, FactoryPtr factory);
@@ -165,9 +177,9 @@ class PlanBuilder {
                          const RepartitionFactories& repartition, FactoryPtr factory);
 
   // A source and the table of its records. A table whose store has no name is kept in a store only
-  // when something asks for its old values.
+  // when something asks for its old values. `repartition` is for a source with context keys.
   NodeId add_table_source(SourceDeclaration source, const StoreDeclaration& store,
-                          FactoryPtr factory);
+                          FactoryPtr factory, const RepartitionFactories& repartition = {});
   // The table of a stream's records, repartitioned if the key was changed.
   NodeId add_to_table(NodeId parent, bool key_changed, const StoreDeclaration& store,
                       const RepartitionFactories& repartition, FactoryPtr factory);
@@ -227,6 +239,7 @@ class PlanBuilder {
 
  private:
   void check_upgrades();
+  void pin_claimed_stores();
   void separate_lanes();
   void shorten_lanes();
   void keep_nodes(const std::vector<bool>& is_kept);

@@ -22,6 +22,8 @@ struct SinkMark {
   bool key_is_null = false;
   bool value_is_null = false;
   std::int32_t partition = -1;  // negative: chosen by key
+  bool key_has_context_serde = false;
+  bool value_has_context_serde = false;
 };
 
 // Records of one task on their way to one topic: serialised into one growing arena, handed to the
@@ -49,11 +51,27 @@ class SinkBuffer {
   void set_stamper(Stamper& stamper) { stamper_ = &stamper; }
   Stamper* stamper() const { return stamper_; }  // null unless the topic is ordered
 
+  // Serdes get no context for this topic.
+  void set_internal() { is_internal_ = true; }
+  // For a key or value of type T with these headers; null if its serde takes none.
+  template <class T>
+  SerdeContext* context(RecordSide side, HeadersView headers) {
+    return is_internal_ ? nullptr
+                        : with_headers(contexts_.of<T>(topic_, side), headers, &headers_.added());
+  }
+  // Forgets the bytes and headers of a record that is not added.
+  void discard(const SinkMark& mark) {
+    bytes_.resize(mark.begin);
+    headers_.added().clear();
+  }
+
   // The arena: append the key, then the value, then call add().
   std::string& bytes() { return bytes_; }
-  // The record of `flow`: its timestamp and headers.
+  // The record of `flow`: its timestamp, and its headers without stale schema ids.
   void add(const SinkMark& mark, const Flow& flow) {
-    add(mark, flow.record.timestamp, flow.record.headers, flow);
+    const bool has_headers = !flow.record.headers.empty() || !headers_.added().view().empty();
+    add(mark, flow.record.timestamp, has_headers ? result_headers(mark, flow) : HeadersView(),
+        flow);
   }
   // With headers of its own; `flow` is what an error is about.
   void add(const SinkMark& mark, Timestamp timestamp, HeadersView headers, const Flow& flow);
@@ -75,6 +93,7 @@ class SinkBuffer {
     bool key_is_null;
     bool value_is_null;
   };
+  HeadersView result_headers(const SinkMark& mark, const Flow& flow);
   std::uint32_t choose_partition(const SinkMark& mark);
   void send(std::uint32_t partition, std::span<const RecordRef> records, const Flow* flow);
   void flush(const Flow* flow);
@@ -83,6 +102,9 @@ class SinkBuffer {
   std::string topic_;
   SinkTopicInfo info_;
   TaskContext& task_;
+  SerdeContexts contexts_;
+  OutputHeaders headers_;
+  bool is_internal_ = false;
   Stamper* stamper_ = nullptr;
   std::size_t records_max_;
   std::string bytes_;

@@ -3,7 +3,9 @@
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_buffer.h>
+#include <weir/operators/internal/source_node.h>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <string>
@@ -13,19 +15,42 @@
 
 namespace weir::internal {
 
+// An outage or kInvalidConfig fails the task. Any other error is thrown as the record's.
+[[noreturn]] void throw_write_error(Error error, TaskContext& task);
+
+// Appends a key or value as the buffer's topic needs it; false if it is null.
+template <class T>
+bool append_field(const T& field, RecordSide side, const NodeSite& site, SinkBuffer& buffer,
+                  const Flow& flow) {
+  if constexpr (!kHasContextSerde<T>) {
+    return append_bytes(field, buffer.bytes());
+  } else if constexpr (kIsOptional<T>) {
+    return field.has_value() && append_field(*field, side, site, buffer, flow);
+  } else {
+    SerdeContext* context = buffer.context<T>(side, flow.record.headers);
+    if (Status written = write_field(field, buffer.bytes(), context); !written.ok()) {
+      throw_write_error(std::move(written).error(), site.task);
+    }
+    return true;
+  }
+}
+
 // Serialises key and value. A record whose serde throws is rejected and leaves nothing behind.
-template <class K, class WriteValue>
+// `write_value` writes a V.
+template <class V = Bytes, class K, class WriteValue>
 void write_record(const NodeSite& site, SinkBuffer& buffer, const K* key, Flow& flow,
                   WriteValue&& write_value) {
   std::string& out = buffer.bytes();
-  SinkMark mark{.begin = out.size()};
+  SinkMark mark{.begin = out.size(),
+                .key_has_context_serde = kHasContextSerde<K>,
+                .value_has_context_serde = kHasContextSerde<V>};
   const auto write = [&] {
     if (is_null_key(key)) {
       mark.key_is_null = true;
-    } else if (flow.has_key_bytes) {
+    } else if (flow.has_key_bytes && !kHasContextSerde<K>) {
       out.append(flow.key_bytes.view_or_empty());
     } else {
-      append_bytes(*key, out);
+      append_field(*key, RecordSide::kKey, site, buffer, flow);
     }
     mark.key_end = out.size();
     mark.value_is_null = !write_value(out);
@@ -33,8 +58,16 @@ void write_record(const NodeSite& site, SinkBuffer& buffer, const K* key, Flow& 
   if (site.guard(flow, write, ErrorStage::kProduction)) {
     buffer.add(mark, flow);
   } else {
-    out.resize(mark.begin);
+    buffer.discard(mark);
   }
+}
+
+template <class K, class V>
+void write_typed_record(const NodeSite& site, SinkBuffer& buffer, const K* key, const V& value,
+                        Flow& flow) {
+  write_record<V>(site, buffer, key, flow, [&](std::string& /*out*/) {
+    return append_field(value, RecordSide::kValue, site, buffer, flow);
+  });
 }
 
 // With `drop_null_keys` it is the filter of a repartition too: such records go without metric or
@@ -42,21 +75,42 @@ void write_record(const NodeSite& site, SinkBuffer& buffer, const K* key, Flow& 
 template <class K, class V>
 class SinkNode final : public Node, public Receiver<K, V> {
  public:
-  SinkNode(const NodeSite& site, SinkBuffer& buffer, bool drop_null_keys)
-      : site_(site), buffer_(buffer), drop_null_keys_(drop_null_keys) {}
+  SinkNode(const NodeSite& site, SinkBuffer& buffer, bool drop_null_keys, RepartitionValues values)
+      : site_(site), buffer_(buffer), drop_null_keys_(drop_null_keys), values_(values) {}
+
+  Status prepare_output() override {
+    WEIR_TRY(prepare_field<PlainOf<K>>(buffer_.context<PlainOf<K>>(RecordSide::kKey, {})));
+    return prepare_field<PlainOf<V>>(buffer_.context<PlainOf<V>>(RecordSide::kValue, {}));
+  }
 
   void receive(const K* key, const V& value, Flow& flow) override {
     if (drop_null_keys_ && is_null_key(key)) {
       return;
     }
-    write_record(site_, buffer_, key, flow,
-                 [&](std::string& out) { return append_bytes(value, out); });
+    write_record<V>(site_, buffer_, key, flow,
+                    [&](std::string& out) { return write_value(value, out, flow); });
   }
 
  private:
+  bool write_value(const V& value, std::string& out, const Flow& flow) {
+    if (values_ == RepartitionValues::kOmitted) {
+      return !is_null_key(&value);
+    }
+    if constexpr (!kIsCheapToDecode<V>) {
+      const SourceValue& source = site_.task.source_value();
+      if (values_ == RepartitionValues::kAsRead && source.object == &value &&
+          source.type == &kTypeTag<V>) {
+        out.append(source.bytes.view_or_empty());
+        return !source.bytes.is_null();
+      }
+    }
+    return append_field(value, RecordSide::kValue, site_, buffer_, flow);
+  }
+
   NodeSite site_;
   SinkBuffer& buffer_;
   bool drop_null_keys_;
+  RepartitionValues values_;
 };
 
 template <class K, class V>
@@ -73,8 +127,7 @@ class DynamicSinkNode final : public Node, public Receiver<K, V> {
     site_.guard(flow, [&] {
       if (SinkBuffer* buffer = sinks_.find_or_open(choose_(key, value, flow), flow);
           buffer != nullptr) {
-        write_record(site_, *buffer, key, flow,
-                     [&](std::string& out) { return append_bytes(value, out); });
+        write_typed_record(site_, *buffer, key, value, flow);
       }
     });
   }
@@ -91,11 +144,21 @@ class SinkFactory final : public NodeFactory {
   SinkFactory(std::string topic, bool drop_null_keys)
       : topic_(std::move(topic)), drop_null_keys_(drop_null_keys) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    RepartitionValues values =
+        std::min(repartition_values(slot), wiring.task().repartition_values());
+    if (values == RepartitionValues::kOmitted && !can_omit_value<PlainOf<V>>()) {
+      values = RepartitionValues::kAsRead;
+    }
     auto node =
         std::make_unique<SinkNode<K, V>>(NodeSite{wiring.task(), slot.name}, wiring.sink(topic_),
-                                         drop_null_keys_ && !keeps_null_keys(slot));
+                                         drop_null_keys_ && !keeps_null_keys(slot), values);
     attach<K, V>(slot, wiring, *node);
     return node;
+  }
+  Status prepare_output(const SerdeEnvironment& serdes) const override {
+    SerdeContexts contexts(&serdes);
+    WEIR_TRY(prepare_field<PlainOf<K>>(contexts.of<K>(topic_, RecordSide::kKey)));
+    return prepare_field<PlainOf<V>>(contexts.of<V>(topic_, RecordSide::kValue));
   }
 
  private:

@@ -23,6 +23,9 @@ struct Change {
   const V* seed = nullptr;     // what the first aggregate of a window was computed from
 };
 
+class CombineCore;
+class CountCore;
+
 // Null when every byte string is a value of the type.
 using CheckBytes = Status (*)(ByteView bytes);
 template <class T>
@@ -45,6 +48,7 @@ class StoreOperator : public RawReceiver, public StoreCache::Emission {
   ~StoreOperator() override;
   void emit(const Entry& entry, NullableBytes old_value, Flow& flow) override;
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override;
+  bool keeps_bytes() const override { return true; }
 
  protected:
   struct RawChecks {
@@ -178,9 +182,12 @@ class StoreNodeFactory final : public NodeFactory {
                                             slot.sends_old_values, arguments...);
         },
         arguments_);
-    RawReceiver* raw = node->raw_receiver();
+    // On the raw path, a function's argument is decoded a second time after its check.
+    constexpr bool kDecodesTwice = std::is_base_of_v<CombineCore, NodeType> && !kIsCheapToDecode<V>;
+    RawReceiver* raw = kDecodesTwice ? nullptr : node->raw_receiver();
     return wire<K, V>(slot, wiring, std::move(node), raw);
   }
+  bool only_counts() const override { return std::is_base_of_v<CountCore, NodeType>; }
 
  private:
   std::tuple<Arguments...> arguments_;

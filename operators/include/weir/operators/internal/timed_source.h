@@ -1,12 +1,14 @@
 #pragma once
 
-#include <weir/operators/internal/nodes.h>
+#include <weir/operators/internal/source_node.h>
 
+#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 // Sources that take the event time from the payload.
 
@@ -25,6 +27,137 @@ template <class F, class K, class V>
 concept TimeFunction =
     RecordFunction<F, K, V> && requires(ResultOf<F, K, V> time) { internal::to_timestamp(time); };
 
+// The values that were decoded for their timestamps, until their records are processed.
+//
+// Bounds: kValuesMax; the value of a further record is decoded again.
+template <class V>
+class DecodedValues {
+ public:
+  // Where to decode the next value; null at the bound. It is queued only by keep().
+  SourceField<V>* next() {
+    if (head_ == tail_) {
+      head_ = tail_ = 0;
+    }
+    if (tail_ == slots_.size() && !make_room()) [[unlikely]] {
+      return nullptr;
+    }
+    return &slots_[tail_]->value;
+  }
+  void keep(Offset offset) { slots_[tail_++]->offset = offset; }
+  // Removes the values up to `offset`, and returns that one if it is there. Valid until next().
+  const SourceField<V>* take(Offset offset) {
+    while (head_ < tail_ && slots_[head_]->offset <= offset) {
+      if (const Slot& slot = *slots_[head_++]; slot.offset == offset) {
+        return &slot.value;
+      }
+    }
+    return nullptr;
+  }
+  // Whether the next values are those of exactly these records.
+  bool starts_with(std::span<const RecordView> records) const {
+    return records.size() <= tail_ - head_ &&
+           std::ranges::equal(records, std::span(slots_).subspan(head_, records.size()),
+                              [](const RecordView& record, const auto& slot) {
+                                return record.offset == slot->offset;
+                              });
+  }
+  void clear() { head_ = tail_; }
+
+ private:
+  static constexpr std::size_t kValuesMax = 32'768;
+  struct Slot {
+    Offset offset;
+    SourceField<V> value;
+  };
+
+  bool make_room() {
+    if (head_ > tail_ / 2) {
+      std::ranges::rotate(slots_, slots_.begin() + static_cast<std::ptrdiff_t>(head_));
+      tail_ -= std::exchange(head_, 0);
+    } else if (slots_.size() < kValuesMax) {
+      slots_.push_back(std::make_unique<Slot>());
+    }
+    return tail_ < slots_.size();
+  }
+
+  std::vector<std::unique_ptr<Slot>> slots_;
+  std::size_t head_ = 0;
+  std::size_t tail_ = 0;
+};
+
+template <class K, class V>
+class TimedSourceReader final : public SourceReader<K, V> {
+  using Base = SourceReader<K, V>;
+
+ public:
+  TimedSourceReader(const NodeSite& site, const Emitter<K, V>& emitter, const SourceInput& input)
+      : Base(site, emitter, input), extractor_(input.extractor) {}
+
+  Status extract_time(const RecordView& record, const RecordContext& context,
+                      Timestamp& time) override {
+    if (record.value.is_null() && !extractor_.takes_null_value) {
+      return {};
+    }
+    SourceField<V>* kept = kIsCheapToDecode<V> ? nullptr : decoded_.next();
+    SourceField<V>& value = kept != nullptr ? *kept : this->value_;
+    Status read = try_read([&] { return this->read_value(record, value); });
+    if (read.ok() && extractor_.takes_key) {
+      if (!kIsOptional<K> && record.key.is_null()) {
+        throw_returned(Error(Errc::kInvalidArgument,
+                             "the timestamp extractor takes a key, but the record has none; "
+                             "declare the topic's key as std::optional"));
+      }
+      read = try_read([&] { return this->read_key(record); });
+    }
+    if (!read.ok()) {
+      // The source reports invalid bytes when it processes the record.
+      return is_serde_outage(read.error().code()) ? std::move(read) : Status();
+    }
+    time = extractor_.time_of(extractor_.takes_key ? &this->key_.get() : nullptr, &value.get(),
+                              context);
+    if (kept != nullptr) {
+      decoded_.keep(record.offset);
+    }
+    return {};
+  }
+  void forget_records() override { decoded_.clear(); }
+
+  void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
+    if constexpr (kIsCheapToDecode<V>) {
+      Base::consume(records, flow, progress);
+    } else if (RawReceiver* raw = this->raw_receiver(); raw != nullptr && raw->keeps_bytes()) {
+      consume_raw(*raw, records, flow, progress);
+    } else {
+      for (progress = 0; progress < records.size() && !this->site_.task.stops_run(); ++progress) {
+        this->consume_one(records[progress], decoded_.take(records[progress].offset), flow);
+      }
+    }
+  }
+
+ private:
+  void consume_raw(RawReceiver& raw, std::span<const RecordView> records, Flow& flow,
+                   std::size_t& progress) {
+    decoded_.take(Offset(records.front().offset.value() - 1));
+    flow.is_value_checked = decoded_.starts_with(records);
+    raw.receive_run(records, flow, progress);
+    if (progress > 0) {
+      decoded_.take(records[progress - 1].offset);
+    }
+  }
+
+  template <class Read>
+  static Status try_read(Read read) {
+    try {
+      return read();
+    } catch (...) {
+      return Error(Errc::kCorrupt, "the serde threw");
+    }
+  }
+
+  TimestampExtractor extractor_;
+  DecodedValues<V> decoded_;
+};
+
 // The function takes a V. The source emits Emitted, which for a table is an optional.
 template <class K, class V, class F, class Emitted = V>
 class TimedSourceFactory final : public NodeFactory {
@@ -32,41 +165,27 @@ class TimedSourceFactory final : public NodeFactory {
   explicit TimedSourceFactory(F function) : function_(std::move(function)) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    return SourceFactory<K, Emitted>().make(slot, wiring);
+    return SourceNodeFactory<SourceNode<K, Emitted, TimedSourceReader<K, Emitted>>>().make(slot,
+                                                                                           wiring);
   }
 
   TimestampExtractor timestamp_extractor() const override {
-    return
-        [function = function_](const RecordView& record,
-                               const RecordContext& context) mutable -> std::optional<Timestamp> {
-          std::optional<K> key;
-          std::optional<V> value;
-          if (!try_decode(record.value, value)) {
-            return std::nullopt;
-          }
-          if constexpr (!TakesValue<F, K, V>) {
-            if (!kIsOptional<K> && record.key.is_null()) {
-              throw_returned(Error(Errc::kInvalidArgument,
-                                   "the timestamp extractor takes a key, but the record has none; "
-                                   "declare the topic's key as std::optional"));
-            }
-            if (!try_decode(record.key, key)) {
-              return std::nullopt;
-            }
-          }
-          return internal::to_timestamp(
-              internal::call(function, key.has_value() ? &*key : nullptr, *value, context));
-        };
+    return {.time_of =
+                [function = function_](const void* key, const void* value,
+                                       const RecordContext& context) mutable {
+                  return internal::to_timestamp(internal::call(function, static_cast<const K*>(key),
+                                                               given_value(value), context));
+                },
+            .takes_key = !TakesValue<F, K, V>,
+            .takes_null_value = kIsOptional<V>};
   }
 
  private:
-  // The source reports invalid bytes when it processes the record.
-  template <class T>
-  static bool try_decode(NullableBytes bytes, std::optional<T>& out) {
-    try {
-      return (kIsOptional<T> || !bytes.is_null()) && decode_to(bytes, out).ok();
-    } catch (...) {
-      return false;
+  static const V& given_value(const void* value) {
+    if constexpr (std::is_same_v<V, Emitted>) {
+      return *static_cast<const V*>(value);
+    } else {
+      return **static_cast<const Emitted*>(value);
     }
   }
 

@@ -4,6 +4,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
 #include <weir/state/serde.h>
+#include <weir/state/topic_serde.h>
 
 #include <concepts>
 #include <optional>
@@ -39,6 +40,11 @@ inline constexpr bool kRequireSerdes = (require_serde<PlainOf<T>>() && ...);
 // True when every byte string is a value, so that a record can be counted without reading it.
 template <class T>
 inline constexpr bool kAnyBytesAreValid = std::is_same_v<T, std::string>;
+
+// True when decoding a value again costs less than keeping it.
+template <class T>
+inline constexpr bool kIsCheapToDecode =
+    std::is_arithmetic_v<PlainOf<T>> || kAnyBytesAreValid<PlainOf<T>>;
 
 // Appends the bytes of `value`; false (nothing appended) when it is null.
 template <class T>

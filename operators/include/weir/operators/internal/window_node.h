@@ -144,8 +144,7 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
     key_ = &plain_of(*key);
     value_ = &value;
     if (!logic_->process(key_bytes(flow), flow) && late_records_ != nullptr) {
-      write_record(site_, *late_records_, key, flow,
-                   [&](std::string& out) { return append_bytes(value, out); });
+      write_typed_record(site_, *late_records_, key, value, flow);
     }
   }
 
@@ -232,6 +231,8 @@ class WindowFactory final : public WindowFactoryBase {
     RawReceiver* raw = node->raw_receiver();
     return wire<K, V>(slot, wiring, std::move(node), raw);
   }
+  // Requires that WindowAggregator::receive_raw() follows Flow::is_value_checked.
+  bool only_counts() const override { return !adder_.add && !options().late_topic.has_value(); }
 
  private:
   AggregateFunctions<PlainOf<K>, A> functions_;

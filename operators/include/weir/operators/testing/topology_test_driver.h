@@ -9,6 +9,7 @@
 #include <weir/runtime/record.h>
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -57,6 +58,8 @@ class TopologyTestDriver {
     // As in AppOptions.
     std::int64_t idle_advance_ms = 0;
     std::int64_t timestamp_after_max_ms = -1;
+    std::shared_ptr<SchemaRegistry> schema_registry = {};
+    std::map<std::string, std::string> serde_settings = {};
   };
 
   explicit TopologyTestDriver(Topology topology) : TopologyTestDriver(std::move(topology), {}) {}
@@ -64,7 +67,8 @@ class TopologyTestDriver {
   ~TopologyTestDriver();
 
   // Errors: kHandlerThrew, kCorrupt, kInvalidTimestamp: what stopped the task. The driver is not
-  // used further then.
+  // used further then. After a serde outage in a task, the record waits, and the next pipe() or
+  // advance_wall_clock() tries it again.
   template <class K, class V>
   Status pipe(Topic<K, V> topic,
               const std::type_identity_t<std::optional<internal::PlainOf<K>>>& key,
@@ -72,10 +76,18 @@ class TopologyTestDriver {
               Timestamp timestamp, HeadersView headers = {}) {
     std::string key_bytes;
     std::string value_bytes;
-    return pipe_bytes(topic.name, {.key = bytes_of(key, key_bytes),
-                                   .value = bytes_of(value, value_bytes),
-                                   .timestamp = timestamp,
-                                   .headers = headers});
+    internal::OutputHeaders written;
+    const auto encode = [&]<class T>(const T& field, Side side, std::string& bytes) {
+      return internal::write_nullable_field(
+          field, bytes,
+          internal::with_headers(context_of<T>(topic.name, side), headers, &written.added()));
+    };
+    RecordRef record{.key = {}, .value = {}, .timestamp = timestamp, .headers = {}};
+    WEIR_TRY_ASSIGN(record.key, encode(key, Side::kKey, key_bytes));
+    WEIR_TRY_ASSIGN(record.value, encode(value, Side::kValue, value_bytes));
+    record.headers = written.of_new_record(headers, {record.key, internal::kHasContextSerde<K>},
+                                           {record.value, internal::kHasContextSerde<V>});
+    return pipe_bytes(topic.name, record);
   }
   Status pipe_bytes(std::string_view topic, const RecordRef& record);
 
@@ -86,8 +98,14 @@ class TopologyTestDriver {
     if (!raw.has_value()) {
       return std::nullopt;
     }
+    const Headers headers = headers_of(*raw);
+    const auto context = [&](SerdeContext* of_field) {
+      return internal::with_headers(of_field, headers.view());
+    };
     return TestRecord<internal::PlainOf<K>, internal::PlainOf<V>>{
-        value_of<internal::PlainOf<K>>(raw->key), value_of<internal::PlainOf<V>>(raw->value),
+        value_of<internal::PlainOf<K>>(raw->key, context(context_of<K>(topic.name, Side::kKey))),
+        value_of<internal::PlainOf<V>>(raw->value,
+                                       context(context_of<V>(topic.name, Side::kValue))),
         raw->timestamp, std::move(raw->headers)};
   }
   template <class K, class V>
@@ -134,7 +152,11 @@ class TopologyTestDriver {
   Status finish_input();
 
  private:
+  using Side = internal::RecordSide;
   struct State;
+  static Headers headers_of(const RawTestRecord& record);
+  // Null for an internal topic.
+  SerdeContext* serde_context(std::string_view topic, Side side, const void* type);
   std::optional<std::pair<std::string, Timestamp>> get_bytes(std::string_view store, ByteView key);
 
   template <class T>
@@ -142,19 +164,17 @@ class TopologyTestDriver {
     internal::append_bytes(value, out);
   }
   template <class T>
-  static NullableBytes bytes_of(const std::optional<T>& value, std::string& out) {
-    if (!value.has_value()) {
-      return {};
-    }
-    append(*value, out);
-    return ByteView(out);
+  SerdeContext* context_of(std::string_view topic, Side side) {
+    return internal::kHasContextSerde<T> ? serde_context(topic, side, &internal::kTypeTag<T>)
+                                         : nullptr;
   }
   template <class T>
-  static std::optional<T> value_of(const std::optional<std::string>& bytes) {
+  static std::optional<T> value_of(const std::optional<std::string>& bytes,
+                                   SerdeContext* context = nullptr) {
     if (!bytes.has_value()) {
       return std::nullopt;
     }
-    return Serde<T>::read(*bytes).value();
+    return internal::read_field<T>(*bytes, context).value();
   }
 
   std::unique_ptr<State> state_;

@@ -1,0 +1,182 @@
+#pragma once
+
+#include <weir/operators/internal/nodes.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <span>
+#include <utility>
+#include <vector>
+
+// The start of a sub-topology: turns records into keys and values.
+
+namespace weir::internal {
+
+// Whether the serde promises that no value is written as zero bytes.
+template <class T>
+concept DeclaresNeverEmpty =
+    std::is_default_constructible_v<T> &&
+    (requires { requires Serde<T>::kIsNeverEmpty; } || requires { Serde<T>::kIsAggregate; });
+
+// Whether zero bytes can stand for an omitted value. A derived serde may accept them after all.
+template <class T>
+bool can_omit_value() {
+  if constexpr (DeclaresNeverEmpty<T>) {
+    try {
+      const Result<T> empty = Serde<T>::read("");
+      return !empty.ok() && !is_serde_outage(empty.error().code());
+    } catch (...) {
+      return true;
+    }
+  } else {
+    return false;
+  }
+}
+
+// Fails the task at the first record whose value was omitted. Returns whether there is one.
+bool refuse_omitted_values(std::span<const RecordView> records, TaskContext& task,
+                           std::size_t& progress);
+
+// A key or value of an input. It is reused, so that strings keep their buffers.
+template <class T>
+class SourceField {
+ public:
+  Status read(NullableBytes bytes, SerdeContext* context) {
+    if constexpr (kIsOptional<T>) {
+      if (bytes.is_null()) {
+        field_.reset();
+        return {};
+      }
+    }
+    return reread_field(bytes.view(), field_, context);
+  }
+  // For a value that nothing reads.
+  void assume(NullableBytes bytes) {
+    if (bytes.is_null()) {
+      field_.reset();
+    } else if (!field_.has_value()) {
+      field_.emplace();
+    }
+  }
+  const T& get() const {
+    if constexpr (kIsOptional<T>) {
+      return field_;
+    } else {
+      return *field_;
+    }
+  }
+
+ private:
+  std::optional<PlainOf<T>> field_;
+};
+
+// Reads one input topic of a source.
+template <class K, class V>
+class SourceReader : public SourceEntry {
+ public:
+  SourceReader(const NodeSite& site, const Emitter<K, V>& emitter, const SourceInput& input)
+      : site_(site),
+        emitter_(emitter),
+        contexts_(site.task.serdes()),
+        is_only_counted_(input.is_only_counted),
+        refuses_omitted_(input.is_internal && !is_only_counted_ && can_omit_value<PlainOf<V>>()) {
+    if (!input.is_internal) {
+      key_context_ = contexts_.of<K>(input.topic, RecordSide::kKey);
+      value_context_ = contexts_.of<V>(input.topic, RecordSide::kValue);
+    }
+  }
+
+  void consume(std::span<const RecordView> records, Flow& flow, std::size_t& progress) override {
+    if (refuses_omitted_ && refuse_omitted_values(records, site_.task, progress)) {
+      return;
+    }
+    if (RawReceiver* raw = raw_receiver(); raw != nullptr) {
+      flow.is_value_checked = is_only_counted_;
+      raw->receive_run(records, flow, progress);
+      return;
+    }
+    for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+      consume_one(records[progress], nullptr, flow);
+    }
+  }
+
+ protected:
+  // Bytes with a registry's framing must not reach a store.
+  RawReceiver* raw_receiver() const {
+    return key_context_ == nullptr && value_context_ == nullptr ? emitter_.raw() : nullptr;
+  }
+  Status read_key(const RecordView& record) {
+    return key_.read(record.key, with_headers(key_context_, record.headers));
+  }
+  Status read_value(const RecordView& record, SourceField<V>& value) {
+    if constexpr (DeclaresNeverEmpty<PlainOf<V>>) {
+      if (is_only_counted_) {
+        value.assume(record.value);
+        return {};
+      }
+    }
+    return value.read(record.value, with_headers(value_context_, record.headers));
+  }
+
+  // `value` is null unless it was decoded before.
+  void consume_one(const RecordView& record, const SourceField<V>* value, Flow& flow) {
+    begin_record(record, flow);
+    flow.key_bytes = record.key;
+    flow.has_key_bytes = key_context_ == nullptr;
+    // Key, then value, as Kafka reads them: bad bytes are rejected before nulls are looked at.
+    const bool has_key = kIsOptional<K> || !record.key.is_null();
+    if (has_key && !site_.read(flow, "key", [&] { return read_key(record); })) {
+      return;
+    }
+    if (!kIsOptional<V> && record.value.is_null()) {
+      site_.task.drop(DropReason::kNullValue, flow);
+      return;
+    }
+    if (value == nullptr) {
+      if (!site_.read(flow, "value", [&] { return read_value(record, value_); })) {
+        return;
+      }
+      value = &value_;
+    }
+    if (value_context_ == nullptr) {
+      site_.task.set_source_value({&value->get(), &kTypeTag<V>, record.value});
+    }
+    emitter_.forward(has_key ? &key_.get() : nullptr, value->get(), flow);
+  }
+
+  NodeSite site_;
+  SourceField<K> key_;
+  SourceField<V> value_;
+
+ private:
+  const Emitter<K, V>& emitter_;
+  SerdeContexts contexts_;
+  SerdeContext* key_context_ = nullptr;
+  SerdeContext* value_context_ = nullptr;
+  bool is_only_counted_;
+  bool refuses_omitted_;
+};
+
+template <class K, class V, class Reader = SourceReader<K, V>>
+class SourceNode final : public EmittingNode<K, V>, public SourceEntry {
+ public:
+  explicit SourceNode(const NodeSite& site) : site_(site) {}
+
+  std::unique_ptr<SourceEntry> open_input(const SourceInput& input) override {
+    return std::make_unique<Reader>(site_, this->emitter_, input);
+  }
+  // Records go to the entries that open_input() returns.
+  void consume(std::span<const RecordView> /*records*/, Flow& /*flow*/,
+               std::size_t& /*progress*/) override {
+    WEIR_ASSERT(false);
+  }
+
+ private:
+  NodeSite site_;
+};
+
+template <class K, class V>
+using SourceFactory = SourceNodeFactory<SourceNode<K, V>>;
+
+}  // namespace weir::internal

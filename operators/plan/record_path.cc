@@ -1,0 +1,69 @@
+#include "operators/plan/record_path.h"
+
+#include <algorithm>
+#include <set>
+#include <string_view>
+
+namespace weir::internal {
+
+std::vector<bool> nodes_from(const Plan& plan, NodeId node) {
+  std::vector<bool> is_reached(plan.nodes.size());
+  for (std::vector<NodeId> open{node}; !open.empty();) {
+    const NodeId id = open.back();
+    open.pop_back();
+    if (!is_reached[id]) {
+      is_reached[id] = true;
+      open.insert(open.end(), plan.nodes[id].children.begin(), plan.nodes[id].children.end());
+    }
+  }
+  return is_reached;
+}
+
+bool is_only_counted(const Plan& plan, const PlanNode& source) {
+  return source.is_internal && !source.children.empty() &&
+         std::ranges::all_of(source.children, [&](NodeId child) {
+           const FactoryPtr& factory = plan.nodes[child].factory;
+           return factory != nullptr && factory->only_counts();
+         });
+}
+
+RepartitionValues repartition_values(const NodeSlot& slot) {
+  const Plan& plan = *slot.plan;
+  const PlanNode& sink = plan.nodes[slot.id];
+  if (!sink.is_internal) {
+    return RepartitionValues::kEncoded;
+  }
+  RepartitionValues values = RepartitionValues::kOmitted;
+  for (const PlanNode& source : plan.nodes) {
+    if (source.kind != NodeKind::kSource || source.topics != sink.topics) {
+      continue;
+    }
+    if (std::ranges::any_of(source.children,
+                            [&](NodeId child) { return plan.nodes[child].stores_input_bytes; })) {
+      return RepartitionValues::kEncoded;
+    }
+    if (!is_only_counted(plan, source)) {
+      values = RepartitionValues::kAsRead;
+    }
+  }
+  return values;
+}
+
+bool meets_other_input(const Plan& plan, NodeId node) {
+  const std::vector<bool> follows = nodes_from(plan, node);
+  std::set<std::string_view> own_stores;
+  std::set<std::string_view> other_stores;
+  for (NodeId id = 0; id < plan.nodes.size(); ++id) {
+    const PlanNode& other = plan.nodes[id];
+    if (follows[id] && id != node &&
+        !std::ranges::all_of(other.parents, [&](NodeId parent) { return follows[parent]; })) {
+      return true;
+    }
+    std::set<std::string_view>& stores = follows[id] ? own_stores : other_stores;
+    stores.insert(other.stores.begin(), other.stores.end());
+    stores.insert(other.read_stores.begin(), other.read_stores.end());
+  }
+  return std::ranges::find_first_of(own_stores, other_stores) != own_stores.end();
+}
+
+}  // namespace weir::internal

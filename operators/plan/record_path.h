@@ -1,0 +1,20 @@
+#pragma once
+
+#include "operators/plan/plan.h"
+
+#include <vector>
+
+// What the plan says about the way of a record.
+
+namespace weir::internal {
+
+// `node` and all that follow it in its sub-topology, as flags by id.
+std::vector<bool> nodes_from(const Plan& plan, NodeId node);
+
+// Whether the source reads a repartition topic for operators that only count.
+bool is_only_counted(const Plan& plan, const PlanNode& source);
+
+// Whether the records of `node` are merged or joined with others, or share a store with them.
+bool meets_other_input(const Plan& plan, NodeId node);
+
+}  // namespace weir::internal
