@@ -69,13 +69,15 @@ bool keeps_numbers_in_place(const nlohmann::json& given, const nlohmann::json& k
              });
 }
 
-}  // namespace
+nlohmann::json& spare_json_document() {
+  thread_local nlohmann::json spare;
+  return spare;
+}
 
-Result<nlohmann::json> parse_json_document(ByteView bytes) {
-  nlohmann::json document;
+Status parse_json_into(ByteView bytes, nlohmann::json& document) {
   JsonParser parser;
   if (const auto root = parser.parse(bytes); root && copy_to_document(*root, document, 0)) {
-    return {std::move(document)};
+    return {};
   }
   // nlohmann::json accepts a few more documents, and its errors have a position.
   try {
@@ -87,7 +89,29 @@ Result<nlohmann::json> parse_json_document(ByteView bytes) {
   if (!is_storable_json(document, 0)) {
     return Error(Errc::kCorrupt, "cannot read JSON: it is nested too deeply");
   }
+  return {};
+}
+
+}  // namespace
+
+Result<nlohmann::json> parse_json_document(ByteView bytes) {
+  nlohmann::json document;
+  WEIR_TRY(parse_json_into(bytes, document));
   return {std::move(document)};
+}
+
+ReusedJsonDocument::ReusedJsonDocument() : document_(std::move(spare_json_document())) {}
+
+ReusedJsonDocument::~ReusedJsonDocument() {
+  constexpr std::size_t kKeptBytesMax = 16U << 10U;
+  if (bytes_ <= kKeptBytesMax) {
+    spare_json_document() = std::move(document_);
+  }
+}
+
+Status ReusedJsonDocument::parse(ByteView bytes) {
+  bytes_ = bytes.size();
+  return parse_json_into(bytes, document_);
 }
 
 void write_json_document(const nlohmann::json& document, std::string& out, int depth) {

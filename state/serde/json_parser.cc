@@ -2,7 +2,10 @@
 
 #include <weir/state/json_document.h>
 
+#include <algorithm>
+#include <array>
 #include <cstring>
+#include <span>
 #include <utility>
 
 namespace weir::internal {
@@ -24,7 +27,37 @@ bool copy_array(simdjson::dom::array elements, nlohmann::json& document, int dep
   return true;
 }
 
+// Overwrites an object that has exactly these members. False: it has others, or is too deep.
+bool overwrite_object(simdjson::dom::object fields, nlohmann::json::object_t& object, int depth) {
+  constexpr std::size_t kMembersMax = 32;
+  if (fields.size() != object.size() || object.size() > kMembersMax) {
+    return false;
+  }
+  std::array<nlohmann::json*, kMembersMax> members{};
+  std::size_t count = 0;
+  for (const simdjson::dom::key_value_pair field : fields) {
+    const auto member = object.find(field.key);
+    const std::span earlier = std::span(members).first(count);
+    if (member == object.end() || std::ranges::find(earlier, &member->second) != earlier.end()) {
+      return false;
+    }
+    members[count++] = &member->second;
+  }
+  count = 0;
+  // NOLINTNEXTLINE(readability-use-anyofallof): the loop copies; it is not a predicate
+  for (const simdjson::dom::key_value_pair field : fields) {
+    if (!copy_to_document(field.value, *members[count++], depth + 1)) {
+      return false;
+    }
+  }
+  return true;
+}
+
 bool copy_object(simdjson::dom::object fields, nlohmann::json& document, int depth) {
+  if (document.is_object() &&
+      overwrite_object(fields, document.get_ref<nlohmann::json::object_t&>(), depth)) {
+    return true;
+  }
   document = nlohmann::json::object();
   auto& object = document.get_ref<nlohmann::json::object_t&>();
   // NOLINTNEXTLINE(readability-use-anyofallof): the loop copies; it is not a predicate
@@ -79,7 +112,9 @@ bool copy_to_document(simdjson::dom::element element, nlohmann::json& document, 
     return depth < kJsonDepthMax &&
            copy_object(element.get_object().value_unsafe(), document, depth);
   }
-  if (type == Type::STRING) {
+  if (type == Type::STRING && document.is_string()) {
+    document.get_ref<std::string&>().assign(element.get_string().value_unsafe());
+  } else if (type == Type::STRING) {
     document = element.get_string().value_unsafe();
   } else if (type == Type::DOUBLE) {
     document = element.get_double().value_unsafe();

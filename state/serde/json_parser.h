@@ -34,6 +34,7 @@ class JsonParser {
   std::unique_ptr<Buffers> buffers_;
 };
 
+// Replaces `document` and reuses its memory.
 // Returns false if `element` is nested too deeply. `depth` counts the levels around it.
 bool copy_to_document(simdjson::dom::element element, nlohmann::json& document, int depth);
 

@@ -1,4 +1,5 @@
 #include "state/serde/json_parser.h"
+#include "state/serde/json_scan.h"
 #include "state/serde/json_visitor.h"
 
 #include <weir/runtime/iso_8601.h>
@@ -31,7 +32,7 @@ class ShapedJsonReader {
       return true;
     }
     if (shape.kind == Kind::kInteger && element.type() == simdjson::dom::element_type::INT64 &&
-        store_if_in_range(element.get_int64().value_unsafe(), shape, value)) {
+        store_json_integer(element.get_int64().value_unsafe(), shape, value)) {
       return true;
     }
     return read_other(element, shape, value);
@@ -55,8 +56,14 @@ class ShapedJsonReader {
       case Kind::kInteger:
         return read_integer(element, shape, value);
       case Kind::kTime:
-        return element.is_string() ? read_time(element, shape, value)
-                                   : read_integer(element, shape, value);
+        if (element.is_string()) {
+          return read_time(element, shape, value);
+        }
+        return is_json_time_text(shape)
+                   ? mismatch(element,
+                              "a time such as \"2026-03-01T12:30:15Z\" (for a number, declare its "
+                              "unit, as in std::chrono::sys_time<std::chrono::milliseconds>)")
+                   : read_integer(element, shape, value);
       case Kind::kFloat:
         return read_float(element, shape, value);
       case Kind::kEnum:
@@ -98,20 +105,6 @@ class ShapedJsonReader {
     return false;
   }
 
-  static std::uint64_t largest(const JsonShape& shape) {
-    return UINT64_MAX >> (64 - (8 * shape.size) + (shape.is_signed ? 1 : 0));
-  }
-  static std::int64_t smallest(const JsonShape& shape) {
-    return shape.is_signed ? -static_cast<std::int64_t>(largest(shape)) - 1 : 0;
-  }
-  static bool store_if_in_range(std::int64_t number, const JsonShape& shape, void* value) {
-    const bool fits = number >= smallest(shape) && std::cmp_less_equal(number, largest(shape));
-    if (fits) {
-      shape.store(value, static_cast<std::uint64_t>(number));
-    }
-    return fits;
-  }
-
   // 2e3 and 2.0 are integers too, as long as a double holds them exactly.
   static bool get_integer(Element element, std::int64_t& number) {
     constexpr double kExactMax = 0x1p53;
@@ -128,15 +121,16 @@ class ShapedJsonReader {
 
   bool read_integer(Element element, const JsonShape& shape, void* value) {
     if (std::int64_t number = 0;
-        get_integer(element, number) && store_if_in_range(number, shape, value)) [[likely]] {
+        get_integer(element, number) && store_json_integer(number, shape, value)) [[likely]] {
       return true;
     }
-    if (std::uint64_t large = 0; is_ok(element.get(large)) && large <= largest(shape)) {
+    if (std::uint64_t large = 0;
+        is_ok(element.get(large)) && large <= largest_json_integer(shape)) {
       shape.store(value, large);
       return true;
     }
-    return mismatch(element,
-                    fmt::format("an integer from {} to {}", smallest(shape), largest(shape)));
+    return mismatch(element, fmt::format("an integer from {} to {}", smallest_json_integer(shape),
+                                         largest_json_integer(shape)));
   }
 
   // Rounds down to a whole tick.
@@ -145,7 +139,8 @@ class ShapedJsonReader {
     constexpr Wide kNanosPerSecond = 1'000'000'000;
     const std::optional<Iso8601Time> time = parse_iso_8601(element.get_string().value_unsafe());
     if (!time) {
-      return mismatch(element, "an integer or a time such as \"2026-03-01T12:30:15Z\"");
+      return mismatch(element, fmt::format("{}a time such as \"2026-03-01T12:30:15Z\"",
+                                           is_json_time_text(shape) ? "" : "an integer or "));
     }
     const Wide nanos = (time->seconds.count() * kNanosPerSecond) + time->fraction.count();
     const Wide divisor = shape.tick_numerator * kNanosPerSecond;
@@ -153,7 +148,7 @@ class ShapedJsonReader {
     if (!__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
       const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
       if (ticks >= INT64_MIN && ticks <= INT64_MAX &&
-          store_if_in_range(static_cast<std::int64_t>(ticks), shape, value)) {
+          store_json_integer(static_cast<std::int64_t>(ticks), shape, value)) {
         return true;
       }
     }
@@ -319,9 +314,7 @@ Result<std::string> normalized_json(ByteView bytes) {
   return document.dump();
 }
 
-}  // namespace
-
-Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
+[[gnu::noinline]] Status parse_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   JsonParser parser;
   std::optional<simdjson::dom::element> root = parser.parse(bytes);
   if (!root) [[unlikely]] {
@@ -334,6 +327,15 @@ Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   }
   ShapedJsonReader reader;
   return reader.read(*root, shape, value) ? Status() : Status(reader.error());
+}
+
+}  // namespace
+
+Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
+  if (scan_shaped_json(bytes, shape, value)) {
+    return {};
+  }
+  return parse_shaped_json(bytes, shape, value);
 }
 
 }  // namespace weir::internal

@@ -1,3 +1,4 @@
+#include "state/serde/json_scan.h"
 #include "state/serde/json_visitor.h"
 
 #include <weir/runtime/json_text.h>
@@ -11,11 +12,65 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <chrono>
 #include <cmath>
+#include <cstring>
 #include <vector>
 
 namespace weir::internal {
 namespace {
+
+// Collects small pieces on the stack, because each append to a std::string is a call.
+class JsonOutput {
+ public:
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the buffer is written before it is read
+  explicit JsonOutput(std::string& out) : out_(out) {}
+
+  // Room for `count` bytes, at most 64. Call advance() with the end of what was written.
+  char* room(std::size_t count) {
+    if (buffer_.size() - size_ < count) [[unlikely]] {
+      flush();
+    }
+    return buffer_.data() + size_;
+  }
+  void advance(const char* end) { size_ = static_cast<std::size_t>(end - buffer_.data()); }
+  void operator+=(char byte) {
+    *room(1) = byte;
+    ++size_;
+  }
+  void operator+=(std::string_view text) {
+    if (buffer_.size() - size_ < text.size()) [[unlikely]] {
+      flush().append(text);
+    } else {
+      copy(text, buffer_.data() + size_);
+      size_ += text.size();
+    }
+  }
+  // Requires: the last byte was added alone.
+  void remove_trailing_comma() { size_ -= buffer_[size_ - 1] == ',' ? 1U : 0U; }
+  std::string& flush() { return out_.append(buffer_.data(), std::exchange(size_, 0)); }
+
+ private:
+  // Not memcpy(): for a size with a known bound, g++ uses an instruction that is slow to start.
+  static void copy(std::string_view text, char* to) {
+    constexpr std::size_t kWord = 8;
+    if (text.size() < kWord) {
+      for (const char byte : text) {
+        *to++ = byte;
+      }
+      return;
+    }
+    const std::size_t last = text.size() - kWord;
+    for (std::size_t at = 0; at < last; at += kWord) {
+      std::memcpy(to + at, text.data() + at, kWord);
+    }
+    std::memcpy(to + last, text.data() + last, kWord);
+  }
+
+  std::string& out_;
+  std::size_t size_ = 0;
+  std::array<char, 1024> buffer_;
+};
 
 // Appends the bytes that nlohmann::json::dump() gives for the same value. Every function returns
 // false after it has recorded a problem; the callers then add their part of the path.
@@ -34,7 +89,8 @@ class ShapedJsonWriter {
         return write_string(*static_cast<std::string*>(value));
       case Kind::kInteger:
       case Kind::kTime:
-        write_integer(shape, shape.load(value));
+        is_json_time_text(shape) ? write_nanosecond_time(shape.load(value))
+                                 : write_integer(shape, shape.load(value));
         return true;
       case Kind::kFloat:
         return write_float(std::bit_cast<double>(shape.load(value)));
@@ -48,6 +104,8 @@ class ShapedJsonWriter {
         return write_nested(shape, value);
     }
   }
+
+  void finish() { out_.flush(); }
 
   std::string error() const {
     return fmt::format("cannot write JSON: {} {}",
@@ -70,7 +128,8 @@ class ShapedJsonWriter {
     constexpr std::string_view kLetters = "\"\\btnfr";
     if (const std::size_t at = kSpecial.find(static_cast<char>(byte));
         at != std::string_view::npos) {
-      out_ += {'\\', kLetters[at]};
+      out_ += '\\';
+      out_ += kLetters[at];
     } else {
       out_ += fmt::format("\\u{:04x}", byte);
     }
@@ -78,29 +137,46 @@ class ShapedJsonWriter {
 
   bool write_string(std::string_view text) {
     out_ += '"';
-    unsigned all_bits = 0;
-    std::size_t written = 0;
-    for (std::size_t i = 0; i < text.size(); ++i) {
-      const auto byte = static_cast<unsigned char>(text[i]);
-      all_bits |= byte;
-      if (byte < ' ' || byte == '"' || byte == '\\') [[unlikely]] {
-        out_ += text.substr(written, i - written);
+    bool is_ascii = true;
+    const char* const end = text.data() + text.size();
+    const char* written = text.data();
+    for (const char* at = find_json_special(written, end); at != end;
+         at = find_json_special(at + 1, end)) {
+      if (const auto byte = static_cast<unsigned char>(*at); byte >= 0x80) {
+        is_ascii = false;
+      } else {
+        out_ += std::string_view(written, at);
         write_escape(byte);
-        written = i + 1;
+        written = at + 1;
       }
     }
-    out_ += text.substr(written);
+    out_ += std::string_view(written, end);
     out_ += '"';
-    return all_bits < 0x80 || is_utf8(text) || fail("is not valid UTF-8");
+    return is_ascii || is_utf8(text) || fail("is not valid UTF-8");
   }
 
   void write_integer(const JsonShape& shape, std::uint64_t bits) {
-    std::array<char, 24> text{};
-    char* const end = text.data() + text.size();
-    out_.append(text.data(),
-                shape.is_signed
-                    ? std::to_chars(text.data(), end, static_cast<std::int64_t>(bits)).ptr
-                    : std::to_chars(text.data(), end, bits).ptr);
+    constexpr std::size_t kBytesMax = 24;
+    char* const text = out_.room(kBytesMax);
+    char* const end = text + kBytesMax;
+    out_.advance(shape.is_signed ? std::to_chars(text, end, static_cast<std::int64_t>(bits)).ptr
+                                 : std::to_chars(text, end, bits).ptr);
+  }
+
+  [[gnu::noinline]] void write_nanosecond_time(std::uint64_t bits) {
+    constexpr std::int64_t kPerSecond = 1'000'000'000;
+    const auto nanos = static_cast<std::int64_t>(bits);
+    const bool rounds_down = nanos % kPerSecond < 0;
+    const std::chrono::sys_seconds time{
+        std::chrono::seconds((nanos / kPerSecond) - (rounds_down ? 1 : 0))};
+    const auto day = std::chrono::floor<std::chrono::days>(time);
+    const std::chrono::year_month_day date(day);
+    const std::chrono::hh_mm_ss clock(time - day);
+    out_ +=
+        fmt::format("\"{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:09}Z\"", static_cast<int>(date.year()),
+                    static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
+                    clock.hours().count(), clock.minutes().count(), clock.seconds().count(),
+                    (nanos % kPerSecond) + (rounds_down ? kPerSecond : 0));
   }
 
   // std::to_chars chooses other digits for some numbers, which would move keys.
@@ -108,9 +184,9 @@ class ShapedJsonWriter {
     if (!std::isfinite(number)) {
       return fail("is NaN or infinity");
     }
-    std::array<char, 64> text{};
-    out_.append(text.data(),
-                nlohmann::detail::to_chars(text.data(), text.data() + text.size(), number));
+    constexpr std::size_t kBytesMax = 64;
+    char* const text = out_.room(kBytesMax);
+    out_.advance(nlohmann::detail::to_chars(text, text + kBytesMax, number));
     return true;
   }
 
@@ -137,7 +213,7 @@ class ShapedJsonWriter {
 
   bool write_converted(const JsonShape& shape, void* value) {
     try {
-      write_json_document(shape.to_document(value), out_, depth_);
+      write_json_document(shape.to_document(value), out_.flush(), depth_);
       return true;
     } catch (const std::exception& cause) {
       return fail(fmt::format("is not valid ({})", cause.what()));
@@ -160,11 +236,12 @@ class ShapedJsonWriter {
       is_written = has_string_keys ? write_entries(shape, value) : write_elements(shape, value);
     }
     --depth_;
-    if (out_.back() == ',') {
-      out_.pop_back();
+    if (!is_written) {
+      return false;
     }
+    out_.remove_trailing_comma();
     out_ += is_object ? '}' : ']';
-    return is_written;
+    return true;
   }
 
   bool write_members(const JsonShape& shape, void* object) {
@@ -226,7 +303,7 @@ class ShapedJsonWriter {
     return is_written || fail_within(std::to_string(count - 1));
   }
 
-  std::string& out_;
+  JsonOutput out_;
   int depth_ = 0;
   std::string path_;
   std::string problem_;
@@ -241,6 +318,7 @@ void write_shaped_json(const JsonShape& shape, const void* value, std::string& o
     out.resize(size);
     throw_serde_error(writer.error());
   }
+  writer.finish();
 }
 
 }  // namespace weir::internal

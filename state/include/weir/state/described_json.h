@@ -184,6 +184,10 @@ constexpr JsonShape json_optional_shape() {
   JsonShape shape{.kind = JsonShape::Kind::kOptional,
                   .element = json_shape_of<typename T::value_type>};
   shape.clear = [](void* optional) { static_cast<T*>(optional)->reset(); };
+  shape.engage = [](void* optional) -> void* {
+    T& value = *static_cast<T*>(optional);
+    return value.has_value() ? &*value : &value.emplace();
+  };
   shape.add = [](void* optional, JsonElementVisitor& visitor) {
     return visitor.visit(nullptr, &static_cast<T*>(optional)->emplace());
   };

@@ -61,9 +61,10 @@ struct JsonSerde {
     } else if constexpr (std::is_same_v<T, nlohmann::json>) {
       return internal::parse_json_document(bytes);
     } else {
-      WEIR_TRY_ASSIGN(const nlohmann::json document, internal::parse_json_document(bytes));
+      internal::ReusedJsonDocument document;
+      WEIR_TRY(document.parse(bytes));
       try {
-        return internal::convert_json_document<T>(document);
+        return internal::convert_json_document<T>(document.get());
       } catch (const std::exception& cause) {
         return Error(Errc::kCorrupt, std::string("cannot read JSON: ").append(cause.what()));
       }

@@ -85,9 +85,19 @@ struct JsonShape {
   // kConverted. Both can throw.
   Status (*from_document)(const nlohmann::json& document, void* value) = nullptr;
   nlohmann::json (*to_document)(const void* value) = nullptr;
+
+  // kOptional: returns the value, which is created if there is none.
+  void* (*engage)(void* optional) = nullptr;
 };
 
-// Errors: kCorrupt.
+// Whether a time is written as ISO 8601 text and never read from a number. The nanoseconds of
+// system_clock::time_point would silently misread the usual epoch milliseconds.
+inline bool is_json_time_text(const JsonShape& shape) {
+  return shape.kind == JsonShape::Kind::kTime && shape.tick_numerator == 1 &&
+         shape.tick_denominator == 1'000'000'000;
+}
+
+// Overwrites every described member of `value`. Errors: kCorrupt.
 Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
 // Throws SerdeError and leaves `out` unchanged.
 void write_shaped_json(const JsonShape& shape, const void* value, std::string& out);

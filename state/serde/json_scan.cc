@@ -1,0 +1,285 @@
+#include "state/serde/json_scan.h"
+
+#include "state/serde/json_visitor.h"
+
+#include <weir/runtime/json_text.h>
+
+#include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <cstring>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+// Each function takes the position of a value and returns the one after it, or null to give up.
+class JsonScanner {
+ public:
+  using Kind = JsonShape::Kind;
+
+  explicit JsonScanner(const char* end) : end_(end) {}
+
+  [[gnu::always_inline]] const char* read(const char* at, const JsonShape& shape, void* value) {
+    if (shape.kind == Kind::kInteger) {
+      return read_integer(at, shape, value);
+    }
+    if (shape.kind != Kind::kString) {
+      return read_other(at, shape, value);
+    }
+    std::string_view text;
+    at = scan_string(at, text);
+    if (at != nullptr) {
+      static_cast<std::string*>(value)->assign(text);
+    }
+    return at;
+  }
+
+  const char* skip_space(const char* at) const {
+    while (at != end_ && *at <= ' ' && (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t')) {
+      ++at;
+    }
+    return at;
+  }
+
+ private:
+  static constexpr int kDepthMax = 32;
+  static constexpr std::size_t kMembersMax = 64;
+  static constexpr std::ptrdiff_t kDigitsMax = 18;  // so many fit an int64_t
+
+  bool is_at(const char* at, char expected) const { return at != end_ && *at == expected; }
+  bool is_digit_at(const char* at) const { return at != end_ && *at >= '0' && *at <= '9'; }
+  const char* skip_word(const char* at, std::string_view word) const {
+    return std::string_view(at, end_).starts_with(word) ? at + word.size() : nullptr;
+  }
+
+  [[gnu::always_inline]] const char* scan_string(const char* at, std::string_view& text) const {
+    if (!is_at(at, '"')) {
+      return nullptr;
+    }
+    const char* last = find_json_special(at + 1, end_);
+    if (!is_at(last, '"')) [[unlikely]] {
+      last = end_of_utf8(last);
+      if (last == nullptr) {
+        return nullptr;
+      }
+    }
+    text = {at + 1, last};
+    return last + 1;
+  }
+  [[gnu::noinline]] const char* end_of_utf8(const char* first) const {
+    const char* last = first;
+    while (last != end_ && static_cast<signed char>(*last) < 0) {
+      last = find_json_special(last + 1, end_);
+    }
+    return is_at(last, '"') && is_utf8({first, last}) ? last : nullptr;
+  }
+
+  // A fraction or exponent that follows is not a valid separator, so the caller gives up.
+  [[gnu::always_inline]] const char* scan_integer(const char* at, std::int64_t& number) const {
+    const bool is_negative = is_at(at, '-');
+    const char* const first = at + (is_negative ? 1 : 0);
+    std::uint64_t magnitude = 0;
+    for (at = first; is_digit_at(at); ++at) {
+      magnitude = (10 * magnitude) + static_cast<std::uint64_t>(*at - '0');
+    }
+    if (at == first || at - first > kDigitsMax || (*first == '0' && at - first > 1)) {
+      return nullptr;
+    }
+    number = static_cast<std::int64_t>(is_negative ? 0 - magnitude : magnitude);
+    return at;
+  }
+  const char* skip_number(const char* at) const {
+    std::int64_t whole = 0;
+    at = scan_integer(at, whole);
+    if (at == nullptr || !is_at(at, '.')) {
+      return at;
+    }
+    const char* const fraction = ++at;
+    while (is_digit_at(at)) {
+      ++at;
+    }
+    return at == fraction || at - fraction > 2 * kDigitsMax ? nullptr : at;
+  }
+
+  [[gnu::always_inline]] const char* read_integer(const char* at, const JsonShape& shape,
+                                                  void* value) const {
+    std::int64_t number = 0;
+    at = scan_integer(at, number);
+    return at != nullptr && store_json_integer(number, shape, value) ? at : nullptr;
+  }
+
+  const char* read_float(const char* at, const JsonShape& shape, void* value) const {
+    const char* const last = skip_number(at);
+    double number = 0;
+    // "-0" is an integer, which has no sign.
+    if (last == nullptr || std::from_chars(at, last, number).ec != std::errc() ||
+        (number == 0 && *at == '-')) {
+      return nullptr;
+    }
+    shape.store(value, std::bit_cast<std::uint64_t>(number));
+    return last;
+  }
+
+  const char* read_enum(const char* at, const JsonShape& shape, void* value) const {
+    std::string_view name;
+    at = scan_string(at, name);
+    const auto found = std::ranges::find(shape.enumerators, name, &JsonEnumerator::name);
+    if (at == nullptr || found == shape.enumerators.end()) {
+      return nullptr;
+    }
+    shape.store(value, found->bits);
+    return at;
+  }
+
+  const char* read_other(const char* at, const JsonShape& shape, void* value) {
+    switch (shape.kind) {
+      case Kind::kObject:
+        return read_members(at, shape, value);
+      case Kind::kOptional:
+        if (is_at(at, 'n')) {
+          shape.clear(value);
+          return skip_word(at, "null");
+        }
+        return read(at, shape.element(), shape.engage(value));
+      case Kind::kTime:
+        return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
+      case Kind::kBool:
+        *static_cast<bool*>(value) = is_at(at, 't');
+        return skip_word(at, is_at(at, 't') ? "true" : "false");
+      case Kind::kFloat:
+        return read_float(at, shape, value);
+      case Kind::kEnum:
+        return read_enum(at, shape, value);
+      case Kind::kSequence:
+        return read_elements(at, shape, value);
+      default:
+        return nullptr;
+    }
+  }
+
+  // Calls `item` for each member of an object or element of an array.
+  template <char Open, char Close, class Item>
+  [[gnu::always_inline]] const char* scan_items(const char* at, Item item) {
+    if (!is_at(at, Open) || depth_ == kDepthMax) {
+      return nullptr;
+    }
+    at = skip_space(at + 1);
+    if (is_at(at, Close)) {
+      return at + 1;
+    }
+    ++depth_;
+    while ((at = item(at)) != nullptr) {
+      at = skip_space(at);
+      if (!is_at(at, ',')) {
+        --depth_;
+        return is_at(at, Close) ? at + 1 : nullptr;
+      }
+      at = skip_space(at + 1);
+    }
+    return nullptr;
+  }
+
+  // Returns the position of the member's value.
+  [[gnu::always_inline]] const char* scan_name(const char* at, std::string_view& name) const {
+    at = scan_string(at, name);
+    if (at == nullptr) {
+      return nullptr;
+    }
+    at = skip_space(at);
+    return is_at(at, ':') ? skip_space(at + 1) : nullptr;
+  }
+
+  static bool is_same_name(std::string_view a, std::string_view b) {
+    return a.size() == b.size() && a.front() == b.front() && a == b;
+  }
+
+  [[gnu::flatten]] const char* read_members(const char* first, const JsonShape& shape,
+                                            void* object) {
+    const std::span<const JsonMember> members = shape.members;
+    if (members.size() >= kMembersMax) {
+      return nullptr;
+    }
+    std::uint64_t missing = (std::uint64_t{1} << members.size()) - 1;
+    const char* const last = scan_items<'{', '}'>(first, [&](const char* at) -> const char* {
+      std::string_view name;
+      at = scan_name(at, name);
+      if (at == nullptr) {
+        return nullptr;
+      }
+      for (std::size_t i = 0; i < members.size(); ++i) {
+        if (is_same_name(members[i].name, name)) {
+          missing &= ~(std::uint64_t{1} << i);
+          return read(at, members[i].shape(), members[i].locate(object));
+        }
+      }
+      return skip(at);
+    });
+    for (; missing != 0; missing &= missing - 1) {
+      const JsonMember& member = members[static_cast<std::size_t>(std::countr_zero(missing))];
+      if (member.shape().kind != Kind::kOptional) {
+        return nullptr;
+      }
+      member.shape().clear(member.locate(object));
+    }
+    return last;
+  }
+
+  [[gnu::noinline]] const char* read_elements(const char* first, const JsonShape& shape,
+                                              void* container) {
+    shape.clear(container);
+    return scan_items<'[', ']'>(first, [&](const char* at) {
+      JsonVisitor element([&](void* /*key*/, void* value) {
+        at = read(at, shape.element(), value);
+        return at != nullptr;
+      });
+      shape.add(container, element);
+      return at;
+    });
+  }
+
+  [[gnu::always_inline]] const char* skip(const char* at) {
+    std::string_view text;
+    if (is_at(at, '"')) {
+      return scan_string(at, text);
+    }
+    return is_digit_at(at) ? skip_number(at) : skip_other(at);
+  }
+  [[gnu::noinline]] const char* skip_other(const char* first) {
+    switch (first == end_ ? '\0' : *first) {
+      case '{':
+        return scan_items<'{', '}'>(first, [&](const char* at) {
+          std::string_view name;
+          at = scan_name(at, name);
+          return at == nullptr ? nullptr : skip(at);
+        });
+      case '[':
+        return scan_items<'[', ']'>(first, [&](const char* at) { return skip(at); });
+      case 't':
+        return skip_word(first, "true");
+      case 'f':
+        return skip_word(first, "false");
+      case 'n':
+        return skip_word(first, "null");
+      default:
+        return skip_number(first);
+    }
+  }
+
+  const char* const end_;
+  int depth_ = 0;
+};
+
+}  // namespace
+
+bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
+  if (bytes.empty()) {
+    return false;
+  }
+  const char* const end = bytes.data() + bytes.size();
+  JsonScanner scanner(end);
+  const char* const last = scanner.read(scanner.skip_space(bytes.data()), shape, value);
+  return last != nullptr && scanner.skip_space(last) == end;
+}
+
+}  // namespace weir::internal

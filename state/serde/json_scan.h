@@ -1,0 +1,57 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/state/json_shape.h>
+
+#include <bit>
+#include <cstdint>
+#include <utility>
+
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
+namespace weir::internal {
+
+// The first quote, backslash, control character or byte above 0x7f; `end` if there is none.
+inline const char* find_json_special(const char* at, const char* end) {
+#ifdef __SSE2__
+  // NOLINTBEGIN(portability-simd-intrinsics): the loop below is the portable form
+  for (; end - at >= 16; at += 16) {
+    const __m128i bytes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
+    const __m128i special = _mm_or_si128(_mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
+                                                      _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\'))),
+                                         _mm_cmplt_epi8(bytes, _mm_set1_epi8(' ')));
+    if (const auto mask = static_cast<unsigned>(_mm_movemask_epi8(special)); mask != 0) {
+      return at + std::countr_zero(mask);
+    }
+  }
+  // NOLINTEND(portability-simd-intrinsics)
+#endif
+  while (at != end && static_cast<signed char>(*at) >= ' ' && *at != '"' && *at != '\\') {
+    ++at;
+  }
+  return at;
+}
+
+inline std::uint64_t largest_json_integer(const JsonShape& shape) {
+  return UINT64_MAX >> (64 - (8 * shape.size) + (shape.is_signed ? 1 : 0));
+}
+inline std::int64_t smallest_json_integer(const JsonShape& shape) {
+  return shape.is_signed ? -static_cast<std::int64_t>(largest_json_integer(shape)) - 1 : 0;
+}
+// False if the number is out of the type's range.
+inline bool store_json_integer(std::int64_t number, const JsonShape& shape, void* value) {
+  const bool fits = number >= smallest_json_integer(shape) &&
+                    std::cmp_less_equal(number, largest_json_integer(shape));
+  if (fits) {
+    shape.store(value, static_cast<std::uint64_t>(number));
+  }
+  return fits;
+}
+
+// Reads the most common documents in one pass. It gives up at any error, and at escapes, exponents,
+// maps, tuples and converted members: then it returns false, and `value` is partly overwritten.
+bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
+
+}  // namespace weir::internal
