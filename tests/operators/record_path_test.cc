@@ -187,6 +187,42 @@ TEST_F(RecordPath, ATableWithATimestampFunctionDecodesOnce) {
   EXPECT_EQ(app_->store(kRows).get("k").value()->item, "b");
 }
 
+// The joining task holds its direct input until the repartitioned one has caught up.
+TEST_F(RecordPath, AHeldInputKeepsEachDecodedValueWithItsRecord) {
+  world_.make_topic("direct", 2);
+  const auto latest =
+      builder_.from(kBids, time_of).select_key(item_of).to_table(KvStore<std::string, Bid>{"rows"});
+  int joined = 0;
+  builder_.from(Topic<std::string, Bid>{"direct"}, time_of)
+      .join(latest, [](const Bid& bid, const Bid& row) { return std::pair(bid.time, row.time); })
+      .for_each([&](const std::string& /*key*/, const auto& times, const RecordContext& context) {
+        EXPECT_EQ(times.first, context.timestamp);
+        EXPECT_EQ(times.first, (2 * context.offset.value()) + 1);
+        EXPECT_EQ(times.second, times.first - 1);
+        ++joined;
+      });
+  fill();
+  for (int time = 1; time < kPerPartition; time += 2) {
+    world_.produce("direct", partition_for_key("a", 2).value(),
+                   {{ByteView("a"), ByteView(bid_text("a", time)), 1, {}}});
+  }
+  ASSERT_TRUE(run(builder_).ok());
+  EXPECT_EQ(joined, kPerPartition / 2);
+}
+
+TEST(RecordPathValues, StayInOrderWhileTheQueueIsNeverEmpty) {
+  internal::DecodedValues<std::string> values;
+  constexpr int kAhead = 10;
+  for (int i = 0; i < 200; ++i) {
+    ASSERT_TRUE(values.next()->read(ByteView(std::to_string(i)), nullptr).ok());
+    values.keep(Offset(2 * i));
+    if (const int next = i - kAhead; next >= 0 && next % 3 != 0) {
+      EXPECT_EQ(values.take(Offset((2 * next) - 1)), nullptr);
+      EXPECT_EQ(values.take(Offset(2 * next))->get(), std::to_string(next));
+    }
+  }
+}
+
 TEST_F(RecordPath, AssumedPartitioningNeedsNoTopicAndAWrongClaimStops) {
   builder_.from(kBids).select_key(item_of).assume_partitioned().group_by_key().count(kTotals);
   for (int i = 0; i < 6; ++i) {
