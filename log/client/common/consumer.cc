@@ -251,8 +251,10 @@ Status Consumer::poll_each(
   WEIR_TRY(take_rejection());
   WEIR_TRY_ASSIGN(const ConsumerRecords records, poll(timeout));
   bool took_any = false;
+  Status outage;
+  std::set<TopicPartition> waiting;
   for (const ConsumerBatch& batch : records.batches()) {
-    if (rejected_.contains(*batch.partition)) {
+    if (rejected_.contains(*batch.partition) || waiting.contains(*batch.partition)) {
       continue;
     }
     for (const RecordView& record : batch.records) {
@@ -261,6 +263,11 @@ Status Consumer::poll_each(
         const std::uint32_t index = *fetches_->find(*batch.partition);
         WEIR_TRY(fetches_->seek(index, record.offset, batch.leader_epoch));
         fetches_->at(index).topic_id = batch.block->topic_id;
+        if (is_retriable(taken.error().code()) || taken.error().code() == Errc::kUnauthorized) {
+          outage = taken;
+          waiting.insert(*batch.partition);
+          break;
+        }
         fetches_->at(index).failure =
             Error(taken.error().code(),
                   fmt::format("{}; to skip the record, seek to offset {}", taken.error().message(),
@@ -271,7 +278,8 @@ Status Consumer::poll_each(
       took_any = true;
     }
   }
-  return took_any ? Status() : take_rejection();
+  WEIR_TRY(took_any ? Status() : take_rejection());
+  return took_any ? Status() : outage;
 }
 
 // poll() repeats a partition's failure only when it has no records, which on a busy topic is never.

@@ -18,7 +18,9 @@ Status check_producer_options(const ProducerOptions& options) {
 
 }  // namespace
 
-Producer::Producer(std::unique_ptr<ProducerCore> impl) : impl_(std::move(impl)) {}
+Producer::Producer(std::unique_ptr<ProducerCore> impl,
+                   std::shared_ptr<const SerdeEnvironment> serdes)
+    : serdes_(std::move(serdes)), impl_(std::move(impl)) {}
 Producer::~Producer() = default;
 
 Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptions options) {
@@ -32,8 +34,9 @@ Result<std::unique_ptr<Producer>> Producer::open(EmbeddedLog& log, ProducerOptio
       options.acks == Acks::kAll) {
     WEIR_TRY_ASSIGN(id, directory.next_producer_id());
   }
-  return std::unique_ptr<Producer>(
-      new Producer(std::make_unique<EmbeddedProducer>(directory, std::move(options), id)));
+  auto serdes = options.serde_environment;
+  return std::unique_ptr<Producer>(new Producer(
+      std::make_unique<EmbeddedProducer>(directory, std::move(options), id), std::move(serdes)));
 }
 
 Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptions options) {
@@ -43,8 +46,9 @@ Result<std::unique_ptr<Producer>> Producer::open(Backend& backend, ProducerOptio
     return open(*embedded, std::move(options));
   }
   WEIR_TRY(check_producer_options(options));
+  auto serdes = options.serde_environment;
   WEIR_TRY_ASSIGN(auto core, SinkProducer::open(backend, std::move(options)));
-  return std::unique_ptr<Producer>(new Producer(std::move(core)));
+  return std::unique_ptr<Producer>(new Producer(std::move(core), std::move(serdes)));
 }
 
 Status Producer::send(const ProducerRecord& record, Callback done) {

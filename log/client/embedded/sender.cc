@@ -290,7 +290,8 @@ Status Sender::Impl::close(Duration timeout) {
   return std::exchange(first_error_, Status());
 }
 
-Sender::Sender(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
+Sender::Sender(std::unique_ptr<Impl> impl, std::shared_ptr<const SerdeEnvironment> serdes)
+    : serdes_(std::move(serdes)), impl_(std::move(impl)) {}
 Sender::~Sender() = default;
 
 Result<std::unique_ptr<Sender>> Sender::open(EmbeddedLog& log, SenderOptions options) {
@@ -301,7 +302,8 @@ Result<std::unique_ptr<Sender>> Sender::open(EmbeddedLog& log, SenderOptions opt
 Result<std::unique_ptr<Sender>> Sender::open(Backend& backend, SenderOptions options) {
   WEIR_TRY(check_options(options));
   WEIR_TRY_ASSIGN(std::unique_ptr<Producer> producer, Producer::open(backend, options.producer));
-  return std::unique_ptr<Sender>(new Sender(std::make_unique<Impl>(std::move(producer), options)));
+  return std::unique_ptr<Sender>(new Sender(std::make_unique<Impl>(std::move(producer), options),
+                                            options.producer.serde_environment));
 }
 
 Status Sender::send(const ProducerRecord& record, Producer::Callback done) {

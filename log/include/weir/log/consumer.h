@@ -42,6 +42,8 @@ struct ConsumerOptions {
   Duration max_poll_interval = std::chrono::minutes(5);  // max.poll.interval.ms
   // Tells when to commit automatically, and "now" for by_duration; null: the machine's clock.
   const Clock* clock = nullptr;
+  // For the serdes of typed records: a schema registry and its settings.
+  std::shared_ptr<const SerdeEnvironment> serde_environment = {};
 
   // By Kafka's names. Errors: kInvalidConfig with every mistake.
   static Result<ConsumerOptions> parse(const std::map<std::string, std::string>& settings);
@@ -179,12 +181,13 @@ class Consumer {
   Result<ConsumerRecords> poll(Duration timeout);
   // poll() that decodes with the serdes of a Topic<K, V>. A record that cannot be decoded is never
   // skipped or committed: the records before it are returned, the next poll fails, and its
-  // partition stays at that record until seek(). Errors also: those of decode().
+  // partition stays at that record until seek(). After a serde outage, the next poll tries the
+  // record again. Errors also: those of decode().
   template <TypedTopic T>
   Result<std::vector<RecordOf<T>>> poll(const T& topic, Duration timeout) {
     std::vector<RecordOf<T>> records;
     const auto take = [&](const TopicPartition& partition, const RecordView& record) -> Status {
-      WEIR_TRY_ASSIGN(RecordOf<T> decoded, log::decode(topic, partition, record));
+      WEIR_TRY_ASSIGN(RecordOf<T> decoded, decode(topic, partition, record));
       records.push_back(std::move(decoded));
       return {};
     };
@@ -204,6 +207,13 @@ class Consumer {
   Status pause(const std::vector<TopicPartition>& partitions);
   Status resume(const std::vector<TopicPartition>& partitions);
   std::vector<TopicPartition> paused() const;
+
+  // log::decode() with this consumer's serde_environment.
+  template <TypedTopic T>
+  Result<RecordOf<T>> decode(const T& topic, const TopicPartition& partition,
+                             const RecordView& record) {
+    return log::decode(topic, partition, record, &serdes_);
+  }
 
   // Errors: kInvalidArgument (not assigned), and as poll() when the position is to be found.
   Result<Offset> position(const TopicPartition& partition);
@@ -285,6 +295,7 @@ class Consumer {
 
   Backend& backend_;
   const ConsumerOptions options_;
+  weir::internal::ClientSerdes serdes_{options_.serde_environment};
   const Clock& clock_;
   const std::unique_ptr<const OffsetReset> reset_;
   std::unique_ptr<RecordSource> source_;

@@ -2,6 +2,7 @@
 
 #include <weir/log/embedded_log.h>
 #include <weir/runtime/backend.h>
+#include <weir/runtime/client_serdes.h>
 #include <weir/runtime/typed_topic.h>
 
 #include <functional>
@@ -57,6 +58,8 @@ struct ProducerOptions {
   PartitionFunction partition_function;             // set: used instead of `partitioner`
   // compression.type and its level; a topic with a compression.type of its own overrides it.
   Compression compression;
+  // For the serdes of typed records: a schema registry and its settings.
+  std::shared_ptr<const SerdeEnvironment> serde_environment = {};
 
   // By Kafka's names. Errors: kInvalidConfig with every mistake.
   static Result<ProducerOptions> parse(const std::map<std::string, std::string>& settings);
@@ -81,6 +84,9 @@ struct SendOptions {
 // Serializes typed records. A result borrows from the encoder until its next call.
 class RecordEncoder {
  public:
+  RecordEncoder() = default;
+  explicit RecordEncoder(weir::internal::ClientSerdes& serdes) : serdes_(&serdes) {}
+
   // `key` is null for a record without a key. Errors: kInvalidRecord (the serde rejects a value).
   template <TypedTopic T>
   Result<ProducerRecord> encode(const T& topic, const typename T::Key* key,
@@ -88,14 +94,27 @@ class RecordEncoder {
     using weir::internal::FieldCodec;
     ProducerRecord record{std::string(topic.name), options.partition, {}, {},
                           options.timestamp,       options.headers};
-    if (key != nullptr) {
-      WEIR_TRY_ASSIGN(record.key, FieldCodec<typename T::Key>::encode(*key, key_));
+    using KeyCodec = FieldCodec<typename T::Key>;
+    using ValueCodec = FieldCodec<typename T::Value>;
+    constexpr bool kChangesHeaders = KeyCodec::kHasContext || ValueCodec::kHasContext;
+    if constexpr (kChangesHeaders) {
+      headers_ = Headers(options.headers);
     }
-    WEIR_TRY_ASSIGN(record.value, FieldCodec<typename T::Value>::encode(value, value_));
+    if (key != nullptr) {
+      WEIR_TRY_ASSIGN(record.key,
+                      KeyCodec::encode(*key, key_, {serdes_, topic.name, true}, &headers_));
+    }
+    WEIR_TRY_ASSIGN(record.value,
+                    ValueCodec::encode(value, value_, {serdes_, topic.name, false}, &headers_));
+    if constexpr (kChangesHeaders) {
+      record.headers = headers_.view();
+    }
     return record;
   }
 
  private:
+  weir::internal::ClientSerdes* serdes_ = nullptr;
+  Headers headers_;
   std::string key_;
   std::string value_;
 };
@@ -153,7 +172,7 @@ class Producer {
   template <TypedTopic T>
   Status send(const T& topic, const typename T::Key& key, const typename T::Value& value,
               const SendOptions& options = {}, Callback done = {}) {
-    RecordEncoder encoder;
+    RecordEncoder encoder(serdes_);
     WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
     return send(record, std::move(done));
   }
@@ -161,7 +180,7 @@ class Producer {
   Result<RecordMetadata> send_sync(const T& topic, const typename T::Key& key,
                                    const typename T::Value& value,
                                    const SendOptions& options = {}) {
-    RecordEncoder encoder;
+    RecordEncoder encoder(serdes_);
     WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
     return send_sync(record);
   }
@@ -169,7 +188,7 @@ class Producer {
   template <TypedTopic T>
   Status send_value(const T& topic, const typename T::Value& value, const SendOptions& options = {},
                     Callback done = {}) {
-    RecordEncoder encoder;
+    RecordEncoder encoder(serdes_);
     WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, nullptr, value, options));
     return send(record, std::move(done));
   }
@@ -213,7 +232,8 @@ class Producer {
 
  private:
   friend class Sender;  // writes what belongs together as one batch
-  explicit Producer(std::unique_ptr<ProducerCore> impl);
+  Producer(std::unique_ptr<ProducerCore> impl, std::shared_ptr<const SerdeEnvironment> serdes);
+  weir::internal::ClientSerdes serdes_;
   std::unique_ptr<ProducerCore> impl_;
 };
 

@@ -57,7 +57,7 @@ class Sender {
   template <TypedTopic T>
   Status send(const T& topic, const typename T::Key& key, const typename T::Value& value,
               const SendOptions& options = {}, Producer::Callback done = {}) {
-    RecordEncoder encoder;
+    RecordEncoder encoder(serdes_);
     WEIR_TRY_ASSIGN(const ProducerRecord record, encoder.encode(topic, &key, value, options));
     return send(record, std::move(done));
   }
@@ -70,7 +70,8 @@ class Sender {
 
  private:
   class Impl;
-  explicit Sender(std::unique_ptr<Impl> impl);
+  Sender(std::unique_ptr<Impl> impl, std::shared_ptr<const SerdeEnvironment> serdes);
+  weir::internal::ClientSerdes serdes_;
   std::unique_ptr<Impl> impl_;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/runtime/client_serdes.h>
 #include <weir/runtime/record.h>
 #include <weir/runtime/typed_topic.h>
 
@@ -24,10 +25,12 @@ template <TypedTopic T>
 using RecordOf = TypedRecord<typename T::Key, typename T::Value>;
 
 // Decodes one record of an untyped poll. Errors: kInvalidArgument (it is from another topic),
-// kCorrupt (the serde rejects it, or its value is null and V is not a std::optional).
+// kCorrupt (the serde rejects it, or its value is null and V is not a std::optional). For a serde
+// that needs a schema registry, use Consumer::decode().
 template <TypedTopic T>
 Result<RecordOf<T>> decode(const T& topic, const TopicPartition& partition,
-                           const RecordView& record) {
+                           const RecordView& record,
+                           weir::internal::ClientSerdes* serdes = nullptr) {
   using Key = typename T::Key;
   if (partition.topic != topic.name) {
     return Error(Errc::kInvalidArgument, partition.to_string() + " is not a partition of topic " +
@@ -41,9 +44,11 @@ Result<RecordOf<T>> decode(const T& topic, const TopicPartition& partition,
         return Key();
       }
     }
-    return weir::internal::FieldCodec<Key>::decode(record.key);
+    return weir::internal::FieldCodec<Key>::decode(record.key, {serdes, topic.name, true},
+                                                   record.headers);
   }();
-  auto value = weir::internal::FieldCodec<typename T::Value>::decode(record.value);
+  auto value = weir::internal::FieldCodec<typename T::Value>::decode(
+      record.value, {serdes, topic.name, false}, record.headers);
   if (!key.ok() || !value.ok()) {
     return Error(key.ok() ? value.error() : key.error())
         .with_context(partition.to_string() + " offset " + std::to_string(record.offset.value()) +
