@@ -43,8 +43,8 @@ Status GlobalReplica::open_store(state::CheckpointDatabase* database) {
       .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes)};
   WEIR_TRY_ASSIGN(store_, state::KeyValueStore::open(store, saved_rows_.get(),
                                                      &environment_.executor, environment_.clock));
-  writer_ = std::make_unique<GlobalStoreWriter>(table_, *store_,
-                                                error_policies_of(options_).deserialization);
+  writer_ = std::make_unique<GlobalStoreWriter>(
+      table_, *store_, error_policies_of(options_).deserialization, &serdes_);
   return {};
 }
 
@@ -127,6 +127,7 @@ Status GlobalReplica::add_partitions() {
     positions_.push_back({topic.id, log.log_start});
     source_.reset();
   }
+  writer_->set_partitions(topic.partitions);
   next_topic_check_ = environment_.clock.monotonic() + kGlobalTopicCheck;
   return {};
 }

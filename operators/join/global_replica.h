@@ -31,6 +31,10 @@ class GlobalReplica {
   Status checkpoint();
 
   state::KeyValueStore& store() { return *store_; }
+  // Whether the last poll() ended with a serde outage.
+  bool is_paused() const { return writer_ != nullptr && writer_->is_paused(); }
+  // Continues a load() that ended with a serde outage.
+  Status catch_up();
   const TaskContext& context() const { return writer_->context(); }
 
  private:
@@ -40,10 +44,10 @@ class GlobalReplica {
   Status add_partitions();
   Status open_source();
   Status read(Duration timeout);
-  Status catch_up();
 
   const PlanGlobalTable& table_;
   const AppOptions& options_;
+  const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   Backend& log_;
   Environment environment_;
   std::unique_ptr<state::CheckpointStore> saved_rows_;

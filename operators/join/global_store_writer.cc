@@ -5,38 +5,75 @@
 namespace weir::internal {
 
 GlobalStoreWriter::GlobalStoreWriter(const PlanGlobalTable& table, state::KeyValueStore& store,
-                                     ErrorResponse on_invalid)
-    : table_(table), store_(store), key_(table.key()), value_(table.value()) {
+                                     ErrorResponse on_invalid, const SerdeEnvironment* serdes)
+    : table_(table), store_(store), key_(table.key()), value_(table.value()), contexts_(serdes) {
   ErrorPolicies policies;
   policies.deserialization = on_invalid;
   context_.set_error_policies(policies, nullptr);
 }
 
-bool GlobalStoreWriter::is_valid(const RecordView& record, const Flow& flow) {
-  const NodeSite site{context_, table_.name};
-  const auto is_readable = [&](ErasedSerde& serde, NullableBytes bytes, const char* what) {
-    return bytes.is_null() ||
-           site.read(flow, what, [&] { return serde.read(bytes.view()).status(); });
+// Checks the bytes, and replaces those of a context serde by bytes without a schema id.
+bool GlobalStoreWriter::to_stored(ErasedSerde& serde, RecordSide side, NullableBytes& bytes,
+                                  const Flow& flow) {
+  const auto read = [&]() -> Status {
+    if (!serde.has_context()) {
+      return serde.read(bytes.view()).status();
+    }
+    SerdeContext& context = contexts_.find(table_.topic, side, &serde);
+    WEIR_TRY_ASSIGN(const void* object,
+                    serde.read(bytes.view(), with_headers(&context, flow.record.headers)));
+    bytes = serde.write(object);
+    return {};
   };
-  if (record.key.is_null()) {
+  const NodeSite site{context_, table_.name};
+  return bytes.is_null() || site.read(flow, side == RecordSide::kKey ? "key" : "value", read);
+}
+
+bool GlobalStoreWriter::to_stored(RecordView& row, const Flow& flow) {
+  if (row.key.is_null()) {
     context_.drop(DropReason::kNullKey, flow);
     return false;
   }
   try {
-    return is_readable(*key_, record.key, "key") && is_readable(*value_, record.value, "value");
+    return to_stored(*key_, RecordSide::kKey, row.key, flow) &&
+           to_stored(*value_, RecordSide::kValue, row.value, flow);
   } catch (...) {
     return false;  // the context holds the error
   }
 }
 
+Status GlobalStoreWriter::put(const RecordView& row) {
+  const ByteView key = row.key.view();
+  if (orders_by_time_) {
+    WEIR_TRY_ASSIGN(const auto stored, store_.get(key));
+    const auto deleted = deleted_at_.find(key);
+    if ((stored.has_value() && stored->timestamp > row.timestamp) ||
+        (deleted != deleted_at_.end() && deleted->second > row.timestamp)) {
+      return {};
+    }
+    if (row.value.is_null()) {
+      if (deleted_at_.size() >= kDeletedKeysMax) {
+        deleted_at_.clear();
+      }
+      deleted_at_[std::string(key)] = row.timestamp;
+    }
+  }
+  return store_.put(key, row.value, row.timestamp);
+}
+
 Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordView> records) {
+  is_paused_ = false;
   Flow flow;
   flow.record.topic = table_.topic;
   flow.record.partition = partition;
   for (const RecordView& record : records) {
     begin_record(record, flow);
-    if (is_valid(record, flow)) {
-      WEIR_TRY(store_.put(record.key.view(), record.value, record.timestamp));
+    if (RecordView row = record; to_stored(row, flow)) {
+      WEIR_TRY(put(row));
+    } else if (Status outage = context_.take_outage(); !outage.ok()) {
+      is_paused_ = true;
+      return std::move(outage).error().with_context(
+          fmt::format("{}-{} offset {}", table_.topic, partition.value(), record.offset.value()));
     } else if (context_.failed()) {
       return Error(context_.status().error())
           .with_context(fmt::format("{}-{} offset {} (to skip such records, set "

@@ -4,6 +4,7 @@
 
 #include <weir/state/key_value_store.h>
 
+#include <map>
 #include <memory>
 #include <span>
 
@@ -12,17 +13,29 @@ namespace weir::internal {
 // Applies the records of a global table's topic to its store. Threading: that of the store.
 class GlobalStoreWriter {
  public:
-  // Borrows `table` and `store`. `on_invalid` applies to records that cannot be deserialized.
+  // Borrows all. `on_invalid` applies to records that cannot be deserialized.
   GlobalStoreWriter(const PlanGlobalTable& table, state::KeyValueStore& store,
-                    ErrorResponse on_invalid);
+                    ErrorResponse on_invalid, const SerdeEnvironment* serdes);
+
+  // In several partitions, equal keys with different schema ids have no order but their timestamps.
+  void set_partitions(std::int32_t partitions) {
+    orders_by_time_ = partitions > 1 && key_->has_context();
+  }
 
   // On success the records are visible to KeyValueStore::get_committed().
+  // Errors also: a serde outage, after which the same records may be applied again.
   Status apply(PartitionId partition, std::span<const RecordView> records);
+  // Whether the last apply() ended with a serde outage.
+  bool is_paused() const { return is_paused_; }
   // Counts dropped records, and has failed if apply() stopped at an invalid one.
   const TaskContext& context() const { return context_; }
 
  private:
-  bool is_valid(const RecordView& record, const Flow& flow);
+  static constexpr std::size_t kDeletedKeysMax = 1U << 20U;
+
+  bool to_stored(ErasedSerde& serde, RecordSide side, NullableBytes& bytes, const Flow& flow);
+  bool to_stored(RecordView& row, const Flow& flow);
+  Status put(const RecordView& row);
   Status publish();
 
   TaskContext context_;
@@ -30,6 +43,11 @@ class GlobalStoreWriter {
   state::KeyValueStore& store_;
   std::unique_ptr<ErasedSerde> key_;
   std::unique_ptr<ErasedSerde> value_;
+  SerdeContexts contexts_;
+  // When keys were deleted, if orders_by_time_. Cleared when it has kDeletedKeysMax entries.
+  std::map<std::string, Timestamp, std::less<>> deleted_at_;
+  bool orders_by_time_ = false;
+  bool is_paused_ = false;
 };
 
 }  // namespace weir::internal
