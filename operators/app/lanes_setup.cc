@@ -22,6 +22,18 @@ Outcome as_of_the_handler(Outcome outcome, OnExhausted on_exhausted) {
   return outcome;
 }
 
+void set_serde_options(const Plan& plan, const SubTopology& sub_topology, const AppOptions& app,
+                       SessionProcessorOptions& options) {
+  options.schema_registry = app.schema_registry;
+  options.serde_settings = app.serde_settings;
+  for (const NodeId id : sub_topology.nodes) {
+    if (const PlanNode& node = plan.nodes[id]; node.is_internal) {
+      options.internal_topics.push_back(
+          topic_on_log(plan, app.application_id, node.topics.front()));
+    }
+  }
+}
+
 bool drop_if_null(const LanesStage& stage, const RecordView& record,
                   std::atomic<std::uint64_t>& dropped) {
   const bool is_dropped = (record.key.is_null() && !stage.accepts_null_key) ||
@@ -83,6 +95,7 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   if (options.dead_letter_topic.empty()) {
     options.dead_letter_topic = app.dead_letter_topic;
   }
+  set_serde_options(plan, sub_topology, app, options);
   options.classify = [classify = options.classify ? options.classify : retry_thrown,
                       on_exhausted =
                           options.lanes.retry.on_exhausted](const std::exception& thrown) {
