@@ -32,7 +32,7 @@ std::set<std::string> stores_reached(const Plan& plan, const SubTopology& part, 
   std::set<std::string> stores;
   for (const NodeId id : part.nodes) {
     const PlanNode& node = plan.nodes[id];
-    if (reached.contains(id)) {
+    if (reached.contains(id) && !node.assumes_partitioned) {
       reached.insert(node.children.begin(), node.children.end());
       stores.insert(node.stores.begin(), node.stores.end());
       stores.insert(node.read_stores.begin(), node.read_stores.end());
