@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -13,6 +14,7 @@ namespace weir::internal {
 
 // Stamps what a task writes to ordered topics: with the stamp of the record that it is processing,
 // or else with that of the last one. Stamps never decrease, so readers keep the task's order.
+// Only a record that was held back since an earlier place of the same commit is stamped with that.
 //
 // Threading: confined to the task.
 class Stamper {
@@ -33,18 +35,28 @@ class Stamper {
   // Readers may now pass the last stamp.
   void committed() { is_untimed_ = true; }
 
+  // The place of a record that is written now.
+  Place current() const {
+    if (places_.empty()) {
+      return {written_, writer_, is_untimed_};
+    }
+    const Place& place = places_[std::min(*progress_, places_.size() - 1)];
+    return {std::max(written_, place.stamp), writer_, place.is_untimed};
+  }
+  // The next record gets `place`. Requires: current() returned it since the last commit.
+  void backdate_next(const Place& place) { backdated_ = place; }
+
   // Appends the header and returns true, unless the log is to choose the record's timestamp.
   bool append_header(Timestamp timestamp, std::string& headers) {
-    bool is_untimed = is_untimed_;
-    if (!places_.empty()) {
-      const Place& place = places_[std::min(*progress_, places_.size() - 1)];
-      written_ = std::max(written_, place.stamp);
-      is_untimed = place.is_untimed;
+    Place place = current();
+    written_ = place.stamp;
+    if (backdated_.has_value()) [[unlikely]] {
+      place = *std::exchange(backdated_, std::nullopt);
     }
     if (timestamp < 0) {
       return false;
     }
-    append_stamp_header({written_, writer_, is_untimed}, timestamp, headers);
+    append_stamp_header(place, timestamp, headers);
     return true;
   }
   // Adds a stamped record of this size to the memory that readers need.
@@ -59,6 +71,7 @@ class Stamper {
   std::span<const Place> places_;
   const std::size_t* progress_ = nullptr;
   Stamp written_;
+  std::optional<Place> backdated_;
   bool is_untimed_ = true;
   std::size_t bytes_ = 0;
 };

@@ -1,5 +1,7 @@
 #include "operators/window/aligned_aggregator.h"
 
+#include <weir/operators/internal/key_numbers.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -15,17 +17,23 @@ class PaneCounter final : public AlignedAggregator {
   using AlignedAggregator::AlignedAggregator;
 
   void flush_buffered(Timestamp /*stream_time*/, bool /*early*/) override {
+    if (sums_.empty()) {
+      return;
+    }
     Flow flow;
-    for (const Sum& sum : sums_) {
+    for (std::size_t number = 0; number < sums_.size(); ++number) {
+      prefetch_rows(number + (2 * kSumsAhead), &state::KeyValueStore::prefetch);
+      prefetch_rows(number + kSumsAhead, &state::KeyValueStore::prefetch_entry);
+      const Sum& sum = sums_[number];
       for (Timestamp start = sum.first; start <= sum.last; start += shape().advance_ms) {
-        Entry* entry = checked(store_.find_or_load(sum.key, start));
+        Entry* entry = checked(store_.find_or_load(keys_.key(number), start));
         const NullableBytes stored = state::KeyValueStore::value(*entry);
         const Timestamp latest =
             stored.is_null() ? kNoTimestamp : state::KeyValueStore::timestamp(*entry);
         write(entry, start, add_count(stored, sum.count), std::max(latest, sum.latest), flow);
       }
-      slots_[sum.slot] = 0;
     }
+    keys_.clear();
     sums_.clear();
     row_bytes_ = 0;
   }
@@ -34,63 +42,45 @@ class PaneCounter final : public AlignedAggregator {
   void prefetch(std::span<const RecordView> /*records*/) override {}
 
   void add_to_windows(ByteView key, Timestamp first, Timestamp last, Flow& flow) override {
-    const std::size_t slot = find_slot(key, first, last);
-    if (slots_[slot] != 0) [[likely]] {
-      Sum& sum = sums_[slots_[slot] - 1];
-      ++sum.count;
+    const std::size_t number = keys_.find(key, last);
+    if (number < sums_.size() && sums_[number].first == first) [[likely]] {
+      Sum& sum = sums_[number];
+      sum.count += weight();
       sum.latest = std::max(sum.latest, flow.record.timestamp);
       return;
     }
-    sums_.push_back({std::string(key), first, last, 1, flow.record.timestamp, slot});
-    slots_[slot] = static_cast<std::uint32_t>(sums_.size());
+    keys_.add(key);
+    sums_.push_back({first, last, weight(), flow.record.timestamp});
     const auto windows = static_cast<std::size_t>((last - first) / shape().advance_ms) + 1;
     row_bytes_ += windows * (sizeof(Entry) + key.size());
-    if (row_bytes_ > rows().options().hot_bytes_max / 4) {
+    if (row_bytes_ > std::min(rows().options().hot_bytes_max / 4, kRowBytesMax)) {
       flush_buffered(flow.record.stream_time, true);
-    } else if (sums_.size() * kSlotsPerSum > slots_.size()) {
-      grow();
     }
   }
 
  private:
-  static constexpr std::size_t kSlotsPerSum = 8;
+  static constexpr std::size_t kSumsAhead = 2;
+  static constexpr std::size_t kRowBytesMax = 1U << 30U;
 
   struct Sum {
-    std::string key;
     Timestamp first = 0;  // window starts
     Timestamp last = 0;
     std::int64_t count = 0;
     Timestamp latest = 0;
-    std::size_t slot = 0;
   };
 
-  // The slot of the sum, or the empty one where it belongs.
-  std::size_t find_slot(ByteView key, Timestamp first, Timestamp last) const {
-    constexpr std::uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;
-    const std::uint64_t hash =
-        state::KeyValueStore::hash(key) + (static_cast<std::uint64_t>(last) * kGoldenRatio);
-    const std::size_t mask = slots_.size() - 1;
-    std::size_t slot = (hash >> 32U) & mask;
-    for (; slots_[slot] != 0; slot = (slot + 1) & mask) {
-      const Sum& sum = sums_[slots_[slot] - 1];
-      if (sum.last == last && sum.first == first && sum.key == key) {
-        break;
-      }
+  void prefetch_rows(std::size_t number, void (state::KeyValueStore::*load)(std::uint64_t) const) {
+    if (number >= sums_.size() || rows().entries() <= kRowsInCpuCache) {
+      return;
     }
-    return slot;
-  }
-
-  void grow() {
-    slots_.assign(slots_.size() * 2, 0);
-    std::uint32_t number = 0;
-    for (Sum& sum : sums_) {
-      sum.slot = find_slot(sum.key, sum.first, sum.last);
-      slots_[sum.slot] = ++number;
+    const Sum& sum = sums_[number];
+    for (Timestamp start = sum.first; start <= sum.last; start += shape().advance_ms) {
+      (rows().*load)(state::KeyValueStore::hash(store_.row_key(keys_.key(number), start)));
     }
   }
 
+  KeyNumbers keys_;  // tagged with Sum::last
   std::vector<Sum> sums_;
-  std::vector<std::uint32_t> slots_ = std::vector<std::uint32_t>(kSlotsPerSum);  // index + 1, or 0
   std::size_t row_bytes_ = 0;
 };
 

@@ -56,7 +56,7 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
     return true;
   }
   // A record never belongs to a window that its own timestamp closes.
-  if (time >= next_close_) {
+  if (time >= next_close_ && !shape_.is_processing_time) {
     advance_time(time, flow);
   }
   time_ = std::max(time_, time);
@@ -72,22 +72,25 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
 }
 
 void WindowAggregator::drop_late(const Flow& flow) {
-  site_.task.drop(DropReason::kLate, flow);
+  for (std::int64_t i = 0; i < weight(); ++i) {
+    site_.task.drop(DropReason::kLate, flow);
+  }
   if (std::exchange(is_late_, true)) {
     return;
   }
   // After a restart, only the time at which the last window closed is known.
   const Timestamp closed_at =
       shape_.closes_at(open_from_ - (shape_.kind == WindowKind::kHopping ? shape_.advance_ms : 1));
-  site_.task.late_records().add({LateKind::kWindow, rows().options().name,
-                                 std::max(time_, closed_at) - flow.record.timestamp,
-                                 shape_.grace_ms});
+  for (std::int64_t i = 0; i < weight(); ++i) {
+    site_.task.late_records().add({LateKind::kWindow, rows().options().name,
+                                   std::max(time_, closed_at) - flow.record.timestamp,
+                                   shape_.grace_ms});
+  }
 }
 
 void WindowAggregator::receive_run(std::span<const RecordView> records, Flow& flow,
                                    std::size_t& progress) {
   constexpr std::size_t kBatch = 32;
-  constexpr std::size_t kRowsInCpuCache = 16'384;
   for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
     if (progress % kBatch == 0 && rows().entries() > kRowsInCpuCache) {
       prefetch(records.subspan(progress, std::min(kBatch, records.size() - progress)));
@@ -117,6 +120,10 @@ void WindowAggregator::receive_raw(const RecordView& record, Flow& flow) {
 
 void WindowAggregator::update(Entry* entry, Timestamp position, NullableBytes base,
                               Timestamp timestamp, Flow& flow) {
+  if (!input_.is_count) {
+    input_.types.row = {state::KeyValueStore::key(*entry).substr(sizeof(Timestamp)), position,
+                        timestamp};
+  }
   if (!cache_.wants_old_value() || !state::KeyValueStore::value(*entry).is_null()) [[likely]] {
     write(entry, position, add(base), timestamp, flow);
     return;
@@ -172,12 +179,15 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
   result.start = row.start;
   result.end = shape_.end_of(row.time);
   flow.record.timestamp = shape_.kind == WindowKind::kSession ? row.time : row.timestamp;
+  if (options_.result_time == ResultTime::kWindowEnd) {
+    flow.record.timestamp = shape_.is_aligned() ? result.end - 1 : result.end;
+  }
   flow.has_key_bytes = false;
   site_.guard(flow, [&] { input_.types.forward(result, flow); });
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
-  if (options_.clock != WindowClock::kPerInput) {
+  if (options_.clock != WindowClock::kPerInput && !shape_.is_processing_time) {
     time = std::max(time, rows_.observed_time());  // reached in an earlier run
   }
   time_ = std::max(time_, time);
@@ -206,7 +216,7 @@ void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
       return false;
     }
     bounds_.make_room();
-    forward(row, {.key = row.key, .value = row.value}, closing);
+    emit_final(row, closing);
     return !site_.task.failed();
   }));
 }

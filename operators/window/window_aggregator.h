@@ -42,14 +42,22 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void emit(const Entry& entry, NullableBytes old_value, Flow& flow) final;
 
  protected:
+  static constexpr std::size_t kRowsInCpuCache = 16'384;  // smaller stores need no prefetching
+
   // Adds the current record to its open windows. Returns false if they are all closed.
   virtual bool aggregate(ByteView key, Flow& flow) = 0;
   // Announces records that aggregate() is about to receive.
   virtual void prefetch(std::span<const RecordView> /*records*/) {}
+  // Called for the rows of closed windows, ordered by position and key.
+  virtual void emit_final(const state::TimedRow& row, const Flow& flow) {
+    forward(row, {.key = row.key, .value = row.value}, flow);
+  }
+  void forward(const state::TimedRow& row, WindowResult result, Flow flow);
 
   // As in WindowTypes.
+  std::int64_t weight() const { return input_.types.weight; }
   NullableBytes add(NullableBytes aggregate) {
-    return input_.is_count ? add_count(aggregate, 1) : input_.types.add(aggregate);
+    return input_.is_count ? add_count(aggregate, weight()) : input_.types.add(aggregate);
   }
   NullableBytes merge(NullableBytes aggregate, ByteView other) {
     return input_.is_count ? add_count(aggregate, count_of(other))
@@ -105,7 +113,6 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
   void emit_closed(Timestamp from, const Flow& flow);
-  void forward(const state::TimedRow& row, WindowResult result, Flow flow);
 
   NodeSite site_;
   StoreCache& cache_;
@@ -129,5 +136,10 @@ std::unique_ptr<WindowLogic> make_aligned_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_pane_counter(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_sliding_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_session_aggregator(const WindowParts& parts);
+std::unique_ptr<WindowLogic> make_window_top(const WindowParts& parts);
+// Drives `windows` with the clock. `time` is committed with the task.
+std::unique_ptr<WindowLogic> make_processing_time_windows(std::unique_ptr<WindowLogic> windows,
+                                                          const WindowParts& parts,
+                                                          ProcessorHost& host, Timestamp& time);
 
 }  // namespace weir::internal

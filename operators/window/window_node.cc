@@ -10,6 +10,9 @@ namespace {
 
 std::unique_ptr<WindowLogic> make_window_logic(const WindowParts& parts) {
   const WindowShape& shape = *parts.options.shape;
+  if (parts.input.top != nullptr) {
+    return make_window_top(parts);
+  }
   if (shape.kind == WindowKind::kSession) {
     return make_session_aggregator(parts);
   }
@@ -31,28 +34,38 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
     input.takes_null_values = false;
   }
   takes_null_values_ = input.takes_null_values;
+  counts_partials_ = options.counts_partials;
   has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
   const std::string& store = slot.stores.front();
-  logic_ = make_window_logic(
-      {.site = site_,
-       .cache = wiring.store(store),
-       .bounds = store_bounds_of(wiring),
-       .options = options,
-       .input = input,
-       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),
-       .sends_old_values = slot.sends_old_values});
+  const WindowParts parts{
+      .site = site_,
+      .cache = wiring.store(store),
+      .bounds = store_bounds_of(wiring),
+      .options = options,
+      .input = input,
+      .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),
+      .sends_old_values = slot.sends_old_values};
+  logic_ = make_window_logic(parts);
+  if (options.shape->is_processing_time) {
+    logic_ = make_processing_time_windows(std::move(logic_), parts, wiring.processor_host(),
+                                          wiring.operator_time(store + ":clock"));
+  }
   if (options.late_topic.has_value()) {
     late_records_ = &wiring.sink(*options.late_topic);
-  } else if (input.is_count) {
+  } else if (input.is_count && !options.counts_partials && !options.shape->is_processing_time) {
     raw_ = logic_.get();
   }
 }
 
 std::int64_t WindowFactoryBase::result_delay_ms() const {
   const WindowShape& shape = *options_.shape;
-  return options_.emit == Emit::kOnClose
-             ? shape.size_ms + shape.grace_ms + (shape.is_aligned() ? 0 : 1)
-             : 0;
+  if (options_.emit != Emit::kOnClose || shape.is_processing_time) {
+    return 0;
+  }
+  if (options_.result_time == ResultTime::kWindowEnd && shape.kind != WindowKind::kSession) {
+    return shape.grace_ms + 1;
+  }
+  return shape.size_ms + shape.grace_ms + (shape.is_aligned() ? 0 : 1);
 }
 
 }  // namespace weir::internal

@@ -68,6 +68,12 @@ void fit_store_to_windows(PlanBuilder& plan, const WindowOptions& options,
   if (shape.kind == WindowKind::kUnlimited && options.emit == Emit::kOnClose) {
     report("an unlimited window never closes: use Emit::kOnUpdate");
   }
+  if (options.result_time == ResultTime::kWindowEnd && options.emit != Emit::kOnClose) {
+    report("only final results can have ResultTime::kWindowEnd: use Emit::kOnClose");
+  }
+  if (shape.is_processing_time && options.clock != WindowClock::kSingleInput) {
+    report("a cogroup cannot use processing time: merge the streams instead");
+  }
   const bool has_size = shape.kind == WindowKind::kHopping || shape.kind == WindowKind::kSliding;
   schema.window_size_ms = has_size ? shape.size_ms : 0;
   schema.extra_retention_ms = extra_retention_ms(options, schema.retention_ms);
@@ -91,10 +97,58 @@ void apply_window_options(PlanBuilder& plan, NodeId node) {
     // Only the task's time tells which rows were emitted, so they cannot move to another partition.
     plan.plan().stores.back().is_keyed_by_record = false;
   }
+  if (factory->options().shape->is_processing_time && factory->options().counts_partials) {
+    plan.set_order_use(node, OrderUse::kNone);
+  }
   if (factory->options().late_topic.has_value()) {
     // Only declares the topic. The aggregation writes to it.
     plan.add_sink(*factory->options().late_topic, node, std::make_shared<const PassFactory>());
   }
+}
+
+bool has_aligned_windows(const WindowOptions& options) {
+  return options.shape->is_aligned() && options.shape->validate().ok();
+}
+
+void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
+                             std::string_view store, std::string_view what) {
+  if (!options.shape->is_aligned()) {
+    plan.mistake(
+        fmt::format("store '{}': {} is not available in {}: use tumbling or hopping windows", store,
+                    what, options.shape->describe()));
+  }
+}
+
+std::string describe_windows(const WindowOptions& options) {
+  return options.shape->describe();
+}
+
+const WindowOptions* final_windows_before(const Plan& plan, NodeId node) {
+  const PlanNode& at = plan.nodes[node];
+  if (const auto* factory = dynamic_cast<const WindowFactoryBase*>(at.factory.get())) {
+    const WindowOptions& options = factory->options();
+    const bool is_final =
+        options.result_time == ResultTime::kWindowEnd && !options.shape->is_processing_time;
+    return is_final ? &options : nullptr;
+  }
+  const bool passes_on = at.kind == NodeKind::kProcessor && at.parents.size() == 1 &&
+                         at.stores.empty() && at.order_use != OrderUse::kProcessor;
+  return passes_on ? final_windows_before(plan, at.parents.front()) : nullptr;
+}
+
+TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options) {
+  if (options.shape->is_processing_time) {
+    return {};
+  }
+  // Final results have stamps above their timestamps, but arrive in the order of the timestamps.
+  const bool is_never_late = final_windows_before(plan, node) != nullptr;
+  return TimeSlices([shape = options.shape, is_never_late](Timestamp time) {
+    TimeSlice slice = shape->slice_of(time);
+    if (is_never_late && slice.from < slice.to) {
+      slice.closes_at = INT64_MAX;
+    }
+    return slice;
+  });
 }
 
 Handle add_cogroup(const std::vector<CogroupPart>& parts, const StoreDeclaration& store,

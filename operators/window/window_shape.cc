@@ -22,6 +22,10 @@ Status WindowShape::validate() const {
                              value < min ? "at least" : "at most", std::clamp(value, min, max)));
   };
   WEIR_TRY(check("grace period", grace_ms, 0, kGraceMax));
+  if (is_processing_time && (grace_ms != 0 || !is_aligned() || kind == WindowKind::kUnlimited)) {
+    return Error(Errc::kInvalidArgument,
+                 describe() + ": use tumbling, hopping or calendar windows with kNoGrace");
+  }
   switch (kind) {
     case WindowKind::kCalendar:
       return calendar->validate();
@@ -39,6 +43,11 @@ Status WindowShape::validate() const {
 }
 
 std::string WindowShape::describe() const {
+  if (is_processing_time) {
+    WindowShape in_event_time = *this;
+    in_event_time.is_processing_time = false;
+    return in_event_time.describe() + " in processing time";
+  }
   switch (kind) {
     case WindowKind::kCalendar:
       return calendar->describe();
@@ -84,6 +93,17 @@ Pane WindowShape::pane_of(Timestamp time) const {
   const Timestamp last = time / advance_ms * advance_ms;
   const Timestamp previous_end = first == 0 ? 0 : first - advance_ms + size_ms;
   return {std::max(last, previous_end), std::min(last + advance_ms, first + size_ms), first, last};
+}
+
+TimeSlice WindowShape::slice_of(Timestamp time) const {
+  if (time < 0 || time > kWindowTimeMax) {
+    return {time, time, INT64_MIN};
+  }
+  const Pane pane = pane_of(time);
+  // open_from() is constant during the first grace period, and then for each pane.
+  const Pane settled = time < grace_ms ? Pane{.from = -grace_ms} : pane_of(time - grace_ms);
+  return {std::max(pane.from, settled.from + grace_ms),
+          std::min(pane.to - grace_ms, settled.to) + grace_ms, closes_at(pane.first_start)};
 }
 
 Timestamp WindowShape::open_from(Timestamp time) const {

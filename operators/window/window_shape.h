@@ -2,6 +2,8 @@
 
 #include "operators/window/calendar.h"
 
+#include <weir/operators/internal/time_slices.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -34,6 +36,7 @@ struct WindowShape {
   std::int64_t grace_ms = 0;
   Timestamp unlimited_start = 0;
   std::optional<Calendar> calendar = {};
+  bool is_processing_time = false;
 
   Status validate() const;
   // Omits the grace period, which may change between runs.
@@ -46,6 +49,8 @@ struct WindowShape {
 
   // Requires: is_aligned() and time >= 0.
   Pane pane_of(Timestamp time) const;
+  // Requires: is_aligned().
+  TimeSlice slice_of(Timestamp time) const;
   // The lowest position that is still open at `time`; at least 0.
   Timestamp open_from(Timestamp time) const;
   // The time at which the window at `position` closes.

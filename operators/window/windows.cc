@@ -47,6 +47,12 @@ TimeWindows TimeWindows::unlimited(Timestamp start) {
   return TimeWindows(WindowShape{.kind = WindowKind::kUnlimited, .unlimited_start = start});
 }
 
+TimeWindows TimeWindows::in_processing_time() const {
+  WindowShape shape = *shape_;
+  shape.is_processing_time = true;
+  return TimeWindows(std::move(shape));
+}
+
 Status TimeWindows::validate() const {
   return shape_->validate();
 }

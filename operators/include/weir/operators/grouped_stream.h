@@ -114,6 +114,25 @@ class GroupedStream {
                                                          std::move(function));
   }
 
+  // Several counts, distinct counts, sums, minima and maxima in one row (columns.h).
+  template <class Row>
+  Table<Key, Row> aggregate(KvStore<Key, Row> store, const Columns<Value, Row>& columns) const {
+    return Table<Key, Row>(internal::add_columns<K, V>(as_input(), store, columns));
+  }
+  // The exact number of different results of `value_of`, which may return std::nullopt for none.
+  template <internal::Projection<Value> F>
+  Table<Key, std::int64_t> count_distinct(KvStore<Key, std::int64_t> store, F value_of) const {
+    return aggregate(store, internal::one_distinct_count<Value>(std::move(value_of)));
+  }
+  // The best records of each key (top.h). A result replaces the previous one with its key and rank,
+  // and has the timestamp of its record. `name` names the store.
+  template <internal::Projection<Value> F>
+  Stream<Key, Ranked<Value>> top(std::string_view name, const Top& ranks, F score) const {
+    return {internal::add_top<K, V>(as_input(), name,
+                                    internal::ranking_of<Value>(ranks, std::move(score))),
+            false};
+  }
+
   // The same aggregations with a versioned result.
   template <std::same_as<std::int64_t> Count>
   Table<Key, Count> count(VersionedStore<Key, Count> store) const {

@@ -2,6 +2,8 @@
 
 #include <weir/operators/grouped_stream.h>
 #include <weir/operators/internal/pre_aggregation.h>
+#include <weir/operators/pre_aggregated_windows.h>
+#include <weir/operators/stream.h>
 
 #include <concepts>
 #include <cstdint>
@@ -57,28 +59,84 @@ class PreAggregatedStream {
                std::move(merge));
   }
 
+  template <class Row>
+  Table<Key, Row> aggregate(KvStore<Key, Row> store, const Columns<Value, Row>& columns) const {
+    if (!repartitions()) {
+      return grouped().aggregate(store, columns);
+    }
+    using Partial = internal::PartialRow<Row>;
+    const internal::GroupInput input = internal::combined_input<K, V, Partial>(
+        {.plan = plan_, .group = group_, .meaning = columns.list().summary.text},
+        internal::ColumnsFold<Value, Row>(columns.list()));
+    return Table<Key, Row>(internal::add_columns<Key, Partial>(input, store, columns));
+  }
+  template <internal::Projection<Value> F>
+  Table<Key, std::int64_t> count_distinct(KvStore<Key, std::int64_t> store, F value_of) const {
+    return aggregate(store, internal::one_distinct_count<Value>(std::move(value_of)));
+  }
+  // Records that cannot reach the top are dropped before the repartition.
+  template <internal::Projection<Value> F>
+  Stream<Key, Ranked<Value>> top(std::string_view name, const Top& ranks, F score) const {
+    const auto ranking = internal::ranking_of<Value>(ranks, std::move(score));
+    return {
+        internal::add_top<K, V>(
+            internal::add_top_filter<K, V>(grouped().as_input(), name, ranking, {}), name, ranking),
+        false};
+  }
+
+  PreAggregatedWindows<K, V> windowed_by(const TimeWindows& windows) const {
+    return {grouped().as_input(), windows};
+  }
+
  private:
   bool repartitions() const { return plan_->group(group_).key_changed; }
   GroupedStream<K, V> grouped() const { return {plan_, group_}; }
 
   template <class A, class Fold, class Merge>
   Table<Key, A> add(bool is_reduce, KvStore<Key, A> store, const Fold& fold, Merge merge) const {
-    using Combiner = internal::CombinerFactory<K, V, A, Fold>;
     using Merger = internal::StoreNodeFactory<internal::ReduceNode<Key, A, Merge>, Key, A, Merge>;
-    const internal::PreAggregation parts{
-        .is_reduce = is_reduce,
-        .store = internal::declare_store<Key, A>(store.name),
-        .input_layout = internal::layout_of<V>(),
-        .make_combiner =
-            [&](std::string topic) { return std::make_shared<Combiner>(std::move(topic), fold); },
-        .source = std::make_shared<internal::PartialSourceFactory<Key, Value, A, Fold>>(
-            std::string(store.name), fold),
-        .merger = std::make_shared<Merger>(std::move(merge))};
-    return Table<Key, A>({plan_, internal::plan_pre_aggregation(*plan_, group_, parts)});
+    const internal::GroupInput input = internal::combined_input<K, V, A>(
+        {.plan = plan_, .group = group_, .store = store.name}, fold);
+    const internal::NodeId node =
+        plan_->add_aggregation(input.group, is_reduce, internal::declare_store<Key, A>(store.name),
+                               input.repartition, std::make_shared<Merger>(std::move(merge)));
+    plan_->set_order_use(node, internal::OrderUse::kNone);
+    return Table<Key, A>({plan_, node});
   }
 
   std::shared_ptr<internal::PlanBuilder> plan_;
   internal::GroupId group_;
 };
+
+// All results of a window have the same timestamp, so they meet in a window of one millisecond.
+template <class K, class V>
+template <class F>
+auto Table<K, V>::top_per_window(std::string_view name, const Top& ranks, F score) const {
+  static_assert(std::same_as<K, Windowed<decltype(K::key)>>,
+                "top_per_window() needs the results of TimeWindows");
+  static_assert(internal::Projection<F, Value>, "the score is a function of the table's values");
+  using Entry = std::pair<decltype(K::key), Value>;
+  internal::require_final_windows(handle_, name);
+  return to_stream()
+      .map([](const K& key, const V& value) {
+        std::optional<Entry> entry;
+        if (!internal::is_null_key(&value)) {
+          entry.emplace(key.key, internal::plain_of(value));
+        }
+        return std::pair(entry.has_value() ? std::optional(key.start) : std::nullopt,
+                         std::move(entry));
+      })
+      .group_by_key()
+      .pre_aggregate()
+      .windowed_by(TimeWindows::tumbling(std::chrono::milliseconds(1), kNoGrace))
+      .top(name, ranks,
+           [score = std::move(score)](const Entry& entry) mutable -> decltype(auto) {
+             return internal::project(score, entry.second);
+           })
+      .map([](const Windowed<Timestamp>& window, const Ranked<Entry>& ranked) {
+        return std::pair(K{ranked.value.first, window.key, window.end},
+                         Ranked<Value>{ranked.rank, ranked.value.second});
+      });
+}
 
 }  // namespace weir

@@ -21,6 +21,7 @@ template <class K, class V>
 class Stream;
 template <class K, class V>
 class GroupedTable;
+class Top;
 
 // The current value of each key: of a topic, an aggregation, or another table. With V an optional
 // its stream has tombstones; functions are given plain values and are not called for deletes.
@@ -141,6 +142,11 @@ class Table {
             handle_.node, std::make_shared<Factory>(std::move(function),
                                                     handle_.plan->is_versioned(handle_.node))));
   }
+
+  // The best results of each window across all keys, as a Stream<Windowed<Key>, Ranked<Value>>.
+  // The table must consist of final results with ResultTime::kWindowEnd. `name` names the store.
+  template <class F>
+  auto top_per_window(std::string_view name, const Top& ranks, F score) const;
 
   // Delays changes according to a rule.
   template <class Rule>

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <weir/operators/internal/column_nodes.h>
+#include <weir/operators/internal/top_nodes.h>
 #include <weir/operators/internal/window_functions.h>
 #include <weir/operators/internal/window_plan.h>
 #include <weir/operators/table.h>
@@ -34,10 +36,16 @@ class WindowedStream {
  public:
   WindowedStream(internal::GroupInput input, const Windows& windows)
       : input_(std::move(input)), options_{.shape = windows.shape()} {}  // for the library
+  WindowedStream(internal::GroupInput input, internal::WindowOptions options)
+      : input_(std::move(input)), options_(std::move(options)) {}  // for the library
 
   [[nodiscard]] WindowedStream emit(Emit when) const {
+    return emit(when, ResultTime::kLatestRecord);
+  }
+  [[nodiscard]] WindowedStream emit(Emit when, ResultTime time) const {
     WindowedStream changed = *this;
     changed.options_.emit = when;
+    changed.options_.result_time = time;
     return changed;
   }
   // Writes the records that are too late for all their windows to `topic`.
@@ -85,6 +93,28 @@ class WindowedStream {
                      {internal::initializer_of<A>(std::move(init)),
                       internal::merger_of<Key, A>(std::move(merge))},
                      internal::aggregating_adder<Key, V, A>(std::move(function)));
+  }
+
+  // The following need tumbling, hopping or calendar windows, and drop null values.
+
+  template <class Row>
+    requires(!kHasSessions)
+  Results<Row> aggregate(WindowStore<Key, Row> store, const Columns<Value, Row>& columns) const {
+    return Results<Row>(internal::add_window_columns<K, V>(input_, options_, store, columns));
+  }
+  template <internal::Projection<Value> F>
+    requires(!kHasSessions)
+  Results<std::int64_t> count_distinct(WindowStore<Key, std::int64_t> store, F value_of) const {
+    return aggregate(store, internal::one_distinct_count<Value>(std::move(value_of)));
+  }
+  // Emits the best records of each key, best first, when their window closes. The results have
+  // ResultTime::kWindowEnd. `name` names the store.
+  template <internal::Projection<Value> F>
+    requires(!kHasSessions)
+  Stream<Windowed<Key>, Ranked<Value>> top(std::string_view name, const Top& ranks, F score) const {
+    return {internal::add_window_top<K, V>(input_, options_, name,
+                                           internal::ranking_of<Value>(ranks, std::move(score))),
+            true};
   }
 
  private:

@@ -26,6 +26,12 @@ enum class Emit {
   kOnClose,   // one result per window
 };
 
+// The timestamp of a result of Emit::kOnClose.
+enum class ResultTime {
+  kLatestRecord,  // the highest timestamp in the window
+  kWindowEnd,     // its last millisecond; such results are never late for a following window
+};
+
 // Weeks start on Monday.
 enum class CalendarUnit { kDay, kWeek, kMonth, kQuarter, kYear };
 
@@ -48,6 +54,10 @@ class TimeWindows {
   static TimeWindows calendar(CalendarUnit unit, std::string_view time_zone, Grace grace);
   // One window that never closes. Earlier records are ignored.
   static TimeWindows unlimited(Timestamp start);
+
+  // The same windows, but a record's time is that of the clock when the aggregation receives it.
+  // For tumbling, hopping and calendar windows with kNoGrace.
+  [[nodiscard]] TimeWindows in_processing_time() const;
 
   Status validate() const;
   Timestamp end_of(Timestamp start) const;

@@ -1,10 +1,13 @@
 #pragma once
 
+#include <weir/operators/internal/key_numbers.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/row_prefetcher.h>
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/operators/internal/store_cache.h>
+#include <weir/operators/internal/time_slices.h>
+#include <weir/operators/internal/window_plan.h>
 
 #include <cstdint>
 #include <functional>
@@ -17,13 +20,32 @@
 // The two ends of a repartition topic that carries partial aggregates. A header marks them, so the
 // source also reads the single records that the program wrote before it used pre-aggregation.
 //
-// A Fold has first(key, value) and add(key, value, aggregate), which return an aggregate.
+// A Fold has first(key, value) and add(key, value, aggregate), which return an aggregate. One
+// whose aggregates grow has add_in_place(value, number, aggregates) and clear() instead of add().
 
 namespace weir::internal {
 
 inline constexpr std::string_view kPartialHeader = "_wp";
 
-// Numbers the distinct keys since the last flush and writes one record for each.
+enum class FoldSpace : std::uint8_t { kLeft, kPartialFull, kAllFull };
+
+// The nodes count by themselves, without looking at the values.
+struct CountFold {
+  bool counts_nulls = false;
+};
+
+template <class Fold>
+bool folds_nulls([[maybe_unused]] const Fold& fold) {
+  if constexpr (std::is_same_v<Fold, CountFold>) {
+    return fold.counts_nulls;
+  } else {
+    return false;
+  }
+}
+
+// Numbers the partial aggregates since the last flush, one per key and time slice, and writes a
+// record for each. With windows, that record takes the place of the first one that it stands for
+// (docs/adr/0025-window-pre-aggregation.md).
 //
 // Threading: confined to the task.
 // Bounds:    flushed at each commit, and at kKeysMax keys, kKeyBytesMax or kRecordsMax records.
@@ -33,56 +55,43 @@ class CombinerCore : public Node {
   static constexpr std::size_t kKeyBytesMax = 4U << 20U;
   static constexpr std::size_t kRecordsMax = 1U << 22U;
 
-  CombinerCore(const NodeSite& site, SinkBuffer& sink);
+  CombinerCore(const NodeSite& site, SinkBuffer& sink, TimeSlices slices);
+  ~CombinerCore() override;
+  CombinerCore(const CombinerCore&) = delete;
+  CombinerCore& operator=(const CombinerCore&) = delete;
+
   void flush_buffered(Timestamp stream_time, bool early) override;
 
  protected:
-  // The key's number, or the number of keys if it is new.
-  std::size_t find(ByteView key);
-  // Call after the record was added to the aggregate of the key last passed to find(). May flush.
-  void added(ByteView key, const Flow& flow);
+  // The number of the record's partial aggregate, or their count if it needs a new one.
+  std::size_t find(ByteView key, const Flow& flow);
+  // Call after the record was added to the aggregate that find() returned. May flush.
+  void added(ByteView key, std::size_t number, FoldSpace space, const Flow& flow);
   virtual void write_partial(std::size_t number, std::string& out) = 0;
   virtual void clear_partials() = 0;
 
   NodeSite site_;
 
  private:
-  struct Key {
-    std::uint32_t begin = 0;  // in key_bytes_
-    std::uint32_t size = 0;
-    Timestamp timestamp = kNoTimestamp;
-  };
-  struct Slot {
-    std::uint32_t hash = 0;
-    std::uint32_t key = 0;  // number + 1; 0: empty
-  };
-
-  ByteView bytes_of(const Key& key) const { return {key_bytes_.data() + key.begin, key.size}; }
-  void grow();
+  struct Partial;
 
   SinkBuffer& sink_;
+  TimeSlices slices_;
+  Stamper* stamper_;  // null without windows or without order
   Headers marker_;
-  std::vector<Slot> slots_;
-  std::vector<Key> keys_;
-  std::string key_bytes_;
-  Slot* found_ = nullptr;
+  KeyNumbers keys_;
+  std::vector<Partial> partials_;
+  Timestamp time_ = kNoTimestamp;  // the highest that was received
   std::size_t records_ = 0;
 };
 
-template <class T>
-const PlainOf<T>& without_optional(const T& value) {
-  if constexpr (kIsOptional<T>) {
-    return *value;
-  } else {
-    return value;
-  }
-}
-
 template <class K, class V, class A, class Fold>
 class CombinerNode final : public CombinerCore, public Receiver<K, V> {
+  static constexpr bool kFoldsInPlace = requires(Fold fold) { fold.clear(); };
+
  public:
-  CombinerNode(const NodeSite& site, SinkBuffer& sink, Fold fold)
-      : CombinerCore(site, sink),
+  CombinerNode(const NodeSite& site, SinkBuffer& sink, TimeSlices slices, Fold fold)
+      : CombinerCore(site, sink, std::move(slices)),
         fold_(std::move(fold)),
         survives_errors_(site.task.response(ErrorStage::kProcessing) == ErrorResponse::kContinue) {}
 
@@ -91,26 +100,33 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
       return;
     }
     if constexpr (kIsOptional<V>) {
-      if (!value.has_value()) {
+      if (!value.has_value() && !folds_nulls(fold_)) {
         site_.task.drop(DropReason::kNullValue, flow);
         return;
       }
     }
-    site_.guard(flow, [&] { add(without_optional(*key), without_optional(value), flow); });
+    site_.guard(flow, [&] {
+      const ByteView bytes = serialize(plain_of(*key));
+      const std::size_t number = find(bytes, flow);
+      added(bytes, number, add(plain_of(*key), value, number), flow);
+    });
   }
 
  private:
-  void add(const PlainOf<K>& key, const PlainOf<V>& value, const Flow& flow) {
-    const ByteView bytes = serialize(key);
-    const std::size_t number = find(bytes);
-    if (number == partials_.size()) {
-      partials_.push_back(fold_.first(key, value));
+  FoldSpace add([[maybe_unused]] const PlainOf<K>& key, [[maybe_unused]] const V& value,
+                std::size_t number) {
+    if constexpr (kFoldsInPlace) {
+      return fold_.add_in_place(plain_of(value), number, aggregates_);
+    } else if constexpr (std::is_same_v<Fold, CountFold>) {
+      ++(number == aggregates_.size() ? aggregates_.emplace_back() : aggregates_[number]);
+    } else if (number == aggregates_.size()) {
+      aggregates_.push_back(fold_.first(key, plain_of(value)));
     } else if (survives_errors_) {
-      partials_[number] = fold_.add(key, value, A(partials_[number]));
+      aggregates_[number] = fold_.add(key, plain_of(value), A(aggregates_[number]));
     } else {
-      partials_[number] = fold_.add(key, value, A(std::move(partials_[number])));
+      aggregates_[number] = fold_.add(key, plain_of(value), A(std::move(aggregates_[number])));
     }
-    added(bytes, flow);
+    return FoldSpace::kLeft;
   }
   ByteView serialize(const PlainOf<K>& key) {
     if constexpr (std::is_same_v<PlainOf<K>, std::string>) {
@@ -122,30 +138,36 @@ class CombinerNode final : public CombinerCore, public Receiver<K, V> {
     }
   }
   void write_partial(std::size_t number, std::string& out) override {
-    Serde<A>::write(partials_[number], out);
+    Serde<A>::write(aggregates_[number], out);
   }
-  void clear_partials() override { partials_.clear(); }
+  void clear_partials() override {
+    aggregates_.clear();
+    if constexpr (kFoldsInPlace) {
+      fold_.clear();
+    }
+  }
 
   Fold fold_;
   bool survives_errors_;  // a function that throws must then leave the aggregate intact
-  std::vector<A> partials_;
+  std::vector<A> aggregates_;
   std::string scratch_;
 };
 
 template <class K, class V, class A, class Fold>
 class CombinerFactory final : public NodeFactory {
  public:
-  CombinerFactory(std::string topic, Fold fold)
-      : topic_(std::move(topic)), fold_(std::move(fold)) {}
+  CombinerFactory(std::string topic, TimeSlices slices, Fold fold)
+      : topic_(std::move(topic)), slices_(std::move(slices)), fold_(std::move(fold)) {}
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = std::make_unique<CombinerNode<K, V, A, Fold>>(NodeSite{wiring.task(), slot.name},
-                                                              wiring.sink(topic_), fold_);
+                                                              wiring.sink(topic_), slices_, fold_);
     attach<K, V>(slot, wiring, *node);
     return node;
   }
 
  private:
   std::string topic_;
+  TimeSlices slices_;
   Fold fold_;
 };
 
@@ -170,7 +192,7 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
     begin_record(record, flow);
     flow.record.headers = {};
     flow.key_bytes = record.key;
-    if (record.key.is_null() || record.value.is_null()) {
+    if (record.key.is_null() || (record.value.is_null() && !folds_nulls(fold_))) {
       site_.task.drop(record.key.is_null() ? DropReason::kNullKey : DropReason::kNullValue, flow);
     } else if (site_.read(flow, "key", [&] { return decode_to(record.key, key_); }) &&
                read_partial(record, flow)) {
@@ -181,13 +203,18 @@ class PartialSourceNode final : public EmittingNode<K, A>, public SourceEntry {
     if (record.headers.last(kPartialHeader).has_value()) {
       return site_.read(flow, "value", [&] { return decode_to(record.value, partial_); });
     }
-    std::optional<V> value;
-    return site_.read(flow, "value", [&] { return decode_to(record.value, value); }) &&
-           site_.guard(flow, [&] { partial_.emplace(fold_.first(*key_, *value)); });
+    if constexpr (std::is_same_v<Fold, CountFold>) {
+      partial_ = 1;
+      return true;
+    } else {
+      std::optional<V> value;
+      return site_.read(flow, "value", [&] { return decode_to(record.value, value); }) &&
+             site_.guard(flow, [&] { partial_.emplace(fold_.first(*key_, *value)); });
+    }
   }
 
   NodeSite site_;
-  state::KeyValueStore* store_;  // of the aggregation that follows; null if it has no name
+  state::KeyValueStore* store_;  // of the aggregation that follows; may be null
   Fold fold_;
   std::optional<K> key_;
   std::optional<A> partial_;
@@ -212,13 +239,6 @@ class PartialSourceFactory final : public NodeFactory {
   Fold fold_;
 };
 
-struct CountFold {
-  std::int64_t first(const auto& /*key*/, const auto& /*value*/) const { return 1; }
-  std::int64_t add(const auto& /*key*/, const auto& /*value*/, std::int64_t count) const {
-    return count + 1;
-  }
-};
-
 template <class V, class F>
 struct ReduceFold {
   F function;
@@ -238,16 +258,32 @@ struct AggregateFold {
   }
 };
 
+// A group of the records of `parent` whose repartition topic no other aggregation of `group` reads.
+GroupId add_unshared_group(PlanBuilder& builder, GroupId group, NodeId parent);
+std::string partial_layout(std::string input, std::string partial, std::string meaning);
+
 struct PreAggregation {
-  bool is_reduce = false;
-  StoreDeclaration store;
-  std::string input_layout;
-  std::function<FactoryPtr(std::string topic)> make_combiner;
-  FactoryPtr source;
-  FactoryPtr merger;
+  std::shared_ptr<PlanBuilder> plan;
+  GroupId group = 0;
+  TimeSlices slices = {};
+  std::string meaning = {};     // what else must be unchanged to read the partial aggregates
+  std::string_view store = {};  // the key-value store that merges them, for prefetching
 };
 
-// Uses the same names as PlanBuilder::add_aggregation(). Requires: the group's key has changed.
-NodeId plan_pre_aggregation(PlanBuilder& builder, GroupId group, const PreAggregation& parts);
+// The partial aggregates of a group, as the input of the aggregation that merges them.
+// Requires: the group's key has changed.
+template <class K, class V, class A, class Fold>
+GroupInput combined_input(const PreAggregation& how, const Fold& fold) {
+  using Combiner = CombinerFactory<K, V, A, Fold>;
+  using Source = PartialSourceFactory<PlainOf<K>, PlainOf<V>, A, Fold>;
+  return {
+      how.plan,
+      add_unshared_group(*how.plan, how.group, how.plan->group(how.group).parent),
+      {.make_sink = [slices = how.slices, fold](std::string topic) -> FactoryPtr {
+         return std::make_shared<Combiner>(std::move(topic), slices, fold);
+       },
+       .source = std::make_shared<Source>(std::string(how.store), fold),
+       .layout = {layout_of<K>(), partial_layout(layout_of<V>(), layout_of<A>(), how.meaning)}}};
+}
 
 }  // namespace weir::internal

@@ -23,6 +23,8 @@ struct WindowOptions {
   std::optional<std::string> late_topic = {};
   WindowClock clock = WindowClock::kSingleInput;
   std::size_t clock_number = 0;  // with kPerInput, of the input
+  ResultTime result_time = ResultTime::kLatestRecord;
+  bool counts_partials = false;  // the values of a count's input are counts
 };
 
 struct WindowResult {
@@ -32,6 +34,14 @@ struct WindowResult {
   NullableBytes value = {};
   NullableBytes old_value = {};
   NullableBytes seed = {};  // see Change::seed
+  std::int64_t rank = 0;    // in a top-N
+};
+
+// The row of a store that a record is being added to.
+struct AggregatedRow {
+  ByteView key = {};
+  Timestamp start = kNoTimestamp;  // of its window
+  Timestamp timestamp = kNoTimestamp;
 };
 
 // What the window logic needs from the types. A returned aggregate is valid until the next call
@@ -44,7 +54,12 @@ class WindowTypes {
   virtual NullableBytes add(NullableBytes aggregate) = 0;
   virtual NullableBytes merge(NullableBytes aggregate, ByteView other) = 0;
   virtual void forward(const WindowResult& result, Flow& flow) = 0;
+
+  std::int64_t weight = 1;  // the number of records that the current one stands for in a count
+  AggregatedRow row;        // during add(), in aligned windows
 };
+
+class TopInput;
 
 class WindowLogic : public Node, public RawReceiver {
  public:
@@ -59,6 +74,7 @@ struct WindowInput {
   bool takes_null_values = false;
   CheckBytes check_key = nullptr;
   CheckBytes check_value = nullptr;
+  TopInput* top = nullptr;  // a top-N reads its records here, and only calls forward()
 };
 
 // The untyped part of WindowNode.
@@ -73,6 +89,7 @@ class WindowNodeBase : public Node, public WindowTypes {
   void flush_buffered(Timestamp stream_time, bool early) override {
     logic_->flush_buffered(stream_time, early);
   }
+  void on_commit() override { logic_->on_commit(); }
   RawReceiver* raw_receiver() const { return raw_; }
 
  protected:
@@ -84,6 +101,7 @@ class WindowNodeBase : public Node, public WindowTypes {
   std::unique_ptr<WindowLogic> logic_;
   SinkBuffer* late_records_ = nullptr;
   bool takes_null_values_ = false;
+  bool counts_partials_ = false;
 
  private:
   RawReceiver* raw_ = nullptr;
@@ -140,6 +158,9 @@ class WindowNode final : public WindowNodeBase, public Receiver<K, V> {
         site_.task.drop(DropReason::kNullValue, flow);
         return;
       }
+    }
+    if constexpr (std::is_same_v<V, std::int64_t>) {
+      weight = counts_partials_ ? value : 1;
     }
     key_ = &plain_of(*key);
     value_ = &value;

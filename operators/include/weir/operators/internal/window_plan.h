@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/plan_builder.h>
+#include <weir/operators/internal/time_slices.h>
 #include <weir/operators/internal/window_node.h>
 
 #include <chrono>
@@ -35,6 +36,19 @@ struct GroupInput {
   GroupId group = 0;
   RepartitionFactories repartition;
 };
+
+// Whether the windows are valid and the same for all keys.
+bool has_aligned_windows(const WindowOptions& options);
+// Reports a mistake unless they are the same for all keys. `what` names the operator.
+void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
+                             std::string_view store, std::string_view what);
+std::string describe_windows(const WindowOptions& options);
+// The aggregation whose final results reach `node` at once, with ResultTime::kWindowEnd in event
+// time. Null if there is none.
+const WindowOptions* final_windows_before(const Plan& plan, NodeId node);
+// Divides the records of `node` for a pre-aggregation. Processing time is not divided.
+// Requires: has_aligned_windows().
+TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options);
 
 struct CogroupPart {
   GroupInput input;

@@ -1,0 +1,155 @@
+#pragma once
+
+#include <weir/operators/columns.h>
+#include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/window_plan.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <utility>
+
+// The aggregations of Columns. Their input, In, is a record's value or a PartialRow.
+
+namespace weir::internal {
+
+// The values that the distinct counts of each row include. They are in the node's second store.
+class DistinctValues {
+ public:
+  virtual ~DistinctValues() = default;
+  // Adds the values of a PartialRow, and returns how many are new to each distinct count. The result
+  // is valid until the next call. On an error of the store, it fails the task and throws.
+  virtual std::span<const std::int64_t> add(const AggregatedRow& row, ByteView values) = 0;
+  // Call before the first add() to a row that is not stored. Forgets the values of an earlier one.
+  virtual void begin_row(const AggregatedRow& row) = 0;
+};
+
+// Null if there are no distinct counts.
+std::unique_ptr<DistinctValues> make_distinct_values(const NodeSlot& slot, Wiring& wiring,
+                                                     std::size_t counts);
+
+template <class V, class Row>
+class ColumnsAggregator {
+ public:
+  ColumnsAggregator(const NodeSlot& slot, Wiring& wiring, const ColumnList<V, Row>& columns)
+      : columns_(columns),
+        values_(make_distinct_values(slot, wiring, columns.summary.distinct_counts)) {}
+
+  void add(const AggregatedRow& where, const V& value, std::optional<Row>& row) {
+    add(where, columns_.evaluate(value), row);
+  }
+  void add(const AggregatedRow& where, const PartialRow<Row>& partial, std::optional<Row>& row) {
+    const bool is_first = !row.has_value();
+    if (is_first) {
+      row = partial.first;
+    } else {
+      columns_.merge(*row, partial.first);
+    }
+    if (values_ == nullptr) {
+      return;
+    }
+    if (is_first) {
+      values_->begin_row(where);
+    }
+    columns_.add_distinct_counts(*row, values_->add(where, partial.second.data), is_first);
+  }
+
+ private:
+  ColumnList<V, Row> columns_;
+  std::unique_ptr<DistinctValues> values_;
+};
+
+template <class K, class In, class V, class Row>
+class ColumnsNode final : public AggregateNode<CombineCore, K, In, Row> {
+  using Step = CombineCore::Step;
+
+ public:
+  ColumnsNode(const NodeSlot& slot, Wiring& wiring, const ColumnList<V, Row>& columns)
+      : AggregateNode<CombineCore, K, In, Row>(NodeSite{wiring.task(), slot.name},
+                                               wiring.store(slot.stores.front()),
+                                               slot.sends_old_values),
+        aggregator_(slot, wiring, columns) {}
+
+ protected:
+  Step combine(NullableBytes stored, const StoreOperator::Input& input, const Flow& flow,
+               std::string& out) override {
+    const PlainOf<In>* value = this->value_of(input);
+    std::optional<Row> row;
+    if (value == nullptr ||
+        (!stored.is_null() && !decode_own<Row>(stored, row, this->site_.task, "value in store"))) {
+      return Step::kFailed;
+    }
+    aggregator_.add({.key = input.key, .timestamp = flow.record.timestamp}, *value, row);
+    append_bytes(*row, out);
+    return Step::kStore;
+  }
+
+ private:
+  ColumnsAggregator<V, Row> aggregator_;
+};
+
+template <class K, class In, class V, class Row>
+class ColumnsFactory final : public NodeFactory {
+ public:
+  explicit ColumnsFactory(ColumnList<V, Row> columns) : columns_(std::move(columns)) {}
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    return wire<K, In>(slot, wiring,
+                       std::make_unique<ColumnsNode<K, In, V, Row>>(slot, wiring, columns_));
+  }
+
+ private:
+  ColumnList<V, Row> columns_;
+};
+
+template <class K, class In, class V, class Row>
+class WindowColumnsFactory final : public WindowFactoryBase {
+  using Key = PlainOf<K>;
+  struct State {
+    ColumnsAggregator<V, Row> aggregator;
+    const AggregatedRow* where = nullptr;  // the node's
+  };
+
+ public:
+  WindowColumnsFactory(WindowOptions options, ColumnList<V, Row> columns)
+      : WindowFactoryBase(std::move(options)), columns_(std::move(columns)) {}
+
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    // Shared because std::function must be copyable.
+    const auto shared =
+        std::make_shared<State>(State{ColumnsAggregator<V, Row>(slot, wiring, columns_)});
+    const auto add = [shared](const Key& /*key*/, const In& value, std::optional<Row>&& row) {
+      shared->aggregator.add(*shared->where, plain_of(value), row);
+      return std::move(row);
+    };
+    auto node = std::make_unique<WindowNode<K, In, Row, Windowed<Key>>>(
+        slot, wiring, options(), AggregateFunctions<Key, Row>(), Adder<Key, In, Row>{add, false});
+    shared->where = &node->row;
+    return wire<K, In>(slot, wiring, std::move(node));
+  }
+
+ private:
+  ColumnList<V, Row> columns_;
+};
+
+// `windows` is null without windows.
+Handle plan_columns(const GroupInput& input, StoreDeclaration store, const ColumnSummary& columns,
+                    const WindowOptions* windows, FactoryPtr factory);
+
+template <class K, class In, class V, class Row>
+Handle add_columns(const GroupInput& input, KvStore<PlainOf<K>, Row> store,
+                   const Columns<V, Row>& columns) {
+  return plan_columns(input, declare_store<K, Row>(store.name), columns.list().summary, nullptr,
+                      std::make_shared<ColumnsFactory<K, In, V, Row>>(columns.list()));
+}
+
+template <class K, class In, class V, class Row>
+Handle add_window_columns(const GroupInput& input, const WindowOptions& options,
+                          WindowStore<PlainOf<K>, Row> store, const Columns<V, Row>& columns) {
+  return plan_columns(
+      input, declare_window_store(*input.plan, options, store), columns.list().summary, &options,
+      std::make_shared<WindowColumnsFactory<K, In, V, Row>>(options, columns.list()));
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,55 @@
+#pragma once
+
+#include <weir/operators/internal/column_list.h>
+#include <weir/operators/internal/pre_aggregation.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+
+// Keeps each value once in the values of a PartialRow.
+//
+// Bounds: a partial row is full at kPartialBytesMax, and all of them together at kBytesMax.
+class PartialValues {
+ public:
+  static constexpr std::size_t kPartialBytesMax = 128U << 10U;
+  static constexpr std::size_t kBytesMax = 4U << 20U;
+
+  // Adds `values` to those of the partial row with this number.
+  FoldSpace add(ByteView values, std::size_t number, std::string& partial);
+  void clear();
+
+ private:
+  KeyNumbers values_;                   // tagged with the number of their partial row
+  std::vector<std::uint32_t> offsets_;  // of their bits in it
+};
+
+// The Fold (pre_aggregation.h) of Columns.
+template <class V, class Row>
+class ColumnsFold {
+ public:
+  explicit ColumnsFold(ColumnList<V, Row> columns) : columns_(std::move(columns)) {}
+
+  PartialRow<Row> first(const auto& /*key*/, const V& value) { return columns_.evaluate(value); }
+  FoldSpace add_in_place(const V& value, std::size_t number,
+                         std::vector<PartialRow<Row>>& partials) {
+    const PartialRow<Row>& single = columns_.evaluate(value);
+    if (number == partials.size()) {
+      partials.emplace_back(single.first, Bytes());
+    } else {
+      columns_.merge(partials[number].first, single.first);
+    }
+    return values_.add(single.second.data, number, partials[number].second.data);
+  }
+  void clear() { values_.clear(); }
+
+ private:
+  ColumnList<V, Row> columns_;
+  PartialValues values_;
+};
+
+}  // namespace weir::internal

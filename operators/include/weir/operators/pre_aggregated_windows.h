@@ -1,0 +1,120 @@
+#pragma once
+
+#include <weir/operators/internal/columns_fold.h>
+#include <weir/operators/internal/pre_aggregation.h>
+#include <weir/operators/windowed_stream.h>
+
+#include <concepts>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace weir {
+
+// A WindowedStream whose records are combined by key and window before they are repartitioned. With
+// commutative functions, the stores, the final results and the late records are the same. It has no
+// effect on sliding windows and on functions that take null values. See docs/windows.md.
+template <class K, class V>
+class PreAggregatedWindows {
+  using Key = internal::PlainOf<K>;
+  using Value = internal::PlainOf<V>;
+  template <class A>
+  using Results = Table<Windowed<Key>, A>;
+  template <class A>
+  using Partials = WindowedStream<Key, A, TimeWindows>;
+
+ public:
+  PreAggregatedWindows(internal::GroupInput input, const TimeWindows& windows)
+      : input_(std::move(input)), options_{.shape = windows.shape()} {}  // for the library
+
+  [[nodiscard]] PreAggregatedWindows emit(Emit when,
+                                          ResultTime time = ResultTime::kLatestRecord) const {
+    PreAggregatedWindows changed = *this;
+    changed.options_.emit = when;
+    changed.options_.result_time = time;
+    return changed;
+  }
+
+  Results<std::int64_t> count(WindowStore<Key, std::int64_t> store) const {
+    if (!combines()) {
+      return uncombined().count(store);
+    }
+    internal::WindowOptions options = options_;
+    options.counts_partials = true;
+    const internal::CountFold fold{.counts_nulls = internal::kIsOptional<V>};
+    return Partials<std::int64_t>(combined<std::int64_t>(fold), options).count(store);
+  }
+
+  // The function must be associative, and cannot delete the window.
+  template <internal::Reducer<Value> F>
+    requires std::same_as<internal::ReducedTo<F, Value>, Value>
+  Results<Value> reduce(WindowStore<Key, Value> store, F function) const {
+    if (!combines() || internal::ReducesNulls<F, V>) {
+      return uncombined().reduce(store, std::move(function));
+    }
+    return Partials<Value>(combined<Value>(internal::ReduceFold<Value, F>{function}), options_)
+        .reduce(store, function);
+  }
+
+  // merge(earlier, later) combines two aggregates. It must be associative, with init() as its
+  // identity element. Neither function can delete the window.
+  template <class A, internal::Initializer<A> Init, internal::Aggregator<Key, Value, A> F,
+            internal::Reducer<A> Merge>
+    requires std::same_as<internal::AggregatedTo<F, Key, Value, A>, A> &&
+             std::same_as<internal::ReducedTo<Merge, A>, A>
+  Results<A> aggregate(WindowStore<Key, A> store, Init init, F function, Merge merge) const {
+    if (!combines() || internal::AggregatesNulls<F, Key, V, A>) {
+      return uncombined().aggregate(store, std::move(init), std::move(function));
+    }
+    const internal::AggregateFold<A, Init, F> fold{std::move(init), std::move(function)};
+    return Partials<A>(combined<A>(fold), options_).reduce(store, std::move(merge));
+  }
+
+  template <class Row>
+  Results<Row> aggregate(WindowStore<Key, Row> store, const Columns<Value, Row>& columns) const {
+    if (!combines()) {
+      return uncombined().aggregate(store, columns);
+    }
+    using Partial = internal::PartialRow<Row>;
+    const internal::GroupInput input = combined<Partial>(
+        internal::ColumnsFold<Value, Row>(columns.list()), " " + columns.list().summary.text);
+    return Results<Row>(
+        internal::add_window_columns<Key, Partial>(input, options_, store, columns));
+  }
+  template <internal::Projection<Value> F>
+  Results<std::int64_t> count_distinct(WindowStore<Key, std::int64_t> store, F value_of) const {
+    return aggregate(store, internal::one_distinct_count<Value>(std::move(value_of)));
+  }
+
+  // Records that cannot reach the top are dropped before the repartition.
+  template <internal::Projection<Value> F>
+  Stream<Windowed<Key>, Ranked<Value>> top(std::string_view name, const Top& ranks, F score) const {
+    const auto ranking = internal::ranking_of<Value>(ranks, std::move(score));
+    const internal::TimeSlices cuts = combines() ? slices() : internal::TimeSlices();
+    const internal::GroupInput input =
+        cuts.has_windows() ? internal::add_top_filter<K, V>(input_, name, ranking, cuts) : input_;
+    return {internal::add_window_top<K, V>(input, options_, name, ranking), true};
+  }
+
+ private:
+  bool combines() const {
+    return input_.plan->group(input_.group).key_changed && internal::has_aligned_windows(options_);
+  }
+  WindowedStream<K, V, TimeWindows> uncombined() const { return {input_, options_}; }
+  internal::TimeSlices slices() const {
+    return internal::slices_of(input_.plan->plan(), input_.plan->group(input_.group).parent,
+                               options_);
+  }
+  template <class A, class Fold>
+  internal::GroupInput combined(const Fold& fold, const std::string& meaning = {}) const {
+    return internal::combined_input<K, V, A>(
+        {input_.plan, input_.group, slices(), internal::describe_windows(options_) + meaning},
+        fold);
+  }
+
+  internal::GroupInput input_;
+  internal::WindowOptions options_;
+};
+
+}  // namespace weir

@@ -1,0 +1,61 @@
+#include "operators/plan/plan.h"
+#include "operators/window/window_shape.h"
+
+#include <weir/operators/internal/column_nodes.h>
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+namespace {
+
+void check_columns(PlanBuilder& plan, std::string_view store, const ColumnSummary& columns) {
+  if (columns.text.empty()) {
+    plan.mistake(fmt::format("store '{}' has no columns: add at least one", store));
+  }
+  if (columns.repeats_member) {
+    plan.mistake(
+        fmt::format("store '{}': two counts set the same member: give each its own", store));
+  }
+  if (columns.distinct_counts > ColumnSummary::kDistinctCountsMax) {
+    plan.mistake(fmt::format("store '{}' has {} distinct counts: use at most {}", store,
+                             columns.distinct_counts, ColumnSummary::kDistinctCountsMax));
+  }
+}
+
+void add_distinct_store(PlanBuilder& plan, NodeId node, const StoreDeclaration& rows,
+                        const WindowOptions* windows) {
+  const std::string name = plan.plan().nodes[node].stores.front() + "-distinct";
+  StoreDeclaration values = declare_store<Bytes, std::int64_t>(name, rows.schema);
+  values.layout.key = compose_layout("distinct", {rows.layout.key});
+  if (windows != nullptr && has_aligned_windows(*windows)) {
+    values.schema.retention_ms = windows->shape->retention_min_ms();
+  }
+  plan.add_store(node, name, values, false);
+  plan.plan().stores.back().is_keyed_by_record = false;
+  plan.plan().stores.back().has_paired_keys = true;
+}
+
+}  // namespace
+
+Handle plan_columns(const GroupInput& input, StoreDeclaration store, const ColumnSummary& columns,
+                    const WindowOptions* windows, FactoryPtr factory) {
+  PlanBuilder& plan = *input.plan;
+  check_columns(plan, store.name, columns);
+  if (windows != nullptr && columns.distinct_counts > 0) {
+    require_aligned_windows(plan, *windows, store.name, "count_distinct()");
+  }
+  store.schema.parameters = fmt::format("the columns ({}){}{}", columns.text,
+                                        windows == nullptr ? "" : " in ", store.schema.parameters);
+  const NodeId node =
+      plan.add_aggregation(input.group, false, store, input.repartition, std::move(factory));
+  apply_window_options(plan, node);
+  if (windows == nullptr && !columns.depends_on_order) {
+    plan.set_order_use(node, OrderUse::kNone);
+  }
+  if (columns.distinct_counts > 0) {
+    add_distinct_store(plan, node, store, windows);
+  }
+  return {input.plan, node};
+}
+
+}  // namespace weir::internal

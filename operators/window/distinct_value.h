@@ -1,0 +1,28 @@
+#pragma once
+
+#include "operators/window/standings.h"
+
+#include <weir/state/serde.h>
+
+#include <cstdint>
+
+namespace weir::internal {
+
+// One of the values of a PartialRow (column_list.h).
+struct DistinctValue {
+  std::uint64_t bits = 0;
+  ByteView column_and_value;
+
+  // Removes it from the front of `rest`. Errors: kCorrupt.
+  static Result<DistinctValue> take(ByteView& rest) {
+    if (rest.size() < sizeof(std::uint64_t)) {
+      return malformed_value("distinct value", rest);
+    }
+    const auto bits = load_be<std::uint64_t>(rest.data());
+    rest.remove_prefix(sizeof(bits));
+    WEIR_TRY_ASSIGN(const ByteView bytes, take_bytes(rest));
+    return DistinctValue{bits, bytes};
+  }
+};
+
+}  // namespace weir::internal

@@ -1,0 +1,67 @@
+#include "operators/plan/plan.h"
+#include "operators/window/window_shape.h"
+
+#include <weir/operators/internal/pre_aggregation.h>
+#include <weir/operators/internal/top_nodes.h>
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+
+Handle plan_top(const GroupInput& input, const StoreDeclaration& records, const Top& top,
+                const WindowOptions* windows, FactoryPtr factory) {
+  PlanBuilder& plan = *input.plan;
+  if (top.ranks() == 0 || top.ranks() > Top::kRanksMax) {
+    plan.mistake(fmt::format("top '{}' has {} ranks: use 1 to {}", records.name, top.ranks(),
+                             Top::kRanksMax));
+  }
+  if (top.has_ties() && windows == nullptr) {
+    plan.mistake(fmt::format("top '{}': with_ties() needs windows: remove it or call windowed_by()",
+                             records.name));
+  }
+  StoreDeclaration store = declare_store<Bytes, Bytes>(records.name);
+  store.layout = {compose_layout("top", {records.layout.key}),
+                  compose_layout("top", {records.layout.value})};
+  if (windows != nullptr) {
+    require_aligned_windows(plan, *windows, store.name, "top()");
+    store.schema.kind = state::StoreKind::kWindow;
+    fit_store_to_windows(plan, *windows, std::nullopt, store);
+    store.schema.parameters.insert(0, " in ");
+  }
+  store.schema.parameters.insert(0, fmt::format("the {} {} scores{}", top.ranks(),
+                                                top.prefers_highest() ? "highest" : "lowest",
+                                                top.has_ties() ? " with ties" : ""));
+  const NodeId node =
+      plan.add_aggregation(input.group, false, store, input.repartition, std::move(factory));
+  plan.plan().stores.back().is_keyed_by_record = false;
+  plan.plan().stores.back().has_paired_keys = true;
+  if (windows == nullptr) {
+    plan.set_order_use(node, OrderUse::kNone);
+  }
+  apply_window_options(plan, node);
+  return {input.plan, node};
+}
+
+GroupInput plan_top_filter(GroupInput input, std::string_view name, FactoryPtr factory) {
+  PlanBuilder& plan = *input.plan;
+  if (plan.group(input.group).key_changed) {
+    const NodeId filter = plan.add_node(
+        {plan.group(input.group).parent},
+        name.empty() ? plan.next_name("KSTREAM-FILTER-") : fmt::format("{}-candidates", name),
+        std::move(factory));
+    input.group = add_unshared_group(plan, input.group, filter);
+  }
+  return input;
+}
+
+void require_final_windows(const Handle& table, std::string_view name) {
+  const WindowOptions* windows = final_windows_before(table.plan->plan(), table.node);
+  if (windows == nullptr || !windows->shape->is_aligned()) {
+    table.plan->mistake(fmt::format(
+        "top_per_window '{}' must follow tumbling, hopping or calendar windows in event "
+        "time, with emit(Emit::kOnClose, ResultTime::kWindowEnd) and no store between",
+        name));
+  }
+}
+
+}  // namespace weir::internal
