@@ -2,6 +2,8 @@
 
 #include "operators/task/time_plan.h"
 
+#include <weir/operators/internal/window_node.h>
+
 #include <algorithm>
 
 namespace weir::internal {
@@ -9,6 +11,10 @@ namespace weir::internal {
 void ReleaseSchedule::add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms) {
   if (role != ReleaseRole::kNone) {
     entries_.push_back({step, role == ReleaseRole::kFollowsStamps ? &node : nullptr, lag_ms});
+  }
+  if (auto* window = dynamic_cast<WindowNodeBase*>(&node);
+      window != nullptr && role == ReleaseRole::kFollowsStamps) {
+    window->follow_stamps();
   }
 }
 

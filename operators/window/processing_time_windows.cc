@@ -22,7 +22,9 @@ class ProcessingTimeWindows final : public WindowLogic {
         options_(parts.options),
         task_(parts.site.task),
         host_(host),
-        time_(time) {}
+        time_(time) {
+    windows_->ignore_record_times();
+  }
 
   bool init() override {
     windows_->init();
@@ -32,9 +34,6 @@ class ProcessingTimeWindows final : public WindowLogic {
   }
 
   bool process(ByteView key, Flow& flow) override {
-    if (time_ < 0) {
-      windows_->advance_time(0, flow);  // commits that no window has been emitted yet
-    }
     time_ = std::max(time_, host_.wall_clock_time());
     Flow timed = flow;
     timed.record.timestamp = time_;

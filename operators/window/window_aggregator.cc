@@ -56,8 +56,8 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
     return true;
   }
   // A record never belongs to a window that its own timestamp closes.
-  if (time >= next_close_ && !shape_.is_processing_time) {
-    advance_time(time, flow);
+  if (time >= next_close_ && (follows_records_ || open_from_ < 0)) {
+    advance_time(follows_records_ ? time : 0, flow);
   }
   time_ = std::max(time_, time);
   is_late_ = false;
@@ -187,7 +187,7 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
-  if (options_.clock != WindowClock::kPerInput && !shape_.is_processing_time) {
+  if (options_.clock != WindowClock::kPerInput && follows_records_) {
     time = std::max(time, rows_.observed_time());  // reached in an earlier run
   }
   time_ = std::max(time_, time);

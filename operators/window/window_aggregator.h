@@ -35,6 +35,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
 
   bool init() final;
   bool process(ByteView key, Flow& flow) final;
+  void ignore_record_times() final { follows_records_ = false; }
   void receive_run(std::span<const RecordView> records, Flow& flow, std::size_t& progress) final;
   void advance_time(Timestamp time, Flow& flow) final;
   Timestamp closing_time() final;
@@ -125,7 +126,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no window that awaits emission has a lower position
   Timestamp time_ = 0;          // the highest seen in this run
-  bool is_late_ = false;        // the current record was counted as late
+  bool follows_records_ = true;
+  bool is_late_ = false;  // the current record was counted as late
   std::array<char, sizeof(std::int64_t)> count_{};
   std::optional<std::string> seed_;  // of the update in progress
   std::string old_value_;

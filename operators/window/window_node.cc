@@ -1,7 +1,7 @@
 #include "operators/window/suppress_plan.h"
 #include "operators/window/window_aggregator.h"
 
-#include <weir/operators/internal/window_node.h>
+#include <weir/operators/internal/window_plan.h>
 
 #include <fmt/core.h>
 
@@ -35,6 +35,7 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
   }
   takes_null_values_ = input.takes_null_values;
   counts_partials_ = options.counts_partials;
+  reads_final_results_ = reads_final_results(*slot.plan, slot.id);
   has_final_results_ = options.emit == Emit::kOnClose || feeds_final_suppress(*slot.plan, slot.id);
   const std::string& store = slot.stores.front();
   const WindowParts parts{

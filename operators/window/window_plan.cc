@@ -119,6 +119,11 @@ void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
   }
 }
 
+bool uses_processing_time(const NodeFactory* factory) {
+  const auto* windows = dynamic_cast<const WindowFactoryBase*>(factory);
+  return windows != nullptr && windows->options().shape->is_processing_time;
+}
+
 std::string describe_windows(const WindowOptions& options) {
   return options.shape->describe();
 }
@@ -134,6 +139,21 @@ const WindowOptions* final_windows_before(const Plan& plan, NodeId node) {
   const bool passes_on = at.kind == NodeKind::kProcessor && at.parents.size() == 1 &&
                          at.stores.empty() && at.order_use != OrderUse::kProcessor;
   return passes_on ? final_windows_before(plan, at.parents.front()) : nullptr;
+}
+
+bool reads_final_results(const Plan& plan, NodeId node) {
+  const PlanNode& window = plan.nodes[node];
+  const auto* factory = dynamic_cast<const WindowFactoryBase*>(window.factory.get());
+  if (factory == nullptr || factory->result_delay_ms() == 0 ||
+      factory->options().clock != WindowClock::kSingleInput) {
+    return false;
+  }
+  const PlanNode& source = plan.nodes[window.parents.front()];
+  const auto writer = std::ranges::find_if(plan.nodes, [&](const PlanNode& other) {
+    return other.kind == NodeKind::kSink && other.is_internal && other.topics == source.topics;
+  });
+  return writer != plan.nodes.end() &&
+         final_windows_before(plan, writer->parents.front()) != nullptr;
 }
 
 TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options) {

@@ -41,6 +41,7 @@ struct Stats {
 constexpr std::int32_t kPartitions = 3;
 constexpr Topic<std::string, Bid> kBids{"bids"};
 constexpr Topic<std::string, std::string> kOut{"out"};
+constexpr WindowStore<Id, std::int64_t> kSums{"sum"};
 
 // The results by "name key start rank".
 using Rows = std::map<std::string, std::string>;
@@ -135,6 +136,13 @@ void add_operators(const Grouped& bids, const Shape& shape) {
   write_rows(
       "window-stats",
       windowed.aggregate(WindowStore<Id, Stats>{"window-stats"}, stats_columns()).to_stream());
+  const auto zero = [] { return std::int64_t{0}; };
+  const auto add_price = [](const Bid& bid, std::int64_t sum) { return sum + bid.price; };
+  if constexpr (requires { bids.pre_aggregate(); }) {
+    write_rows("sum", windowed.aggregate(kSums, zero, add_price).to_stream());
+  } else {
+    write_rows("sum", windowed.aggregate(kSums, zero, add_price, std::plus<>()).to_stream());
+  }
   write_rows("cheapest", windowed.top("cheapest", Top::lowest(3), &Bid::price));
   write_rows("stats", bids.aggregate(KvStore<Id, Stats>{"stats"}, stats_columns()).to_stream());
   write_rows("top", bids.top("top", Top::highest(4), &Bid::price));
@@ -273,6 +281,11 @@ Rows expected_rows(const std::vector<Event>& all, const Shape& shape) {
     rows[row_name("count", auction, start)] = timed(std::ssize(events), latest_of(events));
     rows[row_name("updates", auction, start)] = timed(std::ssize(events), latest_of(events));
     rows[row_name("window-stats", auction, start)] = stats_of(events);
+    std::int64_t sum = 0;
+    for (const Event& event : events) {
+      sum += event.bid.price;
+    }
+    rows[row_name("sum", auction, start)] = timed(sum, latest_of(events));
     std::int64_t rank = 0;
     for (const Event& event : best_of(events, 1, 3)) {
       rows[row_name("cheapest", auction, start, ++rank)] = timed(event.bid, start + shape.size - 1);
@@ -412,10 +425,19 @@ Status check_run(std::uint64_t seed) {
 TEST(WindowOperators, EqualASerialModelWithLateRecordsAndCrashes) {
   const testing::CapturedLog log;
   const std::uint64_t first = testing::seed_of_run();
-  for (std::uint64_t seed = first; seed < first + testing::rounds<std::uint64_t>(6, 300); ++seed) {
+  const std::uint64_t end = first + testing::rounds<std::uint64_t>(6, 300);
+  for (std::uint64_t seed = first; seed < end; ++seed) {
     const Status checked = check_run(seed);
     EXPECT_TRUE(checked.ok()) << "WEIR_TEST_SEED=" << seed << ": " << checked.error().to_string();
   }
+}
+
+// At the end of this run, one task of the second window has results of later windows, and another
+// has none.
+TEST(WindowOperators, CloseAChainOfThreeInOrder) {
+  const testing::CapturedLog log;
+  const Status checked = check_run(101);
+  EXPECT_TRUE(checked.ok()) << checked.error().to_string();
 }
 
 TEST(WindowOperators, SendFewRecordsThroughTheRepartitionWhenCombined) {

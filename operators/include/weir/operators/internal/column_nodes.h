@@ -121,7 +121,7 @@ class WindowColumnsFactory final : public WindowFactoryBase {
         std::make_shared<State>(State{ColumnsAggregator<V, Row>(slot, wiring, columns_)});
     const auto add = [shared](const Key& /*key*/, const In& value, std::optional<Row>&& row) {
       shared->aggregator.add(*shared->where, plain_of(value), row);
-      return std::move(row);
+      return std::optional<Row>(std::move(row));
     };
     auto node = std::make_unique<WindowNode<K, In, Row, Windowed<Key>>>(
         slot, wiring, options(), AggregateFunctions<Key, Row>(), Adder<Key, In, Row>{add, false});

@@ -65,6 +65,8 @@ class WindowLogic : public Node, public RawReceiver {
  public:
   // Returns false if the record was too late for all its windows.
   virtual bool process(ByteView key, Flow& flow) = 0;
+  // From now on, only advance_time() closes windows.
+  virtual void ignore_record_times() {}
 };
 
 struct WindowInput {
@@ -90,6 +92,13 @@ class WindowNodeBase : public Node, public WindowTypes {
     logic_->flush_buffered(stream_time, early);
   }
   void on_commit() override { logic_->on_commit(); }
+  // The task advances the node's time with its stamps. At the end of the input, final results are
+  // ahead of their stamps, and must not close a window before the other tasks do.
+  void follow_stamps() {
+    if (reads_final_results_) {
+      logic_->ignore_record_times();
+    }
+  }
   RawReceiver* raw_receiver() const { return raw_; }
 
  protected:
@@ -106,6 +115,7 @@ class WindowNodeBase : public Node, public WindowTypes {
  private:
   RawReceiver* raw_ = nullptr;
   bool has_final_results_ = false;
+  bool reads_final_results_ = false;
 };
 
 template <class Key, class A>

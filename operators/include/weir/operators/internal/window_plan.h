@@ -42,10 +42,13 @@ bool has_aligned_windows(const WindowOptions& options);
 // Reports a mistake unless they are the same for all keys. `what` names the operator.
 void require_aligned_windows(PlanBuilder& plan, const WindowOptions& options,
                              std::string_view store, std::string_view what);
+bool uses_processing_time(const NodeFactory* factory);
 std::string describe_windows(const WindowOptions& options);
 // The aggregation whose final results reach `node` at once, with ResultTime::kWindowEnd in event
 // time. Null if there is none.
 const WindowOptions* final_windows_before(const Plan& plan, NodeId node);
+// Whether `node` emits windows on close, and reads only such results from a repartition topic.
+bool reads_final_results(const Plan& plan, NodeId node);
 // Divides the records of `node` for a pre-aggregation. Processing time is not divided.
 // Requires: has_aligned_windows().
 TimeSlices slices_of(const Plan& plan, NodeId node, const WindowOptions& options);
