@@ -124,8 +124,7 @@ class WindowTopNode final : public WindowNodeBase, public Receiver<K, V> {
     if (input_.accepts(key, value, site_.task, flow) &&
         site_.guard(flow, [&] { input_.set(*key, value, flow); }) &&
         !logic_->process(input_.key(), flow) && late_records_ != nullptr) {
-      write_record(site_, *late_records_, key, flow,
-                   [&](std::string& out) { return append_bytes(value, out); });
+      write_typed_record(site_, *late_records_, key, value, flow);
     }
   }
 
