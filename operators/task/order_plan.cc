@@ -1,7 +1,7 @@
 #include "operators/task/order_plan.h"
 
 #include <weir/operators/internal/erased.h>
-#include <weir/operators/internal/window_node.h>
+#include <weir/operators/internal/window_plan.h>
 #include <weir/operators/lanes.h>
 
 #include <algorithm>
@@ -33,7 +33,8 @@ bool depends_on_order(const PlanNode& node) {
 }
 
 bool may_change_timestamps(const PlanNode& node) {
-  return node.order_use == OrderUse::kProcessor || node.kind == NodeKind::kLanes;
+  return node.order_use == OrderUse::kProcessor || node.kind == NodeKind::kLanes ||
+         uses_processing_time(node.factory.get());
 }
 
 class OrderPlanner {
@@ -57,6 +58,7 @@ class OrderPlanner {
     find_reread_topics();
     for (NodeId id = 0; id < plan_.nodes.size(); ++id) {
       plan_release(id);
+      follow_final_results(id);
       check_lanes(plan_.nodes[id]);
     }
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
@@ -278,6 +280,20 @@ class OrderPlanner {
           "lanes update their state in order of arrival after a repartition; "
           "key the input by session if the order of different input keys matters");
     }
+  }
+
+  // A window over final results closes once the stamps have passed it, not at the next results.
+  void follow_final_results(NodeId id) {
+    if (!order_.parts[part_of_[id]].holds || !reads_final_results(plan_, id)) {
+      return;
+    }
+    for (NodeId other = 0; other < id; ++other) {
+      if (may_change_timestamps(plan_.nodes[other]) && downstream_of(other).contains(id)) {
+        return;
+      }
+    }
+    order_.parts[part_of_[id]].releases = true;
+    follow_stamps(id);
   }
 
   // The windows that feed a suppress must close with it.
