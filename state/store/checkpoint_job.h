@@ -1,5 +1,7 @@
 #pragma once
 
+#include "state/store/entries.h"
+
 #include <weir/runtime/thread_annotations.h>
 #include <weir/state/key_value_store.h>
 
@@ -48,7 +50,7 @@ class CheckpointJob {
   enum class Stage : std::uint8_t { kWaiting, kRunning, kDone, kCancelled };
   // A copied value; 32 bytes, so that sorting stays in the cache.
   struct Frozen {
-    std::uint64_t prefix = 0;  // first 8 bytes of the key, big-endian
+    KeyPrefix prefix;
     const Entry* entry = nullptr;
     std::size_t offset = 0;  // of the stored value in the buffer
     std::uint32_t size = 0;  // kDeleted: a tombstone

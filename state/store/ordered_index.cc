@@ -63,7 +63,7 @@ void OrderedIndex::settle() {
 
 void OrderedIndex::Cursor::seek(const OrderedIndex& index, const KeyRange& range) {
   const auto lower_bound = [](const std::vector<Item>& run, ByteView key) {
-    const std::uint64_t prefix = key_prefix(key);
+    const KeyPrefix prefix = key_prefix(key);
     return std::partition_point(run.begin(), run.end(), [&](const Item& item) {
       return item.prefix != prefix ? item.prefix < prefix : KeyValueStore::key(*item.entry) < key;
     });
@@ -83,6 +83,9 @@ void OrderedIndex::Cursor::seek(const OrderedIndex& index, const KeyRange& range
 void OrderedIndex::Cursor::next() {
   std::span<const Item>& rest = rests_[best_];
   rest = rest.subspan(reverse_ ? 0 : 1, rest.size() - 1);
+  if (constexpr std::size_t kAhead = 8; rest.size() > kAhead) {
+    __builtin_prefetch(rest[reverse_ ? rest.size() - 1 - kAhead : kAhead].entry);
+  }
   if (rest.empty()) {
     rests_.erase(rests_.begin() + static_cast<std::ptrdiff_t>(best_));
   }

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "state/store/entries.h"
+
 #include <weir/state/key_value_store.h>
 
 #include <cstdint>
@@ -11,7 +13,7 @@ namespace weir::state {
 // The resident entries in key order: sorted runs of geometrically falling length, so that a scan
 // after n new keys costs O(n log n) for those alone, and a key is merged O(log n) times in all.
 //
-// Threading: guarded by the store's latch. Bounds: 16 bytes an entry.
+// Threading: guarded by the store's latch. Bounds: 24 bytes an entry.
 class OrderedIndex {
  public:
   using Entry = KeyValueStore::Entry;
@@ -40,7 +42,7 @@ class OrderedIndex {
    private:
     friend class OrderedIndex;
     struct Item {
-      std::uint64_t prefix = 0;  // first 8 bytes of the key, big-endian
+      KeyPrefix prefix;
       Entry* entry = nullptr;
     };
     const Item& head(std::size_t run) const {
