@@ -245,11 +245,13 @@ class OrderPlanner {
     }
   }
 
+  // The results of a processor's timers are put in order for every reader, not only for windows.
   bool must_release(NodeId id) const {
+    const bool has_timers = plan_.nodes[id].order_use == OrderUse::kProcessor;
     return withholds_results(plan_.nodes[id]) &&
            std::ranges::any_of(downstream_of(id), [&](NodeId sink) {
              return part_of_[sink] == part_of_[id] && is_ordered_sink(plan_.nodes[sink]) &&
-                    leads_to(sink, depends_on_time);
+                    (has_timers || leads_to(sink, depends_on_time));
            });
   }
 
@@ -259,7 +261,8 @@ class OrderPlanner {
       return;
     }
     for (NodeId other = 0; other < plan_.nodes.size(); ++other) {
-      if (may_change_timestamps(plan_.nodes[other]) && downstream_of(other).contains(id)) {
+      if (other != id && may_change_timestamps(plan_.nodes[other]) &&
+          downstream_of(other).contains(id)) {
         order_.inexact.emplace(
             plan_.nodes[id].name,
             "it follows '" + plan_.nodes[other].name +

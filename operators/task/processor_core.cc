@@ -1,3 +1,6 @@
+#include "operators/task/processor_timers.h"
+#include "operators/task/store_bounds.h"
+
 #include <weir/operators/internal/processor_host.h>
 
 #include <fmt/core.h>
@@ -13,10 +16,61 @@ namespace weir::internal {
 ProcessorCore::ProcessorCore(const NodeSlot& slot, Wiring& wiring)
     : site_{wiring.task(), slot.name},
       host_(wiring.processor_host()),
-      child_names_(slot.child_names) {
+      child_names_(slot.child_names),
+      bounds_(store_bounds_of(wiring)),
+      timers_(std::make_unique<ProcessorTimers>(*this, slot, wiring)) {
   for (const std::string& name : slot.stores) {
     stores_.push_back({name, wiring.store_types(name), &wiring.store(name).store()});
   }
+  if (timers_->empty()) {
+    timers_.reset();
+  }
+}
+
+ProcessorCore::~ProcessorCore() = default;
+
+void ProcessorCore::make_room() {
+  bounds_.make_room();
+}
+
+std::optional<std::size_t> ProcessorCore::open_timers(std::string_view name, TimerClock clock,
+                                                      TimerFunction function) {
+  if (timers_ == nullptr) {
+    fail(Error(Errc::kInvalidArgument,
+               fmt::format("operator '{}' opens store '{}' as timers; use the handle that was "
+                           "given to process()",
+                           site_.name, name)));
+    return std::nullopt;
+  }
+  return timers_->open(name, clock, std::move(function));
+}
+
+void ProcessorCore::check_timers() {
+  if (timers_ != nullptr) {
+    timers_->check_opened();
+  }
+}
+
+void ProcessorCore::set_timer(std::size_t index, ByteView key, Timestamp time) {
+  timers_->set(index, key, time);
+}
+
+bool ProcessorCore::cancel_timer(std::size_t index, ByteView key, Timestamp time) {
+  return timers_->cancel(index, key, time);
+}
+
+void ProcessorCore::advance_time(Timestamp time, const Flow& flow) {
+  if (timers_ != nullptr) {
+    timers_->advance_time(time, flow.record.stream_time);
+  }
+}
+
+Timestamp ProcessorCore::closing_time() {
+  return timers_ == nullptr ? kNoTimestamp : timers_->closing_time();
+}
+
+Timestamp ProcessorCore::next_release_time() const {
+  return timers_ == nullptr ? INT64_MAX : timers_->next_time(TimerClock::kEventTime);
 }
 
 std::uint64_t ProcessorCore::schedule(PunctuationType type, Duration interval,

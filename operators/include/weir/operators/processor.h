@@ -2,7 +2,9 @@
 
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/processor_host.h>
+#include <weir/operators/internal/processor_stores.h>
 #include <weir/operators/store_view.h>
+#include <weir/operators/timers.h>
 #include <weir/operators/topic.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/record.h>
@@ -41,6 +43,8 @@ namespace weir {
 
 template <class K, class V>
 class GlobalStoreView;
+template <class K, class V>
+class FixedKeyProcessorContext;
 
 namespace internal {
 template <class, class, class, class>
@@ -76,12 +80,35 @@ class FixedKeyRecord {
   friend class FixedKeyRecord;
   template <class, class, class, class>
   friend class internal::ProcessorNode;
+  template <class, class>
+  friend class FixedKeyProcessorContext;
   FixedKeyRecord(const K& its_key, V its_value, Timestamp its_timestamp, Headers its_headers)
       : value(std::move(its_value)),
         timestamp(its_timestamp),
         headers(std::move(its_headers)),
         key_(its_key) {}
   K key_;
+};
+
+// The Timers of a FixedKeyProcessor, which can name only the key of a record.
+template <class K>
+class FixedKeyTimers {
+ public:
+  FixedKeyTimers() = default;
+  explicit FixedKeyTimers(Timers<K> timers) : timers_(std::move(timers)) {}  // for the library
+
+  explicit operator bool() const { return static_cast<bool>(timers_); }
+  template <class V>
+  void set(const FixedKeyRecord<K, V>& record, Timestamp time) {
+    timers_.set(record.key(), time);
+  }
+  template <class V>
+  bool cancel(const FixedKeyRecord<K, V>& record, Timestamp time) {
+    return timers_.cancel(record.key(), time);
+  }
+
+ private:
+  Timers<K> timers_;
 };
 
 // A timer that can be stopped, also by its own function. Valid as long as its processor lives.
@@ -168,6 +195,16 @@ class ProcessorContext final : public ProcessorContextBase {
     }
   }
 
+  // Opens a TimerStore that was given to process(); call it in init(). function(key, time) runs
+  // for each timer that is due, with that time as the default timestamp.
+  template <class TimerKey, std::invocable<const TimerKey&, Timestamp> F>
+  Timers<TimerKey> timers(TimerStore<TimerKey> handle, F function) {
+    return {core_, handle,
+            [function = std::move(function)](const TimerKey& key, Timestamp time) mutable {
+              internal::invoke_users(function, key, time);
+            }};
+  }
+
  private:
   template <class Send>
   void send(const Record<K, V>& record, Send&& send) {
@@ -189,7 +226,22 @@ class FixedKeyProcessorContext final : public ProcessorContextBase {
     emitter_.forward(&record.key(), record.value, flow);
   }
 
+  // As ProcessorContext::timers(). The function receives a record with the timer's key, whose value
+  // and timestamp are the timer's time.
+  template <std::invocable<const FixedKeyRecord<K, Timestamp>&> F>
+  FixedKeyTimers<K> timers(TimerStore<K> handle, F function) {
+    return FixedKeyTimers<K>(Timers<K>(
+        core_, handle, [function = std::move(function)](const K& key, Timestamp time) mutable {
+          const FixedKeyRecord<K, Timestamp> timer = timer_record(key, time);
+          internal::invoke_users(function, timer);
+        }));
+  }
+
  private:
+  static FixedKeyRecord<K, Timestamp> timer_record(const K& key, Timestamp time) {
+    return {key, time, time, {}};
+  }
+
   const internal::Emitter<K, V>& emitter_;
 };
 
@@ -265,6 +317,7 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
 
   bool init() override {
     core_.run_init([&] { processor_->init(context_); });
+    core_.check_timers();
     is_open_ = true;
     return true;
   }
@@ -274,15 +327,25 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
     core_.run_init([&] { close_processor(*processor_); });
   }
 
+  void advance_time(Timestamp time, Flow& flow) override { core_.advance_time(time, flow); }
+  Timestamp closing_time() override { return core_.closing_time(); }
+  Timestamp next_release_time() override { return core_.next_release_time(); }
+
   void receive(const K* key, const V& value, Flow& flow) override {
     if (key == nullptr) {
       core_.site().task.drop(DropReason::kNullKey, flow);
       return;
     }
+    if (core_.has_timers()) {
+      core_.advance_time(flow.record.timestamp, flow);
+    }
     core_.run(flow, [&] {
       processor_->process(
           typename Made::Input{*key, value, flow.record.timestamp, Headers(flow.record.headers)});
     });
+    if (core_.has_timers()) {
+      core_.advance_time(flow.record.timestamp, flow);  // for timers that were set in the past
+    }
   }
 
  private:
@@ -295,7 +358,10 @@ class ProcessorNode : public EmittingNode<KOut, typename Made::ValueOut>, public
 template <class NodeType, class K, class V, class F>
 class ProcessorFactory final : public NodeFactory {
  public:
-  explicit ProcessorFactory(F supply) : supply_(std::move(supply)) {}
+  explicit ProcessorFactory(F supply, bool has_event_timers = false)
+      : supply_(std::move(supply)), has_event_timers_(has_event_timers) {}
+  // Timers withhold results, but no longer than until their own time.
+  std::int64_t result_delay_ms() const override { return has_event_timers_ ? 1 : 0; }
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
     auto node = std::make_unique<NodeType>(slot, wiring, supply_());
     return wire<K, V>(slot, wiring, std::move(node));
@@ -303,6 +369,7 @@ class ProcessorFactory final : public NodeFactory {
 
  private:
   F supply_;
+  bool has_event_timers_;
 };
 
 }  // namespace internal

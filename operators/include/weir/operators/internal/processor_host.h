@@ -2,10 +2,12 @@
 
 #include <weir/operators/internal/flow.h>
 #include <weir/operators/internal/store_cache.h>
+#include <weir/operators/timer_store.h>
 #include <weir/runtime/clock.h>
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +22,11 @@ enum class PunctuationType : std::uint8_t {
 };
 
 namespace internal {
+
+class ProcessorTimers;
+class StoreBounds;
+
+using TimerFunction = std::function<void(ByteView key, Timestamp time)>;
 
 // What a task does for its processors. Threading: confined to the task.
 class ProcessorHost {
@@ -44,6 +51,9 @@ class ProcessorHost {
 class ProcessorCore {
  public:
   ProcessorCore(const NodeSlot& slot, Wiring& wiring);
+  ~ProcessorCore();
+  ProcessorCore(const ProcessorCore&) = delete;
+  ProcessorCore& operator=(const ProcessorCore&) = delete;
 
   std::uint64_t schedule(PunctuationType type, Duration interval, std::optional<Timestamp> start,
                          std::function<void(Timestamp)> function);
@@ -73,6 +83,23 @@ class ProcessorCore {
   void fail(Error error, FailureKind kind = FailureKind::kRecord) {
     site_.task.fail(std::move(error), kind);
   }
+
+  // Call before each of any number of writes (StoreBounds).
+  void make_room();
+
+  // Returns the index of a TimerStore; nullopt if the task has failed.
+  std::optional<std::size_t> open_timers(std::string_view name, TimerClock clock,
+                                         TimerFunction function);
+  // After init(): fails the task if a TimerStore has no function.
+  void check_timers();
+  // Throws if the time is not acceptable.
+  void set_timer(std::size_t index, ByteView key, Timestamp time);
+  bool cancel_timer(std::size_t index, ByteView key, Timestamp time);
+  bool has_timers() const { return timers_ != nullptr; }
+  // As in Node, for the event-time timers. Requires: no function of the processor is running.
+  void advance_time(Timestamp time, const Flow& flow);
+  Timestamp closing_time();
+  Timestamp next_release_time() const;
 
   // init() or close(): no record, wall-clock time. What it throws goes to the task, whatever the
   // error policies say.
@@ -112,6 +139,8 @@ class ProcessorCore {
     state::KeyValueStore* store;
   };
   std::vector<Store> stores_;
+  StoreBounds& bounds_;
+  std::unique_ptr<ProcessorTimers> timers_;  // null without a TimerStore
   Flow* flow_ = nullptr;
 };
 

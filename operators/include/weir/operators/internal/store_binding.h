@@ -23,6 +23,7 @@ class StoreBinding {
   state::KeyValueStore* store() const { return store_; }
   // Requires: the view came from a context.
   bool usable() const;
+  ProcessorCore& core() const { return *core_; }
   Timestamp time() const;
   // Fails the task unless `status` is ok.
   bool check(const Status& status) const;

@@ -1,0 +1,59 @@
+#pragma once
+
+#include <weir/operators/internal/store_binding.h>
+#include <weir/operators/timer_store.h>
+
+#include <cstddef>
+#include <functional>
+#include <optional>
+#include <utility>
+
+namespace weir {
+
+// A processor's view of its TimerStore (docs/timers.md). A timer is a key and a time, so a key can
+// have several. Changes become durable with the task's next commit. Errors, ownership and threading
+// are as for KeyValueStoreView.
+template <class K>
+class Timers {
+ public:
+  using Function = std::function<void(const K& key, Timestamp time)>;
+
+  Timers() = default;
+  // For the library.
+  Timers(internal::ProcessorCore& core, TimerStore<K> handle, Function function)
+      : binding_(core, handle.name, {internal::type_info<K>(), internal::type_info<std::string>()},
+                 state::StoreKind::kWindow) {
+    if (!binding_.usable()) {
+      return;
+    }
+    index_ = core.open_timers(
+        handle.name, handle.clock,
+        [binding = binding_, function = std::move(function)](ByteView bytes, Timestamp time) {
+          if (const std::optional<K> key = binding.template decode<K>(bytes, "key of a timer")) {
+            function(*key, time);
+          }
+        });
+  }
+
+  // False for a store that was not given to process().
+  explicit operator bool() const { return index_.has_value(); }
+
+  // Has no effect if the timer is set already. A time outside [0, kTimerTimeMax] throws
+  // like a function that returns an error.
+  void set(const K& key, Timestamp time) {
+    if (binding_.usable() && index_.has_value()) {
+      binding_.core().set_timer(*index_, binding_.key(key), time);
+    }
+  }
+  // Returns whether the timer was set.
+  bool cancel(const K& key, Timestamp time) {
+    return binding_.usable() && index_.has_value() &&
+           binding_.core().cancel_timer(*index_, binding_.key(key), time);
+  }
+
+ private:
+  internal::StoreBinding binding_;
+  std::optional<std::size_t> index_;
+};
+
+}  // namespace weir

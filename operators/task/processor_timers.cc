@@ -1,0 +1,180 @@
+#include "operators/task/processor_timers.h"
+
+#include "operators/plan/plan.h"
+
+#include <weir/operators/internal/processor_stores.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace weir::internal {
+
+void connect_timer_store(PlanBuilder& builder, NodeId node, const StoreDeclaration& store) {
+  builder.add_store(node, std::string(store.name), store, false);
+  PlanStore& added = builder.plan().stores.back();
+  added.is_keyed_by_record = false;
+  added.is_buffer = true;
+}
+
+ProcessorTimers::ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiring& wiring)
+    : core_(core) {
+  for (const std::string& name : slot.stores) {
+    state::KeyValueStore& store = wiring.store(name).store();
+    if (store.options().schema == timer_schema(TimerClock::kEventTime)) {
+      stores_.push_back(
+          {name, TimerClock::kEventTime, TimerQueue(store), &wiring.operator_time(name)});
+    } else if (store.options().schema == timer_schema(TimerClock::kWallClock)) {
+      stores_.push_back({name, TimerClock::kWallClock, TimerQueue(store)});
+    }
+  }
+}
+
+bool ProcessorTimers::check(const Store& store, Status status) {
+  if (status.ok()) {
+    return true;
+  }
+  core_.fail(std::move(status).error().with_context("timers " + std::string(store.name)),
+             FailureKind::kInfrastructure);
+  return false;
+}
+
+std::optional<std::size_t> ProcessorTimers::open(std::string_view name, TimerClock clock,
+                                                 TimerFunction function) {
+  const auto store = std::ranges::find(stores_, name, &Store::name);
+  if (store == stores_.end() || store->clock != clock || store->function) {
+    core_.fail(Error(Errc::kInvalidArgument,
+                     fmt::format("operator '{}' cannot open the timers '{}': call timers() once, "
+                                 "in init(), with the handle that was given to process()",
+                                 core_.site().name, name)));
+    return std::nullopt;
+  }
+  store->function = std::move(function);
+  if (!check(*store, store->queue.load())) {
+    return std::nullopt;
+  }
+  wake_at(next_time(TimerClock::kWallClock));
+  return static_cast<std::size_t>(store - stores_.begin());
+}
+
+void ProcessorTimers::check_opened() {
+  for (const Store& store : stores_) {
+    if (!store.function) {
+      core_.fail(Error(Errc::kInvalidArgument,
+                       fmt::format("operator '{}' has no function for its timers '{}': call "
+                                   "context.timers() in init()",
+                                   core_.site().name, store.name)));
+    }
+  }
+}
+
+void ProcessorTimers::set(std::size_t index, ByteView key, Timestamp time) {
+  Store& store = stores_[index];
+  if (time < 0 || time > kTimerTimeMax) {
+    throw_returned(Error(Errc::kInvalidArgument,
+                         fmt::format("a timer of '{}' has the time {}; use 0 to {} ms since 1970",
+                                     store.name, time, kTimerTimeMax)));
+  }
+  if (&store == firing_store_ && time <= firing_.time && key == firing_.key) {
+    throw_returned(Error(Errc::kInvalidArgument,
+                         fmt::format("the timer of '{}' at {} sets its key's timer to {}, which "
+                                     "could repeat without end; use a later time",
+                                     store.name, firing_.time, time)));
+  }
+  core_.make_room();
+  if (check(store, store.queue.set(key, time, core_.time())) &&
+      store.clock == TimerClock::kWallClock) {
+    wake_at(time);
+  }
+}
+
+bool ProcessorTimers::cancel(std::size_t index, ByteView key, Timestamp time) {
+  Store& store = stores_[index];
+  core_.make_room();
+  const Result<bool> was_set = store.queue.cancel(key, time);
+  return check(store, was_set.status()) && *was_set;
+}
+
+Timestamp ProcessorTimers::next_time(TimerClock clock) const {
+  Timestamp next = INT64_MAX;
+  for (const Store& store : stores_) {
+    if (store.clock == clock && store.function) {
+      next = std::min(next, store.queue.next_time());
+    }
+  }
+  return next;
+}
+
+// Returns false if nothing is due. next_time() is only a lower bound, so a store is asked for no
+// later timer than that: another store may have one in between.
+bool ProcessorTimers::fire_next(TimerClock clock, Timestamp limit, Timestamp stream_time) {
+  const Timestamp due = next_time(clock);
+  if (due > std::min(limit, kTimerTimeMax) || core_.site().task.failed()) {
+    return false;
+  }
+  Store& store = *std::ranges::find_if(stores_, [&](const Store& candidate) {
+    return candidate.clock == clock && candidate.queue.next_time() == due;
+  });
+  core_.make_room();
+  Result<std::optional<TimerQueue::Timer>> popped = store.queue.pop(due);
+  if (!check(store, popped.status())) {
+    return false;
+  }
+  if (std::optional<TimerQueue::Timer>& timer = *popped; timer.has_value()) {
+    firing_ = std::move(*timer);
+    firing_store_ = &store;
+    Flow flow;
+    flow.record.timestamp = firing_.time;
+    flow.record.stream_time = stream_time;
+    core_.run(flow, [&] { store.function(firing_.key, firing_.time); });
+    firing_store_ = nullptr;
+  }
+  return true;
+}
+
+void ProcessorTimers::advance_time(Timestamp time, Timestamp stream_time) {
+  for (const Store& store : stores_) {
+    if (store.time != nullptr) {
+      time = std::max(time, *store.time);
+      *store.time = time;
+    }
+  }
+  while (fire_next(TimerClock::kEventTime, time, stream_time)) {
+  }
+}
+
+Timestamp ProcessorTimers::closing_time() {
+  Timestamp closing = kNoTimestamp;
+  for (Store& store : stores_) {
+    if (store.clock == TimerClock::kEventTime) {
+      const Result<Timestamp> last = store.queue.last_time();
+      closing = check(store, last.status()) ? std::max(closing, *last) : closing;
+    }
+  }
+  return closing;
+}
+
+// A backlog continues after the commit that a full store needs.
+void ProcessorTimers::fire_wall_clock(Timestamp now) {
+  core_.host().cancel(std::exchange(punctuation_, 0));
+  wakes_at_ = INT64_MIN;  // timers that are set meanwhile need no punctuator of their own
+  while (!core_.site().task.awaits_commit() &&
+         fire_next(TimerClock::kWallClock, now, core_.host().stream_time())) {
+  }
+  wakes_at_ = INT64_MAX;
+  wake_at(std::max(next_time(TimerClock::kWallClock), now + 1));
+}
+
+void ProcessorTimers::wake_at(Timestamp time) {
+  if (time >= wakes_at_) {
+    return;
+  }
+  constexpr std::int64_t kIntervalMs = 1000;  // has no effect: the punctuator cancels itself
+  core_.host().cancel(punctuation_);
+  wakes_at_ = time;
+  punctuation_ = core_.host().schedule(PunctuationType::kWallClockTime, kIntervalMs, time,
+                                       [this](Timestamp now) { fire_wall_clock(now); });
+}
+
+}  // namespace weir::internal
