@@ -46,6 +46,29 @@ struct StreamJoined {
   bool strict_retention = false;
 };
 
+// A right record joins a left record of the same key if its timestamp lies in
+// [left's timestamp, until(left)]. `until` returns milliseconds since 1970 or a sys_time.
+template <class F>
+struct JoinUntil {
+  F until;
+  Grace grace;
+};
+template <class F>
+JoinUntil(F, Grace) -> JoinUntil<F>;
+
+// Records of the same key join whatever their timestamps, and are kept for ever.
+struct JoinForever {};
+inline constexpr JoinForever kJoinForever{};
+
+// Options of a join with JoinUntil or kJoinForever.
+struct ValidityJoined {
+  // Names the operator, and is the prefix of its stores and repartition topics.
+  std::string_view name = {};
+  // No two left records of a key are valid at the same time, so a right record that has found its
+  // partner is not stored. A left record that breaks this follows processing.exception.handler.
+  bool unique_left = false;
+};
+
 // Options of a join of a stream with a table.
 struct Joined {
   // Names the operator, the repartition topic and the grace buffer.

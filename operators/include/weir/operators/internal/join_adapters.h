@@ -2,6 +2,7 @@
 
 #include <weir/operators/internal/join_plan.h>
 #include <weir/operators/internal/table_nodes.h>
+#include <weir/operators/internal/timed_source.h>
 
 #include <concepts>
 #include <memory>
@@ -212,5 +213,35 @@ class KeyFunction final : public ErasedFunctionOf<Owned<PlainOf<Owned<ResultOf<F
  private:
   F function_;
 };
+
+// The end of the validity of a left record with a plain value V.
+template <class K, class V, class F>
+class UntilFunction final : public ErasedFunctionOf<Timestamp> {
+ public:
+  explicit UntilFunction(const F& function) : function_(function) {}
+
+  void* invoke(const void* key, const void* first, const void* /*second*/,
+               const Flow& flow) override {
+    return with_type<K>(key, [&](const K* typed) {
+      return keep(internal::to_timestamp(
+          call(function_, typed, *static_cast<const V*>(first), flow.record)));
+    });
+  }
+
+ private:
+  F function_;
+};
+
+template <class K, class V, TimeFunction<K, V> F>
+JoinValidity join_validity(const JoinUntil<F>& bounds) {
+  return {join_function<UntilFunction<K, V, F>>(bounds.until, false), bounds.grace.period.count()};
+}
+template <class K, class V>
+JoinValidity join_validity(JoinForever /*bounds*/) {
+  return {};
+}
+
+template <class Bounds, class K, class V>
+concept ValidityBounds = requires(const Bounds& bounds) { join_validity<K, V>(bounds); };
 
 }  // namespace weir::internal

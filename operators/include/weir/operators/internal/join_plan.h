@@ -43,6 +43,11 @@ struct JoinOutput {
   StoreDeclaration store = {};  // of a resulting table
 };
 
+struct JoinValidity {
+  JoinFunction until;  // returns a Timestamp; empty if records are valid for ever
+  std::int64_t grace_ms = 0;
+};
+
 struct GlobalTableHandle {
   std::shared_ptr<PlanBuilder> plan;
   std::size_t index = 0;  // in Plan::global_tables
@@ -50,6 +55,8 @@ struct GlobalTableHandle {
 
 Handle add_stream_join(const JoinInput& left, const JoinInput& right, const JoinOutput& output,
                        const JoinWindows& windows, const StreamJoined& options);
+Handle add_validity_join(const JoinInput& left, const JoinInput& right, const JoinOutput& output,
+                         const JoinValidity& validity, const ValidityJoined& options);
 Handle add_stream_table_join(const JoinInput& stream, const JoinInput& table,
                              const JoinOutput& output, const Joined& options);
 Handle add_table_join(const JoinInput& left, const JoinInput& right, const JoinOutput& output);

@@ -1,0 +1,84 @@
+#include "operators/join/keyed_records.h"
+
+#include "operators/join/join_bytes.h"
+
+#include <fmt/core.h>
+
+namespace weir::internal {
+
+Status KeyedRecords::select(ByteView key) {
+  key_ = key;
+  queues_ = {};
+  WEIR_TRY_ASSIGN(const state::NullableValue found, keys_.peek(key));
+  if (!found.has_value()) {
+    return {};
+  }
+  JoinFieldReader fields(found->value);
+  for (Queue& queue : queues_) {
+    queue.first = fields.number<std::uint32_t>();
+    queue.size = fields.number<std::uint32_t>();
+  }
+  return fields.status("the row of a join key");
+}
+
+ByteView KeyedRecords::row_key(JoinSide side, std::uint32_t position) {
+  row_key_.assign(key_);
+  row_key_ += side == kLeftSide ? 'l' : 'r';
+  append_number<std::uint32_t>(queues_[side].first + position, row_key_);
+  return row_key_;
+}
+
+Result<KeyedRecords::Row> KeyedRecords::get(JoinSide side, std::uint32_t position) {
+  WEIR_TRY_ASSIGN(const state::NullableValue found, rows_.peek(row_key(side, position)));
+  if (!found.has_value() || found->value.size() < sizeof(Timestamp)) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("store {} lacks a record that store {} lists; rename or reset the "
+                             "stores of a join together",
+                             rows_.options().name, keys_.options().name));
+  }
+  return Row{found->timestamp, load_be<Timestamp>(found->value.data()),
+             found->value.substr(sizeof(Timestamp))};
+}
+
+Status KeyedRecords::write(JoinSide side, std::uint32_t position, const Row& row) {
+  value_.clear();
+  append_number(row.end, value_);
+  value_.append(row.value);
+  return rows_.put(row_key(side, position), ByteView(value_), row.timestamp);
+}
+
+Status KeyedRecords::write_queues(Timestamp timestamp) {
+  if (size(kLeftSide) == 0 && size(kRightSide) == 0) {
+    return keys_.put(key_, {}, timestamp);
+  }
+  value_.clear();
+  for (const Queue& queue : queues_) {
+    append_number(queue.first, value_);
+    append_number(queue.size, value_);
+  }
+  return keys_.put(key_, ByteView(value_), timestamp);
+}
+
+Status KeyedRecords::push_back(JoinSide side, const Row& row) {
+  if (size(side) == UINT32_MAX) {
+    return Error(Errc::kNoSpace, fmt::format("store {} holds {} records of one key; use a join "
+                                             "with bounds, or keys with fewer records",
+                                             rows_.options().name, size(side)));
+  }
+  WEIR_TRY(write(side, size(side), row));
+  ++queues_[side].size;
+  return write_queues(row.timestamp);
+}
+
+Status KeyedRecords::erase(JoinSide side, std::uint32_t position) {
+  WEIR_TRY_ASSIGN(const Row front, get(side, 0));
+  if (position != 0) {
+    WEIR_TRY(write(side, position, front));
+  }
+  WEIR_TRY(rows_.put(row_key(side, 0), {}, front.timestamp));
+  ++queues_[side].first;
+  --queues_[side].size;
+  return write_queues(front.timestamp);
+}
+
+}  // namespace weir::internal

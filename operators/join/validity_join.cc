@@ -1,0 +1,276 @@
+#include "operators/join/decoded_values.h"
+#include "operators/join/join_operator.h"
+#include "operators/join/join_planner.h"
+#include "operators/join/keyed_records.h"
+#include "operators/task/store_bounds.h"
+#include "operators/task/timer_queue.h"
+
+#include <weir/operators/timer_store.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+
+// The join of two streams in which a left record is valid until a time of its own, or for ever.
+
+namespace weir::internal {
+namespace {
+
+struct ValidityJoinSpec : JoinSpec {
+  JoinValidity validity = {};
+  bool has_unique_left = false;
+
+  bool is_bounded() const { return validity.until.create != nullptr; }
+};
+
+// The positions in the node's stores.
+enum ValidityStore : std::uint8_t { kValidityKeys, kValidityRows, kValidityExpiry };
+
+// A left record is valid from its timestamp to its end, a right record only at its timestamp. Each
+// is kept until its end is before the horizon: the join's time minus the grace period.
+class ValidityJoin final : public JoinOperator {
+ public:
+  ValidityJoin(const ValidityJoinSpec& spec, const NodeSlot& slot, Wiring& wiring)
+      : JoinOperator(slot, wiring),
+        spec_(spec),
+        store_name_(slot.stores[kValidityRows]),
+        bounds_(store_bounds_of(wiring)),
+        key_(spec.left.key()),
+        left_values_(spec.left.value),
+        results_(spec.output, slot, wiring),
+        records_(wiring.store(slot.stores[kValidityKeys]).store(),
+                 wiring.store(slot.stores[kValidityRows]).store()) {
+    values_[kLeftSide] = spec.left.value();
+    values_[kRightSide] = spec.right.value();
+    if (spec.is_bounded()) {
+      until_ = spec.validity.until.create();
+      time_ = &wiring.operator_time(store_name_);
+      expiry_.emplace(wiring.store(slot.stores[kValidityExpiry]).store());
+    }
+    const std::vector<NodeId>& inputs = slot.plan->nodes[slot.id].join_inputs;
+    for (const JoinSide side : {kLeftSide, kRightSide}) {
+      subscribe(side == kLeftSide ? spec.left : spec.right,
+                wiring.emitter(side == kLeftSide ? inputs.front() : inputs.back()),
+                [this, side](const ErasedRecord& record, const Flow& flow) {
+                  return receive(side, record, flow);
+                });
+    }
+  }
+
+  bool init() override {
+    if (expiry_.has_value()) {
+      check(expiry_->load());
+    }
+    return false;
+  }
+
+  void advance_time(Timestamp time, Flow& /*flow*/) override { check(expire(time)); }
+
+ private:
+  using Row = KeyedRecords::Row;
+
+  Timestamp horizon() const { return time_ == nullptr ? 0 : *time_ - spec_.validity.grace_ms; }
+  bool covers(const Row& left, Timestamp right) const {
+    return !spec_.is_bounded() || (left.timestamp <= right && right <= left.end);
+  }
+
+  Status receive(JoinSide side, const ErasedRecord& record, const Flow& flow) {
+    if (record.key == nullptr || record.value == nullptr) {
+      return drop(record.value == nullptr ? DropReason::kNullValue : DropReason::kNullKey, flow);
+    }
+    const Timestamp timestamp = flow.record.timestamp;
+    bounds_.make_room();
+    WEIR_TRY(expire(timestamp));
+    if (time_ != nullptr && timestamp < horizon()) {
+      site_.task.late_records().add(
+          {LateKind::kJoin, store_name_, *time_ - timestamp, spec_.validity.grace_ms});
+    }
+    const JoinKey key = join_key_of(record, *key_, flow);
+    WEIR_TRY(records_.select(key.bytes));
+    return side == kLeftSide ? join_left(key, record.value, flow)
+                             : join_right(key, record.value, flow);
+  }
+
+  Status join_right(const JoinKey& key, const void* value, const Flow& flow) {
+    const Timestamp timestamp = flow.record.timestamp;
+    for (std::uint32_t i = 0; i < records_.size(kLeftSide); ++i) {
+      bounds_.make_room();
+      WEIR_TRY_ASSIGN(const Row left, records_.get(kLeftSide, i));
+      if (!covers(left, timestamp)) {
+        continue;
+      }
+      WEIR_TRY_ASSIGN(const void* partner, left_values_.read(key.bytes, left.value));
+      emit(key, partner, value, left.timestamp, flow);
+      if (spec_.has_unique_left) {
+        return {};
+      }
+    }
+    return keep(kRightSide, key, value, {timestamp, spec_.is_bounded() ? timestamp : INT64_MAX, {}},
+                flow);
+  }
+
+  Status join_left(const JoinKey& key, const void* value, const Flow& flow) {
+    Row left{flow.record.timestamp, INT64_MAX, {}};
+    if (until_ != nullptr) {
+      left.end = *static_cast<const Timestamp*>(until_->invoke(key.object, value, nullptr, flow));
+      if (left.end < left.timestamp) {
+        return {};
+      }
+    }
+    if (spec_.has_unique_left) {
+      WEIR_TRY(require_no_overlap(left));
+    }
+    for (std::uint32_t i = 0; i < records_.size(kRightSide); ++i) {
+      bounds_.make_room();
+      WEIR_TRY_ASSIGN(const Row right, records_.get(kRightSide, i));
+      if (right.end >= horizon() && covers(left, right.timestamp)) {
+        WEIR_TRY_ASSIGN(const void* partner, values_[kRightSide]->read(right.value));
+        emit(key, value, partner, right.timestamp, flow);
+      }
+    }
+    while (spec_.has_unique_left && !spec_.is_bounded() && records_.size(kRightSide) > 0) {
+      WEIR_TRY(records_.erase(kRightSide, 0));
+    }
+    return keep(kLeftSide, key, value, left, flow);
+  }
+
+  // Throws, so that the record follows processing.exception.handler.
+  Status require_no_overlap(const Row& left) {
+    for (std::uint32_t i = 0; i < records_.size(kLeftSide); ++i) {
+      WEIR_TRY_ASSIGN(const Row other, records_.get(kLeftSide, i));
+      if (other.timestamp <= left.end && left.timestamp <= other.end) {
+        throw_returned(Error(
+            Errc::kInvalidRecord,
+            fmt::format("the join has unique_left, but the left records of one key at {} and {} "
+                        "are valid at the same time; remove duplicates with distinct()",
+                        other.timestamp, left.timestamp)));
+      }
+    }
+    return {};
+  }
+
+  void emit(const JoinKey& key, const void* left, const void* right, Timestamp partner,
+            const Flow& cause) {
+    Flow flow = result_flow(cause, key, std::max(cause.record.timestamp, partner));
+    results_.emit(key.object, left, right, flow);
+  }
+
+  // Right records leave in their order of arrival, so only the first one needs a timer.
+  Status keep(JoinSide side, const JoinKey& key, const void* value, Row row, const Flow& flow) {
+    if (row.end < horizon()) {
+      return drop(DropReason::kLate, flow);
+    }
+    row.value = values_[side]->write(value);
+    WEIR_TRY(records_.push_back(side, row));
+    return side == kLeftSide || records_.size(side) == 1 ? expire_later(key.bytes, row) : Status();
+  }
+
+  Status expire_later(ByteView key, const Row& row) {
+    return expiry_.has_value() && row.end <= kTimerTimeMax
+               ? expiry_->set(key, row.end, row.timestamp)
+               : Status();
+  }
+
+  Status expire(Timestamp time) {
+    if (!expiry_.has_value()) {
+      return {};
+    }
+    *time_ = std::max(*time_, time);
+    while (expiry_->next_time() < std::min(horizon(), kTimerTimeMax + 1)) {
+      bounds_.make_room();
+      WEIR_TRY_ASSIGN(const auto timer, expiry_->pop(expiry_->next_time()));
+      if (timer.has_value()) {
+        WEIR_TRY(expire_key(timer->key));
+      }
+    }
+    return {};
+  }
+
+  Status expire_key(ByteView key) {
+    WEIR_TRY(records_.select(key));
+    for (std::uint32_t i = 0; i < records_.size(kLeftSide);) {
+      bounds_.make_room();
+      WEIR_TRY_ASSIGN(const Row left, records_.get(kLeftSide, i));
+      if (left.end < horizon()) {
+        WEIR_TRY(records_.erase(kLeftSide, i));
+      } else {
+        ++i;
+      }
+    }
+    while (records_.size(kRightSide) > 0) {
+      bounds_.make_room();
+      WEIR_TRY_ASSIGN(const Row right, records_.get(kRightSide, 0));
+      if (right.end >= horizon()) {
+        return expire_later(key, right);
+      }
+      WEIR_TRY(records_.erase(kRightSide, 0));
+    }
+    return {};
+  }
+
+  const ValidityJoinSpec& spec_;
+  std::string_view store_name_;  // the plan's
+  StoreBounds& bounds_;
+  std::unique_ptr<ErasedSerde> key_;
+  std::array<std::unique_ptr<ErasedSerde>, 2> values_;
+  DecodedValues left_values_;
+  JoinResults results_;
+  KeyedRecords records_;
+  // These three only with bounds.
+  std::unique_ptr<ErasedFunction> until_;
+  Timestamp* time_ = nullptr;
+  std::optional<TimerQueue> expiry_;
+};
+
+// The upgrade check compares the parameters. With unique_left, matched records were never stored.
+void add_validity_stores(const JoinPlanner& planner, NodeId join, const std::string& prefix,
+                         const ValidityJoinSpec& spec, const StoreDeclaration& rows) {
+  StoreDeclaration keys = rows;
+  const StoreDeclaration bytes = declare_store<std::string, std::string>({});
+  keys.value = {bytes.value.id, "bytes"};
+  keys.layout.value = compose_layout("join", {bytes.layout.value});
+  keys.schema.parameters =
+      fmt::format("a join {}{}", spec.is_bounded() ? "with bounds" : "without bounds",
+                  spec.has_unique_left ? " and unique left records" : "");
+  planner.builder().add_store(join, prefix + "-join-keys", keys, false);
+  planner.plan().stores.back().is_keyed_by_record = false;  // it cannot move without the others
+  planner.add_private_store(join, prefix + "-join-records", rows);
+  if (spec.is_bounded()) {
+    keys.schema = timer_schema(TimerClock::kEventTime);
+    planner.builder().add_store(join, prefix + "-join-expiry", keys, false);
+    planner.plan().stores.back().is_keyed_by_record = false;
+    planner.plan().stores.back().is_buffer = true;
+  }
+}
+
+}  // namespace
+
+Handle add_validity_join(const JoinInput& left, const JoinInput& right, const JoinOutput& output,
+                         const JoinValidity& validity, const ValidityJoined& options) {
+  const JoinPlanner planner(left, options.name);
+  if (!planner.accepts(right.handle.plan)) {
+    return left.handle;
+  }
+  if (validity.grace_ms < 0 || validity.grace_ms > kJoinDurationMsMax) {
+    planner.refuse(fmt::format("has a grace period of {} ms: use 0 to {}", validity.grace_ms,
+                               kJoinDurationMsMax));
+  }
+  planner.require_name("stores");
+  const std::vector<NodeId> inputs{planner.partition_by_key(left, "-left"),
+                                   planner.partition_by_key(right, "-right")};
+  const std::vector<NodeId> sides{
+      planner.add_step({inputs[0]}, planner.next_name("KSTREAM-JOINTHIS-", "-this-join")),
+      planner.add_step({inputs[1]}, planner.next_name("KSTREAM-JOINOTHER-", "-other-join"))};
+  const ValidityJoinSpec spec{{left.types, right.types, output}, validity, options.unique_left};
+  const std::string name = planner.next_name("KSTREAM-JOIN-", "");
+  const NodeId join = planner.builder().add_node(
+      sides, name, std::make_shared<JoinFactory<ValidityJoin, ValidityJoinSpec>>(spec));
+  planner.node(join).join_inputs = inputs;
+  StoreDeclaration rows = left.rows;
+  rows.layout.value = compose_layout("either", {rows.layout.value, right.rows.layout.value});
+  add_validity_stores(planner, join, name, spec, rows);
+  return planner.handle(join);
+}
+
+}  // namespace weir::internal
