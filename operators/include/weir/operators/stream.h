@@ -191,6 +191,20 @@ class Stream {
     return join_stream<Kind::kOuter>(other, windows, std::move(joiner), options);
   }
 
+  // An inner join whose `bounds` are a JoinUntil or kJoinForever.
+  template <class K2, class V2, internal::ValidityBounds<K, internal::PlainOf<V>> Bounds, class F>
+  auto join(const Stream<K2, V2>& other, const Bounds& bounds, F joiner,
+            const ValidityJoined& options = {}) const {
+    internal::require_same_join_key<internal::PlainOf<K>, internal::PlainOf<K2>>();
+    static_assert(internal::kRequireSerdes<K, V, V2>);
+    using J = Joiner<Kind::kInner, V2, F>;
+    return Stream<K, typename J::Value>(
+        internal::add_validity_join(
+            join_input(), other.join_input(), J::to_stream(std::move(joiner)),
+            internal::join_validity<K, internal::PlainOf<V>>(bounds), options),
+        false);
+  }
+
   // Joins each record with the table's row for its key: the current one, or in a versioned table
   // the one as of the record's timestamp. Changes of the table produce no results.
   template <class K2, class V2, class F>
@@ -382,11 +396,10 @@ class Stream {
   internal::Handle add_processor(std::string_view prefix, F supply, Stores... stores) const {
     using Factory = internal::ProcessorFactory<Node, K, V, F>;
     const internal::NodeId node = handle_.plan->add_processor(
-        prefix, {input_of_stores(stores...)}, std::make_shared<Factory>(std::move(supply)));
-    (handle_.plan->connect_store(
-         node, internal::declare_store<typename Stores::Key, typename Stores::Value>(
-                   stores.name, stores.schema())),
-     ...);
+        prefix, {input_of_stores(stores...)},
+        std::make_shared<Factory>(std::move(supply),
+                                  (internal::holds_event_timers(stores) || ...)));
+    (internal::connect_processor_store(*handle_.plan, node, stores), ...);
     handle_.plan->set_order_use(node, internal::OrderUse::kProcessor);
     return {handle_.plan, node};
   }
