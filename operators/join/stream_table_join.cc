@@ -71,6 +71,9 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     flow.has_key_bytes = true;
     RowPrefetcher rows(hashed_store_, records, RowPrefetcher::kWithValues);
     for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+      if (progress % kLoadedTogether == 0 && hashed_store_->may_be_checkpointed()) {
+        load_rows(records.subspan(progress));
+      }
       rows.advance();
       const RecordView& bytes = records[progress];
       begin_record(bytes, flow);
@@ -83,6 +86,17 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     }
   }
 
+  // One RocksDB call for the rows of the next records that are not in memory.
+  void load_rows(std::span<const RecordView> records) {
+    keys_.clear();
+    for (const RecordView& record : records.first(std::min(records.size(), kLoadedTogether))) {
+      if (!record.key.is_null()) {
+        keys_.push_back(record.key.view());
+      }
+    }
+    hashed_store_->load_many(keys_).ignore("the lookup of the row reports it");
+  }
+
   bool decode(ErasedSerde& serde, NullableBytes bytes, const void*& object, const char* what,
               const Flow& flow) const {
     return bytes.is_null() || site_.read(flow, what, [&]() -> Status {
@@ -91,12 +105,15 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     });
   }
 
+  static constexpr std::size_t kLoadedTogether = 128;
+
   JoinKind kind_;
   JoinResults results_;
   std::unique_ptr<TableReader> table_;
   state::KeyValueStore* hashed_store_;
   std::unique_ptr<ErasedSerde> key_;
   std::unique_ptr<ErasedSerde> value_;  // null if the values have no serde
+  std::vector<ByteView> keys_;
 };
 
 class GraceJoin final : public StreamTableJoin {

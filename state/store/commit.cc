@@ -40,7 +40,9 @@ Result<NullableValue> KeyValueStore::peek(ByteView key) {
   if (const Entry* entry = find(key, hash(key)); entry != nullptr) {
     return read(*entry, ReadView::kOpenScope);
   }
-  return may_be_checkpointed() ? get(key) : Result<NullableValue>(NullableValue());
+  return may_be_checkpointed() && may_be_cold(cold_key(key))
+             ? get(key)
+             : Result<NullableValue>(NullableValue());
 }
 
 void KeyValueStore::set_changelog_headers(const Entry* entry, HeadersView headers) {
@@ -66,7 +68,7 @@ Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
     }
     return std::optional<OwnedValue>(OwnedValue{std::string(found->value), found->timestamp});
   }
-  if (!may_be_checkpointed()) {
+  if (!may_be_checkpointed() || !may_be_cold(cold_key(key))) {
     return std::optional<OwnedValue>();
   }
   WEIR_TRY_ASSIGN(const std::optional<std::string> stored, checkpoints_->get(key));

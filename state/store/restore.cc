@@ -1,4 +1,5 @@
 #include "state/store/checkpoint_job.h"
+#include "state/store/cold_rows.h"
 #include "state/store/ordered_index.h"
 #include "state/store/row_codec.h"
 #include "state/timed/key_index.h"
@@ -67,6 +68,7 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
   if (!rows->valid()) {
     const internal::FairMutex::Lock latch(latch_);
     complete_ = true;
+    cold_->clear();
   } else if (keys_max == 0) {
     warm_from_ = rows->key();
   } else {
@@ -251,6 +253,7 @@ Status KeyValueStore::clear() {
   checkpointed_.reset();
   warm_from_.reset();
   complete_ = true;
+  cold_->clear();
   checkpoint_time_ = kNoTimestamp;
   caught_up_ = false;
   failure_ = Status();

@@ -1,4 +1,5 @@
 #include "state/store/checkpoint_job.h"
+#include "state/store/cold_rows.h"
 #include "state/store/ordered_index.h"
 #include "state/store/row_codec.h"
 #include "state/timed/indexed_checkpoint.h"
@@ -7,6 +8,7 @@
 
 #include <weir/runtime/endian.h>
 #include <weir/state/key_value_store.h>
+#include <weir/state/row_key.h>
 
 #include <fmt/core.h>
 
@@ -33,6 +35,7 @@ KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* check
       checkpoints_(checkpoints),
       background_(background),
       clock_(clock),
+      cold_(std::make_unique<ColdRows>()),
       index_(std::make_unique<OrderedIndex>()),
       codec_(std::make_unique<RowCodec>(options.schema.kind)) {
   const StoreSchema& schema = options_.schema;
@@ -78,11 +81,28 @@ Result<std::unique_ptr<KeyValueStore>> KeyValueStore::open(const StoreOptions& o
   if (store->retention_ != nullptr) {
     WEIR_TRY(store->retention_->on_open());
   }
+  if (!store->complete_) {
+    store->cold_->assume_until(store->retention_ == nullptr ? 0 : store->observed_time_);
+  }
   return store;
 }
 
 bool KeyValueStore::may_be_checkpointed() const {
   return options_.mode == StoreMode::kDirect || (options_.mode == StoreMode::kHot && !complete_);
+}
+
+// With an index, the hash is that of the record key, because a fetch asks for all its rows.
+KeyValueStore::ColdKey KeyValueStore::cold_key(ByteView key) const {
+  if (retention_ == nullptr || key.size() < row_prefix_size(options_.schema.kind)) {
+    return {hash(key), 0};
+  }
+  const TimedRow row = parse_row_key(options_.schema.kind, key);
+  return {hash(key_index_ == nullptr ? key : row.key), row.time};
+}
+
+bool KeyValueStore::may_be_cold(ColdKey key) const {
+  return options_.mode == StoreMode::kDirect ||
+         (may_be_checkpointed() && cold_->may_contain(key.hash, key.time));
 }
 
 std::size_t KeyValueStore::refuse_above() const {
@@ -124,7 +144,7 @@ Status KeyValueStore::check_room() {
 
 Result<KeyValueStore::Entry*> KeyValueStore::load(ByteView key, std::uint64_t hash) {
   WEIR_TRY(check_room());
-  if (!may_be_checkpointed()) {
+  if (!may_be_checkpointed() || !may_be_cold(cold_key(key))) {
     return insert_stored(key, hash, {});
   }
   metrics_.loads.add(1);
@@ -159,11 +179,11 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert_stored(ByteView key, std::ui
 Status KeyValueStore::load_many(std::span<const ByteView> keys) {
   std::vector<ByteView> misses;
   for (const ByteView key : keys) {
-    if (find(key, hash(key)) == nullptr) {
+    if (find(key, hash(key)) == nullptr && may_be_cold(cold_key(key))) {
       misses.push_back(key);
     }
   }
-  if (misses.empty() || !may_be_checkpointed()) {
+  if (misses.empty()) {
     return {};
   }
   metrics_.loads.add(misses.size());
@@ -373,6 +393,9 @@ void KeyValueStore::evict() {
   }
   const internal::FairMutex::Lock latch(latch_);
   const std::size_t target = options_.hot_bytes_max - options_.hot_bytes_max / 8;
+  if (retention_ != nullptr) {
+    cold_->forget_before(time_before(observed_time_, options_.schema.retention_ms));
+  }
   std::size_t evicted = 0;
   for (std::uint64_t steps = 0; steps < 2ULL * next_index_ && bytes_used() > target; ++steps) {
     const std::uint32_t index = clock_hand_;
@@ -385,7 +408,11 @@ void KeyValueStore::evict() {
       entry.flags &= static_cast<std::uint8_t>(~kReferenced);
       continue;
     }
-    complete_ = complete_ && entry.committed_size == kNull;
+    if (entry.committed_size != kNull) {
+      complete_ = false;
+      const ColdKey cold = cold_key(key(entry));
+      cold_->add(cold.hash, cold.time, options_.hot_bytes_max / 8);
+    }
     release(index);
     ++evicted;
   }

@@ -105,7 +105,8 @@ class KeyIndex::Page {
 
   Status open_stored() {
     stored_.reset();
-    if (store_.may_be_checkpointed()) {
+    if (store_.may_be_checkpointed() &&
+        store_.may_be_cold({KeyValueStore::hash(key()), first_.first})) {
       const auto bound = [&](const Position& position) {
         return IndexedCheckpoint::index_key(index_.kind_, index_.row_at(key(), position));
       };

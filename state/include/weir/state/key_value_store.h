@@ -54,6 +54,7 @@ struct OwnedValue {
 
 class AttemptScope;
 class CheckpointJob;
+class ColdRows;
 class KeyIndex;
 class OrderedIndex;
 class Retention;
@@ -140,6 +141,8 @@ class KeyValueStore {
   Result<Entry*> find_or_load(ByteView key, std::uint64_t hash);
   // Makes the keys resident with one batched question to the checkpoint for all misses.
   Status load_many(std::span<const ByteView> keys);
+  // Whether some keys may be only in the checkpoint.
+  bool may_be_checkpointed() const;
 
   // Through the commit scope. Views stay valid until the next put() of the key, promote() or
   // drop().
@@ -320,7 +323,14 @@ class KeyValueStore {
   Result<Entry*> load(ByteView key, std::uint64_t hash);
   Result<Entry*> insert_stored(ByteView key, std::uint64_t hash, NullableBytes stored);
   Result<Entry*> insert(ByteView key, std::uint64_t hash);
-  bool may_be_checkpointed() const;
+  // What ColdRows knows a row by.
+  struct ColdKey {
+    std::uint64_t hash = 0;
+    Timestamp time = 0;
+  };
+  ColdKey cold_key(ByteView key) const;
+  // Whether the checkpoint may hold a row that is not resident, with this hash, from this time on.
+  bool may_be_cold(ColdKey key) const;
   std::size_t refuse_above() const;
   Status check_room();
   Error no_space() const;
@@ -403,7 +413,8 @@ class KeyValueStore {
   std::size_t live_entries_ = 0;
   std::size_t slot_bytes_ = 0;
   std::size_t heap_bytes_ = 0;
-  bool complete_ = true;  // no key is in the checkpoint alone
+  bool complete_ = true;            // no key is in the checkpoint alone
+  std::unique_ptr<ColdRows> cold_;  // which keys may be
   std::uint32_t clock_hand_ = 0;
   std::optional<std::string> warm_from_;  // the next key to load; nullopt: not warming
 
