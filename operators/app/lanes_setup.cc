@@ -63,9 +63,12 @@ SessionProcessorOptions lanes_options(const Plan& plan, const SubTopology& sub_t
   SessionProcessorOptions options = lanes.lanes->options;
   options.group = lanes_group(application_id, lanes);
   options.topics = {topic_on_log(plan, application_id, source)};
-  for (const std::string& topic : sub_topology.sink_topics) {  // one at most
+  for (const NodeId sink : lanes.children) {  // the results, then the requests for timers
+    const std::string& topic = plan.nodes[sink].topics.front();
+    if (options.outputs.empty()) {
+      options.has_transactional_outputs = plan.is_repartition_topic(topic);
+    }
     options.outputs.push_back(topic_on_log(plan, application_id, topic));
-    options.has_transactional_outputs = plan.is_repartition_topic(topic);
   }
   if (is_exactly_once(app)) {
     options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;

@@ -95,13 +95,16 @@ void PlanBuilder::shorten_lanes() {
       const PlanNode& node = plan_->nodes[child];
       return node.kind == NodeKind::kSink && !node.is_internal && !node.topics.empty();
     };
-    if (behind.size() > 1 || !std::ranges::all_of(behind, is_topic)) {
+    // Requests for timers are the second output, so there must be a first.
+    if (behind.size() > 1 || !std::ranges::all_of(behind, is_topic) ||
+        (behind.empty() && lanes.lanes->has_timers)) {
       continue;
     }
     std::erase_if(plan_->repartition_topics, [&](const RepartitionTopic& topic) {
       return topic.name == plan_->nodes[sink].topics.front();
     });
-    lanes.children = behind;
+    lanes.children.erase(lanes.children.begin());
+    lanes.children.insert(lanes.children.begin(), behind.begin(), behind.end());
     for (const NodeId child : behind) {
       plan_->nodes[child].parents = {id};
     }

@@ -20,6 +20,7 @@ class ScopedContext : public Base {
         started_(handler_timeout > Duration::zero() ? clock.monotonic() : MonotonicTime()) {}
   Result<NullableBytes> get(ByteView name) override { return scope_.get(name); }
   Status put(ByteView name, NullableBytes value) override { return scope_.put(name, value); }
+  bool has_expiring_state() const override { return scope_.has_ttl(); }
   Status emit(std::uint32_t output, const RecordRef& record) override {
     if (trace_ == nullptr || has_own_trace(record.headers)) {
       return scope_.emit(output, record);

@@ -31,6 +31,7 @@ class SessionEffects {
                                 const void* type);
     void note_serde_failure(const Error& error);
     const std::shared_ptr<SessionPartition>& partition() const { return partition_; }
+    bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
     // For an attempt that is never resumed. Views that get() has returned stay valid.
     void release_partition() { partition_.reset(); }
     // The assignment in which the attempt started has ended.
@@ -56,7 +57,6 @@ class SessionEffects {
           contexts_(&contexts),
           partition_(std::move(partition)),
           attempt_(attempt) {}
-    bool has_ttl() const { return shared_->options.lanes.state_ttl > Duration::zero(); }
     std::optional<Outcome> judge_quarantine();
     Status check_state_use();
     Result<NullableBytes> read(std::string key);

@@ -276,7 +276,7 @@ class OrderPlanner {
   }
 
   void check_lanes(const PlanNode& node) {
-    if (node.lanes != nullptr && !node.lanes->state_serde.empty() &&
+    if (node.lanes != nullptr && !node.lanes->state_serde.empty() && !node.lanes->has_timers &&
         plan_.is_repartition_topic(plan_.nodes[node.parents.front()].topics.front())) {
       order_.inexact.emplace(
           node.name,

@@ -1,8 +1,11 @@
 #pragma once
 
 #include <weir/operators/async_session.h>
+#include <weir/operators/internal/lane_clock.h>
+#include <weir/operators/internal/lane_timers.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/traits.h>
+#include <weir/operators/lane_collections.h>
 #include <weir/operators/processor.h>
 #include <weir/operators/topic.h>
 
@@ -36,6 +39,10 @@ namespace weir {
 
 template <class KOut, class VOut, class State>
 class LaneContext;
+
+namespace internal {
+enum class LaneTimerUse : std::uint8_t { kNone, kAllowed };
+}
 
 // Lanes of a topology: what their handlers forward, and what is kept of each session (void:
 // nothing). Names their group ("<application.id>-<name>") and internal topics. Immutable value
@@ -81,9 +88,21 @@ class LaneContext {
   }
   // To the operators behind the lanes. Without a timestamp it gets that of the record at hand.
   void forward(const Record<KOut, VOut>& record) {
-    keep_first(
-        session_.emit_as(0, record.key, record.value, record.timestamp, record.headers.view()));
+    const Timestamp time =
+        record.timestamp == kNoTimestamp ? record_.record.timestamp : record.timestamp;
+    keep_first(session_.emit_as(0, record.key, record.value, time, record.headers.view()));
   }
+  // A LaneListStore or LaneMapStore of this session.
+  template <class Handle>
+  typename Handle::View store(Handle handle)
+    requires kHasState
+  {
+    return {session_, failure_, handle.name};
+  }
+  // The session's durable timers (docs/timers.md). Setting one twice has no effect. Lanes without a
+  // TimerStore stop.
+  void set_timer(Timestamp time) { change_timer(internal::set_lane_timer, time); }
+  void cancel_timer(Timestamp time) { change_timer(internal::cancel_lane_timer, time); }
   // Delivery attempt, event id, fencing token, place in the topic.
   const SessionRecord& attempt() const { return record_; }
   // The attempt's time is over (session.handler.timeout.ms) or the program closes: end soon.
@@ -96,7 +115,8 @@ class LaneContext {
 
   SessionContext& session() const { return session_; }  // for the library
   // For the library: around the handler. Errors: the store's, kCorrupt (no such State).
-  Status load() {
+  Status load(internal::LaneTimerUse timers = internal::LaneTimerUse::kNone) {
+    timers_ = timers;
     if constexpr (kHasState) {
       WEIR_TRY_ASSIGN(const NullableBytes bytes, session_.get(kStateName));
       if (!bytes.is_null()) {
@@ -127,6 +147,13 @@ class LaneContext {
       failure_ = std::move(status);
     }
   }
+  void change_timer(Status (*change)(SessionContext&, Timestamp), Timestamp time) {
+    keep_first(timers_ == internal::LaneTimerUse::kAllowed
+                   ? change(session_, time)
+                   : Error(Errc::kInvalidConfig,
+                           "the handler uses a timer; pass a TimerStore and its function to "
+                           "in_lanes()"));
+  }
 
   const SessionRecord& record_;
   SessionContext& session_;
@@ -134,6 +161,7 @@ class LaneContext {
   std::optional<Kept> state_;
   std::optional<std::string> loaded_;  // the state's bytes before the handler
   Status failure_;
+  internal::LaneTimerUse timers_ = internal::LaneTimerUse::kNone;
 };
 
 namespace internal {
@@ -159,11 +187,13 @@ struct LanesStage {
   std::string session_layout;
   std::string state_layout;
   StoreTypes state_types;
+  bool has_timers = false;  // then its node's last child is the sink of the requests
 };
 
 // Decodes the record and loads the state. The handler runs only if the outcome is ok.
 template <class K, class V, class Context>
-Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed) {
+Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed,
+                            LaneTimerUse timers) {
   const RecordView& read = lane.attempt().record;
   if ((!kIsOptional<K> && read.key.is_null()) || (!kIsOptional<V> && read.value.is_null())) {
     return Outcome::dead(
@@ -178,7 +208,7 @@ Outcome begin_typed_attempt(Context& lane, std::optional<Record<K, V>>& typed) {
   if (!value.ok()) {
     return Outcome::dead(std::move(value).error().with_context("value"));
   }
-  if (Status loaded = lane.load(); !loaded.ok()) {
+  if (Status loaded = lane.load(timers); !loaded.ok()) {
     return Outcome::stop(std::move(loaded).error().with_context("state of a session"));
   }
   typed.emplace(Record<K, V>{.key = std::move(key).value(),
@@ -200,10 +230,10 @@ Outcome end_typed_attempt(Context& lane, Outcome outcome) {
 
 template <class K, class V, class Context, class F>
 SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
-                                AsyncSessionContext& session) {
+                                AsyncSessionContext& session, LaneTimerUse timers) {
   Context lane(record, session);
   std::optional<Record<K, V>> typed;
-  Outcome outcome = begin_typed_attempt(lane, typed);
+  Outcome outcome = begin_typed_attempt(lane, typed, timers);
   if (typed.has_value()) {
     outcome = co_await handler(std::as_const(*typed), lane);
   }
@@ -217,34 +247,44 @@ SessionTask run_typed_coroutine(const F& handler, const SessionRecord& record,
 // "state". Records that cannot be decoded as K and V are dead-lettered.
 template <class K, class V, class KOut, class VOut, class State = void, class F>
   requires internal::LaneHandler<F, K, V, KOut, VOut, State>
-auto typed_session_handler(F handler) {
+auto typed_session_handler(F handler,
+                           internal::LaneTimerUse timers = internal::LaneTimerUse::kNone) {
   using Context = LaneContext<KOut, VOut, State>;
   if constexpr (internal::ReturnsFromLane<F, K, V, Context, SessionTask>) {
-    return AsyncSessionHandler(
-        [handler = std::move(handler)](const SessionRecord& record, AsyncSessionContext& session) {
-          return internal::run_typed_coroutine<K, V, Context>(handler, record, session);
-        });
+    return AsyncSessionHandler([handler = std::move(handler), timers](
+                                   const SessionRecord& record, AsyncSessionContext& session) {
+      return internal::run_typed_coroutine<K, V, Context>(handler, record, session, timers);
+    });
   } else {
-    return SessionHandler(
-        [handler = std::move(handler)](const SessionRecord& record, SessionContext& session) {
-          Context lane(record, session);
-          std::optional<Record<K, V>> typed;
-          Outcome outcome = internal::begin_typed_attempt(lane, typed);
-          if (typed.has_value()) {
-            outcome = handler(*std::move(typed), lane);
-          }
-          return internal::end_typed_attempt(lane, std::move(outcome));
-        });
+    return SessionHandler([handler = std::move(handler), timers](const SessionRecord& record,
+                                                                 SessionContext& session) {
+      Context lane(record, session);
+      std::optional<Record<K, V>> typed;
+      Outcome outcome = internal::begin_typed_attempt(lane, typed, timers);
+      if (typed.has_value()) {
+        outcome = handler(*std::move(typed), lane);
+      }
+      return internal::end_typed_attempt(lane, std::move(outcome));
+    });
   }
 }
 
 namespace internal {
 
+template <class K, class State>
+void describe_lanes_state(LanesStage& stage) {
+  stage.state_serde = type_info<State>().serde;
+  stage.session_layout = layout_of<K>();
+  stage.state_layout = layout_of<State>();
+  stage.state_types = {type_info<PlainOf<K>>(), type_info<State>()};
+}
+
 template <class K, class V, class KOut, class VOut, class State, class F>
-std::shared_ptr<const LanesStage> make_lanes_stage(SessionProcessorOptions options, F handler) {
+std::shared_ptr<LanesStage> make_lanes_stage(SessionProcessorOptions options, F handler,
+                                             LaneTimerUse timers = LaneTimerUse::kNone) {
   auto stage = std::make_shared<LanesStage>();
   stage->options = std::move(options);
-  auto adapted = typed_session_handler<K, V, KOut, VOut, State>(std::move(handler));
+  auto adapted = typed_session_handler<K, V, KOut, VOut, State>(std::move(handler), timers);
   if constexpr (std::same_as<decltype(adapted), SessionHandler>) {
     stage->handler = std::move(adapted);
   } else {
@@ -253,10 +293,36 @@ std::shared_ptr<const LanesStage> make_lanes_stage(SessionProcessorOptions optio
   stage->accepts_null_key = kIsOptional<K>;
   stage->accepts_null_value = kIsOptional<V>;
   if constexpr (!std::is_void_v<State>) {
-    stage->state_serde = type_info<State>().serde;
-    stage->session_layout = layout_of<K>();
-    stage->state_layout = layout_of<State>();
-    stage->state_types = {type_info<PlainOf<K>>(), type_info<State>()};
+    describe_lanes_state<K, State>(*stage);
+  }
+  return stage;
+}
+
+template <class G, class K, class Context>
+concept LaneTimerFunction =
+    std::copy_constructible<G> &&
+    std::same_as<std::invoke_result_t<const G&, const K&, Timestamp, Context&>, Outcome>;
+
+template <class K, class V, class KOut, class VOut, class State, class F, class G>
+std::shared_ptr<LanesStage> make_timed_lanes_stage(SessionProcessorOptions options, F handler,
+                                                   TimerClock clock, G on_timer) {
+  auto stage = make_lanes_stage<K, V, KOut, VOut, State>(std::move(options), std::move(handler),
+                                                         LaneTimerUse::kAllowed);
+  SessionHandler fire = typed_session_handler<K, std::string, KOut, VOut, State>(
+      [on_timer = std::move(on_timer)](const Record<K, std::string>& timer,
+                                       LaneContext<KOut, VOut, State>& lane) {
+        return on_timer(timer.key, timer.timestamp, lane);
+      },
+      LaneTimerUse::kAllowed);
+  if (stage->async_handler) {
+    stage->async_handler =
+        with_lane_timers(std::move(stage->async_handler), clock, std::move(fire));
+  } else {
+    stage->handler = with_lane_timers(std::move(stage->handler), clock, std::move(fire));
+  }
+  stage->has_timers = true;
+  if constexpr (std::is_void_v<State>) {
+    describe_lanes_state<K, std::string>(*stage);  // the timers need a store
   }
   return stage;
 }

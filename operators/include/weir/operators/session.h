@@ -57,6 +57,8 @@ class SessionContext {
   // The attempt has timed out (session.handler.timeout.ms), its partition is being revoked, or the
   // processor is closing: return soon.
   virtual bool is_stop_requested() const = 0;
+  // Whether session.state.ttl.ms is set.
+  virtual bool has_expiring_state() const { return false; }
 
   template <Serdeable T>
   Result<std::optional<T>> get_as(ByteView name) {

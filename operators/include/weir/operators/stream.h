@@ -300,6 +300,26 @@ class Stream {
   Stream<KOut, VOut> in_lanes(Lanes<KOut, VOut, State> lanes, F handler) const {
     return in_lanes(lanes, SessionProcessorOptions{}, std::move(handler));
   }
+  // Lanes whose handler may set timers. on_timer(key, time, lane) returns an Outcome, and runs in
+  // the order of its key's records.
+  template <class KOut, class VOut, class State, class F, std::same_as<K> TimerKey, class G>
+    requires internal::LaneHandler<F, K, V, KOut, VOut, State> &&
+             internal::LaneTimerFunction<G, K, LaneContext<KOut, VOut, State>>
+  Stream<KOut, VOut> in_lanes(Lanes<KOut, VOut, State> lanes, SessionProcessorOptions options,
+                              F handler, TimerStore<TimerKey> timers, G on_timer) const {
+    const std::string keyed_name = std::string(lanes.name) + "-keyed";
+    const Stream keyed = key_changed_ ? repartition({.name = keyed_name}) : *this;
+    const internal::TimedLanes timed{
+        lanes.name,
+        internal::make_timed_lanes_stage<K, V, KOut, VOut, State>(
+            std::move(options), std::move(handler), timers.clock, std::move(on_timer)),
+        internal::declare_processor_store(timers),
+        std::make_shared<internal::LaneClockFactory<K, V>>(),
+        internal::repartition_factories<K, V>(),
+        internal::repartition_factories<KOut, VOut>()};
+    return {{handle_.plan, internal::add_timed_lanes(*handle_.plan, keyed.handle_.node, timed)},
+            false};
+  }
 
   // Writes key, value, timestamp and headers to the topic. `name`: of the node in describe().
   template <class TopicK, class TopicV>

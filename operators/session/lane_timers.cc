@@ -1,0 +1,191 @@
+#include <weir/operators/internal/lane_timers.h>
+#include <weir/runtime/endian.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+namespace {
+
+constexpr std::string_view kLaneTimersName = "weir.timers";
+constexpr std::uint32_t kLaneClockOutput = 1;
+constexpr std::size_t kLaneTimersMax = 1024;
+// Of one attempt. After that many, a wake-up leaves the rest to the next one, and a record stops.
+constexpr std::size_t kLaneFiringsMax = 10'000;
+
+using LaneTimes = std::vector<Timestamp>;  // ascending
+
+Result<LaneTimes> read_lane_times(SessionContext& session) {
+  WEIR_TRY_ASSIGN(const NullableBytes stored, session.get(kLaneTimersName));
+  LaneTimes times;
+  for (ByteView rest = stored.view_or_empty(); rest.size() >= sizeof(Timestamp);
+       rest.remove_prefix(sizeof(Timestamp))) {
+    times.push_back(load_be<Timestamp>(rest.data()));
+  }
+  return times;
+}
+
+Status write_lane_times(SessionContext& session, const LaneTimes& times) {
+  std::string bytes(times.size() * sizeof(Timestamp), '\0');
+  for (std::size_t i = 0; i < times.size(); ++i) {
+    store_be(&bytes[i * sizeof(Timestamp)], times[i]);
+  }
+  return session.put(kLaneTimersName, times.empty() ? NullableBytes() : NullableBytes(bytes));
+}
+
+// The timers during one attempt. Borrows its arguments.
+class TimedAttempt {
+ public:
+  TimedAttempt(const SessionRecord& record, SessionContext& session)
+      : record_(record), session_(session) {}
+
+  bool is_wake_up() const {
+    return record_.record.value.size() == sizeof(Timestamp) &&
+           record_.record.headers.last(kLaneWakeHeader).has_value();
+  }
+
+  Outcome fire_due(TimerClock clock, const SessionHandler& on_timer) {
+    Timestamp limit = clock == TimerClock::kEventTime ? record_.record.timestamp : kNoTimestamp;
+    if (is_wake_up()) {
+      limit = load_be<Timestamp>(record_.record.value.view().data());
+    }
+    Result<Outcome> outcome = fire_until(limit, on_timer);
+    return outcome.ok() ? *std::move(outcome) : Outcome::stop(std::move(outcome).error());
+  }
+
+  // A cancelled timer is not withdrawn from the clock: its wake-up finds nothing to do.
+  Outcome finish(Outcome outcome) {
+    if (outcome.kind == Outcome::Kind::kOk) {
+      if (Status requested = request_wake_ups(); !requested.ok()) {
+        return refused(std::move(requested).error());
+      }
+    }
+    return outcome;
+  }
+
+ private:
+  Result<Outcome> fire_until(Timestamp limit, const SessionHandler& on_timer) {
+    WEIR_TRY_ASSIGN(LaneTimes times, read_lane_times(session_));
+    requested_ = times;
+    for (std::size_t fired = 0; !times.empty() && times.front() <= limit; ++fired) {
+      const Timestamp time = times.front();
+      if (fired == kLaneFiringsMax) {
+        return is_wake_up() ? Outcome::ok() : Outcome::stop(too_many_firings());
+      }
+      WEIR_TRY(cancel_lane_timer(session_, time));
+      if (Outcome outcome = fire(time, on_timer); outcome.kind != Outcome::Kind::kOk) {
+        return outcome;
+      }
+      WEIR_TRY_ASSIGN(times, read_lane_times(session_));
+      if (!times.empty() && times.front() <= time) {
+        return Error(Errc::kInvalidArgument,
+                     fmt::format("the timer at {} sets its key's timer to {}, which could repeat "
+                                 "without end; use a later time",
+                                 time, times.front()));
+      }
+    }
+    return Outcome::ok();
+  }
+
+  Error too_many_firings() const {
+    return {
+        Errc::kInvalidArgument,
+        fmt::format("more than {} timers of one key are due before the record at offset {} of "
+                    "{}; let a repeating timer end, or use a longer period",
+                    kLaneFiringsMax, record_.record.offset.value(), record_.partition.to_string())};
+  }
+
+  Outcome fire(Timestamp time, const SessionHandler& on_timer) {
+    const RecordView timer{record_.record.key, ByteView(""), record_.record.offset, time, {}};
+    const std::string event_id = fmt::format("{}/timer/{}/{}", record_.partition.topic, time,
+                                             record_.record.key.view_or_empty());
+    return on_timer({record_.partition, timer, record_.session, record_.attempt, event_id,
+                     record_.fence, record_.trace},
+                    session_);
+  }
+
+  // A request has timestamp 0, so that it does not advance the time of the clock's task.
+  Status request_wake_ups() {
+    WEIR_TRY_ASSIGN(const LaneTimes times, read_lane_times(session_));
+    for (const Timestamp time : times) {
+      if (!std::ranges::binary_search(requested_, time)) {
+        char value[sizeof(Timestamp)];
+        store_be(value, time);
+        WEIR_TRY(session_.emit(kLaneClockOutput, {.key = record_.record.key,
+                                                  .value = ByteView(value, sizeof(value)),
+                                                  .timestamp = 0,
+                                                  .headers = {}}));
+      }
+    }
+    return {};
+  }
+
+  const SessionRecord& record_;
+  SessionContext& session_;
+  LaneTimes requested_;
+};
+
+SessionTask run_timed_coroutine(const AsyncSessionHandler& handler, TimerClock clock,
+                                const SessionHandler& on_timer, const SessionRecord& record,
+                                AsyncSessionContext& session) {
+  TimedAttempt attempt(record, session);
+  Outcome outcome = attempt.fire_due(clock, on_timer);
+  if (outcome.kind == Outcome::Kind::kOk && !attempt.is_wake_up()) {
+    outcome = co_await handler(record, session);
+  }
+  co_return attempt.finish(std::move(outcome));
+}
+
+}  // namespace
+
+Status set_lane_timer(SessionContext& session, Timestamp time) {
+  if (time < 0 || time > kTimerTimeMax) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("a timer has the time {}; use 0 to {} ms since 1970", time, kTimerTimeMax));
+  }
+  WEIR_TRY_ASSIGN(LaneTimes times, read_lane_times(session));
+  const auto at = std::ranges::lower_bound(times, time);
+  if (at != times.end() && *at == time) {
+    return {};
+  }
+  if (times.size() >= kLaneTimersMax) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("a key has {} timers, which is the limit in lanes; cancel those that "
+                             "are no longer needed",
+                             times.size()));
+  }
+  times.insert(at, time);
+  return write_lane_times(session, times);
+}
+
+Status cancel_lane_timer(SessionContext& session, Timestamp time) {
+  WEIR_TRY_ASSIGN(LaneTimes times, read_lane_times(session));
+  return std::erase(times, time) == 0 ? Status() : write_lane_times(session, times);
+}
+
+SessionHandler with_lane_timers(SessionHandler handler, TimerClock clock, SessionHandler on_timer) {
+  return [handler = std::move(handler), clock, on_timer = std::move(on_timer)](
+             const SessionRecord& record, SessionContext& session) {
+    TimedAttempt attempt(record, session);
+    Outcome outcome = attempt.fire_due(clock, on_timer);
+    if (outcome.kind == Outcome::Kind::kOk && !attempt.is_wake_up()) {
+      outcome = handler(record, session);
+    }
+    return attempt.finish(std::move(outcome));
+  };
+}
+
+AsyncSessionHandler with_lane_timers(AsyncSessionHandler handler, TimerClock clock,
+                                     SessionHandler on_timer) {
+  return [handler = std::move(handler), clock, on_timer = std::move(on_timer)](
+             const SessionRecord& record, AsyncSessionContext& session) {
+    return run_timed_coroutine(handler, clock, on_timer, record, session);
+  };
+}
+
+}  // namespace weir::internal
