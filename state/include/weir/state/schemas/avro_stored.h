@@ -1,0 +1,28 @@
+#pragma once
+
+#include <weir/state/schemas/avro_value.h>
+
+#include <string>
+#include <string_view>
+
+// Avro in stores, changelogs and repartition topics, which needs no registry
+// (docs/formats/serde.md). For described structs, see StoredSerde in described_avro.h.
+
+namespace weir::avro {
+
+// The serde functions without a context for generic values. A value keeps its schema.
+struct StoredValueSerde {
+  static constexpr std::string_view kName = "avro";
+
+  static std::string type_layout();
+  // Throws SerdeError if the process has stored too many different schemas.
+  static void write(const Value& value, std::string& out);
+  // Errors: kCorrupt; those of the log, if the schema has to be read from it.
+  static Result<Value> read(ByteView bytes);
+};
+
+// Lets <weir/state/serde_text.h> show stored Avro as JSON. Only a program that has no Avro types in
+// its pipeline needs to call it. Thread-safe and idempotent.
+void enable_stored_text();
+
+}  // namespace weir::avro
