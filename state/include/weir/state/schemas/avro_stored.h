@@ -13,6 +13,7 @@ namespace weir::avro {
 // The serde functions without a context for generic values. A value keeps its schema.
 struct StoredValueSerde {
   static constexpr std::string_view kName = "avro";
+  static constexpr bool kIsNeverEmpty = true;
 
   static std::string type_layout();
   // Throws SerdeError if the process has stored too many different schemas.

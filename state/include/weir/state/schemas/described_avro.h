@@ -355,11 +355,19 @@ Result<T> decode(const Resolver& resolver, ByteView bytes) {
   return value;
 }
 
+// Like decode(), but it overwrites the described members of `value` and reuses their memory. After
+// an error, their contents are unspecified.
+template <class T>
+Status decode_into(const Resolver& resolver, ByteView bytes, T& value) {
+  return detail::read_shaped(resolver, bytes, detail::shape_of<T>(), &value);
+}
+
 // The serde functions without a context, which stores and internal topics use. The bytes identify
 // their schema without a registry, and values of earlier versions of T are resolved.
 template <class T>
 struct StoredSerde {
   static constexpr std::string_view kName = "avro";
+  static constexpr bool kIsNeverEmpty = true;
 
   // Throws SerdeError if schema_of() fails.
   static std::string type_layout() { return stored_type().layout(); }
