@@ -12,6 +12,7 @@ namespace weir::internal {
 Result<std::unique_ptr<Committer>> Committer::open(Backend& backend, Group& group,
                                                    Options options) {
   auto committer = std::make_unique<Committer>(nullptr);
+  committer->schemas_ = std::make_unique<SchemaArchive>(backend, options.replication_factor);
   committer->group_ = &group;
   committer->is_member_ = options.is_member;
   committer->flushes_first_ = backend.is_shared();
@@ -72,6 +73,9 @@ Status Committer::check(SinkTopic topic, PartitionId partition, const RecordRef&
 }
 
 Status Committer::send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) {
+  if (schemas_ != nullptr) {
+    WEIR_TRY(schemas_->record());
+  }
   const Route& route = routes_[topic];
   if (route.producer == plain_.get()) {
     // No transaction fences these records.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/commit/schema_archive.h"
 #include "operators/commit/store_lifecycle.h"
 
 #include <weir/runtime/backend.h>
@@ -24,7 +25,8 @@ inline bool is_fence(Errc code) {
 // It is the sink for everything its owner writes. Topics that join the transaction go to a
 // transactional producer, the others to a plain one that is flushed before the offsets commit. A
 // transaction begins with its first record or offset, so an idle owner writes nothing. Without a
-// transactional producer, offsets are committed through the group.
+// transactional producer, offsets are committed through the group. Schemas that the records may
+// refer to are recorded before the records are sent.
 //
 // Errors:    after any error, call settle() until it succeeds before sending anything else.
 // Threading: confined to one thread at a time.
@@ -39,6 +41,8 @@ class Committer final : public RecordSink {
     // The group was joined: offsets are refused while it has no generation, because Kafka would
     // accept them from anyone.
     bool is_member = false;
+    // Of __weir_plans, if a schema has to be recorded before that topic exists.
+    std::int32_t replication_factor = -1;
   };
 
   // Fences the previous user of the transactional id and aborts its open transaction. `group`
@@ -93,6 +97,7 @@ class Committer final : public RecordSink {
 
   std::unique_ptr<RecordSink> plain_;
   std::unique_ptr<RecordSink> transactional_;
+  std::unique_ptr<SchemaArchive> schemas_;  // null without a backend
   Group* group_ = nullptr;
   std::string transactional_id_;
   TopicFilter joins_;

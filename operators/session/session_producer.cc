@@ -47,10 +47,10 @@ Status SessionProducer::open(const std::string& transactional_id) {
                              .checks_timestamps = false,  // SessionTopics has checked them
                              .transactional_id = transactional_id,
                              .transaction_timeout = options_.transaction_timeout};
-  WEIR_TRY_ASSIGN(
-      committer_,
-      Committer::open(log_, group_,
-                      {.producer = producer, .requires_transactions = is_exactly_once(options_)}));
+  WEIR_TRY_ASSIGN(committer_, Committer::open(log_, group_,
+                                              {.producer = producer,
+                                               .requires_transactions = is_exactly_once(options_),
+                                               .replication_factor = options_.replication_factor}));
   open_id_ = transactional_id;
   handles_.clear();
   return {};

@@ -50,6 +50,49 @@ RecordedType value_type_of(const RecordedState& state) {
   return {state.serdes.value, state.layout.value};
 }
 
+std::string key_conflict(const RecordedState& state, const RecordedState& next) {
+  const RecordedType before = key_type_of(state);
+  if (!before.matches(key_type_of(next))) {
+    return fmt::format("the key type changed from {} to {}. Restore the type{}", before.text(),
+                       next.layout.key,
+                       has_avro(before.text()) && has_avro(next.layout.key)
+                           ? " (the fields and names of an Avro key cannot change; avro::Traits "
+                             "keeps a name when the C++ name changes)"
+                           : "");
+  }
+  if (may_respell_enums(before.text(), next.layout.key)) {
+    return fmt::format(
+        "the key type changed from {0} to {1}, and an enum is a name with Boost.Describe but "
+        "usually a number with nlohmann-json. Restore the type, confirm that both write the same "
+        "names with weir.upgrade.accept=keep:{2}",
+        before.text(), next.layout.key, state.name);
+  }
+  return {};
+}
+
+std::string value_conflict(const RecordedState& state, const RecordedState& next) {
+  const auto reason = [&](const std::string& layout) {
+    const std::string obstacle = avro_obstacle(layout, next.layout.value);
+    return obstacle.empty() ? "" : fmt::format(" ({})", obstacle);
+  };
+  if (!value_type_of(state).is_readable_as(value_type_of(next))) {
+    return fmt::format(
+        "the value type changed from {} to {}{}. Convert the values with "
+        "StreamBuilder::upgrade<OldType>()",
+        value_type_of(state).text(), next.layout.value, reason(state.layout.value));
+  }
+  for (const std::string& earlier : state.earlier_layouts) {
+    if (!is_readable_layout(earlier, next.layout.value)) {
+      return fmt::format(
+          "it may hold values of the earlier type {}, which {} cannot read{}. Change the type, "
+          "convert the values with StreamBuilder::upgrade<OldType>() from the previous program's "
+          "type",
+          earlier, next.layout.value, reason(earlier));
+    }
+  }
+  return {};
+}
+
 bool is_generated_name(const std::string& name) {
   return name.find("STATE-STORE-0000") != std::string::npos ||
          (name.find("KSTREAM-") != std::string::npos && name.find("-0000") != std::string::npos);
@@ -249,17 +292,10 @@ class PlanComparison {
           "with weir.upgrade.accept=keep:{0}",
           state.name);
     }
-    if (!key_type_of(state).matches(key_type_of(next))) {
-      return fmt::format("the key type changed from {} to {}. Restore the type",
-                         key_type_of(state).text(), next.layout.key);
+    if (std::string conflict = key_conflict(state, next); !conflict.empty()) {
+      return conflict;
     }
-    if (upgrade == nullptr && !value_type_of(state).is_readable_as(value_type_of(next))) {
-      return fmt::format(
-          "the value type changed from {} to {}. Convert the values with "
-          "StreamBuilder::upgrade<OldType>()",
-          value_type_of(state).text(), next.layout.value);
-    }
-    return {};
+    return upgrade == nullptr ? value_conflict(state, next) : "";
   }
 
   // Version 0.1 recorded no types for repartition topics; those of the reader's state are a proxy.
@@ -302,6 +338,7 @@ class PlanComparison {
       return {};
     }
     if (!is_same_layout(old->key_layout, now->key_layout) ||
+        may_respell_enums(old->key_layout, now->key_layout) ||
         !is_readable_layout(old->value_layout, now->value_layout)) {
       return fmt::format("its types changed from ({}, {}) to ({}, {})", old->key_layout,
                          old->value_layout, now->key_layout, now->value_layout);
@@ -347,6 +384,12 @@ std::vector<RecordedState> states_of(const RecordedPlan& plan) {
                         .group = lanes.group,
                         .sources = owner.source_topics,
                         .tasks = owner.tasks});
+    }
+  }
+  for (RecordedState& one : states) {
+    if (const auto found = plan.earlier_layouts.find(one.changelog);
+        found != plan.earlier_layouts.end()) {
+      one.earlier_layouts = found->second;
     }
   }
   return states;

@@ -25,6 +25,7 @@ struct RecordedState {
   std::vector<std::string> sources;
   std::int32_t tasks = 0;
   state::StoreSchema schema = {};
+  std::vector<std::string> earlier_layouts = {};  // see RecordedPlan
 
   std::string label() const { return (is_lanes ? "lanes " : "store ") + name; }
 };

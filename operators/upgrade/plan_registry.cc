@@ -1,7 +1,6 @@
 #include "operators/upgrade/plan_registry.h"
 
 #include "operators/commit/log_scan.h"
-#include "operators/commit/state_topics.h"
 
 #include <fmt/core.h>
 
@@ -25,6 +24,9 @@ Status PlanRegistry::load() {
   return scan_live_entries(
              log_, kPlansTopic,
              [this](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
+               if (add_archived_schema(record)) {
+                 return true;
+               }
                entries_.emplace(record.key.view(), record.value.view());
                // Another application's unreadable plan is not an error here.
                if (const Result<RecordedPlan> other = decode_recorded_plan(record.value.view());
@@ -37,9 +39,7 @@ Status PlanRegistry::load() {
 }
 
 Status PlanRegistry::create_topic() {
-  TopicSpec spec = changelog_spec(kPlansTopic, ChangelogKind::kStore, 1, "fsync");
-  spec.replication_factor = replication_factor_;
-  return create_if_missing(log_.admin(), spec);
+  return create_plans_topic(log_.admin(), replication_factor_);
 }
 
 Status PlanRegistry::put(const std::string& key, const std::optional<std::string>& value) {

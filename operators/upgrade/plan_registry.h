@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/commit/schema_archive.h"
 #include "operators/plan/recorded_plan.h"
 
 #include <weir/runtime/backend.h>
@@ -11,9 +12,7 @@
 
 namespace weir::internal {
 
-inline constexpr const char* kPlansTopic = "__weir_plans";
-
-// The key of a placement note in that topic.
+// The key of a placement note in kPlansTopic.
 std::string placement_key(const std::string& group, const std::string& topic);
 
 // The compacted topic that describes the state in a log, so that the description outlives a state
@@ -25,7 +24,7 @@ class PlanRegistry {
   explicit PlanRegistry(Backend& log, std::int32_t replication_factor = -1)
       : log_(log), replication_factor_(replication_factor) {}
 
-  // Reads the topic. Call it before anything else.
+  // Reads the topic, and adds its schemas to StoredSchemas. Call it before anything else.
   Status load();
   Status create_topic();
 

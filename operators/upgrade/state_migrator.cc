@@ -5,6 +5,7 @@
 #include "operators/instances/peers.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/state/layout_compatibility.h>
 
 #include <fmt/core.h>
 
@@ -140,6 +141,40 @@ void StateMigrator::assign_generations(const Migration& migration, RecordedPlan&
   next.generation = is_unchanged ? recorded_.generation : fresh;
 }
 
+// Avro values keep their schema until they are written again, and a program that can read the
+// previous version's values need not be able to read older ones.
+void StateMigrator::keep_earlier_layouts(const Migration& migration, RecordedPlan& next) const {
+  constexpr std::size_t kEarlierLayoutsMax = 256;  // beyond it, the oldest is no longer checked
+  const std::vector<RecordedState> before = states_of(recorded_);
+  next.earlier_layouts.clear();
+  for (const RecordedState& current : states_of(next)) {
+    const auto step = std::ranges::find_if(migration.states, [&](const Migration::State& one) {
+      return one.after.changelog == current.changelog;
+    });
+    const bool has_step = step != migration.states.end();
+    const auto previous = std::ranges::find(
+        before, has_step ? step->before.changelog : current.changelog, &RecordedState::changelog);
+    if (previous == before.end() ||
+        (has_step ? step->upgrade != nullptr
+                  : migration.dropped_topics.contains(current.changelog))) {
+      continue;
+    }
+    std::vector<std::string> layouts = previous->earlier_layouts;
+    layouts.push_back(previous->layout.value);
+    // A layout that is not readable here was accepted with keep:.
+    std::erase_if(layouts, [&](const std::string& layout) {
+      return layout == current.layout.value || !has_avro(layout) ||
+             !is_readable_layout(layout, current.layout.value);
+    });
+    if (layouts.size() > kEarlierLayoutsMax) {
+      layouts.erase(layouts.begin());
+    }
+    if (!layouts.empty()) {
+      next.earlier_layouts[current.changelog] = std::move(layouts);
+    }
+  }
+}
+
 // An open transaction hides the committed records after it. Removed lanes would never end theirs.
 Status StateMigrator::abort_open_transactions() {
   WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
@@ -250,6 +285,7 @@ Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& nex
 }
 
 Status StateMigrator::record(const RecordedPlan& plan) {
+  WEIR_TRY(schemas_.record());
   WEIR_TRY(registry_.put_plan(plan));
   if (in_directory_ != plan) {
     WEIR_TRY(directory_.write_plan(plan));
@@ -332,6 +368,7 @@ Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
 Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
+  keep_earlier_layouts(migration, next);
   next.is_ordered = next.is_ordered || recorded_.is_ordered;
   next.obsolete_topics = lane_map_topics(recorded_);
   for (const std::string& topic : lane_map_topics(next)) {

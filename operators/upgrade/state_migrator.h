@@ -17,7 +17,8 @@ class StateMigrator {
       : log_(log),
         directory_(directory),
         options_(options),
-        registry_(log, static_cast<std::int32_t>(options.replication_factor)) {}
+        registry_(log, static_cast<std::int32_t>(options.replication_factor)),
+        schemas_(log, static_cast<std::int32_t>(options.replication_factor)) {}
 
   // Reads the plan from the log, or else from the state directory. The first call aborts
   // the transactions that the previous run left open, unless another instance runs.
@@ -40,6 +41,7 @@ class StateMigrator {
   Status clear_checkpoints(const std::string& changelog);
   Status clear_stale_checkpoints();
   void assign_generations(const Migration& migration, RecordedPlan& next) const;
+  void keep_earlier_layouts(const Migration& migration, RecordedPlan& next) const;
   Status record(const RecordedPlan& plan);
   Status delete_obsolete_topics();
   Status migrate(const Migration::State& state);
@@ -49,6 +51,7 @@ class StateMigrator {
   StateDirectory& directory_;
   const AppOptions& options_;
   PlanRegistry registry_;
+  SchemaArchive schemas_;
   RecordedPlan recorded_;
   std::optional<RecordedPlan> in_directory_;
   bool has_loaded_ = false;

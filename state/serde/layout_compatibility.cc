@@ -1,6 +1,7 @@
 #include "state/serde/type_layout.h"
 
 #include <weir/state/layout_compatibility.h>
+#include <weir/state/stored_schemas.h>
 
 #include <algorithm>
 #include <array>
@@ -39,14 +40,51 @@ const TypeLayout* find_argument(const TypeLayout& type, std::string_view name) {
   return found == type.arguments.end() ? nullptr : &*found;
 }
 
+// The layout of generic values has no arguments. They can have any schema.
+std::string find_avro_obstacle(const TypeLayout& stored, const TypeLayout& current) {
+  if (current.arguments.empty()) {
+    return {};
+  }
+  const AvroFormat* format = StoredSchemas::instance().avro();
+  if (!stored.is("avro", 2) || !current.is("avro", 2) || format == nullptr) {
+    return "the schemas of the stored values are not known";
+  }
+  const std::string_view stored_id = stored.arguments[1].name;
+  const std::string_view current_id = current.arguments[1].name;
+  return stored_id == current_id ? "" : format->obstacle(stored_id, current_id);
+}
+
+bool has_json_enum(const TypeLayout& type) {
+  return type.name == "enum" || std::ranges::any_of(type.arguments, has_json_enum);
+}
+
+bool respells_enums(const TypeLayout& stored, const TypeLayout& current) {
+  const auto is_converted = [](const TypeLayout& type) {
+    return type.is("json", 0) || type.is("any", 0);
+  };
+  if (is_converted(stored) || is_converted(current)) {
+    return has_json_enum(stored) || has_json_enum(current);
+  }
+  for (std::size_t i = 0; i < stored.arguments.size() && i < current.arguments.size(); ++i) {
+    if (stored.name != "enum" && respells_enums(stored.arguments[i], current.arguments[i])) {
+      return true;
+    }
+  }
+  return false;
+}
+
 class LayoutComparison {
  public:
   // With `keeps_bytes`, a stored value must also be written as the same bytes again.
   explicit LayoutComparison(bool keeps_bytes) : keeps_bytes_(keeps_bytes) {}
 
-  bool accepts(const TypeLayout& stored, const TypeLayout& current) const {
+  bool accepts(const TypeLayout& stored, const TypeLayout& current) {
     if (stored.name != current.name || stored.version != current.version) {
       return false;
+    }
+    if (stored.name == "avro" && !keeps_bytes_) {
+      avro_obstacle_ = find_avro_obstacle(stored, current);
+      return avro_obstacle_.empty();
     }
     if (stored.name == "json") {
       return stored.arguments.empty() || current.arguments.empty() ||
@@ -55,6 +93,8 @@ class LayoutComparison {
     return std::ranges::equal(stored.arguments, current.arguments,
                               [this](const auto& a, const auto& b) { return accepts(a, b); });
   }
+
+  const std::string& avro_obstacle() const { return avro_obstacle_; }
 
  private:
   bool accepts_json(const TypeLayout& stored, const TypeLayout& current) const {
@@ -101,6 +141,7 @@ class LayoutComparison {
   }
 
   bool keeps_bytes_;
+  std::string avro_obstacle_;
 };
 
 bool accepts_layout(std::string_view stored, std::string_view current, bool keeps_bytes) {
@@ -116,6 +157,20 @@ bool is_same_layout(std::string_view stored, std::string_view current) {
 
 bool is_readable_layout(std::string_view stored, std::string_view current) {
   return accepts_layout(stored, current, false);
+}
+
+bool may_respell_enums(std::string_view stored, std::string_view current) {
+  return respells_enums(state::take_layout(stored), state::take_layout(current));
+}
+
+bool has_avro(std::string_view layout) {
+  return layout.find("avro<") != std::string_view::npos;
+}
+
+std::string avro_obstacle(std::string_view stored, std::string_view current) {
+  LayoutComparison comparison(false);
+  comparison.accepts(state::take_layout(stored), state::take_layout(current));
+  return comparison.avro_obstacle();
 }
 
 }  // namespace weir::internal

@@ -5,6 +5,7 @@
 #include <weir/state/aggregate_serde.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
+#include <weir/state/stored_schemas.h>
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
@@ -150,6 +151,11 @@ Decoded format_scalar(const TypeLayout& type, ByteView bytes) {
   return is_text ? Decoded(bytes) : std::nullopt;
 }
 
+// Null for other types, and in a program without Avro.
+const weir::internal::AvroFormat* avro_format(const TypeLayout& type) {
+  return type.name == "avro" ? weir::internal::StoredSchemas::instance().avro() : nullptr;
+}
+
 std::string render_json(const TypeLayout& type, ByteView bytes);
 Decoded render_member(const TypeLayout& type, MemberReader& in);
 
@@ -243,7 +249,8 @@ Decoded render_composite(const TypeLayout& type, ByteView bytes) {
     const Result<nlohmann::json> document = weir::internal::parse_json_document(bytes);
     return document.ok() ? Decoded(document->dump()) : std::nullopt;
   }
-  return std::nullopt;
+  const auto* avro = avro_format(type);
+  return avro != nullptr ? avro->to_json(bytes) : std::nullopt;
 }
 
 std::string render_json(const TypeLayout& type, ByteView bytes) {
@@ -267,7 +274,8 @@ std::string value_json(std::string_view layout, ByteView bytes) {
 
 std::string value_text(std::string_view layout, ByteView bytes) {
   const TypeLayout type = take_layout(layout);
-  Decoded text = format_scalar(type, bytes);
+  const auto* avro = avro_format(type);
+  Decoded text = avro != nullptr ? avro->to_text(bytes) : format_scalar(type, bytes);
   if (!text) {
     text = render_composite(type, bytes);
   }
@@ -275,7 +283,11 @@ std::string value_text(std::string_view layout, ByteView bytes) {
 }
 
 Result<std::string> value_bytes(std::string_view layout, std::string_view text) {
-  const std::string_view name = take_layout(layout).name;
+  const TypeLayout type = take_layout(layout);
+  if (const auto* avro = avro_format(type); avro != nullptr && type.arguments.size() == 2) {
+    return avro->from_text(type.arguments[1].name, text);
+  }
+  const std::string_view name = type.name;
   if (name == "string") {
     return std::string(text);
   }

@@ -1,9 +1,10 @@
 #pragma once
 
+#include <string>
 #include <string_view>
 
-// Compares recorded type layouts (docs/formats/serde.md). Only the layouts of JSON can differ and
-// still be compatible.
+// Compares recorded type layouts (docs/formats/serde.md). Only the layouts of JSON and Avro can
+// differ and still be compatible.
 
 namespace weir::internal {
 
@@ -13,5 +14,13 @@ bool is_same_layout(std::string_view stored, std::string_view current);
 
 // Whether `current` reads every value of `stored` with its meaning intact.
 bool is_readable_layout(std::string_view stored, std::string_view current);
+
+// Whether one side has a described JSON enum where nlohmann::json converts the other. The bytes of
+// equal keys then usually differ, although is_same_layout() holds.
+bool may_respell_enums(std::string_view stored, std::string_view current);
+
+bool has_avro(std::string_view layout);
+// If an Avro schema is why is_readable_layout() does not hold, the reason; else empty.
+std::string avro_obstacle(std::string_view stored, std::string_view current);
 
 }  // namespace weir::internal

@@ -17,7 +17,8 @@ namespace weir::state {
 std::string value_json(std::string_view layout, ByteView bytes);
 // Like value_json(), but top-level text and hex have no quotes. Control characters are not escaped.
 std::string value_text(std::string_view layout, ByteView bytes);
-// Parses a string, number, boolean or time point (in ticks). All other types are given in hex.
+// Parses a string, number, boolean or time point (in ticks), and JSON for an Avro struct. All
+// other types are given in hex.
 // Errors: kInvalidArgument.
 Result<std::string> value_bytes(std::string_view layout, std::string_view text);
 
