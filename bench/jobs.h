@@ -12,6 +12,7 @@ std::vector<Case> tail_cases();
 std::vector<Case> compaction_cases();
 std::vector<Case> compression_cases();
 std::vector<Case> json_cases();
+std::vector<Case> avro_cases();
 std::vector<Case> many_topics_cases();
 std::vector<Case> many_consumers_cases();
 std::vector<Case> group_cases();

@@ -44,6 +44,7 @@ const std::array kJobs{
     Job{"store-cold", "get after a restart, from RocksDB", store_cold_cases},
     Job{"store-big", "updates of ten times more keys than the memory holds", store_big_cases},
     Job{"json", "JSON records read into a struct and written from it", json_cases},
+    Job{"avro", "Avro records read into a struct and written from it", avro_cases},
     Job{"scan", "a range of keys in order", scan_cases},
     Job{"restore", "a store from its changelog", restore_cases},
     Job{"count", "the count operator alone", count_cases},
