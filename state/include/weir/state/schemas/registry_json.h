@@ -1,0 +1,22 @@
+#pragma once
+
+#include <weir/state/schemas/schema_registry.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+// Schemas and GUIDs as the REST API of a schema registry writes them.
+
+namespace weir {
+
+// "f81d4fae-7dec-11d0-a765-00a0c91e6bf6"
+std::string schema_guid_text(const Uuid& guid);
+std::optional<Uuid> parse_schema_guid(std::string_view text);
+
+// One JSON object, without the fields that are zero or empty.
+std::string registered_schema_json(const RegisteredSchema& schema);
+// Missing members are zero or empty, and unknown ones are ignored. Errors: kInvalidArgument.
+Result<RegisteredSchema> parse_registered_schema(std::string_view json);
+
+}  // namespace weir
