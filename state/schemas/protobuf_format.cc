@@ -1,0 +1,195 @@
+#include "state/schemas/protobuf_format.h"
+
+#include "state/schemas/protobuf_compatibility.h"
+#include "state/schemas/protobuf_file.h"
+
+#include <weir/state/protobuf_serde.h>
+
+#include <fmt/core.h>
+#include <google/protobuf/dynamic_message.h>
+#include <google/protobuf/util/json_util.h>
+#include <google/protobuf/util/type_resolver.h>
+#include <google/protobuf/util/type_resolver_util.h>
+
+#include <algorithm>
+
+namespace weir::state {
+namespace {
+
+namespace pb = google::protobuf;
+
+constexpr const char* kTypeUrlPrefix = "type.googleapis.com";
+
+SchemaField::Type protobuf_field_type(const pb::FieldDescriptor& field) {
+  using Type = SchemaField::Type;
+  switch (field.cpp_type()) {
+    case pb::FieldDescriptor::CPPTYPE_BOOL:
+      return Type::kBoolean;
+    case pb::FieldDescriptor::CPPTYPE_INT32:
+      return Type::kInt32;
+    case pb::FieldDescriptor::CPPTYPE_UINT32:
+    case pb::FieldDescriptor::CPPTYPE_INT64:
+      return Type::kInt64;
+    case pb::FieldDescriptor::CPPTYPE_UINT64:
+      return Type::kDecimal;
+    case pb::FieldDescriptor::CPPTYPE_FLOAT:
+      return Type::kFloat;
+    case pb::FieldDescriptor::CPPTYPE_DOUBLE:
+      return Type::kDouble;
+    case pb::FieldDescriptor::CPPTYPE_ENUM:
+    case pb::FieldDescriptor::CPPTYPE_STRING:
+      return field.type() == pb::FieldDescriptor::TYPE_BYTES ? Type::kBytes : Type::kString;
+    case pb::FieldDescriptor::CPPTYPE_MESSAGE:
+      break;
+  }
+  const pb::Descriptor& message = *field.message_type();
+  if (message.file()->name() == "google/protobuf/wrappers.proto" && message.field_count() == 1 &&
+      message.field(0)->message_type() == nullptr) {
+    return protobuf_field_type(*message.field(0));
+  }
+  return message.full_name() == "google.protobuf.Timestamp" ? Type::kTimestamp : Type::kJson;
+}
+
+class ProtobufFormat final : public ParsedSchema {
+ public:
+  Status load(const std::string& text, SchemaSources references) {
+    WEIR_TRY_ASSIGN(file_, load_protobuf_file(pool_, text, references));
+    if (!is_serialized_protobuf_file(text)) {
+      source_text_ = text;
+    }
+    return {};
+  }
+
+  const pb::FileDescriptor& file() const { return *file_; }
+
+  SchemaFormat format() const override { return SchemaFormat::kProtobuf; }
+  std::string normal_form() const override { return normalize_protobuf_file(*file_); }
+  std::string text() const override {
+    return source_text_.empty() ? print_protobuf_file(*file_) : source_text_;
+  }
+  std::string serialized() const override { return serialize_protobuf_file(*file_); }
+
+  std::string record_name(MessageIndexes indexes) const override {
+    const pb::Descriptor* const message = message_at(*file_, indexes);
+    return message == nullptr ? std::string() : message->full_name();
+  }
+
+  Result<std::vector<std::int32_t>> find_message(std::string_view name) const override {
+    std::vector<const pb::Descriptor*> found;
+    for (const pb::Descriptor* message : messages_of(*file_)) {
+      if (name.empty() || message->full_name() == name) {
+        return indexes_of(*message);
+      }
+      if (message->full_name().ends_with(fmt::format(".{}", name))) {
+        found.push_back(message);
+      }
+    }
+    if (found.size() == 1) {
+      return indexes_of(*found.front());
+    }
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the Protobuf schema has {} '{}'; give a message's full name",
+                             found.empty() ? "no message" : "several messages named", name));
+  }
+
+  std::vector<SchemaField> fields(MessageIndexes indexes) const override {
+    constexpr std::int32_t kUint64Digits = 20;
+    std::vector<SchemaField> fields;
+    const pb::Descriptor* const message = message_at(*file_, indexes);
+    for (int i = 0; message != nullptr && i < message->field_count(); ++i) {
+      const pb::FieldDescriptor& field = *message->field(i);
+      const auto type = field.is_repeated() ? SchemaField::Type::kJson : protobuf_field_type(field);
+      fields.push_back({.name = field.name(),
+                        .type = type,
+                        .is_nullable = field.has_presence() && !field.is_required(),
+                        .precision = type == SchemaField::Type::kDecimal ? kUint64Digits : 0});
+    }
+    return fields;
+  }
+
+  Status to_json(ByteView payload, MessageIndexes indexes, std::string& out) const override {
+    WEIR_TRY_ASSIGN(const auto message, new_message(indexes, Errc::kCorrupt));
+    // The converter neither checks its input nor merges a field that occurs twice.
+    WEIR_TRY(weir::internal::read_protobuf(payload, *message));
+    pb::util::JsonPrintOptions options;
+    options.always_print_primitive_fields = true;
+    options.preserve_proto_field_names = true;
+    std::string bytes;
+    WEIR_TRY(append_message(*message, bytes, Errc::kCorrupt));
+    std::string json;
+    const auto converted =
+        pb::util::BinaryToJsonString(types_.get(), type_url(*message), bytes, &json, options);
+    if (!converted.ok()) {
+      return Error(Errc::kCorrupt,
+                   fmt::format("cannot convert the Protobuf message {} to JSON: {}",
+                               message->GetTypeName(), std::string(converted.message())));
+    }
+    out += json;
+    return {};
+  }
+
+  Status from_json(std::string_view json, MessageIndexes indexes, std::string& out) const override {
+    WEIR_TRY_ASSIGN(const auto message, new_message(indexes, Errc::kInvalidArgument));
+    std::string bytes;
+    const auto converted =
+        pb::util::JsonToBinaryString(types_.get(), type_url(*message), std::string(json), &bytes);
+    if (!converted.ok() || !message->ParseFromString(bytes)) {
+      std::string cause(converted.message());
+      std::ranges::replace(cause, '\n', ' ');
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("the JSON does not fit the Protobuf message {}: {}",
+                               message->GetTypeName(), cause));
+    }
+    // Written again, so that a key has the bytes that a generated class gives it.
+    return append_message(*message, out, Errc::kInvalidArgument);
+  }
+
+ private:
+  static std::string type_url(const pb::Message& message) {
+    return fmt::format("{}/{}", kTypeUrlPrefix, message.GetTypeName());
+  }
+
+  static Status append_message(const pb::Message& message, std::string& out, Errc code) {
+    try {
+      weir::internal::write_protobuf(message, out);
+    } catch (const SerdeError& cause) {
+      return Error(code, cause.what());
+    }
+    return {};
+  }
+
+  Result<std::unique_ptr<pb::Message>> new_message(MessageIndexes indexes, Errc code) const {
+    const pb::Descriptor* const message = message_at(*file_, indexes);
+    if (message == nullptr) {
+      return Error(code, "the Protobuf schema has no message at these indexes");
+    }
+    return std::unique_ptr<pb::Message>(factory_.GetPrototype(message)->New());
+  }
+
+  SchemaCompatibility compare_with_writer(const ParsedSchema& writer) const override {
+    return {.problems = protobuf_file_problems(*file_, protobuf_file_of(writer))};
+  }
+
+  pb::DescriptorPool pool_;
+  mutable pb::DynamicMessageFactory factory_{&pool_};  // thread-safe
+  const std::unique_ptr<pb::util::TypeResolver> types_{
+      pb::util::NewTypeResolverForDescriptorPool(kTypeUrlPrefix, &pool_)};
+  const pb::FileDescriptor* file_ = nullptr;
+  std::string source_text_;  // empty if the schema came in Base64
+};
+
+}  // namespace
+
+const pb::FileDescriptor& protobuf_file_of(const ParsedSchema& schema) {
+  WEIR_ASSERT(schema.format() == SchemaFormat::kProtobuf);
+  return static_cast<const ProtobufFormat&>(schema).file();
+}
+
+Result<ParsedSchemaHandle> parse_protobuf_format(const std::string& text,
+                                                 SchemaSources references) {
+  auto schema = std::make_shared<ProtobufFormat>();
+  WEIR_TRY(schema->load(text, references));
+  return ParsedSchemaHandle(std::move(schema));
+}
+
+}  // namespace weir::state

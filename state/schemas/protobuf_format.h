@@ -1,0 +1,12 @@
+#pragma once
+
+#include <weir/state/schemas/parsed_schema.h>
+
+#include <google/protobuf/descriptor.h>
+
+namespace weir::state {
+
+// Requires: the schema's format is Protobuf. The file lives as long as the schema.
+const google::protobuf::FileDescriptor& protobuf_file_of(const ParsedSchema& schema);
+
+}  // namespace weir::state

@@ -1,0 +1,54 @@
+#include "state/schemas/writer_schemas.h"
+
+#include <weir/state/schemas/record_converter.h>
+
+namespace weir {
+
+struct RecordDecoder::Impl {
+  state::WriterSchemas schemas;
+};
+
+RecordDecoder::RecordDecoder(SchemaRegistry& registry, RecordPart part)
+    : impl_(std::make_unique<Impl>(Impl{{registry, part, std::nullopt}})) {}
+RecordDecoder::RecordDecoder(RecordDecoder&&) noexcept = default;
+RecordDecoder& RecordDecoder::operator=(RecordDecoder&&) noexcept = default;
+RecordDecoder::~RecordDecoder() = default;
+
+Result<std::shared_ptr<const WriterSchema>> RecordDecoder::to_json(ByteView bytes,
+                                                                   HeadersView headers,
+                                                                   std::string& out) {
+  WEIR_TRY_ASSIGN(const auto payload, impl_->schemas.read(bytes, headers));
+  const std::shared_ptr<const WriterSchema>& schema = payload.entry->schema;
+  WEIR_TRY(schema->parsed->to_json(payload.bytes, schema->message_indexes, out));
+  return schema;
+}
+
+Result<RecordEncoder> RecordEncoder::create(SchemaRegistry& registry,
+                                            const RegisteredSchema& schema,
+                                            const Options& options) {
+  RecordEncoder encoder;
+  encoder.part_ = options.part;
+  WEIR_TRY_ASSIGN(encoder.schema_, ParsedSchema::parse(schema.definition, registry));
+  WEIR_TRY_ASSIGN(encoder.message_indexes_, encoder.schema_->find_message(options.message));
+  std::string& id =
+      options.id_location == SchemaIdLocation::kPrefix ? encoder.prefix_ : encoder.header_;
+  WEIR_TRY_ASSIGN(id, state::encode_schema_id(schema, schema.definition.format,
+                                              encoder.message_indexes_, options.id_location));
+  return encoder;
+}
+
+Status RecordEncoder::from_json(std::string_view json, std::string& out, Headers& headers) const {
+  const std::size_t start = out.size();
+  out += prefix_;
+  if (Status written = schema_->from_json(json, message_indexes_, out); !written.ok()) {
+    out.resize(start);
+    return written;
+  }
+  headers.remove(state::schema_id_header(part_));
+  if (!header_.empty()) {
+    headers.add(state::schema_id_header(part_), ByteView(header_));
+  }
+  return {};
+}
+
+}  // namespace weir

@@ -1,0 +1,88 @@
+#include "state/schemas/writer_schemas.h"
+
+#include <weir/state/serde_context.h>
+
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+namespace weir::state {
+
+Error as_setup_error(const Error& error, std::string_view context) {
+  return Error(is_serde_outage(error.code()) ? error.code() : Errc::kInvalidConfig, error.message())
+      .with_context(context);
+}
+
+Result<WriterSchemas::Payload> WriterSchemas::read(ByteView bytes, HeadersView headers) {
+  WEIR_TRY_ASSIGN(SchemaFrame frame, read_schema_frame(bytes, headers, part_));
+  Known* known = nullptr;
+  if (const auto cached = known_.find(frame.id); cached != known_.end()) {
+    known = &cached->second;
+  } else {
+    WEIR_TRY_ASSIGN(known, fetch(frame.id));
+  }
+  const SchemaFormat format = known->registered->definition.format;
+  if (known->parsed == nullptr) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("the schema with {} has type {}, but the serde reads {}; choose the "
+                             "serde for that type, and check that this is the topic's registry",
+                             frame.id.to_string(), schema_format_name(format),
+                             schema_format_name(*format_)));
+  }
+  indexes_.clear();
+  if (format == SchemaFormat::kProtobuf) {
+    WEIR_TRY(
+        take_message_indexes(frame.header_rest ? *frame.header_rest : frame.payload, indexes_));
+  }
+  if (const auto entry = known->entries.find(indexes_); entry != known->entries.end()) {
+    return Payload{&entry->second, frame.payload};
+  }
+  WEIR_TRY_ASSIGN(Entry* const entry, add_entry(*known, frame.id));
+  return Payload{entry, frame.payload};
+}
+
+Result<WriterSchemas::Known*> WriterSchemas::fetch(const SchemaId& id) {
+  // Registries answer a request for an id that is not positive with all kinds of errors.
+  Result<SchemaHandle> found = Error(Errc::kNotFound, "");
+  if (!id.guid.is_zero()) {
+    found = registry_.schema_by_guid(id.guid);
+  } else if (id.number > 0) {
+    found = registry_.schema_by_id(id.number);
+  }
+  if (!found.ok() && found.error().code() == Errc::kNotFound) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("the schema registry has no schema with {}; check that it is the "
+                             "registry that the topic's producers use",
+                             id.to_string()));
+  }
+  const std::string context = fmt::format("cannot load the schema with {}", id.to_string());
+  if (!found.ok()) {
+    return as_setup_error(found.error(), context);
+  }
+  Known known{.registered = *found};
+  if (!format_ || *format_ == known.registered->definition.format) {
+    const auto parsed = ParsedSchema::parse(known.registered->definition, registry_);
+    if (!parsed.ok()) {
+      return as_setup_error(parsed.error(), context);
+    }
+    known.parsed = *parsed;
+  }
+  if (known_.size() >= kSchemasMax) {
+    known_.clear();
+  }
+  return &known_.emplace(id, std::move(known)).first->second;
+}
+
+Result<WriterSchemas::Entry*> WriterSchemas::add_entry(Known& known, const SchemaId& id) {
+  if (!indexes_.empty() && known.parsed->record_name(indexes_).empty()) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("the schema with {} has no message at the indexes [{}]; some old "
+                             "clients write them in reverse order, so update the producer",
+                             id.to_string(), fmt::join(indexes_, ",")));
+  }
+  Entry& entry = known.entries[indexes_];
+  entry.schema =
+      std::make_shared<const WriterSchema>(WriterSchema{known.registered, known.parsed, indexes_});
+  return &entry;
+}
+
+}  // namespace weir::state
