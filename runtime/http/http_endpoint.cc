@@ -1,10 +1,14 @@
+#include "runtime/http/http_router.h"
+#include "runtime/http/http_stream.h"
 #include "runtime/http/http_text.h"
 
+#include <weir/runtime/executor.h>
 #include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/logger.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/beast/core/flat_buffer.hpp>
 #include <boost/beast/core/tcp_stream.hpp>
@@ -13,12 +17,17 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
+#include <csignal>
 #include <exception>
+#include <limits>
 #include <optional>
+#include <sstream>
 #include <sys/socket.h>
 #include <thread>
 #include <unistd.h>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -43,6 +52,7 @@ constexpr std::size_t kLingerBytesMax = 4U << 20U;
 constexpr std::size_t kAnswerBytesMax = 64U << 20U;
 // Of a request, at once.
 constexpr std::size_t kReadBytesMax = 4U << 10U;
+constexpr std::size_t kBodyReadBytesMax = 64U << 10U;
 // After a failed accept: descriptors may be free again.
 constexpr auto kAcceptAgain = std::chrono::milliseconds(100);
 
@@ -72,19 +82,27 @@ ErrorCode open_socket(Socket& socket, const tcp& protocol) {
       socket, protocol, ::socket(protocol.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
 }
 
-HttpAnswer failure(http::status status, std::string text) {
-  return {.status = static_cast<int>(status), .body = std::move(text) + "\n"};
+// IPv4 clients of an IPv6 socket appear as IPv4.
+std::string peer_host(const tcp::socket& socket) {
+  ErrorCode ignored;
+  const asio::ip::address peer = socket.remote_endpoint(ignored).address();
+  const bool is_mapped = peer.is_v6() && peer.to_v6().is_v4_mapped();
+  return is_mapped ? asio::ip::make_address_v4(asio::ip::v4_mapped, peer.to_v6()).to_string()
+                   : peer.to_string();
 }
 
-HttpAnswer answer_of(const HttpPage& page, const HttpRequest& request) {
-  try {
-    return page(request);
-  } catch (const std::exception& thrown) {
-    WEIR_ERROR("a page threw path=\"{}\" what=\"{}\"", request.path, thrown.what());
-  } catch (...) {
-    WEIR_ERROR("a page threw path=\"{}\" what=\"not a std::exception\"", request.path);
+RequestHead head_of(const http::request_parser<http::string_body>& parser) {
+  const auto& request = parser.get();
+  RequestHead head{.method = std::string(request.method_string()),
+                   .target = std::string(request.target()),
+                   .needs_host = request.version() >= 11,
+                   .has_body = !parser.is_done(),
+                   .content_length = parser.content_length().value_or(0)};
+  for (const auto& field : request) {
+    head.add_header({field.name_string().data(), field.name_string().size()},
+                    {field.value().data(), field.value().size()});
   }
-  return failure(http::status::internal_server_error, "the page could not be generated");
+  return head;
 }
 
 class Connection;
@@ -92,195 +110,221 @@ class Connection;
 // What connections share. Confined to the endpoint's thread.
 struct Shared {
   HttpEndpointOptions options;
-  HttpPages pages;
-  bool is_loopback = false;
-  std::unordered_set<Connection*> open;
+  HttpRouter router;
+  std::unordered_set<Connection*> open = {};
+  // Runs a route's handler on another thread, and passes its answer to Connection::respond().
+  std::function<void(std::shared_ptr<Connection>, Dispatch)> start_handler = {};
 
-  HttpAnswer answer(const http::request<http::empty_body>& request) const;
-  // Both close those that have been waited for longest.
-  void make_room_for_one();
+  // Both close those that have been waited for longest. False: all are waiting for handlers.
+  bool make_room_for_one();
   void make_room_for_answer(const Connection& mine);
 };
 
-HttpAnswer Shared::answer(const http::request<http::empty_body>& request) const {
-  const auto host = request.find(http::field::host);
-  if (host == request.end() && request.version() >= 11) {
-    return failure(http::status::bad_request, "a request needs a Host header");
-  }
-  if (is_loopback && host != request.end() &&
-      !is_loopback_host({host->value().data(), host->value().size()})) {
-    return failure(http::status::forbidden,
-                   "this endpoint listens on a loopback address: ask for localhost or 127.0.0.1");
-  }
-  const std::optional<HttpRequest> target =
-      parse_target({request.target().data(), request.target().size()});
-  if (!target.has_value()) {
-    return failure(http::status::bad_request, "the request names no path that can be read");
-  }
-  const auto page = pages.find(target->path);
-  if (page != pages.end()) {
-    return answer_of(page->second, *target);
-  }
-  std::string paths;
-  for (const auto& [path, known] : pages) {
-    paths += " " + path;
-  }
-  return failure(http::status::not_found, "there is no such page; there are:" + paths);
-}
-
-// One client: request, answer, request. Owned by its pending operation.
+// One client: request, answer, request. Owned by its pending operation or handler.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(Shared& shared, tcp::socket socket)
-      : shared_(shared), stream_(std::move(socket)), buffer_(shared.options.request_bytes_max) {
+  Connection(Shared& shared, std::shared_ptr<HttpStream> stream, std::string client_host)
+      : shared_(shared),
+        stream_(std::move(stream)),
+        client_host_(std::move(client_host)),
+        buffer_(shared.options.request_bytes_max) {
     shared_.open.insert(this);
   }
   ~Connection() { shared_.open.erase(this); }
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
-  MonotonicTime deadline() const { return deadline_; }
-  std::size_t answer_bytes() const { return response_.body().size(); }
+  // The maximum while a handler is running.
+  MonotonicTime deadline() const { return stream_->deadline(); }
+  std::size_t answer_bytes() const { return response_.size(); }
   void close() {
     shared_.open.erase(this);
-    stream_.close();
+    stream_->close();
   }
 
   void read() {
     parser_.emplace();
     parser_->header_limit(shared_.options.request_bytes_max);
+    parser_->body_limit(std::numeric_limits<std::uint64_t>::max());  // until the route is known
     parsed_bytes_ = 0;
-    begin(shared_.options.timeout);
-    parse();
+    stream_->expire_after(shared_.options.timeout);
+    parse_head();
   }
+
+  // Answers a request that has been read completely.
+  void respond(const HttpAnswer& answer) { write(answer, parser_->get().keep_alive()); }
 
  private:
-  // One deadline for the whole of what follows, however slowly it trickles.
-  void begin(Duration time) {
-    deadline_ = system_clock().monotonic() + time;
-    stream_.expires_after(time);
-  }
-
   // In place of http::async_read_header(), which counts only what it has not parsed yet, and never
   // sees the deadline while there is always something to read.
-  void parse() {
+  void parse_head() {
     ErrorCode failed;
     const std::size_t parsed = parser_->put(buffer_.data(), failed);
     buffer_.consume(parsed);
     parsed_bytes_ += parsed;
     const std::size_t room = shared_.options.request_bytes_max - parsed_bytes_ - buffer_.size();
     if (failed == http::error::need_more && room > 0) {
-      read_some(std::min(room, kReadBytesMax));
-    } else {
-      take_request(failed == http::error::need_more ? http::error::header_limit : failed);
-    }
-  }
-  void read_some(std::size_t bytes_max) {
-    stream_.async_read_some(
-        buffer_.prepare(bytes_max),
-        [self = shared_from_this()](const ErrorCode& failed, std::size_t bytes) {
-          self->buffer_.commit(bytes);
-          if (failed == asio::error::eof && self->parser_->got_some()) {
-            self->take_request(http::error::partial_message);
-          } else if (!failed && system_clock().monotonic() < self->deadline_) {
-            self->parse();
-          }  // else the client is gone or too slow: the last reference goes
-        });
-  }
-
-  void take_request(const ErrorCode& failed) {
-    if (failed == http::error::header_limit) {
-      write(failure(http::status::request_header_fields_too_large,
-                    fmt::format("request line and headers are limited to {} bytes",
-                                shared_.options.request_bytes_max)),
-            false, false);
+      read_some(std::min(room, kReadBytesMax), &Connection::parse_head);
     } else if (failed) {
-      write(failure(http::status::bad_request, "invalid HTTP request: " + failed.message()), false,
-            false);
+      refuse(failed == http::error::need_more ? http::error::header_limit : failed);
     } else {
-      answer(parser_->get());
+      take_head();
     }
   }
 
-  void answer(const http::request<http::empty_body>& request) {
-    const bool is_head = request.method() == http::verb::head;
-    if (!is_head && request.method() != http::verb::get) {
-      write(failure(http::status::method_not_allowed, "only GET and HEAD are supported"), false,
-            false);
-    } else if (!parser_->is_done()) {
-      write(failure(http::status::payload_too_large, "a request must have no body"), false,
-            is_head);
+  void parse_body() {
+    ErrorCode failed;
+    while (!failed && buffer_.size() > 0 && !parser_->is_done()) {
+      buffer_.consume(parser_->put(buffer_.data(), failed));
+    }
+    const std::size_t room = shared_.options.request_bytes_max - buffer_.size();
+    if (parser_->is_done()) {
+      dispatch();
+    } else if ((!failed || failed == http::error::need_more) && room > 0) {
+      read_some(std::min(room, kBodyReadBytesMax), &Connection::parse_body);
     } else {
-      write(shared_.answer(request), request.keep_alive(), is_head);
+      refuse(failed);
     }
   }
 
-  void write(HttpAnswer answer, bool keeps_open, bool is_head) {
-    response_ = {};
-    response_.result(static_cast<unsigned>(answer.status));
-    response_.set(http::field::content_type, answer.content_type);
-    response_.set(http::field::date, http_date(system_clock().now()));
-    response_.set(http::field::cache_control, "no-store");
-    response_.set("X-Content-Type-Options", "nosniff");
-    if (answer.status == static_cast<int>(http::status::method_not_allowed)) {
-      response_.set(http::field::allow, "GET, HEAD");
-    }
-    response_.version(parser_->get().version());  // 1.0 is told what 1.1 takes for granted
-    response_.keep_alive(keeps_open);
-    response_.content_length(answer.body.size());
-    if (!is_head) {
-      response_.body() = std::move(answer.body);
-    }
-    begin(shared_.options.timeout);
-    shared_.make_room_for_answer(*this);
-    serializer_.emplace(response_);
-    http::async_write(
-        stream_, *serializer_,
-        [self = shared_from_this(), keeps_open](const ErrorCode& failed, std::size_t) {
-          self->serializer_.reset();
-          self->response_ = {};
-          if (!failed && keeps_open) {
-            self->read();
-          } else if (!failed) {
-            self->linger();
-          }
-        });
+  void read_some(std::size_t bytes_max, void (Connection::*then)()) {
+    const asio::mutable_buffer room = buffer_.prepare(bytes_max);
+    stream_->read_some({static_cast<char*>(room.data()), room.size()},
+                       [self = shared_from_this(), then](std::optional<std::size_t> bytes) {
+                         if (bytes.value_or(0) > 0) {
+                           self->buffer_.commit(*bytes);
+                           (*self.*then)();
+                         } else if (bytes.has_value() && self->parser_->got_some()) {
+                           self->refuse(http::error::partial_message);
+                         }  // else the client is gone or too slow: the last reference goes
+                       });
   }
 
-  void linger() {
-    ErrorCode ignored;
-    stream_.socket().shutdown(tcp::socket::shutdown_send, ignored);
-    begin(kLingerTime);
-    discard(0);
+  void refuse(const ErrorCode& failed) {
+    const HttpRouter& router = shared_.router;
+    if (failed == http::error::header_limit) {
+      write(router.error(431, fmt::format("request line and headers are limited to {} bytes",
+                                          shared_.options.request_bytes_max)),
+            false);
+    } else if (failed == http::error::body_limit) {
+      write(router.body_too_large(), false);
+    } else {
+      write(router.error(400, "invalid HTTP request: " + failed.message()), false);
+    }
   }
-  void discard(std::size_t so_far) {
-    stream_.async_read_some(asio::buffer(scrap_), [self = shared_from_this(), so_far](
-                                                      const ErrorCode& failed, std::size_t bytes) {
-      if (!failed && so_far + bytes < kLingerBytesMax) {
-        self->discard(so_far + bytes);
+
+  void take_head() {
+    std::variant<HttpAnswer, Dispatch> routed = shared_.router.route(head_of(*parser_));
+    if (const HttpAnswer* const refusal = std::get_if<HttpAnswer>(&routed)) {
+      write(*refusal, parser_->get().keep_alive() && parser_->is_done() && refusal->status != 405);
+      return;
+    }
+    dispatch_ = std::get<Dispatch>(std::move(routed));
+    parser_->body_limit(shared_.options.body_bytes_max);
+    if (parser_->is_done() ||
+        !beast::iequals(parser_->get()[http::field::expect], "100-continue")) {
+      parse_body();
+      return;
+    }
+    stream_->write("HTTP/1.1 100 Continue\r\n\r\n", [self = shared_from_this()](bool is_sent) {
+      if (is_sent) {
+        self->parse_body();
       }
     });
   }
 
+  void dispatch() {
+    Dispatch call = std::exchange(dispatch_, {});
+    Result<std::vector<std::string>> principals = stream_->peer_principals();
+    if (!principals.ok()) {
+      write(shared_.router.error(403, principals.error().message()), false);
+      return;
+    }
+    call.request.tls_principals = std::move(principals).value();
+    call.request.client_host = client_host_;
+    call.request.body = std::move(parser_->get().body());
+    if (call.may_block) {
+      stream_->expire_never();
+      shared_.start_handler(shared_from_this(), std::move(call));
+    } else {
+      respond(shared_.router.run(call));
+    }
+  }
+
+  void write(const HttpAnswer& answer, bool keeps_open) {
+    http::response<http::empty_body> head;
+    head.result(static_cast<unsigned>(answer.status));
+    head.set(http::field::content_type, answer.content_type);
+    head.set(http::field::date, http_date(system_clock().now()));
+    head.set(http::field::cache_control, "no-store");
+    head.set("X-Content-Type-Options", "nosniff");
+    if (answer.status == static_cast<int>(http::status::method_not_allowed)) {
+      head.set(http::field::allow, "GET, HEAD");
+    }
+    for (const auto& [name, value] : answer.headers) {
+      if ((name + value).find_first_of("\r\n") == std::string::npos) {
+        head.set(name, value);
+      }
+    }
+    head.version(parser_->get().version());  // 1.0 is told what 1.1 takes for granted
+    head.keep_alive(keeps_open);
+    head.content_length(answer.body.size());
+    std::ostringstream text;
+    text << head.base();
+    response_ = text.str();
+    if (parser_->get().method() != http::verb::head) {
+      response_ += answer.body;
+    }
+    stream_->expire_after(shared_.options.timeout);
+    shared_.make_room_for_answer(*this);
+    stream_->write(response_, [self = shared_from_this(), keeps_open](bool is_sent) {
+      std::string().swap(self->response_);
+      if (is_sent && keeps_open) {
+        self->read();
+      } else if (is_sent) {
+        self->linger();
+      }
+    });
+  }
+
+  void linger() {
+    stream_->end_sending();
+    stream_->expire_after(kLingerTime);
+    discard(0);
+  }
+  void discard(std::size_t so_far) {
+    stream_->read_some(scrap_,
+                       [self = shared_from_this(), so_far](std::optional<std::size_t> bytes) {
+                         if (bytes.value_or(0) > 0 && so_far + *bytes < kLingerBytesMax) {
+                           self->discard(so_far + *bytes);
+                         }
+                       });
+  }
+
   Shared& shared_;
-  beast::tcp_stream stream_;
+  const std::shared_ptr<HttpStream> stream_;
+  const std::string client_host_;
   beast::flat_buffer buffer_;
-  std::optional<http::request_parser<http::empty_body>> parser_;
-  std::size_t parsed_bytes_ = 0;  // of the request; with buffer_ at most request_bytes_max
-  http::response<http::string_body> response_;
-  std::optional<http::response_serializer<http::string_body>> serializer_;
+  std::optional<http::request_parser<http::string_body>> parser_;
+  std::size_t parsed_bytes_ = 0;  // of the head; with buffer_ at most request_bytes_max
+  Dispatch dispatch_;             // while the body is being read
+  std::string response_;
   std::array<char, 4096> scrap_{};
-  MonotonicTime deadline_{};
 };
 
 bool is_longer_waited_for(const Connection* a, const Connection* b) {
   return a->deadline() < b->deadline();
 }
 
-void Shared::make_room_for_one() {
+bool Shared::make_room_for_one() {
   if (open.size() >= std::max<std::size_t>(1, options.connections_max)) {
-    (*std::min_element(open.begin(), open.end(), is_longer_waited_for))->close();
+    Connection* const oldest = *std::min_element(open.begin(), open.end(), is_longer_waited_for);
+    if (oldest->deadline() == MonotonicTime::max()) {
+      return false;
+    }
+    oldest->close();
   }
+  return true;
 }
 
 void Shared::make_room_for_answer(const Connection& mine) {
@@ -301,17 +345,27 @@ void Shared::make_room_for_answer(const Connection& mine) {
 
 class BeastEndpoint final : public HttpEndpoint {
  public:
-  BeastEndpoint(const HttpEndpointOptions& options, HttpPages pages)
-      : shared_{.options = options, .pages = std::move(pages), .open = {}},
+  BeastEndpoint(const HttpEndpointOptions& options, HttpPages pages, std::vector<HttpRoute> routes)
+      : shared_{.options = options,
+                .router = HttpRouter(options, std::move(pages), std::move(routes))},
         io_(1),
         acceptor_(io_),
-        accept_again_(io_) {}
+        accept_again_(io_) {
+    shared_.start_handler = [this](std::shared_ptr<Connection> connection, Dispatch call) {
+      start_handler(std::move(connection), std::move(call));
+    };
+    if (shared_.router.has_routes()) {
+      handlers_ = make_asio_executor(std::max(options.handler_threads, 1));
+    }
+  }
 
   ~BeastEndpoint() override {
+    is_stopping_ = true;
     io_.stop();
     if (thread_.joinable()) {
       thread_.join();
     }
+    handlers_.reset();
   }
 
   Status listen() {
@@ -340,7 +394,9 @@ class BeastEndpoint final : public HttpEndpoint {
                                           "that is free) or an address of this machine",
                                           address_text(endpoint), failed.message()));
     }
-    shared_.is_loopback = host.is_loopback();
+    if (host.is_loopback()) {
+      shared_.router.require_loopback_host();
+    }
     address_ = address_text(acceptor_.local_endpoint());
     accept();
     thread_ = std::thread([this] { run(); });
@@ -352,6 +408,10 @@ class BeastEndpoint final : public HttpEndpoint {
  private:
   // What nobody foresaw, as that there is no memory, costs the connection that it happened to.
   void run() {
+    sigset_t pipe_signal;  // a TLS library writes without MSG_NOSIGNAL
+    sigemptyset(&pipe_signal);
+    sigaddset(&pipe_signal, SIGPIPE);
+    pthread_sigmask(SIG_BLOCK, &pipe_signal, nullptr);
     while (!io_.stopped()) {
       try {
         io_.run();
@@ -365,9 +425,9 @@ class BeastEndpoint final : public HttpEndpoint {
     acceptor_.async_wait(tcp::acceptor::wait_read, [this](ErrorCode failed) {
       tcp::socket socket(io_);
       if (!failed) {
-        failed =
-            adopt_descriptor(socket, protocol_,
-                             ::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC));
+        failed = adopt_descriptor(
+            socket, protocol_,
+            ::accept4(acceptor_.native_handle(), nullptr, nullptr, SOCK_CLOEXEC | SOCK_NONBLOCK));
       }
       if (failed == asio::error::would_block || failed == asio::error::connection_aborted) {
         accept();
@@ -379,8 +439,38 @@ class BeastEndpoint final : public HttpEndpoint {
         return;
       }
       accept();  // first: the rest may throw
-      shared_.make_room_for_one();
-      std::make_shared<Connection>(shared_, std::move(socket))->read();
+      admit(std::move(socket));
+    });
+  }
+
+  void admit(tcp::socket socket) {
+    if (!shared_.make_room_for_one()) {
+      return;
+    }
+    std::unique_ptr<HttpTlsSession> tls;
+    if (shared_.options.start_tls) {
+      auto started = shared_.options.start_tls(socket.native_handle());
+      if (!started.ok()) {
+        WEIR_ERROR("a connection was dropped what=\"{}\"", started.error().message());
+        return;
+      }
+      tls = std::move(started).value();
+    }
+    std::string host = peer_host(socket);
+    auto stream = std::make_shared<HttpStream>(std::move(socket), std::move(tls));
+    std::make_shared<Connection>(shared_, std::move(stream), std::move(host))->read();
+  }
+
+  // The task has only a key, because a connection must be destroyed on the endpoint's thread.
+  void start_handler(std::shared_ptr<Connection> connection, Dispatch call) {
+    const Connection* const key = connection.get();
+    awaiting_handler_.emplace(key, std::move(connection));
+    handlers_->post([this, key, due = std::move(call)] {
+      if (!is_stopping_) {
+        asio::post(io_, [this, key, answer = shared_.router.run(due)] {
+          awaiting_handler_.extract(key).mapped()->respond(answer);
+        });
+      }
     });
   }
 
@@ -390,6 +480,9 @@ class BeastEndpoint final : public HttpEndpoint {
   tcp::acceptor acceptor_;
   asio::steady_timer accept_again_;
   std::string address_;
+  std::unordered_map<const Connection*, std::shared_ptr<Connection>> awaiting_handler_;
+  std::atomic<bool> is_stopping_ = false;
+  std::unique_ptr<Executor> handlers_;  // null without routes
   std::thread thread_;
 };
 
@@ -398,7 +491,14 @@ class BeastEndpoint final : public HttpEndpoint {
 
 Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(const HttpEndpointOptions& options,
                                                          HttpPages pages) {
-  auto endpoint = std::make_unique<internal::BeastEndpoint>(options, std::move(pages));
+  return open(options, std::move(pages), {});
+}
+
+Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(const HttpEndpointOptions& options,
+                                                         HttpPages pages,
+                                                         std::vector<HttpRoute> routes) {
+  auto endpoint =
+      std::make_unique<internal::BeastEndpoint>(options, std::move(pages), std::move(routes));
   WEIR_TRY(endpoint->listen());
   return std::unique_ptr<HttpEndpoint>(std::move(endpoint));
 }

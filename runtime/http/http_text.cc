@@ -46,14 +46,36 @@ std::string_view take_until(std::string_view& text, char mark) {
   return taken;
 }
 
-}  // namespace
-
-std::optional<HttpRequest> parse_target(std::string_view target) {
+std::string_view without_authority(std::string_view target) {
   constexpr std::string_view kScheme = "http://";
   if (equals_ignoring_case(target.substr(0, kScheme.size()), kScheme)) {
     const std::size_t path = target.find('/', kScheme.size());
     target = path == std::string_view::npos ? "/" : target.substr(path);
   }
+  return target;
+}
+
+}  // namespace
+
+std::optional<std::map<std::string, std::string>> match_pattern(std::string_view pattern,
+                                                                std::string_view target) {
+  target = without_authority(target);
+  std::string_view path = take_until(target, '?');
+  std::map<std::string, std::string> parameters;
+  while (!pattern.empty()) {
+    const std::string_view wanted = take_until(pattern, '/');
+    std::optional<std::string> segment = decoded(take_until(path, '/'), Part::kPath);
+    if (wanted.starts_with('{') && segment.has_value() && !segment->empty()) {
+      parameters.emplace(wanted.substr(1, wanted.size() - 2), *std::move(segment));
+    } else if (segment != wanted) {
+      return std::nullopt;
+    }
+  }
+  return path.empty() ? std::optional(std::move(parameters)) : std::nullopt;
+}
+
+std::optional<HttpRequest> parse_target(std::string_view target) {
+  target = without_authority(target);
   if (!target.starts_with('/')) {
     return std::nullopt;
   }

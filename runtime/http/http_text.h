@@ -14,6 +14,10 @@ namespace weir::internal {
 // a NUL in the path.
 std::optional<HttpRequest> parse_target(std::string_view target);
 
+// The parameters of `pattern` if the path of `target` matches it. "%2F" does not separate segments.
+std::optional<std::map<std::string, std::string>> match_pattern(std::string_view pattern,
+                                                                std::string_view target);
+
 // Whether a Host header ("localhost:8080", "[::1]") names this machine to itself.
 bool is_loopback_host(std::string_view host);
 
