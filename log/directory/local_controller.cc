@@ -174,6 +174,7 @@ Result<Uuid> LocalController::delete_topic(const std::string& name) {
   {
     const MutexLock change(mutex_);
     WEIR_TRY_ASSIGN(const TopicImage image, begin_topic_change(name, "delete"));
+    WEIR_TRY(check_topic_deletion(image));
     topic = description_of(image);
     if (Status written = commit(removal_records(image)); !written.ok()) {
       if (log_.has_pending()) {

@@ -45,6 +45,16 @@ void add_partition_records(const Uuid& topic_id, PartitionId index,
   }
 }
 
+std::string_view own_cleanup_policy(const TopicConfig& config, std::string_view otherwise) {
+  const auto policy = config.find("cleanup.policy");
+  return policy == config.end() ? otherwise : std::string_view(policy->second);
+}
+
+bool keeps_schemas(const TopicImage& topic) {
+  return topic.name == kSchemasTopic &&
+         own_cleanup_policy(topic.config, "delete").find("delete") == std::string_view::npos;
+}
+
 }  // namespace
 
 TopicDescription description_of(const TopicImage& topic) {
@@ -119,6 +129,12 @@ Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGro
                              "give {} to {}",
                              topic.name, present, partitions, present + 1, kPartitionsMax));
   }
+  if (keeps_schemas(topic)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} belongs to a schema registry, which reads only one "
+                             "partition; it cannot have more",
+                             topic.name));
+  }
   if (ordered == OrderedGrowth::kRefuse && is_ordered_topic(topic.config)) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has weir.ordered=true: with more partitions a key's next "
@@ -144,11 +160,37 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
   if (is_internal_topic(topic.name) && durability != set.end() && durability->second != "fsync") {
     problems.emplace_back("weir.durability of internal topics must be fsync");
   }
+  if (keeps_schemas(topic) &&
+      (own_cleanup_policy(set, "").find("delete") != std::string_view::npos ||
+       std::ranges::count(remove, "cleanup.policy") > 0)) {
+    problems.emplace_back(
+        "retention would delete the schemas of the schema registry; keep cleanup.policy=compact");
+  }
+  if (keeps_schemas(topic) && durability != set.end() && durability->second != "fsync") {
+    problems.emplace_back("weir.durability must be fsync, or a crash could reuse schema ids");
+  }
   return parse_topic_settings(topic.name, judged, std::move(problems)).status();
+}
+
+Status check_topic_deletion(const TopicImage& topic) {
+  if (keeps_schemas(topic) && !own_cleanup_policy(topic.config, "").empty()) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("topic {} belongs to a schema registry and cannot be deleted, because "
+                             "records that use its schemas would become unreadable; to discard the "
+                             "registry anyway, first set the topic's cleanup.policy to be empty",
+                             topic.name));
+  }
+  return {};
 }
 
 Status check_policy_deletes(const TopicImage& topic) {
   const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.effective_config());
+  if (keeps_schemas(topic)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("records of {} cannot be deleted: they are the schemas of the schema "
+                             "registry; delete subjects through its REST API instead",
+                             topic.name));
+  }
   if (settings.ok() && settings->cleanup_policy == "compact") {
     return Error(
         Errc::kInvalidConfig,

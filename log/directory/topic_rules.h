@@ -27,6 +27,11 @@ Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGro
 // version, and must remain removable.
 Status check_config_change(const TopicImage& topic, const TopicConfig& set,
                            const std::vector<std::string>& remove);
+// The topic of a schema registry, which cannot be deleted while it is compacted, and can get neither
+// more partitions nor retention.
+inline constexpr std::string_view kSchemasTopic = "_schemas";
+// Errors: kInvalidTopic.
+Status check_topic_deletion(const TopicImage& topic);
 // Kafka's POLICY_VIOLATION: records of a topic that is only compacted cannot be deleted.
 Status check_policy_deletes(const TopicImage& topic);
 

@@ -262,6 +262,9 @@ ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags 
     return {error::kInvalidTopic,
             fmt::format("topic {} is internal and cannot be deleted", topic->name)};
   }
+  if (const Status checked = check_topic_deletion(*topic); !checked.ok()) {
+    return topic_refusal(checked.error());
+  }
   return state.write_atomically(removal_records(*topic), flags);
 }
 

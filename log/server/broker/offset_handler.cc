@@ -1,5 +1,6 @@
 #include "log/server/broker/offset_handler.h"
 
+#include "log/directory/topic_rules.h"
 #include "log/format/record/batch_decoder.h"
 #include "log/server/broker/epoch_lookup.h"
 
@@ -111,6 +112,10 @@ ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& reques
       const auto find = [&](const Replica& leader) {
         if (!seen.insert(leader.log).second) {
           return error::kInvalidRequest;  // each repetition could decode a batch
+        }
+        // A registry would take an outdated end as proof that a schema does not exist.
+        if (leader.is_cut_off() && topic.name == kSchemasTopic) {
+          return error::kLeaderNotAvailable;
         }
         return list_offset(leader, asked, request.isolation_level == 1, call.version, result);
       };
