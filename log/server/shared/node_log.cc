@@ -115,6 +115,14 @@ Result<std::string> NodeLog::awaited() {
   return what;
 }
 
+Status NodeLog::with_server(const std::function<Status(const Server&)>& use) {
+  const MutexLock lock(node_mutex_);
+  if (node_ == nullptr) {
+    return Error(Errc::kClosed, fmt::format("node {} is closed", node_id_));
+  }
+  return use(node_->server());
+}
+
 Status NodeLog::failure() const {
   const MutexLock lock(failure_mutex_);
   return failure_;

@@ -38,6 +38,9 @@ class NodeLog final : public SharedLog {
   Status wait_until_ready(const std::function<bool()>& is_cancelled) override;
   Status failure() const override;
 
+  // Calls `use` while the node cannot stop. Errors: kClosed, and those of `use`.
+  Status with_server(const std::function<Status(const Server&)>& use);
+
  private:
   NodeLog(const std::string& path, const SharedLogOptions& options);
   Result<Backend*> client();

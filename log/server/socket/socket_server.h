@@ -30,6 +30,9 @@ class SocketServer final : public Server {
   // Closes the connections as their requests are answered, and waits for that up to `timeout`.
   void drain(Duration timeout);
 
+  const ServerConfig& config() const { return config_; }
+  const LogDirectory& directory() const { return directory_; }
+
   std::vector<std::string> addresses() const override { return addresses_; }
   std::string http_address() const override { return http_ ? http_->address() : std::string(); }
 
