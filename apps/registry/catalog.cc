@@ -30,6 +30,11 @@ Uuid content_guid(const ParsedSchema& parsed, std::vector<SchemaReference> refer
   return guid;
 }
 
+Error subject_not_found(std::string_view subject) {
+  return {Errc::kNotFound, fmt::format("subject {} does not exist; register a schema under it",
+                                       json_string(subject))};
+}
+
 Error schema_not_found(std::string_view which) {
   return {Errc::kNotFound,
           fmt::format("the built-in schema registry has no schema with {}; if the data was written "
@@ -49,11 +54,6 @@ Status check_subject_name(std::string_view subject) {
                              json_string(subject.substr(0, 64)), kSubjectBytesMax));
   }
   return {};
-}
-
-Error subject_not_found(std::string_view subject) {
-  return {Errc::kNotFound, fmt::format("subject {} does not exist; register a schema under it",
-                                       json_string(subject))};
 }
 
 void Catalog::apply(const Change& change) {
@@ -109,6 +109,17 @@ std::vector<SchemaHandle> Catalog::versions(std::string_view subject, Deleted de
     }
   }
   return all;
+}
+
+Result<std::vector<std::int32_t>> Catalog::version_numbers(std::string_view subject,
+                                                           Deleted deleted) const {
+  const std::vector<SchemaHandle> all = versions(subject, deleted);
+  if (all.empty()) {
+    return subject_not_found(subject);
+  }
+  std::vector<std::int32_t> numbers(all.size());
+  std::ranges::transform(all, numbers.begin(), &RegisteredSchema::version);
+  return numbers;
 }
 
 std::vector<std::string> Catalog::subjects(Deleted deleted) const {
@@ -184,6 +195,7 @@ Result<Candidate> Catalog::validate(const SchemaDefinition& definition) const {
     reference.version = (*latest)->version;
   }
   WEIR_TRY_ASSIGN(candidate.parsed, ParsedSchema::parse(candidate.definition, resolver()));
+  WEIR_TRY(candidate.parsed->check_defaults());
   candidate.guid = content_guid(*candidate.parsed, candidate.definition.references);
   return candidate;
 }

@@ -37,6 +37,8 @@ class Catalog {
                                   Deleted deleted) const;
   // Oldest first; empty if there is no such subject.
   std::vector<SchemaHandle> versions(std::string_view subject, Deleted deleted) const;
+  Result<std::vector<std::int32_t>> version_numbers(std::string_view subject,
+                                                    Deleted deleted) const;
   std::vector<std::string> subjects(Deleted deleted) const;
 
   // The empty subject stands for the registry's default.
@@ -72,6 +74,5 @@ class Catalog {
 
 // Errors: kInvalidArgument.
 Status check_subject_name(std::string_view subject);
-Error subject_not_found(std::string_view subject);
 
 }  // namespace weir::registry

@@ -20,15 +20,6 @@ Error as_registry_error(const Error& cause) {
           "built-in schema registry: " + cause.message()};
 }
 
-std::vector<std::int32_t> version_numbers(const std::vector<SchemaHandle>& versions) {
-  std::vector<std::int32_t> numbers;
-  numbers.reserve(versions.size());
-  for (const SchemaHandle& version : versions) {
-    numbers.push_back(version->version);
-  }
-  return numbers;
-}
-
 }  // namespace
 
 Status LogRegistry::take_turn(bool is_read, const std::function<Status(MonotonicTime)>& work) {
@@ -216,11 +207,7 @@ Result<std::vector<std::string>> LogRegistry::subjects() {
 
 Result<std::vector<std::int32_t>> LogRegistry::versions(std::string_view subject) {
   WEIR_TRY_ASSIGN(const Snapshot catalog, current());
-  const std::vector<SchemaHandle> all = catalog->versions(subject, Deleted::kExcluded);
-  if (all.empty()) {
-    return subject_not_found(subject);
-  }
-  return version_numbers(all);
+  return catalog->version_numbers(subject, Deleted::kExcluded);
 }
 
 Result<std::vector<std::int32_t>> LogRegistry::delete_versions(
@@ -230,7 +217,7 @@ Result<std::vector<std::int32_t>> LogRegistry::delete_versions(
     WEIR_TRY_ASSIGN(const SchemaHandle one,
                     catalog.version(subject, version.value_or(kLatestVersion), Deleted::kExcluded));
     numbers =
-        version_numbers(version ? std::vector{one} : catalog.versions(subject, Deleted::kExcluded));
+        version ? std::vector{one->version} : *catalog.version_numbers(subject, Deleted::kExcluded);
     return std::optional<Change>(VersionsDeleted{std::string(subject), numbers});
   }));
   return numbers;

@@ -1,11 +1,12 @@
 #include "apps/registry/schemas_topic.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <thread>
+#include <utility>
 
 namespace weir::registry {
 namespace {
@@ -37,6 +38,12 @@ Error replaced_topic() {
 
 Duration time_until(MonotonicTime deadline) {
   return std::max(deadline - system_clock().monotonic(), Duration::zero());
+}
+
+void pause_for(Duration time) {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().wait_for(mutex, time);
 }
 
 }  // namespace
@@ -200,7 +207,7 @@ Result<bool> SchemasTopic::append(const Change& change, MonotonicTime deadline) 
   }
   conflicts_ = std::min(conflicts_ + 1, kConflictDoublingsMax);
   const Duration pause(rng_.between(0, kConflictPause.count() << conflicts_));
-  std::this_thread::sleep_for(std::min(pause, time_until(deadline)));
+  pause_for(std::min(pause, time_until(deadline)));
   return false;
 }
 

@@ -8,6 +8,7 @@
 #include <weir/operators/app.h>
 #include <weir/runtime/http_settings.h>
 #include <weir/runtime/session_settings.h>
+#include <weir/state/registry/schema_registry_client.h>
 
 #include <fmt/core.h>
 
@@ -24,7 +25,8 @@ int config_list(const CommonOptions& common, const std::string& kind) {
       {"app", describe_settings<AppOptions>(app_properties())},
       {"session", describe_session_options()},
       {"http", describe_http_settings()},
-      {"server", log::server_settings()}};
+      {"server", log::server_settings()},
+      {"registry", registry_client_settings()}};
   Columns columns({"KIND", "NAME", "DEFAULT", "RANGE", "MEANING"});
   Output out;
   for (const auto& [name, settings] : all) {

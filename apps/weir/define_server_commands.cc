@@ -1,4 +1,5 @@
 #include "apps/weir/command_line.h"
+#include "apps/weir/schema_commands.h"
 #include "apps/weir/server_commands.h"
 
 namespace weir::cli {
@@ -23,6 +24,10 @@ void define_serve(CommandLine& line) {
                    "Allow a listener without authentication on an address other than loopback");
   command.add_option("--http", options.http, "Serve /metrics and /health on this address")
       ->type_name("[HOST:]PORT");
+  command
+      .add_option("--schema-registry", options.schema_registry,
+                  "Serve the REST API of the built-in schema registry on this address")
+      ->type_name("[HOST:]PORT");
   add_node_options(command, options.node);
 }
 
@@ -40,6 +45,7 @@ void define_user_command(CommandLine& line, CLI::App& parent, const CommandHelp&
 }  // namespace
 
 void define_server_commands(CommandLine& line) {
+  define_schema_commands(line);
   define_serve(line);
   CLI::App& parent = line.add_group("user", "Manage the SASL users of a server");
   define_user_command(line, parent,

@@ -9,6 +9,7 @@
 #include <weir/log/server.h>
 #include <weir/log/settings.h>
 #include <weir/log/shared_log.h>
+#include <weir/registry/registry_server.h>
 #include <weir/runtime/http_settings.h>
 
 #include <fmt/core.h>
@@ -40,6 +41,9 @@ Result<log::SharedLogOptions> read_serve_settings(const ServeOptions& options) {
   settings.server.listen = has_address ? options.listen : "127.0.0.1:9092";
   settings.server.allow_unauthenticated = options.allow_unauthenticated;
   WEIR_TRY(settings.server.validate());
+  if (!options.schema_registry.empty()) {
+    WEIR_TRY(HttpEndpointOptions::parse(options.schema_registry));
+  }
   return settings;
 }
 
@@ -65,16 +69,42 @@ void announce_addresses(const CommonOptions& common, const Listening& server) {
   }
 }
 
-Status serve_as_node(const CommonOptions& common, const log::SharedLogOptions& settings,
-                     const std::atomic<bool>& is_stopping, Bell& bell) {
-  WEIR_TRY_ASSIGN(const auto node, log::SharedLog::open(common.data, settings));
-  announce_addresses(common, *node);
-  while (!is_stopping && node->failure().ok()) {
-    // Only for its messages: a server keeps waiting for the other nodes.
-    node->wait_until_ready([&] { return is_stopping.load(); }).ignore("close() reports a failure");
-    bell.wait(std::chrono::milliseconds(100));
+// Starts the schema registry, if requested, and prints all addresses. Returns when `wait` has.
+template <class Listening>
+Status announce_and_wait(const CommonOptions& common, const ServeOptions& options, Backend& backend,
+                         Listening& server, const std::function<void()>& wait) {
+  std::unique_ptr<RegistryServer> registry;
+  if (!options.schema_registry.empty()) {
+    WEIR_TRY_ASSIGN(auto access, log::HttpAccess::of(server));
+    WEIR_TRY_ASSIGN(
+        registry, RegistryServer::start(backend, std::move(access),
+                                        {.listen = options.schema_registry,
+                                         .allow_unauthenticated = options.allow_unauthenticated}));
   }
-  return node->close();
+  announce_addresses(common, server);
+  if (registry != nullptr) {
+    Output().line(common.format == Format::kText
+                      ? fmt::format("schema registry on {}", registry->url())
+                      : fmt::format(R"({{"schema_registry":{}}})", json_string(registry->url())));
+  }
+  wait();
+  return {};
+}
+
+Status serve_as_node(const CommonOptions& common, const ServeOptions& options,
+                     const log::SharedLogOptions& settings, const std::atomic<bool>& is_stopping,
+                     Bell& bell) {
+  WEIR_TRY_ASSIGN(const auto node, log::SharedLog::open(common.data, settings));
+  const Status served = announce_and_wait(common, options, *node, *node, [&] {
+    while (!is_stopping && node->failure().ok()) {
+      // Only for its messages: a server keeps waiting for the other nodes.
+      node->wait_until_ready([&] { return is_stopping.load(); })
+          .ignore("close() reports a failure");
+      bell.wait(std::chrono::milliseconds(100));
+    }
+  });
+  const Status closed = node->close();
+  return served.ok() ? closed : served;
 }
 
 Status serve_until_stopped(const CommonOptions& common, const ServeOptions& options) {
@@ -93,19 +123,21 @@ Status serve_until_stopped(const CommonOptions& common, const ServeOptions& opti
   });
 
   if (settings.cluster.is_set()) {
-    return serve_as_node(common, settings, is_stopping, bell);
+    return serve_as_node(common, options, settings, is_stopping, bell);
   }
   WEIR_TRY_ASSIGN(const auto served, log::EmbeddedLog::open(common.data, settings.log));
   Result<std::unique_ptr<log::Server>> server = log::Server::start(*served, settings.server);
+  Status ran = server.status();
   if (server.ok()) {
-    announce_addresses(common, **server);
-    while (!is_stopping) {
-      bell.wait(std::chrono::hours(1));
-    }
+    ran = announce_and_wait(common, options, *served, **server, [&] {
+      while (!is_stopping) {
+        bell.wait(std::chrono::hours(1));
+      }
+    });
     server->reset();
   }
   const Status closed = served->close();
-  return server.ok() ? closed : server.status();
+  return ran.ok() ? closed : ran;
 }
 
 }  // namespace

@@ -10,6 +10,7 @@ struct ServeOptions {
   std::string listen;
   std::string config_file;
   std::string http;
+  std::string schema_registry;
   bool allow_unauthenticated = false;
   log::ClusterOptions node;
 };

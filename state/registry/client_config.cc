@@ -205,6 +205,11 @@ std::string ClientConfig::sanitized(std::string text) const {
   for (const Address& address : addresses) {
     secrets.push_back(address.user_info.substr(address.user_info.find(':') + 1));
   }
+  // An echo of the Authorization header has the password in Base64.
+  if (const std::size_t scheme = text.find("Basic "); scheme != std::string::npos) {
+    const std::size_t begin = scheme + 6;
+    secrets.push_back(text.substr(begin, text.find_first_of(" \"", begin) - begin));
+  }
   for (const std::string& secret : secrets) {
     std::size_t at = secret.empty() ? std::string::npos : text.find(secret);
     for (; at < kServerTextMax; at = text.find(secret, at + 3)) {

@@ -4,7 +4,6 @@
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
-#include <thread>
 
 namespace weir::registry_client {
 namespace {
@@ -72,8 +71,16 @@ void Failover::end(const Plan& plan, const Status& outcome) {
   preferred_ = plan.first;
   is_probing_ = is_probing_ && !plan.is_probe;
   outage_ = outcome;
+  if (outcome.ok()) {
+    recovered_.notify_all();
+  }
   next_probe_ = clock_.monotonic() + pause_after(failed_calls_);
   failed_calls_ = outcome.ok() ? 0 : std::min(failed_calls_ + 1, 20);
+}
+
+void Failover::await_recovery(Duration timeout) {
+  const MutexLock lock(mutex_);
+  recovered_.wait_for(mutex_, timeout);
 }
 
 Result<Reply> Failover::attempt(const Address& address, const Request& request, Duration timeout) {
@@ -133,7 +140,7 @@ Result<Reply> Failover::send(const Request& request) {
     if (system_clock().monotonic() + pause_after(retry) >= deadline) {
       break;
     }
-    std::this_thread::sleep_for(pause_after(retry));
+    await_recovery(pause_after(retry));
     reply = try_each_url(request, plan, deadline);
   }
   end(plan, reply.status());

@@ -43,12 +43,15 @@ class Failover {
   void end(const Plan& plan, const Status& outcome);
   Result<Reply> try_each_url(const Request& request, Plan& plan, MonotonicTime deadline);
   Result<Reply> attempt(const Address& address, const Request& request, Duration timeout);
+  // Ends early when another call gets a response.
+  void await_recovery(Duration timeout);
   Duration pause_after(int failures) const;
 
   const ClientConfig& config_;
   const Clock& clock_;
   HttpClient http_;
   Mutex mutex_;
+  CondVar recovered_;
   std::size_t preferred_ WEIR_GUARDED_BY(mutex_) = 0;
   Status outage_ WEIR_GUARDED_BY(mutex_);
   int failed_calls_ WEIR_GUARDED_BY(mutex_) = 0;
