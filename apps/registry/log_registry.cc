@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <exception>
+
 namespace weir::registry {
 namespace {
 
@@ -18,6 +20,15 @@ Error as_registry_error(const Error& cause) {
   }
   return {cause.code() == Errc::kUnauthorized ? Errc::kUnauthorized : Errc::kUnavailable,
           "built-in schema registry: " + cause.message()};
+}
+
+// An HTTP handler survives an exception, so the turn must end all the same.
+Status without_exceptions(const std::function<Status()>& work) {
+  try {
+    return work();
+  } catch (const std::exception& thrown) {
+    return Error(Errc::kInternal, thrown.what());
+  }
 }
 
 }  // namespace
@@ -46,7 +57,7 @@ Status LogRegistry::take_turn(bool is_read, const std::function<Status(Monotonic
     ++turns_begun_;
   }
   const MonotonicTime began = system_clock().monotonic();
-  Status done = work(began + options_.timeout);
+  Status done = without_exceptions([&] { return work(began + options_.timeout); });
   const MonotonicTime ended = system_clock().monotonic();
   const bool is_outage = !done.ok() && is_retriable(done.error().code());
   const MutexLock lock(mutex_);

@@ -92,9 +92,8 @@ Status SchemasTopic::catch_up(IfMissing if_missing, MonotonicTime deadline) {
     return {};
   }
   const auto next = std::make_shared<Catalog>(*catalog_);
-  Status read = read_until(offsets.high_watermark, deadline, *next);
-  catalog_ = next;  // also after an error, because the position has moved
-  return read;
+  catalog_ = next;  // first, because a read that fails may have moved the position
+  return read_until(offsets.high_watermark, deadline, *next);
 }
 
 Status SchemasTopic::read_until(Offset end, MonotonicTime deadline, Catalog& catalog) {
@@ -128,7 +127,7 @@ Status SchemasTopic::take_block(const RecordBlock& block, Catalog& catalog) {
   for (const RecordView& record : block.records) {
     if (record.offset >= position_) {
       WEIR_TRY(take_record(record, catalog));
-      position_ = record.offset.next();
+      position_ = records_end_ = record.offset.next();
     }
   }
   position_ = std::max(position_, block.next_offset);
@@ -154,6 +153,14 @@ Status SchemasTopic::take_record(const RecordView& record, Catalog& catalog) {
     return lost_records(record.offset);
   }
   if (key->format == RecordKey::kFormat && key->expected_offset != record.offset) {
+    // A writer loses to another record. A gap in its place is typical of a copy.
+    if (key->sequence == sequence_ && key->expected_offset >= records_end_) {
+      WEIR_WARN(
+          "the schema registry ignores a change that is not at its original offset; if the topic "
+          "is "
+          "a mirror, repeat the change here topic={} offset={}",
+          kSchemasTopic, record.offset.value());
+    }
     return {};
   }
   const std::optional<Change> change = key->format == RecordKey::kFormat

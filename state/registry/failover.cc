@@ -36,7 +36,7 @@ Status Reply::to_status() const {
   if (is_not_found()) {
     return Error(Errc::kNotFound, answer);
   }
-  if (error_code != 0 && (status == 409 || status == 413 || status == 422)) {
+  if (error_code && (status == 409 || status == 413 || status == 422)) {
     return Error(Errc::kInvalidArgument, answer);
   }
   return Error(

@@ -10,8 +10,8 @@ struct Reply {
   std::string url;  // of the server that answered
   int status = 0;
   std::string body;
-  // Of a registry's error; otherwise zero and empty.
-  int error_code = 0;
+  // Of an error in the registry's own format.
+  std::optional<int> error_code = {};
   std::string message = {};
 
   bool is_success() const { return status >= 200 && status < 300; }

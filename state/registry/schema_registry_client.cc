@@ -129,7 +129,12 @@ class RestClient final : public SchemaRegistry {
   // `known` supplies what the response leaves out.
   Result<SchemaHandle> fetch(const Request& request, const RegisteredSchema& known) {
     WEIR_TRY_ASSIGN(const Reply reply, failover_.send(request));
-    WEIR_TRY(reply.to_status());
+    if (const Status status = reply.to_status(); !status.ok()) {
+      // Only "not found" makes the id of a record invalid.
+      const bool is_undecided =
+          known.subject.empty() && status.error().code() == Errc::kInvalidArgument;
+      return is_undecided ? Error(Errc::kUnavailable, status.error().message()) : status.error();
+    }
     Result<RegisteredSchema> schema = parse_registered_schema(reply.body);
     if (!schema.ok()) {
       return unexpected_reply(reply, "a schema");
