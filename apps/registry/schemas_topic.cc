@@ -88,12 +88,12 @@ Status SchemasTopic::catch_up(IfMissing if_missing, MonotonicTime deadline) {
   if (offsets.high_watermark < position_) {
     return replaced_topic();
   }
-  if (offsets.high_watermark == position_) {
-    return {};
+  if (offsets.high_watermark > position_) {
+    const auto next = std::make_shared<Catalog>(*catalog_);
+    catalog_ = next;  // first, because a read that fails may have moved the position
+    WEIR_TRY(read_until(offsets.high_watermark, deadline, *next));
   }
-  const auto next = std::make_shared<Catalog>(*catalog_);
-  catalog_ = next;  // first, because a read that fails may have moved the position
-  return read_until(offsets.high_watermark, deadline, *next);
+  return displaced_ ? lost_records(*displaced_) : Status();
 }
 
 Status SchemasTopic::read_until(Offset end, MonotonicTime deadline, Catalog& catalog) {
@@ -153,13 +153,11 @@ Status SchemasTopic::take_record(const RecordView& record, Catalog& catalog) {
     return lost_records(record.offset);
   }
   if (key->format == RecordKey::kFormat && key->expected_offset != record.offset) {
-    // A writer loses to another record. A gap in its place is typical of a copy.
-    if (key->sequence == sequence_ && key->expected_offset >= records_end_) {
-      WEIR_WARN(
-          "the schema registry ignores a change that is not at its original offset; if the topic "
-          "is "
-          "a mirror, repeat the change here topic={} offset={}",
-          kSchemasTopic, record.offset.value());
+    // A writer loses to another record. A gap in its place is typical of a copy, unless the writer
+    // goes on to repeat the change.
+    if (key->sequence == sequence_ && key->expected_offset >= records_end_ &&
+        key->nonce != awaited_nonce_) {
+      displaced_ = record.offset;
     }
     return {};
   }
@@ -173,6 +171,7 @@ Status SchemasTopic::take_record(const RecordView& record, Catalog& catalog) {
   }
   catalog.apply(*change);
   ++sequence_;
+  displaced_.reset();
   if (key->nonce == awaited_nonce_) {
     awaited_nonce_.clear();
   }

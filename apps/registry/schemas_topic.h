@@ -6,6 +6,7 @@
 #include <weir/runtime/rng.h>
 
 #include <memory>
+#include <optional>
 
 namespace weir::registry {
 
@@ -46,11 +47,12 @@ class SchemasTopic {
   bool exists_ = false;
   Uuid topic_id_;
   std::shared_ptr<const Catalog> catalog_ = std::make_shared<const Catalog>();
-  Offset position_;            // the catalog has everything below it
-  Offset records_end_;         // after the last record; transaction markers may follow
-  std::int64_t sequence_ = 0;  // the number of records that have counted
-  std::string awaited_nonce_;  // of the record that append() wrote; cleared when it counts
-  int conflicts_ = 0;          // consecutive appends that did not count
+  Offset position_;                  // the catalog has everything below it
+  Offset records_end_;               // after the last record; transaction markers may follow
+  std::optional<Offset> displaced_;  // a last change that only a gap keeps from counting
+  std::int64_t sequence_ = 0;        // the number of records that have counted
+  std::string awaited_nonce_;        // of the record that append() wrote; cleared when it counts
+  int conflicts_ = 0;                // consecutive appends that did not count
   bool has_warned_ = false;
 };
 

@@ -119,6 +119,15 @@ class Tool(RegistryCase):
         self.assertEqual(self.rows("get", "orders-value")[0]["references"],
                          [{"name": "money.proto", "subject": "money", "version": 1}])
 
+    def test_a_copy_with_other_offsets_is_refused(self):
+        copy = os.path.join(self.folder, "copy")
+        for name, code in (("A", 0), ("B", 4)):
+            self.weir("schema", "register", name, self.file("schema.avsc", record(name)))
+            self.weir("mirror", "_schemas", "--to-data", copy)
+            listed = subprocess.run([WEIR, "--data", copy, "schema", "list"], capture_output=True, check=False)
+            self.assertEqual(listed.returncode, code, listed.stderr)
+        self.assertIn(b"other offsets", listed.stderr)
+
     def test_reading_creates_no_topic(self):
         self.weir("topic", "create", "orders")
         self.assertEqual(self.rows("list"), [])
