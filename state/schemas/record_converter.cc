@@ -1,3 +1,4 @@
+#include "state/schemas/topic_subjects.h"
 #include "state/schemas/writer_schemas.h"
 
 #include <weir/state/schemas/record_converter.h>
@@ -35,6 +36,33 @@ Result<RecordEncoder> RecordEncoder::create(SchemaRegistry& registry,
   WEIR_TRY_ASSIGN(id, state::encode_schema_id(schema, schema.definition.format,
                                               encoder.message_indexes_, options.id_location));
   return encoder;
+}
+
+Result<RecordEncoder> RecordEncoder::for_topic(const SerdeEnvironment& environment,
+                                               std::string_view topic,
+                                               const std::optional<SchemaDefinition>& definition,
+                                               Options options) {
+  SchemaRegistry& registry = *environment.schema_registry;
+  WEIR_TRY_ASSIGN(auto settings, state::SerdeSettings::parse(environment.settings, options.part));
+  if (options.id_location == SchemaIdLocation::kHeader) {
+    settings.id_location = options.id_location;
+  }
+  options.id_location = settings.id_location;
+  std::string record_name = options.message;
+  if (definition) {
+    WEIR_TRY_ASSIGN(const ParsedSchemaHandle parsed, ParsedSchema::parse(*definition, registry));
+    WEIR_TRY_ASSIGN(const auto indexes, parsed->find_message(options.message));
+    record_name = parsed->record_name(indexes);
+  }
+  const state::TopicSubjects subjects(registry, settings, topic, options.part);
+  WEIR_TRY_ASSIGN(const std::string subject, subjects.subject(record_name));
+  if (!definition || settings.uses_latest_version) {
+    WEIR_TRY_ASSIGN(const SchemaHandle latest, subjects.latest(subject));
+    return create(registry, *latest, options);
+  }
+  WEIR_TRY_ASSIGN(const SchemaHandle enrolled, subjects.enroll(subject, *definition));
+  return create(registry, {enrolled->id, enrolled->guid, subject, enrolled->version, *definition},
+                options);
 }
 
 Status RecordEncoder::from_json(std::string_view json, std::string& out, Headers& headers) const {

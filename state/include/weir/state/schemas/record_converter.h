@@ -3,9 +3,11 @@
 #include <weir/runtime/record.h>
 #include <weir/state/schemas/parsed_schema.h>
 #include <weir/state/schemas/schema_registry.h>
+#include <weir/state/serde_context.h>
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,8 +32,9 @@ struct WriterSchema {
 
 // Converts keys or values in a schema registry's wire formats to JSON, without compiled types.
 //
-// Errors:    kCorrupt for bad bytes and for an id that the registry does not know. Other errors
-//            (see is_serde_outage()) are the registry's and say nothing about the record.
+// Errors:    kCorrupt for bad bytes and for an id that the registry does not know. kInvalidConfig
+//            for a schema that cannot be parsed, and the registry's outages (is_serde_outage()),
+//            say nothing about the record.
 // Bounds:    keeps 1,000 schemas; one more empties the cache.
 // Threading: one thread at a time. The registry must outlive the decoder.
 class RecordDecoder {
@@ -66,6 +69,14 @@ class RecordEncoder {
   // Errors: kInvalidArgument; those of the registry, which resolves the schema's references.
   static Result<RecordEncoder> create(SchemaRegistry& registry, const RegisteredSchema& schema,
                                       const Options& options);
+
+  // Chooses the subject and the id's location by the environment's settings, as a serde does, and
+  // registers or looks up `definition`. Without one, it uses the subject's latest version.
+  // Requires: the environment has a registry. Errors: also kInvalidConfig.
+  static Result<RecordEncoder> for_topic(const SerdeEnvironment& environment,
+                                         std::string_view topic,
+                                         const std::optional<SchemaDefinition>& definition,
+                                         Options options);
 
   // Appends the key or value to `out`, and replaces or removes the schema id in `headers`.
   // Errors: kInvalidArgument if the JSON does not fit the schema; nothing is changed then.

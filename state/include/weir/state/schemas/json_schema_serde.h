@@ -1,0 +1,80 @@
+#pragma once
+
+#include <weir/state/json_serde.h>
+#include <weir/state/serde_context.h>
+
+#include <string>
+#include <string_view>
+#include <typeinfo>
+
+namespace weir {
+
+namespace internal {
+
+// What JsonSchemaSerde knows about a type.
+struct JsonSchemaType {
+  const std::type_info* type = nullptr;
+  JsonShapeOf shape = nullptr;  // null unless the type is described
+  std::string_view given = {};  // empty: the schema is derived from the shape
+  void (*write)(const void* value, std::string& out) = nullptr;
+};
+
+std::string json_schema_text(const JsonSchemaType& type);
+// Returns the JSON within `bytes`.
+Result<ByteView> read_registry_json(ByteView bytes, SerdeContext& context,
+                                    const JsonSchemaType& type);
+Status write_registry_json(const void* value, const JsonSchemaType& type, std::string& out,
+                           SerdeContext& context);
+Status prepare_registry_json(const JsonSchemaType& type, SerdeContext& context);
+
+}  // namespace internal
+
+// JsonSerde in a schema registry's wire formats:
+//
+//   template <> struct weir::Serde<Order> : weir::JsonSchemaSerde<Order> {};
+//
+// The schema is derived from the struct's Boost.Describe declaration. To use another one, and to
+// validate every record against it, add `static constexpr std::string_view kSchema = R"({...})";`
+// to the specialization. Stores and internal topics hold plain JSON. See docs/schemas.md.
+//
+// Errors: as AvroSerde.
+template <class T>
+struct JsonSchemaSerde {
+  static constexpr std::string_view kName = JsonSerde<T>::kName;
+  static std::string type_layout() { return JsonSerde<T>::type_layout(); }
+  static void write(const T& value, std::string& out) { JsonSerde<T>::write(value, out); }
+  static Result<T> read(ByteView bytes) { return JsonSerde<T>::read(bytes); }
+
+  static Result<T> read(ByteView bytes, SerdeContext& context) {
+    WEIR_TRY_ASSIGN(const ByteView json, internal::read_registry_json(bytes, context, type()));
+    return JsonSerde<T>::read(json);
+  }
+  static Status write(const T& value, std::string& out, SerdeContext& context) {
+    return internal::write_registry_json(&value, type(), out, context);
+  }
+  static Status prepare_output(SerdeContext& context) {
+    return internal::prepare_registry_json(type(), context);
+  }
+
+  // The schema that the serde registers.
+  static std::string schema() { return internal::json_schema_text(type()); }
+
+ private:
+  static internal::JsonSchemaType type() {
+    internal::JsonSchemaType result{.type = &typeid(T)};
+    result.write = [](const void* value, std::string& out) {
+      JsonSerde<T>::write(*static_cast<const T*>(value), out);
+    };
+    if constexpr (requires { Serde<T>::kSchema; }) {
+      result.given = Serde<T>::kSchema;
+    } else {
+      static_assert(internal::has_described_struct<T>(),
+                    "JsonSchemaSerde cannot derive a schema for this type: declare it with "
+                    "BOOST_DESCRIBE_STRUCT, or add kSchema to its weir::Serde");
+      result.shape = internal::json_shape_of<T>;
+    }
+    return result;
+  }
+};
+
+}  // namespace weir
