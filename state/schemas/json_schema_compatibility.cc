@@ -29,7 +29,7 @@ const json& any_value() {
   return schema;
 }
 
-const json& member_or_any(const json& schema, const std::string& keyword) {
+const json& member_or_any(const json& schema, const char* keyword) {
   const auto found = schema.find(keyword);
   return found == schema.end() ? any_value() : *found;
 }

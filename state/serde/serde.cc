@@ -34,8 +34,8 @@ std::string registry_prefix_hint(ByteView bytes) {
     return {};
   }
   return fmt::format(
-      "the bytes start like a schema registry's prefix (byte 0, then schema id {}): write the "
-      "records without it, or remove it in a weir::Serde of your own",
+      "the bytes start like a schema registry's prefix (byte 0, then schema id {}): read them "
+      "with AvroSerde, ProtobufSerde or JsonSchemaSerde (docs/schemas.md)",
       load_be<std::int32_t>(bytes.data() + 1));
 }
 

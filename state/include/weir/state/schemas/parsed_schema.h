@@ -29,7 +29,7 @@ struct SchemaField {
     kDouble,          // the same
     kDecimal,         // a string of digits with an optional sign and point; also Protobuf's uint64
     kString,          // also enums
-    kBytes,           // Base64
+    kBytes,           // Base64 in Protobuf; in Avro, a string if UTF-8, else {"hex":"..."}
     kUuid,            // a string
     kDate,            // "2026-03-01"
     kTime,            // "12:30:00.250"
