@@ -3,6 +3,7 @@
 #include "apps/weir/commands.h"
 #include "apps/weir/consume_plan.h"
 #include "apps/weir/group_offsets.h"
+#include "apps/weir/schema_printer.h"
 
 #include <weir/log/consumer.h>
 #include <weir/runtime/clock.h>
@@ -23,6 +24,22 @@ constexpr Duration kFetchWait = std::chrono::milliseconds(10);
 // How often a follower, or a reader that receives nothing, asks a cluster about the topic.
 constexpr Duration kClusterCheckInterval = std::chrono::seconds(2);
 
+void wait_before_retry() {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().wait_for(mutex, kClusterCheckInterval);
+}
+
+// Naming a registry implies that the values have schemas.
+RecordFormat record_format_of(const ConsumeOptions& options) {
+  RecordFormat format = options.format;
+  if ((!options.registry.url.empty() || !options.registry.config_file.empty()) &&
+      format.value_format == "string" && format.key_format != kSchemaFormat) {
+    format.value_format = kSchemaFormat;
+  }
+  return format;
+}
+
 // Prints the records of a plan and commits what reached stdout.
 // Threading: confined to its owner; the signal thread only sets stop_.
 class ConsumeRun final : private GroupListener {
@@ -36,6 +53,10 @@ class ConsumeRun final : private GroupListener {
         may_hint_(common.format == Format::kText && !common.quiet) {}
 
   Status execute() {
+    if (format_.key_format == kSchemaFormat || format_.value_format == kSchemaFormat) {
+      WEIR_TRY_ASSIGN(const auto serdes, open_registry(options_.registry, log_.backend()));
+      schemas_.emplace(serdes.schema_registry, format_, common_.format);
+    }
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());
     note_failure(plan_.failure);
@@ -54,6 +75,7 @@ class ConsumeRun final : private GroupListener {
     note_failure(read_all());
     note_failure(commit());
     note_failure(consumer_->close());
+    note_failure(schemas_ ? schemas_->summary() : Status());
     return failure_;
   }
 
@@ -64,7 +86,9 @@ class ConsumeRun final : private GroupListener {
 
  private:
   bool commits() const { return !settings_.group_id.empty() && settings_.auto_commit; }
-  bool has_enough() const { return options_.max_messages && printed_ >= *options_.max_messages; }
+  bool has_enough() const {
+    return cannot_decode_ || (options_.max_messages && printed_ >= *options_.max_messages);
+  }
   // A follower waits for an unavailable cluster; any other reader fails.
   bool waits_out(const Status& status) const {
     return options_.follow && !log_.bootstrap_servers().empty() && !status.ok() &&
@@ -244,18 +268,39 @@ class ConsumeRun final : private GroupListener {
   void print_batch(const log::ConsumerBatch& batch) {
     const Offset end = options_.follow ? Offset(INT64_MAX) : plan_.ranges[*batch.partition].end;
     for (const RecordView& record : batch.records) {
-      if (record.offset >= end || has_enough()) {
+      const std::optional<DecodedFields> decoded =
+          record.offset >= end || has_enough() ? std::nullopt : decode(*batch.partition, record);
+      if (!decoded) {
         unprinted_.try_emplace(*batch.partition,
                                CommittedOffset{record.offset, batch.leader_epoch, {}});
         return;
       }
       if (may_hint_) {
         constexpr std::uint64_t kRecordsInspected = 100;
-        may_hint_ = !hint_if_binary(options_.format, record) && printed_ < kRecordsInspected;
+        may_hint_ = !hint_if_binary(format_, record) && printed_ < kRecordsInspected;
       }
-      print_record(out_, common_.format, options_.format, *batch.partition, record);
+      print_record(out_, common_.format, format_, *batch.partition, record, *decoded);
       ++printed_;
     }
+  }
+
+  // A follower waits for an unavailable registry. Any other reader stops before the record.
+  std::optional<DecodedFields> decode(const TopicPartition& partition, const RecordView& record) {
+    while (schemas_) {
+      Result<DecodedFields> decoded = schemas_->decode(partition, record);
+      if (decoded.ok()) {
+        return *std::move(decoded);
+      }
+      if (!options_.follow || !is_retriable(decoded.error().code()) || stop_) {
+        note_failure(stop_ ? Status() : decoded.status());
+        cannot_decode_ = true;
+        return std::nullopt;
+      }
+      out_.flush();
+      say("{}: {}; trying again\n", kProgram, decoded.error().message());
+      wait_before_retry();
+    }
+    return DecodedFields();
   }
 
   // Commits positions rather than printed offsets, to move past trailing markers and gaps. After a
@@ -286,6 +331,9 @@ class ConsumeRun final : private GroupListener {
   const ConsumeOptions& options_;
   const log::ConsumerOptions& settings_;
   LogHandle& log_;
+  const RecordFormat format_ = record_format_of(options_);
+  std::optional<SchemaPrinter> schemas_;
+  bool cannot_decode_ = false;
   bool may_hint_;
   bool is_member_ = false;
   ConsumePlan plan_;
@@ -318,9 +366,7 @@ Status follow_cluster(const CommonOptions& common, const ConsumeOptions& options
       return status;
     }
     say("{}: {}; trying again\n", kProgram, status.error().message());
-    Mutex mutex;
-    const MutexLock lock(mutex);
-    CondVar().wait_for(mutex, kClusterCheckInterval);
+    wait_before_retry();
   }
 }
 

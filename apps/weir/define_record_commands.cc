@@ -8,8 +8,8 @@ std::string separator_bytes(const std::string& text) {
   return text == "\\t" ? "\t" : text;
 }
 
-void add_record_format(CLI::App& command, RecordFormat& format) {
-  const std::vector<std::string> formats = field_formats();
+void add_record_format(CLI::App& command, RecordFormat& format,
+                       const std::vector<std::string>& formats) {
   command.add_flag("--print-key", format.print_key, "Print the key before the value");
   command.add_flag("--print-offset", format.print_offset, "Print the partition and offset");
   command.add_flag("--print-timestamp", format.print_timestamp, "Print the timestamp");
@@ -23,6 +23,26 @@ void add_record_format(CLI::App& command, RecordFormat& format) {
          formats);
 }
 
+void add_schema_input(CLI::App& command, SchemaInputOptions& options) {
+  for (const auto& [side, field] : {std::pair("key", &options.key), {"value", &options.value}}) {
+    const std::string prefix = std::string("--") + side;
+    CLI::Option* const schema =
+        command
+            .add_option(prefix + "-schema", field->schema,
+                        std::string("Convert each ") + side +
+                            " from JSON; a .avsc, .proto or .json file is registered first")
+            ->type_name("FILE|latest|ID");
+    command
+        .add_option(prefix + "-message", field->message,
+                    "Message of that Protobuf schema (default: the first)")
+        ->type_name("NAME")
+        ->needs(schema);
+  }
+  command.add_flag("--schema-id-header", options.id_in_header,
+                   "Name the schema in a header instead of a prefix");
+  add_registry_options(command, options.registry);
+}
+
 void define_produce(CommandLine& line) {
   auto [command, options] =
       line.add(line.root(),
@@ -31,7 +51,8 @@ void define_produce(CommandLine& line) {
                 {"weir produce lines book.txt", "echo a=1 | weir produce pairs --key-separator =",
                  "echo a=- | weir produce pairs --key-separator = --null-marker -",
                  "echo a:1:0 | weir produce pairs --input-format fields --key-separator :",
-                 "weir consume orders -o json | weir produce copy --input-format json"}},
+                 "weir consume orders -o json | weir produce copy --input-format json",
+                 "weir produce orders orders.jsonl --value-schema order.avsc"}},
                produce);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
   command.add_option("file", options.file, "Input file (default: stdin)")->type_name("FILE");
@@ -70,19 +91,21 @@ void define_produce(CommandLine& line) {
       ->type_name("none|gzip|snappy|lz4|zstd");
   repeatable(command.add_option("--producer-property,--config", options.config, "Producer setting"),
              "K=V");
+  add_schema_input(command, options.schemas);
 }
 
 void define_consume(CommandLine& line) {
-  auto [command, options] = line.add(
-      line.root(),
-      {"consume",
-       "Print the records of a topic",
-       {"weir consume orders --last 10 --follow",
-        "weir consume orders --partition 0 --offset 100 --max-messages 5",
-        "weir consume word-counts --print-key --value-format long",
-        "weir consume orders --time 2026-03-01 -o json", "weir consume orders --group audit"},
-       "A group's committed offsets take precedence over --from-beginning and --latest."},
-      consume);
+  auto [command, options] =
+      line.add(line.root(),
+               {"consume",
+                "Print the records of a topic",
+                {"weir consume orders --last 10 --follow",
+                 "weir consume orders --partition 0 --offset 100 --max-messages 5",
+                 "weir consume word-counts --print-key --value-format long",
+                 "weir consume orders --time 2026-03-01 -o json",
+                 "weir consume orders --group audit", "weir consume orders --value-format schema"},
+                "A group's committed offsets take precedence over --from-beginning and --latest."},
+               consume);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
   command.add_option("--partition", options.partition, "Read only this partition");
   command.add_flag("--from-beginning", options.from_beginning,
@@ -106,7 +129,10 @@ void define_consume(CommandLine& line) {
   command.add_flag("-f,--follow", options.follow, "Wait for new records until interrupted");
   repeatable(command.add_option("--consumer-property,--config", options.config, "Consumer setting"),
              "K=V");
-  add_record_format(command, options.format);
+  std::vector<std::string> formats = field_formats();
+  formats.emplace_back(kSchemaFormat);
+  add_record_format(command, options.format, formats);
+  add_registry_options(command, options.registry);
 }
 
 void define_replay(CommandLine& line) {
@@ -136,7 +162,7 @@ void define_replay(CommandLine& line) {
                              "Start at the first record at or after this time"));
   command.add_flag("--uncommitted", options.uncommitted,
                    "Include records of aborted and open transactions");
-  add_record_format(command, options.format);
+  add_record_format(command, options.format, field_formats());
 }
 
 void define_mirror(CommandLine& line) {

@@ -135,13 +135,27 @@ Status read_json_field(const std::string& name, const InputJson& field, JsonInpu
   return {};
 }
 
+std::optional<std::string> first_field_json(const InputJson& line,
+                                            std::initializer_list<const char*> names) {
+  for (const char* name : names) {
+    if (line.contains(name)) {
+      return line[name].dump();
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
-Result<JsonInputRecord> parse_json_record(std::string_view line) {
+Result<JsonInputRecord> parse_json_record(std::string_view line, JsonFieldForms forms) {
   WEIR_TRY_ASSIGN(const InputJson json, parse_json_line(line));
   JsonInputRecord record;
   for (const auto& field : json.items()) {
     WEIR_TRY(read_json_field(field.key(), field.value(), record));
+  }
+  if (forms == JsonFieldForms::kBytesAndJson) {
+    record.key_json = first_field_json(json, {"decodedKey", "key"});
+    record.value_json = first_field_json(json, {"decodedValue", "value", "payload"});
   }
   return record;
 }

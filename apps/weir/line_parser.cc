@@ -42,6 +42,16 @@ Result<LineParser> LineParser::create(const ProduceOptions& options) {
                  "--input-format fields finds the key and the partition itself; omit --parse-key "
                  "and --parse-partition");
   }
+  const SchemaInputOptions& schemas = options.schemas;
+  if (!schemas.is_used() && (schemas.id_in_header || !schemas.registry.url.empty() ||
+                             !schemas.registry.config_file.empty())) {
+    return Error(Errc::kInvalidArgument,
+                 "the options for a schema registry need --value-schema or --key-schema; "
+                 "--value-schema latest uses the topic's registered schema");
+  }
+  if (!schemas.key.schema.empty() && !parser.parses_key_ && options.input_format == "text") {
+    return Error(Errc::kInvalidArgument, "--key-schema needs keys in the input; add --parse-key");
+  }
   for (const std::string_view header : options.headers) {
     const std::size_t equals = header.find('=');
     if (equals == std::string_view::npos) {
@@ -59,6 +69,13 @@ Result<LineParser> LineParser::create(const ProduceOptions& options) {
   return parser;
 }
 
+Status LineParser::open_schemas(Backend& log) {
+  if (options_.schemas.is_used()) {
+    WEIR_TRY_ASSIGN(schemas_, SchemaInput::open(options_.schemas, options_.topic, log));
+  }
+  return {};
+}
+
 Result<log::ProducerRecord> LineParser::parse(std::string_view line) {
   log::ProducerRecord record;
   record.topic = options_.topic;
@@ -71,6 +88,10 @@ Result<log::ProducerRecord> LineParser::parse(std::string_view line) {
     WEIR_TRY(parse_fields(line, record));
   } else {
     WEIR_TRY(reads_json_ ? parse_json(line, record) : parse_text(line, record));
+  }
+  if (schemas_) {
+    WEIR_TRY(schemas_->encode(record.key, record.value, record.headers,
+                              {json_.key_json, json_.value_json}));
   }
   return record;
 }
@@ -119,7 +140,8 @@ Status LineParser::parse_fields(std::string_view line, log::ProducerRecord& reco
 }
 
 Status LineParser::parse_json(std::string_view line, log::ProducerRecord& record) {
-  WEIR_TRY_ASSIGN(json_, parse_json_record(line));
+  WEIR_TRY_ASSIGN(json_, parse_json_record(line, schemas_ ? JsonFieldForms::kBytesAndJson
+                                                          : JsonFieldForms::kBytes));
   if (options_.parse_partition) {
     if (!json_.partition) {
       return Error(Errc::kInvalidRecord,

@@ -20,7 +20,10 @@ class LineParser {
   bool reads_json() const { return reads_json_; }
   // Whether a line can name its partition.
   bool reads_partitions() const { return options_.parse_partition || reads_fields_; }
-  // The record borrows from `line` and from the parser until the next call. Errors: kInvalidRecord.
+  // Call it before parse(). It opens the registry only if the options name a schema.
+  Status open_schemas(Backend& log);
+  // The record borrows from `line` and from the parser until the next call. Errors: kInvalidRecord;
+  // kUnsupported for a schema that cannot be validated.
   Result<log::ProducerRecord> parse(std::string_view line);
 
  private:
@@ -41,6 +44,7 @@ class LineParser {
   Timestamp timestamp_ = kNoTimestamp;
   Headers headers_;
   JsonInputRecord json_;
+  std::optional<SchemaInput> schemas_;
 };
 
 }  // namespace weir::cli

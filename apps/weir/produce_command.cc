@@ -31,9 +31,10 @@ class ProduceRun {
              std::int64_t limit)
       : common_(common), options_(options), parser_(parser), limit_(limit) {}
 
-  Status execute(log::Producer& producer) {
+  Status execute(Backend& log, log::Producer& producer) {
     WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> input,
                     InputFile::open(options_.file, "input"));
+    WEIR_TRY(parser_.open_schemas(log));
     const StopSignal signal([&input] { input->stop(); });
     std::optional<Progress> progress;
     if (options_.file != "-" || ::isatty(STDIN_FILENO) == 0) {  // not over typed input
@@ -130,7 +131,7 @@ Status send_all(LogHandle& log, const ProduceOptions& options,
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
                   log::Producer::open(log.backend(), producer_options));
-  return run.execute(*producer);
+  return run.execute(log.backend(), *producer);
 }
 
 }  // namespace

@@ -4,6 +4,8 @@
 #include "apps/cli/json_text.h"
 #include "apps/weir/serde_text.h"
 
+#include <weir/state/schemas/record_converter.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -21,21 +23,28 @@ constexpr NumberFormat kNumberFormats[] = {
 
 // "key" and "value" always hold the stored bytes, so a decoded field gets its own name.
 void add_decoded_field(std::string& object, std::string_view name, const NullableBytes& bytes,
-                       const std::string& format) {
+                       const std::string& format, const std::optional<std::string>& decoded) {
   if (format != "string") {
     object.pop_back();
-    object += fmt::format(R"(,"{}":{}}})", name,
-                          bytes.is_null() ? "null" : value_json(format, bytes.view()));
+    const std::string json = decoded ? *decoded : value_json(format, bytes.view_or_empty());
+    object += fmt::format(R"(,"{}":{}}})", name, bytes.is_null() ? "null" : json);
   }
 }
 
-bool hint_for_field(std::string_view field, ByteView bytes, const std::string& format) {
-  if (format != "string" || (bytes.find('\0') == ByteView::npos && is_utf8(bytes))) {
+bool hint_for_field(RecordPart part, ByteView bytes, HeadersView headers,
+                    const std::string& format) {
+  const bool has_id_header = has_schema_id({}, headers, part);
+  if (format != "string" ||
+      (bytes.find('\0') == ByteView::npos && is_utf8(bytes) && !has_id_header)) {
     return false;
   }
   const auto* const match = std::ranges::find(kNumberFormats, bytes.size(), &NumberFormat::size);
-  say("weir: this topic has binary {0}s; try --{0}-format {1}\n", field,
-      match == std::end(kNumberFormats) ? "hex" : match->name);
+  std::string_view suggested = has_schema_id(bytes, headers, part) ? kSchemaFormat : "hex";
+  if (match != std::end(kNumberFormats) && !has_id_header) {
+    suggested = match->name;
+  }
+  say("weir: this topic has binary {0}s; try --{0}-format {1}\n",
+      part == RecordPart::kKey ? "key" : "value", suggested);
   return true;
 }
 
@@ -70,16 +79,19 @@ std::vector<std::string> field_formats() {
 }
 
 bool hint_if_binary(const RecordFormat& text, const RecordView& record) {
-  return hint_for_field("value", record.value.view_or_empty(), text.value_format) ||
-         (text.print_key && hint_for_field("key", record.key.view_or_empty(), text.key_format));
+  return hint_for_field(RecordPart::kValue, record.value.view_or_empty(), record.headers,
+                        text.value_format) ||
+         (text.print_key && hint_for_field(RecordPart::kKey, record.key.view_or_empty(),
+                                           record.headers, text.key_format));
 }
 
 void print_record(Output& out, Format format, const RecordFormat& text,
-                  const TopicPartition& partition, const RecordView& record) {
+                  const TopicPartition& partition, const RecordView& record,
+                  const DecodedFields& decoded) {
   if (format == Format::kJson) {
     std::string object = json_record(partition, record);
-    add_decoded_field(object, "decodedKey", record.key, text.key_format);
-    add_decoded_field(object, "decodedValue", record.value, text.value_format);
+    add_decoded_field(object, "decodedKey", record.key, text.key_format, decoded.key);
+    add_decoded_field(object, "decodedValue", record.value, text.value_format, decoded.value);
     out.line(object);
     return;
   }
@@ -97,9 +109,10 @@ void print_record(Output& out, Format format, const RecordFormat& text,
     out.write(shown(headers_text(record.headers)) + text.separator);
   }
   if (text.print_key) {
-    out.write(shown(field_text(record.key, text.key_format)) + text.separator);
+    out.write(shown(decoded.key ? *decoded.key : field_text(record.key, text.key_format)) +
+              text.separator);
   }
-  out.line(shown(field_text(record.value, text.value_format)));
+  out.line(shown(decoded.value ? *decoded.value : field_text(record.value, text.value_format)));
 }
 
 }  // namespace weir::cli

@@ -4,7 +4,9 @@
 
 #include <weir/runtime/record.h>
 
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace weir::cli {
@@ -21,6 +23,15 @@ struct RecordFormat {
   bool escapes = stdout_is_terminal();  // files and pipes receive the bytes unchanged
 };
 
+// The format of keys and values that name their schema in a registry.
+inline constexpr std::string_view kSchemaFormat = "schema";
+
+// Text that replaces what the formats make of a key or value.
+struct DecodedFields {
+  std::optional<std::string> key;
+  std::optional<std::string> value;
+};
+
 // The values of --key-format and --value-format.
 std::vector<std::string> field_formats();
 // Decodes by a format or a type layout. A number of the wrong size is marked as invalid.
@@ -31,6 +42,7 @@ bool hint_if_binary(const RecordFormat& text, const RecordView& record);
 
 // One line: as text by `text`, or as JSON.
 void print_record(Output& out, Format format, const RecordFormat& text,
-                  const TopicPartition& partition, const RecordView& record);
+                  const TopicPartition& partition, const RecordView& record,
+                  const DecodedFields& decoded = {});
 
 }  // namespace weir::cli

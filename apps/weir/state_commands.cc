@@ -7,6 +7,7 @@
 
 #include <weir/operators/store_reader.h>
 #include <weir/runtime/endian.h>
+#include <weir/state/schemas/avro_stored.h>
 
 #include <fmt/core.h>
 
@@ -47,6 +48,7 @@ void print_row(Output& out, const CommonOptions& common, const TypedStore& store
 }
 
 Result<TypedStore> open_store(LogHandle& log, const StateOptions& options) {
+  avro::enable_stored_text();
   TypedStore store;
   WEIR_TRY_ASSIGN(store.reader,
                   StoreReader::open(log.backend(), posix_file_system(),

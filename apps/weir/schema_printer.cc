@@ -1,0 +1,64 @@
+#include "apps/weir/schema_printer.h"
+
+#include "apps/cli/escape.h"
+#include "apps/weir/commands.h"
+
+#include <weir/runtime/json_text.h>
+
+#include <fmt/core.h>
+
+namespace weir::cli {
+
+SchemaPrinter::SchemaPrinter(std::shared_ptr<SchemaRegistry> registry, const RecordFormat& format,
+                             Format output)
+    : registry_(std::move(registry)), output_(output) {
+  if (format.key_format == kSchemaFormat && (format.print_key || output == Format::kJson)) {
+    keys_.emplace(*registry_, RecordPart::kKey);
+  }
+  if (format.value_format == kSchemaFormat) {
+    values_.emplace(*registry_, RecordPart::kValue);
+  }
+}
+
+Result<DecodedFields> SchemaPrinter::decode(const TopicPartition& partition,
+                                            const RecordView& record) {
+  DecodedFields fields;
+  if (keys_ && !record.key.is_null()) {
+    WEIR_TRY_ASSIGN(fields.key, decode_field(*keys_, record.key.view(), partition, record));
+  }
+  if (values_ && !record.value.is_null()) {
+    WEIR_TRY_ASSIGN(fields.value, decode_field(*values_, record.value.view(), partition, record));
+  }
+  return fields;
+}
+
+Result<std::string> SchemaPrinter::decode_field(RecordDecoder& decoder, ByteView bytes,
+                                                const TopicPartition& partition,
+                                                const RecordView& record) {
+  constexpr std::uint64_t kWarningsMax = 10;
+  std::string json;
+  const auto decoded = decoder.to_json(bytes, record.headers, json);
+  if (decoded.ok()) {
+    return json;
+  }
+  if (decoded.error().code() != Errc::kCorrupt) {
+    return decoded.error();
+  }
+  if (++invalid_ <= kWarningsMax) {
+    say("{}: warning: {} offset {}: {}\n", kProgram, partition.to_string(), record.offset.value(),
+        escaped(decoded.error().message()));
+  }
+  return output_ == Format::kJson ? fmt::format(R"({{"hex":"{}"}})", hex_text(bytes))
+                                  : fmt::format("<invalid schema: 0x{}>", hex_text(bytes));
+}
+
+Status SchemaPrinter::summary() const {
+  if (invalid_ == 0) {
+    return {};
+  }
+  return Error(Errc::kCorrupt,
+               fmt::format("{} of the keys and values could not be decoded; they are shown in hex",
+                           invalid_));
+}
+
+}  // namespace weir::cli
