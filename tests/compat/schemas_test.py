@@ -29,6 +29,7 @@ def avro(name, *fields, **attributes):
 
 def json_schema(**properties):
     return {"type": "json", "text": json.dumps({
+        "$schema": "http://json-schema.org/draft-07/schema#",
         "title": "Sale", "type": "object", "additionalProperties": False, "required": ["item", "cents"],
         "properties": {name: {"type": kind} for name, kind in properties.items()}})}
 
