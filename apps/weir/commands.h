@@ -4,6 +4,7 @@
 #include "apps/cli/options.h"
 #include "apps/weir/offset_moves.h"
 #include "apps/weir/record_text.h"
+#include "apps/weir/schema_input.h"
 
 #include <cstdint>
 #include <functional>
@@ -73,6 +74,7 @@ struct ProduceOptions {
   std::string file = "-";
   std::string input_format = "text";
   std::optional<std::string> timestamp;
+  SchemaInputOptions schemas;
 };
 int produce(const CommonOptions& common, const ProduceOptions& options);
 
@@ -90,6 +92,7 @@ struct ConsumeOptions {
   bool from_beginning = false;
   std::optional<std::uint64_t> last;
   std::vector<std::string> config;  // consumer settings, "k=v"
+  RegistryOptions registry;
 };
 int consume(const CommonOptions& common, const ConsumeOptions& options);
 
