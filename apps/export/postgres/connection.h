@@ -1,0 +1,66 @@
+#pragma once
+
+#include <weir/runtime/clock.h>
+#include <weir/runtime/result.h>
+
+#include <libpq-fe.h>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::exporting {
+
+// The result of a statement, in text format.
+class Rows {
+ public:
+  explicit Rows(PGresult* result = nullptr) : result_(result, PQclear) {}
+
+  const PGresult* get() const { return result_.get(); }
+  int size() const { return PQntuples(get()); }
+  bool is_null(int row, int column) const { return PQgetisnull(get(), row, column) != 0; }
+  std::string text(int row, int column) const { return PQgetvalue(get(), row, column); }
+  bool is_true(int row, int column) const { return text(row, column) == "t"; }
+
+ private:
+  std::unique_ptr<PGresult, void (*)(PGresult*)> result_;
+};
+
+// A PostgreSQL connection on which no call waits much longer than the timeout.
+//
+// Errors: kUnavailable and kTimedOut for an outage; kInvalidRecord if the server rejects data;
+//         kUnauthorized; kInvalidConfig for the rest. No message contains the connection string.
+class Connection {
+ public:
+  static Result<std::unique_ptr<Connection>> open(const std::string& parameters, Duration timeout);
+
+  // Returns the last result. Without parameters, `sql` may hold several statements.
+  Result<Rows> query(const std::string& sql, const std::vector<std::string>& parameters = {});
+  Status execute(const std::string& sql, const std::vector<std::string>& parameters = {}) {
+    return query(sql, parameters).status();
+  }
+  // These follow a COPY FROM STDIN. The server's verdict on the data comes from end_copy().
+  Status copy(std::string_view data);
+  Status end_copy();
+
+ private:
+  Connection(PGconn* connection, Duration timeout)
+      : connection_(connection, PQfinish), timeout_(timeout) {}
+  PGconn* get() const { return connection_.get(); }
+  MonotonicTime deadline() const;
+  Status wait(bool wants_to_write, MonotonicTime deadline);
+  Status flush(MonotonicTime deadline);
+  Result<Rows> finish();
+  Error lost() const;
+
+  std::unique_ptr<PGconn, void (*)(PGconn*)> connection_;
+  Duration timeout_;
+};
+
+// `name` as a quoted identifier. Requires: it is UTF-8, is not empty and contains no NUL.
+std::string quote_identifier(std::string_view name);
+
+// PostgreSQL silently truncates longer identifiers.
+inline constexpr std::size_t kIdentifierBytesMax = 63;
+
+}  // namespace weir::exporting

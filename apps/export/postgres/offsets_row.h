@@ -1,0 +1,36 @@
+#pragma once
+
+#include "apps/export/postgres/table.h"
+
+#include <weir/export/destination.h>
+
+#include <optional>
+#include <string>
+
+namespace weir::exporting {
+
+// The row of weir_export_offsets for one table and topic (docs/formats/export.md). Each transaction
+// locks it and checks its owner, so a new owner both fences the old one and sees its last commit.
+// All calls run inside the caller's transaction. It borrows the connection.
+class OffsetsRow {
+ public:
+  OffsetsRow(Connection& connection, TableName table, std::string topic, std::string owner);
+
+  // Creates the row and its table if necessary, and becomes the owner.
+  Status take_over();
+  // Returns the stored position. Errors: kFenced; kInvalidConfig if the exported table was dropped
+  // or replaced.
+  Result<std::optional<ExportPosition>> lock();
+  Status store(const ExportPosition& position);
+
+ private:
+  Status create_table_if_missing();
+
+  Connection& connection_;
+  TableName table_;
+  TableName offsets_;
+  std::string topic_;
+  std::string owner_;
+};
+
+}  // namespace weir::exporting
