@@ -2,6 +2,7 @@
 #include "apps/cli/program.h"
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"
+#include "apps/weir/export_command.h"
 
 namespace weir::cli {
 namespace {
@@ -10,6 +11,7 @@ int run_tool(int argc, char** argv) {
   CommandLine line;
   define_topic_commands(line);
   define_record_commands(line);
+  define_export_command(line);
   define_application_commands(line);
   define_log_commands(line);
   define_server_commands(line);

@@ -16,6 +16,8 @@ USAGE, NOT_FOUND = 2, 3
 SERVER_COMMANDS = {("serve",), ("user", "add"), ("user", "delete"), ("user", "list")}  # see serve_test.py
 CLUSTER_COMMANDS = {("cluster", verb)
                     for verb in ("status", "elect", "reassign", "rebalance", "recover", "remove-node")}
+# See tests/export and tests/registry.
+COMPONENT_COMMANDS = {("export",), *(("schema", verb) for verb in ("list", "get", "register", "check"))}
 
 
 class Verb:
@@ -158,7 +160,7 @@ class Help(ToolCase):
             if not self.subcommands(group):
                 names.add((group,))
         self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)} | SERVER_COMMANDS
-                         | CLUSTER_COMMANDS)
+                         | CLUSTER_COMMANDS | COMPONENT_COMMANDS)
 
     def test_cluster_commands_have_examples_and_name_mistakes(self):
         for words in CLUSTER_COMMANDS:

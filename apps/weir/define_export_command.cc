@@ -1,0 +1,116 @@
+#include "apps/cli/window_text.h"
+#include "apps/weir/command_line.h"
+#include "apps/weir/export_command.h"
+
+#include <weir/export/export.h>
+
+namespace weir::cli {
+namespace {
+
+// Leaves hidden positional arguments out of the usage line.
+class ExportHelpFormatter final : public CLI::Formatter {
+ public:
+  std::string make_option_usage(const CLI::Option* option) const override {
+    return option->get_group().empty() ? "" : CLI::Formatter::make_option_usage(option);
+  }
+};
+
+void add_file_export_options(CLI::App& command, ExportCommandOptions& options) {
+  CLI::Option* const to =
+      command.add_option("--to-dir", options.directory, "Write rolling files into this directory")
+          ->type_name("DIR");
+  one_of(command.add_option("--format", options.format, "File format (default: jsonl)"),
+         {"jsonl", "csv"})
+      ->needs(to);
+  one_of(command.add_option("--folders", options.folders,
+                            "Folders by the records' timestamps in UTC (default: day)"),
+         {"day", "hour", "none"})
+      ->needs(to);
+  command
+      .add_option("--roll-bytes", options.roll_bytes,
+                  "Publish the files when one has this size (default: 128 MiB)")
+      ->needs(to);
+}
+
+void add_postgres_export_options(CLI::App& command, ExportCommandOptions& options) {
+  CLI::Option* const to =
+      command
+          .add_option("--to-postgres", options.postgres,
+                      "Write to this PostgreSQL database: a URL, a connection string or a name")
+          ->type_name("URL");
+  command
+      .add_option("--table", options.table,
+                  "Table, created if necessary (default: the topic, with _ for . and -)")
+      ->type_name("[SCHEMA.]TABLE")
+      ->needs(to);
+  one_of(command.add_option("--mode", options.mode,
+                            "A row for each record (the default), or for each key, with tombstones "
+                            "as deletes"),
+         {"append", "upsert"})
+      ->needs(to);
+  one_of(command.add_option("--new-members", options.new_members,
+                            "For a member without a column: add one (the default), reject the "
+                            "record, or ignore the member"),
+         {"add", "reject", "ignore"})
+      ->needs(to);
+  command
+      .add_flag("--allow-rounding", options.allow_rounding,
+                "Let columns round or truncate values instead of rejecting the record")
+      ->needs(to);
+  add_duration_option(command, "--timeout", options.timeout,
+                      "Reconnect if the server takes longer to answer (default: 60s)")
+      ->needs(to);
+}
+
+void add_export_policy_options(CLI::App& command, ExportCommandOptions& options) {
+  one_of(command.add_option("--on-error", options.on_error,
+                            "For a record that does not fit (default: fail)"),
+         {"fail", "skip", "dead-letter"});
+  command
+      .add_option("--dead-letter-topic", options.dead_letter_topic,
+                  "Topic for such records (default: TOPIC.export.dlq)")
+      ->type_name("TOPIC");
+  add_duration_option(command, "--commit-interval", options.commit_interval,
+                      "Longest wait for a commit (default: 1m for files, 1s for PostgreSQL)");
+  add_duration_option(command, "--max-outage", options.outage_max,
+                      "Fail if an outage lasts longer (default: 5m; never with --follow)");
+  command.add_flag("--accept-loss", options.accept_loss,
+                   "Continue if records or tombstones were removed before they were exported");
+  command.add_flag("--accept-new-topic", options.accept_new_topic,
+                   "If the topic was recreated, add all of the new one to the destination");
+}
+
+}  // namespace
+
+void define_export_command(CommandLine& line) {
+  auto [command, options] = line.add(
+      line.root(),
+      {"export",
+       "Deliver a topic to files or PostgreSQL exactly once",
+       {"weir export orders --to-dir out", "weir export orders --to-dir out --format csv --follow",
+        "weir export revenue --to-postgres postgresql://weir@db/shop --mode upsert",
+        "weir export word-counts --to-postgres shop --mode upsert --value-format long"},
+       "The offsets are stored in the destination together with the data, so running the command\n"
+       "again continues where it stopped. Only committed records are read. Give a password in\n"
+       "PGPASSWORD or ~/.pgpass, because other users can see a command line."},
+      export_topic);
+  command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
+  // Without it, the parser would repeat a misplaced connection string in its message.
+  command.add_option("destination", options.misplaced)->group("");
+  command.formatter(std::make_shared<ExportHelpFormatter>());
+  command.add_flag("-f,--follow", options.follow, "Export new records until interrupted");
+  add_file_export_options(command, options);
+  add_postgres_export_options(command, options);
+  one_of(command.add_option("--key-format", options.key_format,
+                            "How to decode keys (default: by their schema id, or as string)"),
+         export_formats());
+  one_of(command.add_option("--value-format", options.value_format,
+                            "How to decode values (default: by their schema id, or as json)"),
+         export_formats());
+  add_registry_options(command, options.registry);
+  command.add_option("--metadata-prefix", options.metadata_prefix,
+                     "Prefix of the columns key, partition, offset and timestamp (default: _)");
+  add_export_policy_options(command, options);
+}
+
+}  // namespace weir::cli
