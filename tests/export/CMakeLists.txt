@@ -1,0 +1,11 @@
+weir_tests(export DEPENDS weir::export weir::runtime_testing)
+
+if(WEIR_BUILD_APPS)
+  foreach(module files postgres)
+    add_test(NAME export.${module} COMMAND ${WEIR_PYTHON} -B -m unittest -v ${module}_test
+             WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
+    set_tests_properties(export.${module} PROPERTIES LABELS "export;apps" TIMEOUT 600 ENVIRONMENT
+      "WEIR_BIN_DIR=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};WEIR_TEST_DATA=${PROJECT_SOURCE_DIR}/tests/data")
+  endforeach()
+  set_tests_properties(export.postgres PROPERTIES SKIP_REGULAR_EXPRESSION "PostgreSQL is not installed")
+endif()

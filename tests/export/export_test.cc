@@ -1,0 +1,218 @@
+#include "tests/export/source_topic.h"
+#include "tests/support/captured_log.h"
+
+#include <weir/export/export.h>
+
+#include <gmock/gmock.h>
+
+#include <deque>
+
+namespace weir::export_test {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using testing::succeeds;
+using ::testing::UnorderedElementsAre;
+
+// Keeps the values in memory. The value "bad" does not fit.
+class ListDestination final : public ExportDestination {
+ public:
+  enum class Fault { kNone, kCommitIsLost, kAnswerIsLost };
+
+  std::string name() const override { return "the list"; }
+  Duration commit_interval() const override { return interval; }
+
+  Result<std::optional<ExportPosition>> open(const std::string& /*topic*/) override {
+    written_.clear();
+    if (failed_opens-- > 0) {
+      return Error(Errc::kUnavailable, "the list is down");
+    }
+    if (!stored) {
+      return std::optional<ExportPosition>();
+    }
+    return std::optional(ExportPosition::from_json(*stored).value());
+  }
+
+  Result<Written> write(std::span<const ExportRecord> records) override {
+    if (records.front().value.whole.text == "bad") {
+      return Error(Errc::kInvalidRecord, "column \"value\": it is bad");
+    }
+    written_.emplace_back(records.front().value.whole.text);
+    return Written{1};
+  }
+
+  Status commit(const ExportPosition& position) override {
+    Fault fault = Fault::kNone;
+    if (!faults.empty()) {
+      fault = faults.front();
+      faults.pop_front();
+    }
+    if (fault != Fault::kCommitIsLost) {
+      values.insert(values.end(), written_.begin(), written_.end());
+      written_.clear();
+      stored = position.to_json();
+    }
+    return fault == Fault::kNone ? Status() : Error(Errc::kTimedOut, "no answer");
+  }
+
+  Duration interval = std::chrono::hours(1);
+  int failed_opens = 0;
+  std::deque<Fault> faults;
+  std::vector<std::string> values;
+  std::optional<std::string> stored;
+
+ private:
+  std::vector<std::string> written_;
+};
+
+class Export : public ::testing::Test {
+ protected:
+  Result<ExportProgress> run() { return run_export(topic.log, list, options); }
+  std::string failure() {
+    const Result<ExportProgress> result = run();
+    return result.ok() ? "no error" : result.error().to_string();
+  }
+
+  testing::CapturedLog warnings;
+  testing::SourceTopic topic{2};
+  ListDestination list;
+  ExportOptions options{.topic = "t", .retry_backoff_max = std::chrono::milliseconds(1)};
+};
+
+TEST_F(Export, ContinuesAtTheStoredPosition) {
+  topic.send(0, "1");
+  topic.send(1, "2");
+  EXPECT_EQ(run()->exported, 2U);
+  topic.send(1, "3");
+  EXPECT_EQ(run()->exported, 1U);
+  EXPECT_TRUE(run()->is_complete);
+  EXPECT_THAT(list.values, UnorderedElementsAre("1", "2", "3"));
+  EXPECT_THAT(*list.stored, HasSubstr(R"("offsets":[1,2],"tombstone_horizons":[0,0]})"));
+}
+
+TEST_F(Export, LeavesOutAbortedRecords) {
+  SinkOptions transactional;
+  transactional.transactional_id = "x";
+  const std::unique_ptr<RecordSink> sink = topic.log.make_sink(transactional).value();
+  for (const bool commits : {true, false}) {
+    const RecordRef record{{}, ByteView(commits ? "1" : "2"), 0, {}};
+    ASSERT_TRUE(succeeds(sink->begin()));
+    ASSERT_TRUE(succeeds(sink->send(sink->open_topic("t")->handle, PartitionId(0), {&record, 1})));
+    ASSERT_TRUE(succeeds(sink->end(commits).status()));
+  }
+  EXPECT_TRUE(run()->is_complete);
+  EXPECT_THAT(list.values, ElementsAre("1"));
+}
+
+TEST_F(Export, ResolvesACommitWithUnknownOutcomeFromTheStoredPosition) {
+  topic.send(0, "1");
+  topic.send(0, "\"bad\"");
+  topic.send(0, "2");
+  options.on_error = ExportErrorPolicy::kDeadLetter;
+  list.faults = {ListDestination::Fault::kCommitIsLost, ListDestination::Fault::kAnswerIsLost};
+  const ExportProgress done = run().value();
+  EXPECT_EQ(done.exported, 2U);
+  EXPECT_EQ(done.rejected, 1U);
+  EXPECT_THAT(list.values, ElementsAre("1", "2"));
+  const auto letters = topic.log.records({"t.export.dlq", PartitionId(0)});
+  ASSERT_EQ(letters.size(), 1U);
+  EXPECT_EQ(letters[0].value, "\"bad\"");
+  EXPECT_EQ(letters[0].headers.view().last("__streams.errors.offset")->view(), "1");
+}
+
+TEST_F(Export, DoesNotPassARecordWhoseDeadLetterFailed) {
+  topic.send(0, "{");
+  options.on_error = ExportErrorPolicy::kDeadLetter;
+  topic.log.fail_next(testing::MemoryBackend::FaultPoint::kSend, Error(Errc::kIo, "broken"));
+  EXPECT_THAT(failure(), HasSubstr("dead-letter topic t.export.dlq"));
+  EXPECT_EQ(list.stored, std::nullopt);
+  EXPECT_EQ(run()->rejected, 1U);
+}
+
+TEST_F(Export, PausesWhileTheDestinationIsDown) {
+  topic.send(0, "1");
+  list.failed_opens = 5;
+  EXPECT_EQ(run()->exported, 1U);
+  EXPECT_THAT(warnings.text(), HasSubstr("export of t to the list is paused"));
+  EXPECT_THAT(warnings.text(), HasSubstr("has resumed"));
+
+  list.failed_opens = INT32_MAX;
+  options.outage_max = std::chrono::milliseconds(5);
+  EXPECT_THAT(failure(), HasSubstr("the list is down; gave up"));
+}
+
+TEST_F(Export, StopsAtARecordThatDoesNotFitAndKeepsThoseBefore) {
+  for (const char* value : {"1", "\"bad\"", "2", "{", "3"}) {
+    topic.send(1, value);
+  }
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_THAT(failure(), HasSubstr("topic t, partition 1, offset 1: column \"value\""));
+    EXPECT_THAT(list.values, ElementsAre("1"));
+  }
+  options.on_error = ExportErrorPolicy::kSkip;
+  EXPECT_EQ(run()->rejected, 2U);
+  EXPECT_THAT(list.values, ElementsAre("1", "2", "3"));
+  EXPECT_THAT(warnings.text(), HasSubstr("offset 3: cannot read the value"));
+}
+
+TEST_F(Export, RefusesToPassDeletedRecordsUnlessTold) {
+  topic.send(0, "1");
+  ASSERT_TRUE(run().ok());
+  topic.send(0, "2");
+  topic.send(0, "3");
+  ASSERT_TRUE(succeeds(topic.log.admin().delete_records({"t", PartitionId(0)}, Offset(2))));
+  EXPECT_THAT(failure(), HasSubstr("offsets 1 to 1 of t-0 were deleted"));
+  options.accept_loss = true;
+  ASSERT_TRUE(run().ok());
+  EXPECT_THAT(list.values, ElementsAre("1", "3"));
+}
+
+TEST_F(Export, RefusesARecreatedTopicUnlessTold) {
+  topic.send(0, "1");
+  ASSERT_TRUE(run().ok());
+  ASSERT_TRUE(succeeds(topic.log.admin().delete_topic("t")));
+  topic.create(2);
+  topic.send(0, "2");
+  topic.send(0, "3");
+  options.accept_loss = true;
+  EXPECT_THAT(failure(), HasSubstr("--accept-new-topic"));
+  options.accept_new_topic = true;
+  ASSERT_TRUE(run().ok());
+  EXPECT_THAT(list.values, ElementsAre("1", "2", "3"));
+}
+
+TEST_F(Export, NoticesATopicThatIsRecreatedWhileFollowing) {
+  topic.send(0, "1");
+  options.follow = true;
+  bool is_recreated = false;
+  options.on_progress = [&](const ExportProgress& progress) {
+    if (progress.read == 1 && !std::exchange(is_recreated, true)) {
+      ASSERT_TRUE(succeeds(topic.log.admin().delete_topic("t")));
+      topic.create(2);
+    }
+  };
+  EXPECT_THAT(failure(), HasSubstr("topic t was recreated"));
+  EXPECT_THAT(list.values, ElementsAre("1"));
+}
+
+TEST_F(Export, FollowsNewPartitionsAndCommitsWhenStopped) {
+  topic.send(0, "1");
+  std::stop_source stop;
+  options.follow = true;
+  options.stop = stop.get_token();
+  bool has_grown = false;
+  options.on_progress = [&](const ExportProgress& progress) {
+    if (progress.read == 1 && !std::exchange(has_grown, true)) {
+      ASSERT_TRUE(succeeds(topic.log.admin().grow_topic("t", 3)));
+      topic.send(2, "2");
+    } else if (progress.read == 2) {
+      stop.request_stop();
+    }
+  };
+  EXPECT_FALSE(run()->is_complete);
+  EXPECT_THAT(list.values, ElementsAre("1", "2"));
+}
+
+}  // namespace
+}  // namespace weir::export_test

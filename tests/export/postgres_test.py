@@ -1,0 +1,340 @@
+"""weir export to a PostgreSQL server that the test starts."""
+import decimal
+import json
+import os
+import pathlib
+import random
+import re
+import signal
+import socket
+import struct
+import subprocess
+import time
+import unittest
+
+import postgres_server
+from export_case import MARCH_1, ExportCase, support
+
+MANUAL = pathlib.Path(__file__).resolve().parents[2] / "docs/export.md"
+TO = ("--to-postgres", "postgres")
+
+
+def zigzag(number):
+    number, out = number << 1 ^ number >> 63, b""
+    while number > 127:
+        number, out = number >> 7, out + bytes([number & 127 | 128])
+    return out + bytes([number])
+
+
+@unittest.skipUnless(postgres_server.find_programs(), postgres_server.MISSING)
+class Postgres(ExportCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.server = postgres_server.Server("fsync=off", "shared_buffers=16MB")
+        cls.addClassCleanup(cls.server.close)
+        os.environ.clear()
+        os.environ.update(cls.server.environment)
+
+    def setUp(self):
+        super().setUp()
+        self.sql = self.server.sql
+        self.sql("DROP SCHEMA public CASCADE; CREATE SCHEMA public")
+
+    def export(self, *arguments, topic="t", code=0):
+        return self.weir("export", topic, *TO, *arguments, code=code)
+
+    def rows(self, query):
+        text = self.sql(f"SELECT coalesce(json_agg(r), '[]') FROM ({query}) r")
+        return [tuple(row.values()) for row in json.loads(text, parse_float=decimal.Decimal)]
+
+    def columns(self, table="t"):
+        return dict(self.rows("SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = "
+                              f"'{table}'::regclass AND attnum > 0 ORDER BY attnum"))
+
+    def exported(self):
+        """The sum of the stored offsets."""
+        if self.sql("SELECT to_regclass('weir_export_offsets')") == "":
+            return 0
+        rows = self.rows("SELECT position->'offsets' FROM weir_export_offsets")
+        return sum(sum(offsets or ()) for (offsets,) in rows)
+
+    def skipped(self):
+        """{offset: reason} from the last export's warnings."""
+        return {int(offset): reason for offset, reason in re.findall(r"skipped: .*?offset (\d+): (.*)", self.stderr)}
+
+    def test_creates_the_table_from_members_and_adds_later_ones(self):
+        text = "tab\t line\n\\. \\N back\\slash é'); DROP TABLE t; --"
+        self.create()
+        self.send([("a", {"n": 2**63 + 1, "s": text, "later": None}), (None, '{"n":0.1000000000000000000001}'),
+                   ("c", {"later": True, "o": {"x": ["\n", 2**70]}, "s": 5}), ("d", None)])
+        self.assertEqual(self.export(), b"exported 4 records from t to table t\n")
+        self.assertEqual(self.columns(), {
+            "_key": "text", "_partition": "integer", "_offset": "bigint", "_timestamp": "timestamp with time zone",
+            "n": "numeric", "s": "text", "later": "boolean", "o": "jsonb"})
+        self.assertEqual(self.rows("SELECT _key, n, s, later, o FROM t ORDER BY _offset"), [
+            ("a", 2**63 + 1, text, None, None), (None, decimal.Decimal("0.1000000000000000000001"), None, None, None),
+            ("c", None, "5", True, {"x": ["\n", 2**70]}), ("d", None, None, None, None)])
+        self.assertEqual(self.sql("SELECT DISTINCT _timestamp FROM t"), "2026-03-01 00:00:00+00")
+
+    def test_member_names_are_only_identifiers(self):
+        names = ['x" text); DROP TABLE t; --', "select", "a", "A", "{0} $1 %s", "xmin", "weir tombstone",
+                 "é" * 40 + "1", "é" * 40 + "2"]
+        self.create()
+        self.send([("k", {name: n for n, name in enumerate(names)}), ("k", {"": 1}), ("k", {"a\0": 1}),
+                   ("k", {"fresh": "\0"}), ("k", {"fresh": ["\0"]}), ("k", {"_offset": 1})])
+        for mode in ("append", "upsert"):
+            self.export("--mode", mode, "--table", mode, "--on-error", "skip")
+            self.assertEqual(sorted(self.skipped()), [1, 2, 3, 4, 5])
+            self.assertEqual([row[4:] for row in self.rows(f"SELECT * FROM {mode}")], [tuple(range(len(names)))])
+            self.assertEqual(list(self.columns(mode))[4:10], [*names[:5], "xmin_"])
+
+    def test_values_are_never_rounded_silently(self):
+        cases = {  # type: (values that fit, values that do not)
+            "numeric(6,2)": (["1.25", "1.250", "125e-2", "100", '"0.5"', "0"], ["1.255", "1e-3", '"1.255"', "12345"]),
+            "cents": (["1.25"], ["1.255"]),
+            "bigint": (["9007199254740993", "3.0"], ["3.5", "9223372036854775808", '"x"', "true"]),
+            "double precision": (["0.1", "0.10000000000000001", "9007199254740992", "1.7976931348623157e308"],
+                                 ["9007199254740993", "0.12345678901234567891", "1e999"]),
+            "real": (["0.1", "16777216"], ["16777217", "0.123456789"]),
+            "varchar(3)": (['"ééé"', '"\\n\\n\\n"'], ['"abcd"', '"abc "']),
+            "boolean": (["true", "0"], ['"yes"', "2"]),
+            "date": (['"2026-03-01"', '"2026-03-01T00:00:00Z"'],
+                     ['"2026-03-01T09:00:00Z"', '"01/02/2026"', "20260301"]),
+            "timestamptz": (['"2026-03-01T09:00:00.123456000+02:00"', str(MARCH_1)],
+                            ['"2026-03-01T09:00:00.1234567Z"', '"now"', str(MARCH_1 // 1000)]),
+            "timestamp(0)": (['"2026-03-01 09:00:00"', '"2026-03-01T09:00:00+00:00"'],
+                             ['"2026-03-01T09:00:00+02:00"', '"2026-03-01T09:00:00.5Z"']),
+        }
+        columns = ", ".join(f"c{n} {kind}" for n, kind in enumerate(cases))
+        self.sql(f"CREATE DOMAIN cents AS numeric(9,2); CREATE TABLE t (_offset bigint, {columns});"
+                 "CREATE TABLE rounded (LIKE t)")
+        values = [(f"c{n}", value, fits) for n, (good, bad) in enumerate(cases.values())
+                  for fits, group in ((True, good), (False, bad)) for value in group]
+        self.create()
+        self.send([("k", f'{{"{column}":{value}}}') for column, value, _ in values])
+        self.export("--on-error", "skip")
+        skipped = self.skipped()
+        self.assertEqual([(*value[:2], offset not in skipped) for offset, value in enumerate(values)], values)
+        for offset, reason in skipped.items():
+            self.assertRegex(reason, f'column "?{values[offset][0]}')
+        self.assertEqual(self.rows("SELECT _offset FROM t ORDER BY 1"),
+                         [(offset,) for offset in range(len(values)) if offset not in skipped])
+        self.assertEqual(self.sql("SELECT min(c8) FROM t"), "2026-03-01 00:00:00+00")
+        self.export("--table", "rounded", "--allow-rounding", "--on-error", "skip")
+        self.assertEqual(self.sql("SELECT c0 FROM rounded WHERE _offset = 6"), "1.26")
+
+    def test_uses_an_existing_table_with_defaults_and_constraints(self):
+        self.sql("CREATE SCHEMA IF NOT EXISTS shop; CREATE TABLE shop.\"My Orders\" (id serial, orderId int NOT NULL "
+                 "UNIQUE DEFERRABLE INITIALLY DEFERRED, state text DEFAULT 'new', twice int GENERATED ALWAYS AS "
+                 "(orderId * 2) STORED)")
+        table = ("--table", 'shop."My Orders"')
+        self.create()
+        self.send([("k", {"orderId": n}) for n in range(50)] + [
+            ("k", {"orderId": 7}), ("k", {"orderId": 50, "state": "paid"}), ("k", {"state": "x"}),
+            ("k", {"orderId": 51, "extra": 1})])
+        self.export(*table, code=1)
+        self.assertRegex(self.stderr, "partition 0, offset 50: .*orderid")
+        self.assertEqual(self.sql(f"SELECT count(*) FROM {table[1]}"), "50")
+        self.export(*table, "--on-error", "skip", "--new-members", "reject")
+        self.assertEqual(sorted(self.skipped()), [50, 52, 53])
+        self.send([("k", {"orderId": 52, "extra": 1})])
+        self.export(*table, "--new-members", "ignore")
+        self.assertEqual(self.rows(f"SELECT orderid, state, twice FROM {table[1]} WHERE orderid > 48 ORDER BY id"),
+                         [(49, "new", 98), (50, "paid", 100), (52, "new", 104)])
+
+    def test_upsert_into_a_primary_key_of_several_columns(self):
+        self.sql("CREATE TABLE t (shop int, item text, n int, state text DEFAULT 'new', PRIMARY KEY (shop, item))")
+        one, two = '{"shop":1,"item":"a"}', '{"item":"b","shop":1}'
+        self.create()
+        self.send([(one, {"n": 1, "state": "paid"}), (two, {"n": 2, "shop": 1}), (one, {"n": 3}), (two, None),
+                   (None, {"n": 4}), (one, {"n": 5, "shop": 2}), ('{"shop":1}', {"n": 6})])
+        self.export("--mode", "upsert", "--key-format", "json", "--on-error", "skip")
+        self.assertEqual(sorted(self.skipped()), [4, 5, 6])
+        self.assertEqual(self.rows("SELECT * FROM t"), [(1, "a", 3, "new")])
+
+    def test_upsert_orders_a_key_in_two_partitions_by_time(self):
+        self.create("--partitions", "2")
+        for partition, value, when in ((1, b"2", 2000), (0, b"1", 1000)):
+            self.weir("produce", "t", "--partition", str(partition), "--key-separator", "=", "--timestamp",
+                      str(MARCH_1 + when), stdin=b"k=" + value + b"\n")
+            self.export("--mode", "upsert")
+        self.export("--mode", "upsert", "--table", "together")
+        self.assertEqual(self.rows("SELECT value FROM t UNION ALL SELECT value FROM together"), [(2,), (2,)])
+
+    def test_upsert_notices_tombstones_that_compaction_removed(self):
+        self.create("--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0", "--config",
+                    "segment.bytes=100")
+        self.send([("a", "1", 1000)])
+        for table in ("t", "remote"):
+            self.export("--mode", "upsert", "--table", table)
+        for records in ([("a", None, 1000), ("b", "2", 1000)], [("c", "3", 1000)]):
+            for record in records:
+                self.send([record])
+            self.weir("topic", "compact", "t")
+        self.assertEqual(self.weir("consume", "t"), b"2\n3\n")
+        self.export("--mode", "upsert", code=1)
+        self.assertIn("compaction removed tombstones", self.stderr)
+        self.export("--mode", "upsert", "--table", "fresh")
+        self.assertEqual(self.rows("SELECT _key FROM fresh ORDER BY 1"), [("b",), ("c",)])
+
+        broker = self.enterContext(subprocess.Popen(self.command("weir", "serve", "--listen", "127.0.0.1:0"),
+                                                    stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
+        self.addCleanup(broker.kill)
+        address = re.search(r"127\.0\.0\.1:\d+", broker.stdout.readline())[0]
+        done = subprocess.run([f"{support.BIN}/weir", "--bootstrap-server", address, "export", "t", *TO,
+                               "--mode", "upsert", "--table", "remote"],
+                              capture_output=True, text=True, timeout=support.TIMEOUT, check=False)
+        self.assertEqual(done.stdout, "exported 2 records from t to table remote\n", done.stderr)
+        self.assertIn("keeps deleted keys", done.stderr)
+
+    def test_creates_columns_from_avro_protobuf_and_json_schemas(self):
+        fields = [{"name": "id", "type": "int"}, {"name": "note", "type": ["null", "string"]},
+                  {"name": "at", "type": {"type": "long", "logicalType": "timestamp-millis"}},
+                  {"name": "price", "type": {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}},
+                  {"name": "raw", "type": "bytes"}]
+        registry = self.registry({
+            1: ("AVRO", json.dumps({"type": "record", "name": "r", "fields": fields})),
+            2: ("AVRO", json.dumps({"type": "record", "name": "r",
+                                    "fields": [*fields, {"name": "ok", "type": "boolean"}]})),
+            3: ("PROTOBUF", 'syntax = "proto3"; message M { int64 big = 1; bytes raw = 2; int32 zero = 3; }'),
+            4: ("JSON", '{"type":"object","properties":{"n":{"type":"integer"},"s":{"type":"string"}}}'),
+            5: ("AVRO", '"string"')})
+        avro = zigzag(7) + zigzag(0) + zigzag(MARCH_1) + zigzag(2) + struct.pack(">h", -1999)
+        cases = {
+            "avro": ([b"\0\0\0\0\1" + avro + b"\x02\xff", b"\0\0\0\0\2" + avro + b"\x02a\1"],
+                     {"id": "bigint", "note": "text", "at": "timestamp with time zone", "price": "numeric",
+                      "raw": "bytea", "ok": "boolean"},
+                     [(7, None, "2026-03-01T00:00:00+00:00", decimal.Decimal("-19.99"), raw, ok)
+                      for raw, ok in (("\\xff", None), ("\\x61", True))]),
+            "proto": ([b"\0\0\0\0\3\0\x08" + zigzag(2**61) + b"\x12\x04\xff\x00\xfeA"],
+                      {"big": "bigint", "raw": "bytea", "zero": "bigint"}, [(2**62, "\\xff00fe41", 0)]),
+            "described": ([b'\0\0\0\0\4{"n":1,"more":true}'], {"n": "bigint", "s": "text", "more": "boolean"},
+                          [(1, None, True)]),
+        }
+        for topic, (values, columns, rows) in cases.items():
+            with self.subTest(topic):
+                self.create(topic=topic)
+                self.send([(b"\0\0\0\0\5\x02k", value) for value in values], topic=topic)
+                self.export("--schema-registry", registry.url, topic=topic)
+                self.assertEqual(dict(list(self.columns(topic).items())[4:]), columns)
+                self.assertEqual([(row[0], *row[4:]) for row in self.rows(f"SELECT * FROM {topic} ORDER BY _offset")],
+                                 [("k", *row) for row in rows])
+
+    def test_kills_and_restarts_leave_each_record_once(self):
+        rng = random.Random(support.SEED)
+        self.create("--partitions", "4")
+        latest, sent = {}, 0
+        modes = [("--mode", mode, "--table", mode) for mode in ("append", "upsert")]
+        for turn in range(40 if support.FULL else 4):
+            records = [(str(rng.randrange(300)), None if rng.random() < 0.2 else {"n": n, f"m{turn}": n})
+                       for n in range(sent, sent + 1000)]
+            # Each invalid record ends a COPY, so there are many commits to interrupt.
+            self.send([one for record in records for one in [record] + [("bad", "{")] * (rng.random() < 0.2)])
+            sent += len(records)
+            latest.update(records)
+            before = self.exported()
+            processes = [self.start("t", *TO, *mode, "--follow", "--on-error", "skip") for mode in modes]
+            self.wait_while_running(processes[0], lambda before=before: self.exported() > before)
+            if turn % 2:
+                self.server.stop(signal.SIGQUIT if turn % 4 == 1 else signal.SIGINT)
+                self.server.start()
+            time.sleep(rng.random() * 0.2)
+            for process in processes:
+                process.kill()
+                self.assertEqual(process.wait(), -signal.SIGKILL, process.errors()[-1000:])
+        for mode in modes:
+            self.export(*mode, "--on-error", "skip")
+        self.assertEqual(self.rows("SELECT count(*), count(DISTINCT (_partition, _offset)) AS places, "
+                                   "count(n) - count(DISTINCT n) AS repeated FROM append"), [(sent, sent, 0)])
+        self.assertEqual(dict(self.rows("SELECT _key, n FROM upsert")),
+                         {key: value["n"] for key, value in latest.items() if value}, f"seed {support.SEED}")
+
+    def test_waits_for_a_server_that_is_down_or_hangs(self):
+        self.create()
+        self.send([("k", "1")])
+        self.server.stop(signal.SIGINT)
+        try:
+            process = self.start("t", *TO, "--follow", "--timeout", "1s")
+            self.wait_while_running(process, lambda: "is paused" in process.errors())
+        finally:
+            self.server.start()
+        self.wait_while_running(process, lambda: self.exported() == 1)
+        backend = int(self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'weir export' "
+                               "ORDER BY backend_start DESC LIMIT 1"))
+        os.kill(backend, signal.SIGSTOP)
+        try:
+            self.send([("k", "2")])
+            self.wait_while_running(process, lambda: self.exported() == 2)
+        finally:
+            os.kill(backend, signal.SIGCONT)
+        self.assertIn("did not answer", process.errors())
+        self.stop(process)
+        self.assertEqual(self.rows("SELECT value FROM t ORDER BY 1"), [(1,), (2,)])
+
+    def test_a_second_export_fences_the_first(self):
+        self.create()
+        self.send([("k", "1")])
+        first = self.start("t", *TO, "--follow")
+        self.wait_while_running(first, lambda: self.exported() == 1)
+        self.export()
+        self.send([("k", "2")])
+        self.assertEqual(first.wait(support.TIMEOUT), 1)
+        self.assertIn("has taken over table public.t", first.errors())
+        self.export()
+        self.assertEqual(self.rows("SELECT value FROM t ORDER BY 1"), [(1,), (2,)])
+
+    def test_a_dropped_table_is_an_error_with_a_remedy_that_works(self):
+        self.create()
+        self.send([("k", "1")])
+        self.export()
+        self.sql("DROP TABLE t")
+        self.export(code=2)
+        self.sql(re.search(r"run: (DELETE .*?')\.", self.stderr)[1])
+        self.export()
+        self.assertEqual(self.rows("SELECT value FROM t"), [(1,)])
+
+    def test_unsuitable_tables_are_refused(self):
+        self.sql("CREATE UNLOGGED TABLE fast (value int); CREATE TABLE plain (value int);"
+                 "CREATE TABLE heap (_key text)")
+        self.create()
+        self.send([("k", "1")])
+        for table, part in (("fast", "logged"), ("plain", "primary key"), ("heap", "primary key"),
+                            ("a b", "table name"), ("x" * 64, "63 bytes")):
+            with self.subTest(table):
+                self.export("--table", table, "--mode", "upsert", code=2)
+                self.assertIn(part, self.stderr)
+
+    def test_connection_errors_end_at_once_and_hide_the_password(self):
+        self.sql("CREATE ROLE guest LOGIN PASSWORD 'right'")
+        self.create()
+        silent = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        address = f"127.0.0.1:{silent.getsockname()[1]}"
+        for arguments, code, part in (
+                (("--to-postgres", "user=guest password=hush"), 1, "password authentication failed"),
+                (("--to-postgres", "user=guest"), 1, "no password"),
+                (("--to-postgres", "dbname=absent password=hush"), 2, "create the database"),
+                (("--to-postgres", "sslmode=maybe password=hush"), 2, "sslmode"),
+                (("--to-postgres", "password=a hush"), 2, "is invalid"),
+                (("--to-postgres", f"postgresql://guest:a@hush@{address}/x?hostaddr=127.0.0.1"), 2, "is invalid"),
+                (("--to-postgres", f"postgresql://guest:hush%zz@{address}/x"), 2, "is invalid"),
+                (("--to-postgres", f"pg://guest:hush@{address}/x"), 2, "is invalid"),
+                ((f"postgresql://guest:hush@{address}/x",), 2, "--to-postgres"),
+                (("--to-dir", f"{self.folder}/postgresql://guest:hush@{address}/x"), 2, "--to-postgres"),
+                (("--to-postgres", f"postgresql://guest:hush@{address}/x", "--timeout", "1s", "--max-outage", "1s"), 4,
+                 "gave up")):
+            with self.subTest(arguments):
+                output = self.weir("export", "t", *arguments, code=code).decode() + self.stderr
+                self.assertIn(part, output)
+                self.assertNotIn("hush", output)
+
+    def test_the_example_of_the_manual(self):
+        environment = {**os.environ, "PATH": f"{support.BIN}:{self.server.programs}:{os.environ['PATH']}"}
+        environment.pop("WEIR_DATA", None)
+        (block,) = re.findall(r"```console postgres\n(.*?)```", MANUAL.read_text(encoding="utf-8"), re.DOTALL)
+        for step in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]:
+            command, expected = step.split("\n", 1)
+            done = subprocess.run(["bash", "-c", command], cwd=self.folder, env=environment, text=True,
+                                  capture_output=True, stdin=subprocess.DEVNULL, timeout=support.TIMEOUT, check=False)
+            self.assertEqual(done.returncode, 0, f"{command}\n{done.stderr}")
+            self.assertEqual([line.rstrip() for line in done.stdout.rstrip().splitlines()],
+                             expected.rstrip().splitlines(), command)
