@@ -101,15 +101,8 @@ class Run {
       WEIR_TRY(check_input(backend.admin(), application, input));
     }
     WEIR_TRY(open_feeder());
-    // Keeps the last value of each key, however old it is.
-    WEIR_TRY(make_topic(options_.output, {{"cleanup.policy", "compact"}}));
-    view_.emplace(
-        log_->backend(),
-        StoreReader::Options{app_options.state_dir, options_.application_id, program_.store},
-        options_.output, *program_.table, program_.window_end);
-    if (stdout_is_terminal() && options_.common.format == Format::kText) {
-      WEIR_TRY(view_->follow());
-    }
+    WEIR_TRY(make_topic(options_.output, program_.output_config));
+    WEIR_TRY(open_view(app_options.state_dir));
     WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
 
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
@@ -123,7 +116,7 @@ class Run {
     Status worked = work(app, backend.admin());
     // Instances that end together take the cluster with them, so they read their results first.
     const bool ends_as_node = is_node() && worked.ok() && !stop_;
-    if (ends_as_node) {
+    if (ends_as_node && view_) {
       worked = view_->load();
     }
     Status stopped = app.stop(kDrainTime);
@@ -146,8 +139,19 @@ class Run {
 
   bool is_node() const { return options_.common.node.is_set(); }
 
+  Status open_view(const std::string& state_dir) {
+    if (!program_.table) {
+      return {};
+    }
+    view_.emplace(log_->backend(),
+                  StoreReader::Options{state_dir, options_.application_id, program_.store},
+                  options_.output, *program_.table, program_.window_end);
+    const bool is_live = stdout_is_terminal() && options_.common.format == Format::kText;
+    return is_live ? view_->follow() : Status();
+  }
+
   Status load_and_print() {
-    Status loaded = view_->load();
+    Status loaded = view_ ? view_->load() : Status();
     if (loaded.ok()) {
       print();
     } else if (is_node() && is_retriable(loaded.error().code())) {
@@ -158,6 +162,9 @@ class Run {
   }
 
   void print() {
+    if (!view_) {
+      return;
+    }
     if (stdout_is_terminal()) {
       show_picture({});
     }
@@ -325,7 +332,7 @@ class Run {
       }
       if (fed && options_.until_end) {
         if (!drain) {
-          WEIR_TRY_ASSIGN(drain, app.watch_drain());
+          WEIR_TRY_ASSIGN(drain, watch_end(app));
         }
         WEIR_TRY_ASSIGN(const bool done, drain->done());
         if (done) {
@@ -340,11 +347,18 @@ class Run {
     return {};
   }
 
+  Result<std::unique_ptr<DrainWatch>> watch_end(App& app) const {
+    return program_.finishes_input ? app.finish_input() : app.watch_drain();
+  }
+
   std::optional<std::size_t> rows() const {
     return options_.top || !stdout_is_terminal() ? options_.top : std::optional(kRowsOnTerminal);
   }
 
   Status show_live() {
+    if (!view_) {
+      return {};
+    }
     WEIR_TRY_ASSIGN(const bool changed, view_->update());
     if (changed) {
       show_picture(program_.table->text(rows(), Format::kText));

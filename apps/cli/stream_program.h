@@ -56,9 +56,13 @@ struct StreamProgram {
   std::function<Result<Topology>(Admin&, const ApplicationFolder&)> topology;
   // Null: nothing is fed.
   std::function<Result<std::unique_ptr<Feeder>>(Backend&)> open_feeder;
-  std::string store;  // the store that the table shows
-  std::unique_ptr<ResultTable> table;
+  std::string store;                   // the store that the table shows
+  std::unique_ptr<ResultTable> table;  // null: results go only to the output topic
   ResultView::WindowEnd window_end = {};
+  // The default keeps the last value of each key, however old it is.
+  TopicConfig output_config = {{"cleanup.policy", "compact"}};
+  // Whether --until-end also closes the open windows and fires the pending timers.
+  bool finishes_input = false;
 };
 
 // Runs the program until its end (StreamOptions::until_end), a signal or an error, drains it and
