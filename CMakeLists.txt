@@ -10,6 +10,8 @@ set(WEIR_TEST_SHARDS 0 CACHE STRING
     "Processes that share the cases of a test program (0: one for each case, which ctest then knows by name)")
 option(WEIR_BUILD_BENCH "Build the benchmarks (with the tests: always, they are run once)" OFF)
 option(WEIR_BUILD_APPS "Build the weir tool and the programs" ${PROJECT_IS_TOP_LEVEL})
+option(WEIR_BUILD_COMPONENTS "Build the schema, registry and export libraries (always, with the programs or the tests)"
+  ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
 option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_WERROR "Treat warnings as errors" OFF)
@@ -82,9 +84,11 @@ file(GLOB testing_headers CONFIGURE_DEPENDS operators/include/weir/operators/tes
 weir_library(testing DEPENDS runtime_testing state operators SOURCES ${testing_sources} HEADERS ${testing_headers})
 
 # The optional components, each after those that it uses.
-foreach(component schemas registry_client registry export)
-  include(components/${component} OPTIONAL)
-endforeach()
+if(WEIR_BUILD_COMPONENTS OR WEIR_BUILD_APPS OR WEIR_BUILD_TESTS OR WEIR_BUILD_BENCH OR WEIR_BUILD_FUZZERS)
+  foreach(component schemas registry_client registry export)
+    include(components/${component})
+  endforeach()
+endif()
 
 if(WEIR_BUILD_APPS)
   add_subdirectory(apps)

@@ -19,9 +19,7 @@ foreach(main IN LISTS mains)
   install(TARGETS ${program})
 endforeach()
 
-foreach(component schemas registry_client registry export export_postgres)
-  target_link_libraries(weir PRIVATE $<TARGET_NAME_IF_EXISTS:weir_${component}>)
-endforeach()
+target_link_libraries(weir PRIVATE weir::registry_client weir::registry weir::export_postgres)
 target_link_libraries(averages PRIVATE weir_cctz::cctz)
 
 # The tool prints its own completion scripts.

@@ -1,6 +1,9 @@
-# find_package(weir 0.1 COMPONENTS runtime log kafka server state operators testing): lib/cmake/weir of the prefix.
+# find_package(weir): lib/cmake/weir of the prefix.
 include(CMakePackageConfigHelpers)
 set(weir_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/weir)
+if(TARGET weir_schemas)
+  set(weir_optional_components schemas registry_client registry export export_postgres)
+endif()
 
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
@@ -26,6 +29,6 @@ if(PROJECT_IS_TOP_LEVEL)
   string(JOIN ", " CPACK_DEBIAN_PACKAGE_DEPENDS libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libfmt-dev
     libcctz-dev librdkafka-dev libsimdjson-dev libssl-dev tzdata
     liblz4-dev libprotobuf-dev librocksdb-dev libsnappy-dev libtbb-dev libzstd-dev nlohmann-json3-dev pkg-config zlib1g-dev)
-  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "cmake, g++")
+  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "cmake, g++, libcurl4-openssl-dev, libpq-dev")
   include(CPack)
 endif()

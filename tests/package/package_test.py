@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILD = Path(os.environ["WEIR_BUILD_DIR"])
 PREFIX = Path(os.environ["WEIR_PREFIX"])
 COMPONENTS = ["runtime", "log", "kafka", "server", "state", "operators", "testing"]
+OPTIONAL_COMPONENTS = ["schemas", "registry_client", "registry", "export", "export_postgres"]
 README_PROGRAM = "add_executable(count_words count_words.cc)\ntarget_link_libraries(count_words PRIVATE weir::weir)"
 
 
@@ -62,7 +63,7 @@ class FindPackage(Project):
         self.assertEqual(self.call("build/consumer"), "key=value\n")
 
     def test_each_component_is_found_alone(self):
-        for component in COMPONENTS:
+        for component in COMPONENTS + OPTIONAL_COMPONENTS:
             self.call(*self.project(f"find_package(weir 0.1 REQUIRED COMPONENTS {component})",
                                     "add_executable(user count_words.cc)",
                                     f"target_link_libraries(user PRIVATE weir::{component})"))
@@ -90,6 +91,7 @@ class DebianPackage(Project):
         self.assertIn("#compdef weir", (usr / "share/zsh/vendor-completions/_weir").read_text())
         self.call(*self.project("find_package(weir 0.2 REQUIRED)", README_PROGRAM, prefix=usr))
         self.assert_counts_words(usr / "bin/weir")
+        self.assertNotRegex(self.call("readelf", "--dynamic", "build/count_words"), "libcurl|libpq")
 
 
 class FetchContent(Project):
@@ -104,7 +106,8 @@ class FetchContent(Project):
         self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "include(FetchContent)",
                                 f"FetchContent_Declare(weir GIT_REPOSITORY file://{self.folder}/weir.git GIT_TAG main)",
                                 "FetchContent_MakeAvailable(weir)", README_PROGRAM, prefix=""),
-                  "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON")
+                  "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON", "-DCMAKE_DISABLE_FIND_PACKAGE_GTest=ON",
+                  "-DCMAKE_DISABLE_FIND_PACKAGE_CURL=ON")
 
     def test_only_the_libraries_are_built(self):
         libraries = "|".join([*COMPONENTS, "weir"])
