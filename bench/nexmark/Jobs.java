@@ -85,6 +85,9 @@ public final class Jobs {
     if (Meter.records() != records) {
       throw new IllegalStateException("the sources read " + Meter.records() + " records instead of " + records);
     }
+    if (!Meter.hasCheckpointed()) {
+      throw new IllegalStateException("the job completed no checkpoint; see execution.checkpointing.interval");
+    }
     double perRecord = records > recordsBefore ? (double) cpu / (records - recordsBefore) : Double.NaN;
     return perRecord + " " + Meter.heapPeakBytes() + " " + Meter.nativeBytes();
   }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Properties;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.flink.metrics.Counter;
+import org.apache.flink.metrics.Gauge;
 import org.apache.flink.metrics.Metric;
 import org.apache.flink.metrics.MetricConfig;
 import org.apache.flink.metrics.MetricGroup;
@@ -18,6 +19,9 @@ import org.apache.flink.metrics.reporter.MetricReporterFactory;
 public final class Meter implements MetricReporterFactory, MetricReporter {
   private static final List<Counter> SOURCES = new CopyOnWriteArrayList<>();
   private static final long NANOS_PER_TICK = 10_000_000;
+  private static volatile Gauge<?> checkpoints;
+  private static long idleHeapBytes;
+  private static long leftoverHeapBytes;
 
   @Override public MetricReporter createMetricReporter(Properties properties) { return this; }
   @Override public void open(MetricConfig config) {}
@@ -26,19 +30,30 @@ public final class Meter implements MetricReporterFactory, MetricReporter {
 
   @Override
   public void notifyOfAddedMetric(Metric metric, String name, MetricGroup group) {
-    if (name.equals("numRecordsIn") && group.getAllVariables().getOrDefault("<operator_name>", "").startsWith("Source")) {
+    String operator = group.getAllVariables().getOrDefault("<operator_name>", "");
+    if (name.equals("numRecordsIn") && operator.startsWith("Source")) {
       SOURCES.add((Counter) metric);
+    } else if (name.equals("numberOfCompletedCheckpoints")) {
+      checkpoints = (Gauge<?>) metric;
     }
   }
 
   static void reset() {
     SOURCES.clear();
+    checkpoints = null;
     System.gc();
+    long used = ManagementFactory.getMemoryMXBean().getHeapMemoryUsage().getUsed();
+    idleHeapBytes = idleHeapBytes == 0 ? used : idleHeapBytes;
+    leftoverHeapBytes = used - idleHeapBytes;
     heapPools().forEach(MemoryPoolMXBean::resetPeakUsage);
   }
 
   static long records() {
     return SOURCES.stream().mapToLong(Counter::getCount).sum();
+  }
+
+  static boolean hasCheckpointed() {
+    return checkpoints != null && ((Number) checkpoints.getValue()).longValue() > 0;
   }
 
   /** CPU time of the process, without the JIT compilers and the calling thread, which plans and polls. */
@@ -57,9 +72,9 @@ public final class Meter implements MetricReporterFactory, MetricReporter {
     return nanos - ManagementFactory.getThreadMXBean().getCurrentThreadCpuTime();
   }
 
-  /** The most heap that was in use since reset(). */
+  /** The most heap that was in use since reset(), without what earlier jobs had left in it. */
   static long heapPeakBytes() {
-    return heapPools().stream().mapToLong(pool -> pool.getPeakUsage().getUsed()).sum();
+    return heapPools().stream().mapToLong(pool -> pool.getPeakUsage().getUsed()).sum() - leftoverHeapBytes;
   }
 
   /** Resident memory outside the heap. Requires a heap of fixed size and -XX:+AlwaysPreTouch. */

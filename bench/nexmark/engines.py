@@ -31,8 +31,8 @@ FLINK_SETTINGS = {
     **dict.fromkeys(("rest.address", "rest.bind-address", "jobmanager.bind-host", "taskmanager.bind-host",
                      "taskmanager.host"), "127.0.0.1"),
 }
-# Meter.java relies on a resident heap of fixed size, and on compiler threads that never end.
-JVM_OPTIONS = ["-Xms3g", "-Xmx3g", "-Xmn128m", "-XX:+AlwaysPreTouch", "-XX:+UseSerialGC",
+# Meter.java relies on a resident heap of fixed size, on full compaction and on compiler threads that never end.
+JVM_OPTIONS = ["-Xms3g", "-Xmx3g", "-Xmn128m", "-XX:+AlwaysPreTouch", "-XX:+UseSerialGC", "-XX:MarkSweepDeadRatio=0",
                "-XX:-UseDynamicNumberOfCompilerThreads"]
 SERVICES = {"org.apache.flink.table.factories.Factory": "JsonLinesSink",
             "org.apache.flink.metrics.reporter.MetricReporterFactory": "Meter"}
