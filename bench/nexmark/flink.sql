@@ -55,7 +55,8 @@ WITH counted AS (
   FROM HOP(TABLE timed_bid, DESCRIPTOR(ts), INTERVAL '2' SECOND, INTERVAL '10' SECOND)
   GROUP BY auction, window_start, window_end)
 SELECT auction, bids, millis(c.window_start) AS window_start
-FROM counted c JOIN (SELECT MAX(bids) AS most, window_start, window_end FROM counted GROUP BY window_start, window_end) m
+FROM counted c
+JOIN (SELECT MAX(bids) AS most, window_start, window_end FROM counted GROUP BY window_start, window_end) m
 ON c.window_start = m.window_start AND c.window_end = m.window_end AND bids = most;
 
 -- q6
