@@ -48,7 +48,7 @@ int run_generator(int argc, char** argv) {
 std::string help_footer() {
   std::string text = "Queries:\n";
   for (const Query& query : all_queries()) {
-    text += fmt::format("  {:<15}{}\n", query.name, query.summary);
+    text += fmt::format("  {:<17}{}\n", query.name, query.summary);
   }
   return text.append(
       "Examples:\n"

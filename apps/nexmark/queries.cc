@@ -29,8 +29,11 @@ std::span<const Query> all_queries() {
       {"q20", q20, {kBids, kAuctions}, "Join the bids of one category with their auctions"},
       {"q21", q21, {kBids}, "Find the channel id of each bid"},
       {"q22", q22, {kBids}, "Split the URL of each bid"},
-      {"bids", count_bids, {kBids}, "Bids of each auction in 10 seconds, without tuning"},
-      {"bids-nlohmann", count_nlohmann_bids, {kBids}, "The same with nlohmann-json's conversions"}};
+      {"counts", count_bids, {kBids}, "Bids of each auction in 10 seconds, without tuning"},
+      {"counts-nlohmann",
+       count_nlohmann_bids,
+       {kBids},
+       "The same with nlohmann-json's conversions"}};
   return queries;
 }
 

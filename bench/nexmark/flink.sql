@@ -179,6 +179,6 @@ SELECT auction, bidder, price, channel,
        SPLIT_INDEX(url, '/', 3) AS dir1, SPLIT_INDEX(url, '/', 4) AS dir2, SPLIT_INDEX(url, '/', 5) AS dir3
 FROM bid;
 
--- bids
+-- counts
 SELECT auction, COUNT(*) AS bids, millis(window_start) AS window_start
 FROM TUMBLE(TABLE timed_bid, DESCRIPTOR(ts), INTERVAL '10' SECOND) GROUP BY auction, window_start, window_end;

@@ -150,5 +150,5 @@ SELECT auction, bidder, price, channel,
        split_part(url, '/', 3) AS dir1, split_part(url, '/', 4) AS dir2, split_part(url, '/', 5) AS dir3
 FROM bid;
 
--- bids
+-- counts
 SELECT auction, count(*) AS bids, date_time / 10000 * 10000 AS window_start FROM bid GROUP BY 1, 3;

@@ -16,7 +16,7 @@ from engines import FLINK_VERSION, Flink, Weir, running_flink
 from reference import HERE, QUERIES, Reference
 
 # The bid query has two forms in Weir, and one in SQL.
-BID_QUERIES = ["bids", "bids-nlohmann"]
+BID_QUERIES = ["counts", "counts-nlohmann"]
 TABLES = {"q3": ("person", "auction"), "q8": ("person", "auction"),
           **dict.fromkeys(("q4", "q6", "q9", "q20"), ("auction", "bid"))}
 # Persons and auctions are 8% of the events, so the queries without bids get a longer history.
@@ -130,7 +130,7 @@ class Comparison:
 
 def parse_options() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="scripts/bench nexmark", description=__doc__)
-    parser.add_argument("queries", nargs="*", metavar="QUERY", help="q0 to q22, bids or bids-nlohmann (default: all)")
+    parser.add_argument("queries", nargs="*", metavar="QUERY", help="q0 to q22, counts, counts-nlohmann (default: all)")
     parser.add_argument("--events", type=int, default=1_000_000, help="number of events (default: %(default)s)")
     parser.add_argument("--seed", type=int, default=1, help="seed of the generator")
     parser.add_argument("--only", choices=("weir", "flink"), help="run only this side")
@@ -143,7 +143,7 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
     if unknown := set(options.queries) - {*QUERIES, *BID_QUERIES}:
-        parser.error(f"unknown query {min(unknown)}; choose from q0 to q22, bids and bids-nlohmann")
+        parser.error(f"unknown query {min(unknown)}; choose from q0 to q22, counts and counts-nlohmann")
     if not 1000 <= options.events <= 10_000_000:
         parser.error("--events must be between 1000 and 10000000")
     if options.keep:

@@ -58,7 +58,7 @@ class NexmarkCase(Case):
 
 class NexmarkReplay(NexmarkCase):
     def test_one_thread(self):
-        self.assert_replay_equal_to_sqlite([*QUERIES, "bids", "bids-nlohmann"], GENERATOR)
+        self.assert_replay_equal_to_sqlite([*QUERIES, "counts", "counts-nlohmann"], GENERATOR)
 
     def test_two_threads(self):
         self.assert_replay_equal_to_sqlite(QUERIES, GENERATOR, "--threads", "2")
