@@ -6,13 +6,18 @@
 #include <weir/operators/stream_builder.h>
 #include <weir/runtime/rng.h>
 
+#include <functional>
+
 // join: a stream with random keys is joined with a loaded table through App, and the results are
-// written to a topic. The baseline writes the same results without a lookup.
+// written to a topic. The baseline writes the same results without a lookup. In the other cases
+// the state exceeds the hot tier, and a stream-stream join pairs two records of each key.
 
 namespace weir::bench {
 namespace {
 
 using JoinTopic = Topic<std::string, std::string>;
+
+constexpr std::int64_t kSmallHotBytes = 16LL << 20;
 
 std::string region_of(std::string_view customer) {
   return std::string("region-").append(customer);
@@ -76,7 +81,11 @@ Status verify_enriched(Backend& log, std::uint64_t orders) {
   return expect_equal(correct, orders, "correct results");
 }
 
-Status enrich_orders(Run& run, std::uint64_t rows, bool joins) {
+// Runs `prepare` while the application is paused, and measures the processing of what it sends last.
+using Preparation = std::function<Status(App&, RecordSink&)>;
+
+Status measure_join(Run& run, Topology topology, std::int64_t hot_bytes, std::uint64_t results,
+                    const Preparation& prepare) {
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
   WEIR_TRY_ASSIGN(const auto log, open_log(run.folder()));
   for (const char* topic : {"customers", "orders", "enriched"}) {
@@ -86,16 +95,67 @@ Status enrich_orders(Run& run, std::uint64_t rows, bool joins) {
   options.application_id = "bench";
   options.state_dir = log->state_directory();
   options.manual_stepping = true;  // the application must pause while the orders are produced
-  App app(order_enrichment(joins), options, *log, {system_clock(), posix_file_system(), *executor});
+  options.store_hot_max_bytes = hot_bytes;
+  App app(std::move(topology), options, *log, {system_clock(), posix_file_system(), *executor});
   WEIR_TRY_ASSIGN(const auto sink, open_sink(*log));
-  WEIR_TRY(send_customers(*sink, rows));
   WEIR_TRY(app.start());
-  WEIR_TRY(step_until_drained(app));
-  WEIR_TRY(send_orders(*sink, run.items(), rows));
+  WEIR_TRY(prepare(app, *sink));
   run.start();
   WEIR_TRY(step_until_drained(app));
   run.stop();
-  return verify_enriched(*log, run.items());
+  return verify_enriched(*log, results);
+}
+
+Status enrich_orders(Run& run, std::uint64_t rows, bool joins,
+                     std::int64_t hot_bytes = AppOptions().store_hot_max_bytes) {
+  return measure_join(run, order_enrichment(joins), hot_bytes, run.items(),
+                      [&](App& app, RecordSink& sink) -> Status {
+                        WEIR_TRY(send_customers(sink, rows));
+                        WEIR_TRY(step_until_drained(app));
+                        return send_orders(sink, run.items(), rows);
+                      });
+}
+
+Status send_pairs(RecordSink& sink, std::uint64_t pairs) {
+  WEIR_TRY_ASSIGN(const SinkTopicInfo customers, sink.open_topic("customers"));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo orders, sink.open_topic("orders"));
+  const Timestamp start = system_clock().now() - static_cast<Timestamp>(pairs / 100);
+  for (std::uint64_t i = 0; i < pairs; ++i) {
+    const std::string key = std::to_string(i);
+    const std::string region = region_of(key);
+    const Timestamp time = start + static_cast<Timestamp>(i / 100);
+    const RecordRef customer{ByteView(key), ByteView(region), time, {}};
+    const RecordRef order{ByteView(key), ByteView(":1"), time, {}};
+    WEIR_TRY(sink.send(customers.handle, PartitionId(0), {&customer, 1}));
+    WEIR_TRY(sink.send(orders.handle, PartitionId(0), {&order, 1}));
+  }
+  return sink.flush().status();
+}
+
+template <class Bounds>
+Status pair_streams(Run& run, const Bounds& bounds, std::int64_t hot_bytes) {
+  StreamBuilder builder;
+  builder.from(JoinTopic{"customers"})
+      .join(builder.from(JoinTopic{"orders"}), bounds,
+            [](const std::string& region, const std::string& order) { return region + order; },
+            {.name = "pairs"})
+      .to(JoinTopic{"enriched"});
+  const std::uint64_t pairs = run.items() / 2;
+  return measure_join(run, std::move(builder).build(), hot_bytes, pairs,
+                      [&](App& /*app*/, RecordSink& sink) { return send_pairs(sink, pairs); });
+}
+
+void add_cold_case(std::vector<Case>& cases, const char* name,
+                   const std::function<Status(Run&, std::int64_t hot_bytes)>& join) {
+  Case& one = cases.emplace_back();
+  one.name = name;
+  one.unit = "record";
+  one.items = 1'000'000;
+  one.counted = 200'000;
+  one.rounds = 1;
+  one.contenders = {
+      {"weir", [join](Run& run) { return join(run, kSmallHotBytes); }},
+      {"in_memory", [join](Run& run) { return join(run, AppOptions().store_hot_max_bytes); }}};
 }
 
 }  // namespace
@@ -113,6 +173,16 @@ std::vector<Case> join_cases() {
     one.contenders = {{"weir", [rows](Run& run) { return enrich_orders(run, rows, true); }},
                       {"no_lookup", [rows](Run& run) { return enrich_orders(run, rows, false); }}};
   }
+  add_cold_case(cases, "stream-table.cold", [](Run& run, std::int64_t hot_bytes) {
+    return enrich_orders(run, 1'000'000, true, hot_bytes);
+  });
+  add_cold_case(cases, "stream-stream.cold", [](Run& run, std::int64_t hot_bytes) {
+    const std::chrono::hours hour(1);
+    return pair_streams(run, JoinWindows(hour, hour, Grace{hour}), hot_bytes);
+  });
+  add_cold_case(cases, "forever.cold", [](Run& run, std::int64_t hot_bytes) {
+    return pair_streams(run, kJoinForever, hot_bytes);
+  });
   return cases;
 }
 
