@@ -72,6 +72,8 @@ std::size_t CrashingWorld::rows(const std::string& store) {
 void CrashingWorld::run_and_crash(const Topology& topology, std::uint64_t steps) {
   DyingBackend dying(memory);
   backend = &dying;
+  // In another directory it finds an old checkpoint or none, as after a move of its tasks.
+  app_options.state_dir = "/state" + std::to_string(rng.below(2));
   std::unique_ptr<App> app = make_app(topology, app_options);
   const Status started = app->start();
   EXPECT_TRUE(started.ok()) << started.error().to_string();
