@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 namespace weir::cli {
 
@@ -14,7 +15,7 @@ class CommandLine;
 
 struct ExportCommandOptions {
   std::string topic;
-  std::string misplaced;  // a second positional argument
+  std::vector<std::string> misplaced;  // further positional arguments
   bool follow = false;
   std::string key_format = "auto";
   std::string value_format = "auto";

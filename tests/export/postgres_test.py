@@ -104,6 +104,7 @@ class Postgres(ExportCase):
                             ['"2026-03-01T09:00:00.1234567Z"', '"now"', str(MARCH_1 // 1000)]),
             "timestamp(0)": (['"2026-03-01 09:00:00"', '"2026-03-01T09:00:00+00:00"'],
                              ['"2026-03-01T09:00:00+02:00"', '"2026-03-01T09:00:00.5Z"']),
+            "time": (['"09:00:00.25"'], ['"09:00:00+02"', '"2026-03-01 09:00:00"']),
         }
         columns = ", ".join(f"c{n} {kind}" for n, kind in enumerate(cases))
         self.sql(f"CREATE DOMAIN cents AS numeric(9,2); CREATE TABLE t (_offset bigint, {columns});"
@@ -259,8 +260,9 @@ class Postgres(ExportCase):
         finally:
             self.server.start()
         self.wait_while_running(process, lambda: self.exported() == 1)
-        backend = int(self.sql("SELECT pid FROM pg_stat_activity WHERE application_name = 'weir export' "
-                               "ORDER BY backend_start DESC LIMIT 1"))
+        sessions = "FROM pg_stat_activity WHERE application_name = 'weir export'"
+        self.wait_while_running(process, lambda: self.rows(f"SELECT state {sessions}") == [("idle",)])
+        backend = int(self.sql(f"SELECT pid {sessions}"))
         os.kill(backend, signal.SIGSTOP)
         try:
             self.send([("k", "2")])
@@ -319,6 +321,7 @@ class Postgres(ExportCase):
                 (("--to-postgres", f"postgresql://guest:hush%zz@{address}/x"), 2, "is invalid"),
                 (("--to-postgres", f"pg://guest:hush@{address}/x"), 2, "is invalid"),
                 ((f"postgresql://guest:hush@{address}/x",), 2, "--to-postgres"),
+                (("--to-postgres", "user=guest", "dbname=x", "password=hush"), 2, "--to-postgres"),
                 (("--to-dir", f"{self.folder}/postgresql://guest:hush@{address}/x"), 2, "--to-postgres"),
                 (("--to-postgres", f"postgresql://guest:hush@{address}/x", "--timeout", "1s", "--max-outage", "1s"), 4,
                  "gave up")):

@@ -49,7 +49,7 @@ Status Delivery::deliver(std::span<const RecordBlock> blocks) {
 }
 
 Status Delivery::add(PartitionId partition, const RecordView& record) {
-  const Status added = batch_.add(partition, record);
+  Status added = batch_.add(partition, record);
   if (!added.ok() || batch_.is_full()) {
     WEIR_TRY(write_batch());
   }

@@ -26,6 +26,12 @@ constexpr NumberFormat kNumberFormats[] = {
     {"bool", Type::kBoolean}, {"uint8", Type::kInt32},   {"uint16", Type::kInt32},
     {"uint32", Type::kInt64}, {"uint64", Type::kDecimal}};
 
+// Ids start at 1, so five zeros begin a small `long`, about which no registry needs to be asked.
+bool is_registered(ByteView bytes, HeadersView headers, RecordPart part) {
+  constexpr ByteView kIdZero("\0\0\0\0\0", 5);
+  return has_schema_id(bytes.starts_with(kIdZero) ? ByteView() : bytes, headers, part);
+}
+
 bool needs_no_escape(char byte) {
   return byte >= 0x20 && byte < 0x7f && byte != '"' && byte != '\\';
 }
@@ -58,7 +64,7 @@ FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegist
 Result<FieldConverter::Converted> FieldConverter::convert(ByteView bytes, HeadersView headers,
                                                           TextArena& arena) {
   json_.clear();
-  switch (detects_schema_ && has_schema_id(bytes, headers, part_) ? Kind::kSchema : kind_) {
+  switch (detects_schema_ && is_registered(bytes, headers, part_) ? Kind::kSchema : kind_) {
     case Kind::kJson:
       return Converted{bytes};
     case Kind::kString:

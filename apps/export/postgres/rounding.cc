@@ -13,7 +13,9 @@ struct Decimal {
   std::string_view digits;  // empty for zero
   std::int64_t exponent = 0;
 
-  std::size_t count() const { return digits.size() - (digits.find('.') != digits.npos ? 1 : 0); }
+  std::size_t count() const {
+    return digits.size() - (digits.find('.') != std::string_view::npos ? 1 : 0);
+  }
 };
 
 // Text that is no number gives a meaningless result, but the server rejects it anyway.
@@ -39,8 +41,11 @@ bool is_same_decimal(const Decimal& one, const Decimal& other) {
   std::size_t at = 0;
   for (const char digit : one.digits) {
     at += other.digits.substr(at).starts_with('.') ? 1U : 0U;
-    if (digit != '.' && (at == other.digits.size() || other.digits[at++] != digit)) {
-      return false;
+    if (digit != '.') {
+      if (!other.digits.substr(at).starts_with(digit)) {
+        return false;
+      }
+      ++at;
     }
   }
   return at == other.digits.size() && one.exponent == other.exponent;
@@ -121,6 +126,8 @@ bool would_round(const Column& column, std::string_view text) {
     case ColumnKind::kLocalTimestamp:
       return has_offset_from_utc(text.substr(kDateBytes)) ||
              has_finer_fraction(text, *column.limit);
+    case ColumnKind::kLocalTime:
+      return has_offset_from_utc(text) || has_finer_fraction(text, *column.limit);
     case ColumnKind::kTime:
     case ColumnKind::kTimestamp:
       return has_finer_fraction(text, *column.limit);

@@ -15,10 +15,12 @@ constexpr std::size_t kIndexedNamesMax = 4096;
 // A schema or a record with more members cannot fit any table.
 constexpr std::size_t kTableColumnsMax = 1600;
 
+char lower_case(char byte) {
+  return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
+}
+
 std::string folded(std::string name) {
-  for (char& byte : name) {
-    byte = byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
-  }
+  std::ranges::transform(name, name.begin(), lower_case);
   return name;
 }
 
@@ -166,15 +168,14 @@ Result<bool> RowMapper::bind_members(const ExportField& value) {
         return column_error(layout_.columns[*column].name, "the value has two members for it");
       }
       cells_[*column] = cell_of(*column, value, member);
-    } else if (member.value.kind == ExportValue::Kind::kNull ||
-               options_.new_members == NewMembers::kIgnore) {
-      continue;
-    } else if (options_.new_members == NewMembers::kReject) {
+    } else if (member.value.kind != ExportValue::Kind::kNull &&
+               options_.new_members != NewMembers::kIgnore) {
+      if (options_.new_members == NewMembers::kAdd) {
+        return false;
+      }
       return column_error(member.name,
                           "the table has no such column; add it, or set --new-members to add or "
                           "ignore");
-    } else {
-      return false;
     }
   }
   return true;
@@ -201,26 +202,32 @@ void RowMapper::bind_metadata(const ExportRecord& record) {
 }
 
 // A key that is an object fills the primary key by its members' names.
+Cell RowMapper::key_cell(std::size_t column, const ExportField& key) const {
+  const Column& target = layout_.columns[column];
+  const bool is_only_column = key_columns_.size() == 1;
+  if (key.whole.kind != ExportValue::Kind::kObject) {
+    return is_only_column && !key.members.empty() ? cell_of(column, key, key.members[0]) : Cell();
+  }
+  if (metadata_[kKey] || (is_only_column && target.kind == ColumnKind::kJson)) {
+    return {&key.whole};
+  }
+  const auto member = std::ranges::find_if(key.members, [&](const ExportMember& one) {
+    return std::ranges::equal(one.name, target.name, [](char from, char to) {
+      return from == to || lower_case(from) == to;
+    });
+  });
+  return member != key.members.end() ? cell_of(column, key, *member) : Cell();
+}
+
 Status RowMapper::bind_key(const ExportField& key) {
-  const bool is_object = key.whole.kind == ExportValue::Kind::kObject;
   for (const std::size_t column : key_columns_) {
     const Column& target = layout_.columns[column];
-    Cell cell;
-    if (is_object &&
-        (metadata_[kKey] || (key_columns_.size() == 1 && target.kind == ColumnKind::kJson))) {
-      cell.value = &key.whole;
-    } else if (is_object) {
-      const auto member = std::ranges::find_if(key.members, [&](const ExportMember& one) {
-        return one.name == target.name || folded(std::string(one.name)) == target.name;
-      });
-      cell = member != key.members.end() ? cell_of(column, key, *member) : Cell();
-    } else if (key_columns_.size() == 1 && !key.members.empty()) {
-      cell = cell_of(column, key, key.members.front());
-    }
+    const Cell cell = key_cell(column, key);
     if (is_upsert() && is_null_cell(cell)) {
       return column_error(target.name, "an upsert needs it from the record's key, which lacks it");
     }
-    if (!is_null_cell(cells_[column]) && cells_[column].value->text != cell.value->text) {
+    if (!is_null_cell(cells_[column]) && !is_null_cell(cell) &&
+        cells_[column].value->text != cell.value->text) {
       return column_error(target.name, "the value's member differs from the record's key");
     }
     cells_[column] = cell;

@@ -44,6 +44,7 @@ class RowMapper {
   Cell cell_of(std::size_t column, const ExportField& field, const ExportMember& member) const;
   void bind_metadata(const ExportRecord& record);
   Result<bool> bind_members(const ExportField& value);
+  Cell key_cell(std::size_t column, const ExportField& key) const;
   Status bind_key(const ExportField& key);
 
   const PostgresDestinationOptions& options_;

@@ -56,7 +56,7 @@ constexpr KnownType kKnownTypes[] = {{"text", ColumnKind::kText},
                                      {"jsonb", ColumnKind::kJson},
                                      {"bytea", ColumnKind::kBytes},
                                      {"date", ColumnKind::kDate, 0},
-                                     {"time", ColumnKind::kTime, 6},
+                                     {"time", ColumnKind::kLocalTime, 6},
                                      {"timetz", ColumnKind::kTime, 6},
                                      {"timestamp", ColumnKind::kLocalTimestamp, 6},
                                      {"timestamptz", ColumnKind::kTimestamp, 6}};
@@ -93,10 +93,10 @@ std::string column_definitions(const std::vector<NewColumn>& columns, std::strin
 }  // namespace
 
 Result<TableName> TableName::resolve(Connection& connection, const std::string& text) {
-  const Error invalid(Errc::kInvalidConfig,
-                      fmt::format("'{}' is not a valid table name; write [SCHEMA.]TABLE as in SQL, "
-                                  "each with at most {} bytes, in --table",
-                                  text, kIdentifierBytesMax));
+  Error invalid(Errc::kInvalidConfig,
+                fmt::format("'{}' is not a valid table name; write [SCHEMA.]TABLE as in SQL, "
+                            "each with at most {} bytes, in --table",
+                            text, kIdentifierBytesMax));
   const Result<Rows> parts = connection.query("SELECT unnest(parse_ident($1))", {text});
   if (!parts.ok()) {
     return parts.error().code() == Errc::kInvalidRecord ? invalid : parts.error();

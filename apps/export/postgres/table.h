@@ -24,6 +24,7 @@ enum class ColumnKind : std::uint8_t {
   kJson,
   kBytes,
   kDate,
+  kLocalTime,
   kTime,
   kLocalTimestamp,
   kTimestamp,
