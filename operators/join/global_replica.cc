@@ -180,6 +180,7 @@ Status GlobalReplica::checkpoint() {
   if (saved_offsets_ == nullptr || positions_ == saved_positions_) {
     return {};
   }
+  WEIR_TRY(schemas_.record());  // no Committer sees these rows
   store_->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");
   WEIR_TRY(store_->begin_checkpoint());
   WEIR_TRY(store_->wait_checkpoint());

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/commit/schema_archive.h"
 #include "operators/join/global_store_writer.h"
 
 #include <weir/operators/app.h>
@@ -50,6 +51,7 @@ class GlobalReplica {
   const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   Backend& log_;
   Environment environment_;
+  SchemaArchive schemas_{log_, static_cast<std::int32_t>(options_.replication_factor)};
   std::unique_ptr<state::CheckpointStore> saved_rows_;
   std::unique_ptr<state::CheckpointStore> saved_offsets_;
   std::unique_ptr<state::KeyValueStore> store_;
