@@ -79,8 +79,9 @@ class Files(ExportCase):
         self.assertEqual([list(row.items())[4:] for row in self.rows()], [[("a", "1")], [("a", "2"), ("b", "3")]])
 
     def test_records_that_do_not_fit_follow_the_policy(self):
-        self.create()
-        self.send([("k", {"a": 1}), ("k", {"a": "\0"}), ("k", '{"a":1,"a":2}'), ("k", {"_key": 1}), ("k", {"a": 2})])
+        self.create("--config", f"message.timestamp.after.max.ms={2**62}")
+        self.send([("k", {"a": 1}), ("k", {"a": "\0"}), ("k", '{"a":1,"a":2}'), ("k", {"_key": 1}, MARCH_1 * 1000),
+                   ("k", {"a": 2})])
         self.export("--format", "csv", code=1)
         self.assertIn('partition 0, offset 1: column "a"', self.stderr)
         self.assertEqual([row["a"] for row in self.rows()], ["1"])

@@ -161,6 +161,10 @@ class Postgres(ExportCase):
             self.export("--mode", "upsert")
         self.export("--mode", "upsert", "--table", "together")
         self.assertEqual(self.rows("SELECT value FROM t UNION ALL SELECT value FROM together"), [(2,), (2,)])
+        self.assertEqual(self.stderr, "")
+        self.send([("k", None)])
+        self.export("--mode", "upsert", "--table", "deleted")
+        self.assertIn("a deleted row can return", self.stderr)
 
     def test_upsert_notices_tombstones_that_compaction_removed(self):
         self.create("--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0", "--config",

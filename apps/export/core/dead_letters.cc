@@ -23,10 +23,12 @@ void DeadLetters::add(PartitionId partition, const RecordView& record, const Err
   headers.add("__streams.errors.partition", ByteView(std::to_string(partition.value())));
   headers.add("__streams.errors.offset", ByteView(std::to_string(record.offset.value())));
   waiting_bytes_ += record.key.size() + record.value.size() + headers.view().encoded().size();
+  // The topic may refuse a timestamp in the future.
+  const Timestamp time = std::min(record.timestamp, system_clock().now());
   waiting_.push_back({{partition, record.offset},
                       record.key.to_owned(),
                       record.value.to_owned(),
-                      record.timestamp,
+                      time,
                       std::move(headers)});
 }
 

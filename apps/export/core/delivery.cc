@@ -35,6 +35,9 @@ Status Delivery::deliver(std::span<const RecordBlock> blocks) {
   for (const RecordBlock& block : blocks) {
     const PartitionId partition(static_cast<std::int32_t>(block.assignment));
     progress_.read += block.records.size();
+    if (destination_.applies_tombstones()) {
+      moved_keys_.observe(options_.topic, block, position_.partitions.size());
+    }
     for (const RecordView& record : block.records) {
       WEIR_TRY(add(partition, record));
     }

@@ -2,6 +2,7 @@
 
 #include "apps/export/core/dead_letters.h"
 #include "apps/export/core/decoded_batch.h"
+#include "apps/export/core/moved_key_warning.h"
 
 #include <weir/export/export.h>
 
@@ -47,6 +48,7 @@ class Delivery {
   ExportProgress& progress_;
   DecodedBatch batch_;
   DeadLetters dead_letters_;
+  MovedKeyWarning moved_keys_;
   ExportPosition position_;
   std::optional<ExportPosition> stored_;
   Counts uncommitted_;

@@ -98,7 +98,9 @@ class PostgresDestination final : public ExportDestination {
     const std::chrono::milliseconds one(1);
     WEIR_TRY(connection_->execute(
         fmt::format("SET statement_timeout = {}; SET idle_in_transaction_session_timeout = {}; "
-                    "SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET jit = off",
+                    "SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET jit = off; "
+                    "SELECT set_config('synchronous_commit', 'local', false) "
+                    "WHERE current_setting('synchronous_commit') = 'off'",
                     options_.timeout / one, (options_.commit_interval + options_.timeout) / one)));
     WEIR_TRY_ASSIGN(
         const TableName table,
