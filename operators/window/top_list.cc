@@ -38,6 +38,20 @@ Status split_top_index(ByteView index, std::vector<ByteView>& items) {
   return {};
 }
 
+// Does not load the row into the store's memory, because one record can move all ranks.
+Result<state::ValueView> read_top_row(state::KeyValueStore& store, ByteView key,
+                                      std::optional<state::OwnedValue>& loaded) {
+  if (const StoreCache::Entry* row = store.find(key, state::KeyValueStore::hash(key))) {
+    return state::ValueView{state::KeyValueStore::value(*row).view_or_empty(),
+                            state::KeyValueStore::timestamp(*row)};
+  }
+  WEIR_TRY_ASSIGN(loaded, store.get_committed(key));
+  if (!loaded.has_value()) {
+    return malformed_value("index of a top-N", key);
+  }
+  return state::ValueView{loaded->value, loaded->timestamp};
+}
+
 }  // namespace
 
 TopList::TopList(const NodeSlot& slot, Wiring& wiring)
@@ -129,16 +143,17 @@ Status TopList::forward_changes(const StoreCache::Entry& index, ByteView old_ind
   WEIR_TRY_ASSIGN(const ByteView key, take_bytes(rest));
   WEIR_TRY(split_top_index(state::KeyValueStore::value(index).view_or_empty(), items_));
   WEIR_TRY(split_top_index(old_index, old_items_));
+  std::optional<state::OwnedValue> loaded;
   for (std::size_t i = 0; i < items_.size() && !site_.task.failed(); ++i) {
     if (i < old_items_.size() && old_items_[i] == items_[i]) {
       continue;
     }
-    WEIR_TRY_ASSIGN(const StoreCache::Entry* row, row_of(index_key, items_[i]));
+    row_key_.assign(index_key).append(top_slot_of(items_[i]));
+    WEIR_TRY_ASSIGN(const state::ValueView row, read_top_row(cache_.store(), row_key_, loaded));
     Flow flow{.record = cause.record, .key_bytes = key, .has_key_bytes = true};
-    flow.record.timestamp = state::KeyValueStore::timestamp(*row);
-    const WindowResult result{.key = key,
-                              .value = state::KeyValueStore::value(*row).view_or_empty(),
-                              .rank = static_cast<std::int64_t>(i) + 1};
+    flow.record.timestamp = row.timestamp;
+    const WindowResult result{
+        .key = key, .value = row.value, .rank = static_cast<std::int64_t>(i) + 1};
     site_.guard(flow, [&] { forward(result, flow); });
   }
   return {};

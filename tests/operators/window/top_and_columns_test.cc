@@ -103,6 +103,22 @@ TEST(TopN, EmitsOnlyTheRanksThatChange) {
   EXPECT_EQ(driver.rows("top").size(), 4U);
 }
 
+TEST(TopN, MovesRanksThatAreOnlyOnDisk) {
+  StreamBuilder builder;
+  builder.from(kText)
+      .group_by(AllKeys{})
+      .top("top", Top::highest(3), &itself)
+      .map([](const Ranked<Text>& ranked) { return std::pair(ranked.value, ranked.rank); })
+      .to(UpgradeWorld::kOut);
+  const Topology topology = std::move(builder).build();
+  UpgradeWorld world;
+  world.store_mode = "direct";
+  world.send("ab");
+  EXPECT_EQ(world.run(topology), (Counts{{"b", 1}, {"a", 2}}));
+  world.send("c");
+  EXPECT_EQ(world.run(topology), (Counts{{"c", 1}, {"b", 2}, {"a", 3}}));
+}
+
 TEST(TopN, KeepsTiesAndDeletesDisplacedCandidates) {
   Driver driver(by_key([](const Grouped& in) {
     in.windowed_by(tens()).top("top", Top::highest(2).with_ties(), &length_of).to(kWindowRanks);
