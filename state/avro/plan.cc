@@ -273,6 +273,29 @@ StepGraph::StepGraph(const Node& reader, const Node& writer, Rules rules) {
   PlanCompiler(*this, rules).run(reader, writer);
 }
 
+std::string StepGraph::dropped_field() const {
+  for (const Step& step : steps) {
+    const auto found = std::ranges::find(step.children, nullptr);
+    if (found != step.children.end()) {
+      const auto index = static_cast<std::size_t>(found - step.children.begin());
+      return fmt::format("{}.{}", step.writer->name, step.writer->fields[index].name);
+    }
+  }
+  return {};
+}
+
+std::string StepGraph::reinterpreted_type() const {
+  const auto is_plain = [](const Node& node) {
+    return node.logical == Logical::kNone || node.logical == Logical::kUuid;
+  };
+  for (const Step& step : steps) {
+    if (step.kind == Step::Kind::kScalar && is_plain(*step.reader) != is_plain(*step.writer)) {
+      return fmt::format("{} as {}", describe(*step.writer), describe(*step.reader));
+    }
+  }
+  return {};
+}
+
 bool StepGraph::always_fails() const {
   std::set<const Step*> seen{&root()};
   for (std::vector<const Step*> pending{&root()}; !pending.empty();) {

@@ -43,6 +43,10 @@ struct StepGraph {
   const Step& root() const { return steps.front(); }
   // Whether every value meets a problem.
   bool always_fails() const;
+  // The first field of the writer that the reader lacks; empty if there is none.
+  std::string dropped_field() const;
+  // The first type that gains or loses a unit or scale; empty if there is none.
+  std::string reinterpreted_type() const;
 
   std::deque<Step> steps;
   std::vector<std::string> problems;  // at most 20

@@ -1,8 +1,10 @@
 #include "state/avro/binary.h"
+#include "state/avro/plan.h"
 #include "state/avro/schema_text.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
 #include <weir/state/schemas/avro_shape.h>
 #include <weir/state/schemas/avro_stored.h>
 #include <weir/state/serde.h>
@@ -57,6 +59,18 @@ Result<Schema> stored_schema(std::string_view id) {
   return schema;
 }
 
+// The field may be one that a newer instance has added, or that was renamed without an alias.
+void warn_of_dropped_field(const Schema& reader, const Schema& writer) {
+  const std::string field =
+      StepGraph(reader.root(), writer.root(), Rules::kConverting).dropped_field();
+  if (!field.empty()) {
+    WEIR_WARN(
+        "stored values have a field that this program's type lacks, and lose it when they are "
+        "written again; if it was renamed, add an alias field={} schema={}",
+        field, id_text(writer.id()));
+  }
+}
+
 // `reader` has static storage duration, or is null to keep the writer's schema. The result is valid
 // until this thread's next call.
 Result<const Resolver*> stored_resolver(const Schema* reader, std::uint64_t writer_id) {
@@ -72,6 +86,9 @@ Result<const Resolver*> stored_resolver(const Schema* reader, std::uint64_t writ
                  fmt::format("cannot read stored Avro of schema {}, which another version of the "
                              "program wrote: {}",
                              id_text(writer_id), resolver.error().message()));
+  }
+  if (reader != nullptr) {
+    warn_of_dropped_field(*reader, writer);
   }
   if (plans.size() >= kThreadPlansMax) {
     plans.clear();
@@ -97,9 +114,14 @@ std::string stored_obstacle(std::string_view stored_id, std::string_view current
   if (!stored.ok() || !current.ok()) {
     return (stored.ok() ? current : stored).error().message();
   }
+  const StepGraph plan(current->root(), stored->root(), Rules::kConverting);
   std::string text;
-  for (const std::string& problem : incompatibilities(*current, *stored, Rules::kConverting)) {
+  for (const std::string& problem : plan.problems) {
     text.append(text.empty() ? "" : ". Also, ").append(problem);
+  }
+  // Avro allows this, but a count of seconds would become one of milliseconds.
+  if (const std::string type = plan.reinterpreted_type(); text.empty() && !type.empty()) {
+    return fmt::format("reading {} could change its unit", type);
   }
   return text;
 }

@@ -2,6 +2,7 @@
 #include "operators/commit/schema_archive.h"
 #include "tests/avro/support.h"
 #include "tests/operators/upgrade/upgrade_world.h"
+#include "tests/support/captured_log.h"
 
 #include <weir/operators/store_reader.h>
 #include <weir/state/json_serde.h>
@@ -231,6 +232,23 @@ TEST(AvroState, RecordsTheSchemaOfAGenericValueBeforeItsState) {
   }
 }
 
+TEST(AvroState, RecordsTheSchemasOfAGlobalTableBeforeItsCheckpoint) {
+  UpgradeWorld world;
+  StreamBuilder b;
+  b.global_table_from(Topic<std::string, Generic>{"in"}, KvStore<std::string, Generic>{"rows"});
+  const std::unique_ptr<App> app = world.create(std::move(b).build());
+  ASSERT_TRUE(app->start().ok());
+  const avro::Schema schema = avro::test::schema(avro::test::record("", "OnlyGlobal"));
+  std::string row;
+  Serde<Generic>::write({avro::Value::from_json(schema, "{}").value()}, row);
+  world.produce("in", 0, {{.key = ByteView("k"), .value = ByteView(row), .timestamp = 1000}});
+  const auto is_recorded = [&] {
+    world.clock.advance(std::chrono::seconds(1));
+    return archived_schemas(world.memory).find("OnlyGlobal") != std::string::npos;
+  };
+  EXPECT_TRUE(step_until(world, *app, is_recorded).ok());
+}
+
 TEST(AvroState, LoadsASchemaThatAnotherInstanceRecordsLater) {
   UpgradeWorld world;
   const std::unique_ptr<App> app = world.create(avro_counter<First>());
@@ -238,7 +256,9 @@ TEST(AvroState, LoadsASchemaThatAnotherInstanceRecordsLater) {
   const std::string value =
       foreign_value(world, "{'name':'newer','type':'string'},{'name':'count','type':'int'}",
                     R"({"newer":"x","count":7})");
+  const testing::CapturedLog captured;
   EXPECT_EQ(Serde<First>::read(value).value().count, 7);
+  EXPECT_THAT(captured.text(), HasSubstr("field=Stepped.newer"));
 }
 
 TEST(AvroState, ShowsValuesOfSchemasThatOnlyTheLogHas) {
@@ -257,6 +277,16 @@ TEST(AvroLayout, IsComparedInsideOtherTypes) {
   EXPECT_FALSE(internal::is_same_layout(first, second));
   EXPECT_TRUE(internal::is_readable_layout(first, "vector<avro>"));
   EXPECT_FALSE(internal::is_readable_layout("vector<avro>", first));
+}
+
+TEST(AvroLayout, RefusesANumberThatBecomesATime) {
+  const std::string number = avro::StoredSerde<std::int64_t>::type_layout();
+  const std::string seconds = avro::StoredSerde<std::chrono::seconds>::type_layout();
+  const std::string micros = avro::StoredSerde<std::chrono::microseconds>::type_layout();
+  EXPECT_THAT(internal::avro_obstacle(number, seconds), HasSubstr("could change its unit"));
+  EXPECT_FALSE(internal::is_readable_layout(seconds, number));
+  EXPECT_TRUE(internal::is_readable_layout(seconds, micros));
+  EXPECT_FALSE(internal::is_readable_layout(micros, seconds));
 }
 
 TEST(JsonKeyUpgrade, RefusesAnEnumThatChangesFromANumberToAName) {

@@ -84,7 +84,7 @@ constexpr Shape integer_shape(Shape shape) {
   };
   shape.store = [](void* value, std::int64_t number) {
     const auto ticks = static_cast<Rep>(number / Factor);
-    if constexpr (requires { typename T::duration; }) {
+    if constexpr (requires { typename T::clock; }) {
       *static_cast<T*>(value) = T(typename T::duration(ticks));
     } else {
       *static_cast<T*>(value) = T(ticks);
