@@ -87,11 +87,13 @@ bool refuse_omitted_values(std::span<const RecordView> records, TaskContext& tas
   if (omitted == records.end()) {
     return false;
   }
-  progress = static_cast<std::size_t>(omitted - records.begin()) + 1;
-  task.fail(Error(Errc::kInvalidConfig,
-                  "the record has no value, because the program that wrote it only counted; run "
-                  "that program with weir.repartition.omit.values=false until it has processed "
-                  "these records, and then start this one"));
+  progress = 1;  // the task stops at the first record of the run
+  task.fail(
+      Error(Errc::kInvalidConfig,
+            fmt::format("the record at offset {} has no value, because the program that wrote it "
+                        "only counted; run that program with weir.repartition.omit.values=false "
+                        "until it has processed these records, and then start this one",
+                        omitted->offset.value())));
   return true;
 }
 

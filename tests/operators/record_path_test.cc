@@ -214,7 +214,7 @@ TEST(RecordPathValues, StayInOrderWhileTheQueueIsNeverEmpty) {
   internal::DecodedValues<std::string> values;
   constexpr int kAhead = 10;
   for (int i = 0; i < 200; ++i) {
-    ASSERT_TRUE(values.next()->read(ByteView(std::to_string(i)), nullptr).ok());
+    ASSERT_TRUE(values.next(3)->read(ByteView(std::to_string(i)), nullptr).ok());
     values.keep(Offset(2 * i));
     if (const int next = i - kAhead; next >= 0 && next % 3 != 0) {
       EXPECT_EQ(values.take(Offset((2 * next) - 1)), nullptr);

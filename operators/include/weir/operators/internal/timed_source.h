@@ -29,16 +29,18 @@ concept TimeFunction =
 
 // The values that were decoded for their timestamps, until their records are processed.
 //
-// Bounds: kValuesMax; the value of a further record is decoded again.
+// Bounds: kValuesMax, and fewer for large values, because a slot keeps its memory. The value of a
+//         further record is decoded again.
 template <class V>
 class DecodedValues {
  public:
   // Where to decode the next value; null at the bound. It is queued only by keep().
-  SourceField<V>* next() {
+  SourceField<V>* next(std::size_t encoded_bytes) {
     if (head_ == tail_) {
       head_ = tail_ = 0;
     }
-    if (tail_ == slots_.size() && !make_room()) [[unlikely]] {
+    if ((tail_ - head_) * encoded_bytes > kBytesMax || (tail_ == slots_.size() && !make_room()))
+        [[unlikely]] {
       return nullptr;
     }
     return &slots_[tail_]->value;
@@ -65,6 +67,7 @@ class DecodedValues {
 
  private:
   static constexpr std::size_t kValuesMax = 32'768;
+  static constexpr std::size_t kBytesMax = 8U << 20U;
   struct Slot {
     Offset offset;
     SourceField<V> value;
@@ -98,7 +101,7 @@ class TimedSourceReader final : public SourceReader<K, V> {
     if (record.value.is_null() && !extractor_.takes_null_value) {
       return {};
     }
-    SourceField<V>* kept = kIsCheapToDecode<V> ? nullptr : decoded_.next();
+    SourceField<V>* kept = kIsCheapToDecode<V> ? nullptr : decoded_.next(record.value.size());
     SourceField<V>& value = kept != nullptr ? *kept : this->value_;
     Status read = try_read([&] { return this->read_value(record, value); });
     if (read.ok() && extractor_.takes_key) {
