@@ -250,7 +250,9 @@ TEST_F(BuiltinRegistry, RefusesATopicThatItCannotReadWhole) {
 }
 
 TEST_F(BuiltinRegistry, DoesNotWriteToATopicWithRetention) {
-  ASSERT_TRUE(memory.admin().create_topic({.name = "_schemas", .config = {}}).ok());
+  ASSERT_TRUE(memory.admin()
+                  .create_topic({.name = "_schemas", .config = {{"cleanup.policy", "delete"}}})
+                  .ok());
   EXPECT_THAT(own.register_schema("a", avro("A")).error().message(),
               HasSubstr("cleanup.policy=compact"));
 }
