@@ -13,12 +13,13 @@ namespace {
 constexpr Duration kSlowFailure = std::chrono::seconds(1);
 constexpr Duration kOutagePause = std::chrono::seconds(2);
 
-// A serde would take any other code for a bad record.
+// A serde waits out kUnavailable and kUnauthorized, and stops the application at kInvalidConfig.
 Error as_registry_error(const Error& cause) {
   if (cause.code() == Errc::kRecordTooLarge) {
     return {Errc::kInvalidArgument, "the schema is too large: " + cause.message()};
   }
-  return {cause.code() == Errc::kUnauthorized ? Errc::kUnauthorized : Errc::kUnavailable,
+  const bool is_kept = cause.code() == Errc::kUnauthorized || cause.code() == Errc::kInvalidConfig;
+  return {is_kept ? cause.code() : Errc::kUnavailable,
           "built-in schema registry: " + cause.message()};
 }
 

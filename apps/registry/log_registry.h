@@ -14,7 +14,7 @@ namespace weir::registry {
 // The built-in registry. Only schemas that it has found by id, GUID or version number are answered
 // from memory; everything else first reads the topic to its end.
 // Threading: thread-safe. One caller at a time uses the topic, and the others wait for their turn.
-// Errors: as SchemaRegistry.
+// Errors: as SchemaRegistry, and kInvalidConfig for a topic that cannot be used.
 class LogRegistry final : public SchemaRegistry {
  public:
   using Snapshot = std::shared_ptr<const Catalog>;

@@ -232,7 +232,7 @@ TEST_F(BuiltinRegistry, LeavesTheTopicOfAnotherProductAlone) {
   ASSERT_TRUE(memory.admin().create_topic(kTopic).ok());
   append(memory, R"({"keytype":"NOOP","magic":0})", {});
   EXPECT_THAT(open_schema_registry(memory).error().message(), HasSubstr("another product"));
-  EXPECT_EQ(own.schema_by_id(1).error().code(), Errc::kUnavailable);
+  EXPECT_EQ(own.schema_by_id(1).error().code(), Errc::kInvalidConfig);
   EXPECT_FALSE(own.register_schema("a", avro("A")).ok());
   EXPECT_EQ(memory.records({"_schemas", PartitionId(0)}).size(), 1U);
 }

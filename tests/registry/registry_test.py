@@ -121,7 +121,7 @@ class Tool(RegistryCase):
 
     def test_a_copy_with_other_offsets_is_refused(self):
         copy = os.path.join(self.folder, "copy")
-        for name, code in (("A", 0), ("B", 4)):
+        for name, code in (("A", 0), ("B", 2)):
             self.weir("schema", "register", name, self.file("schema.avsc", record(name)))
             self.weir("mirror", "_schemas", "--to-data", copy)
             listed = subprocess.run([WEIR, "--data", copy, "schema", "list"], capture_output=True, check=False)

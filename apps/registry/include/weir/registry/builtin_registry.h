@@ -20,8 +20,8 @@ struct BuiltinRegistryOptions {
 };
 
 // Creates the topic if necessary, and reads it. `log` must outlive every call of the registry.
-// Errors: kInvalidConfig if another product wrote the topic, or if it has lost records. An outage
-// is not an error here; the registry's calls report it.
+// Errors: kInvalidConfig if another product wrote the topic, or if it has lost records; the
+// registry's calls can return it too. An outage is reported only by those calls.
 Result<std::shared_ptr<SchemaRegistry>> open_builtin_registry(
     Backend& log, const BuiltinRegistryOptions& options = {});
 
