@@ -21,7 +21,9 @@ class JsonSchemaDeriver {
         return typed("boolean");
       case Kind::kInteger:
       case Kind::kTime:
-        return typed("integer");
+        return weir::internal::is_json_time_text(shape)
+                   ? json{{"type", "string"}, {"format", "date-time"}}
+                   : typed("integer");
       case Kind::kFloat:
         return typed("number");
       case Kind::kString:

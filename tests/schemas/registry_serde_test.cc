@@ -28,8 +28,9 @@ struct Tree {
   std::optional<double> weight;
   std::map<int, std::string> names;
   std::vector<Tree> children;
+  std::optional<std::chrono::sys_time<std::chrono::nanoseconds>> planted = {};
 };
-BOOST_DESCRIBE_STRUCT(Tree, (), (size, weight, names, children))
+BOOST_DESCRIBE_STRUCT(Tree, (), (size, weight, names, children, planted))
 
 struct Price {
   int cents = 0;
@@ -281,7 +282,7 @@ TEST_F(RegistrySerde, DerivesAJsonSchemaThatItsValuesMatch) {
             R"("properties":{"cents":{"type":"integer"},"item":{"type":"string"}},)"
             R"("required":["cents","item"],"title":"Order","type":"object"})");
   configure({{"json.fail.invalid.schema", "true"}});
-  const Tree tree{Size::kLarge, 1.5, {{1, "one"}}, {Tree()}};
+  const Tree tree{Size::kLarge, 1.5, {{1, "one"}}, {Tree()}, std::chrono::sys_days()};
   EXPECT_EQ(Json::read(from_hex(written<Json>(tree)), context).value().children.size(), 1U);
   const std::string other = R"({"size":"kSmall","names":[],"children":[],"color":1})";
   EXPECT_THAT(read_outcome<Json>("00 00000001" + to_hex(other)), is_error(Errc::kCorrupt, "color"));

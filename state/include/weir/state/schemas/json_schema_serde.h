@@ -41,6 +41,9 @@ Status prepare_registry_json(const JsonSchemaType& type, SerdeContext& context);
 template <class T>
 struct JsonSchemaSerde {
   static constexpr std::string_view kName = JsonSerde<T>::kName;
+  static constexpr bool kIsNeverEmpty = true;
+  using InPlaceSerde = JsonSchemaSerde;
+
   static std::string type_layout() { return JsonSerde<T>::type_layout(); }
   static void write(const T& value, std::string& out) { JsonSerde<T>::write(value, out); }
   static Result<T> read(ByteView bytes) { return JsonSerde<T>::read(bytes); }
@@ -48,6 +51,12 @@ struct JsonSchemaSerde {
   static Result<T> read(ByteView bytes, SerdeContext& context) {
     WEIR_TRY_ASSIGN(const ByteView json, internal::read_registry_json(bytes, context, type()));
     return JsonSerde<T>::read(json);
+  }
+  static Status read_into(ByteView bytes, T& value, SerdeContext& context)
+    requires(internal::has_described_struct<T>())
+  {
+    WEIR_TRY_ASSIGN(const ByteView json, internal::read_registry_json(bytes, context, type()));
+    return JsonSerde<T>::read_into(json, value);
   }
   static Status write(const T& value, std::string& out, SerdeContext& context) {
     return internal::write_registry_json(&value, type(), out, context);
