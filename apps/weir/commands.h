@@ -188,7 +188,9 @@ struct StateOptions {
   std::optional<std::string> to;
   std::optional<std::string> from_time;
   std::optional<std::string> to_time;
-  std::string value_format;  // empty: the store's recorded type
+  std::string value_format;   // empty: the store's recorded type
+  std::string value_subject;  // whose latest schema names the fields of Protobuf values
+  RegistryOptions registry;
 };
 int state_get(const CommonOptions& common, const StateOptions& options);
 int state_scan(const CommonOptions& common, const StateOptions& options);

@@ -200,6 +200,15 @@ void add_store_name(CLI::App& command, StateOptions& options) {
   one_of(command.add_option("--value-format", options.value_format,
                             "How to decode values (default: by the store's type, or else hex)"),
          field_formats());
+  CLI::Option* const subject =
+      command
+          .add_option("--value-subject", options.value_subject,
+                      "Decode Protobuf values with the latest schema of this subject")
+          ->type_name("SUBJECT")
+          ->excludes("--value-format");
+  add_registry_options(command, options.registry);
+  command.get_option("--schema-registry")->needs(subject);
+  command.get_option("--schema-registry-config")->needs(subject);
 }
 
 void define_state(CommandLine& line) {

@@ -8,6 +8,7 @@
 #include <weir/operators/store_reader.h>
 #include <weir/runtime/endian.h>
 #include <weir/state/schemas/avro_stored.h>
+#include <weir/state/schemas/parsed_schema.h>
 
 #include <fmt/core.h>
 
@@ -18,10 +19,41 @@ struct TypedStore {
   std::unique_ptr<StoreReader> reader;
   std::string key_layout;
   std::string value_layout;
-  bool has_value_format = false;  // value_layout is from --value-format
+  bool has_value_format = false;    // value_layout is from --value-format
+  ParsedSchemaHandle value_schema;  // from --value-subject
+  std::vector<std::int32_t> message_indexes;
 };
 
+Status load_value_schema(TypedStore& store, LogHandle& log, const StateOptions& options) {
+  constexpr std::string_view kPrefix = "protobuf<";
+  const std::string& layout = store.value_layout;
+  if (!layout.starts_with(kPrefix)) {
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format("store {} does not hold Protobuf values; omit --value-subject", options.store));
+  }
+  WEIR_TRY_ASSIGN(const SerdeEnvironment serdes, open_registry(options.registry, log.backend()));
+  SchemaRegistry& registry = *serdes.schema_registry;
+  WEIR_TRY_ASSIGN(const SchemaHandle latest,
+                  registry.schema_version(options.value_subject, SchemaRegistry::kLatestVersion));
+  WEIR_TRY_ASSIGN(store.value_schema, ParsedSchema::parse(latest->definition, registry));
+  const std::string message = layout.substr(kPrefix.size(), layout.find('>') - kPrefix.size());
+  WEIR_TRY_ASSIGN(store.message_indexes, store.value_schema->find_message(message));
+  return {};
+}
+
+// nullopt without --value-subject, and for bytes that do not match the schema.
+std::optional<std::string> value_by_schema(const TypedStore& store, ByteView bytes) {
+  std::string json;
+  const bool is_decoded = store.value_schema != nullptr &&
+                          store.value_schema->to_json(bytes, store.message_indexes, json).ok();
+  return is_decoded ? std::optional(std::move(json)) : std::nullopt;
+}
+
 std::string shown_value(const TypedStore& store, ByteView bytes) {
+  if (const std::optional<std::string> json = value_by_schema(store, bytes)) {
+    return escaped(*json);
+  }
   return escaped(store.has_value_format ? field_text(bytes, store.value_layout)
                                         : value_text(store.value_layout, bytes));
 }
@@ -36,12 +68,18 @@ std::string field_json(std::string_view layout, ByteView bytes) {
   return json;
 }
 
+std::string stored_value_json(const TypedStore& store, ByteView bytes) {
+  const std::optional<std::string> json = value_by_schema(store, bytes);
+  return json ? fmt::format(R"({{"hex":"{}","decoded":{}}})", hex_text(bytes), *json)
+              : field_json(store.value_layout, bytes);
+}
+
 void print_row(Output& out, const CommonOptions& common, const TypedStore& store,
                const StoreReader::Row& row) {
   if (common.format == Format::kJson) {
     out.line(fmt::format(R"({{"key":{},"value":{},"timestamp":{}}})",
-                         field_json(store.key_layout, row.key),
-                         field_json(store.value_layout, row.value), row.timestamp));
+                         field_json(store.key_layout, row.key), stored_value_json(store, row.value),
+                         row.timestamp));
   } else {
     out.line(escaped(value_text(store.key_layout, row.key)) + "\t" + shown_value(store, row.value));
   }
@@ -64,6 +102,9 @@ Result<TypedStore> open_store(LogHandle& log, const StateOptions& options) {
                              options.store, state::store_kind_name(schema.kind),
                              schema.is_timed() ? "--from-time and --to-time" : "--from and --to"));
   }
+  if (!options.value_subject.empty()) {
+    WEIR_TRY(load_value_schema(store, log, options));
+  }
   return store;
 }
 
@@ -79,7 +120,7 @@ std::string timed_line(const CommonOptions& common, const TypedStore& store,
     return fmt::format(R"({{"key":{},"start":{},"end":{},"value":{},"timestamp":{}}})",
                        field_json(store.key_layout, row.key), row.start,
                        row.end ? std::to_string(*row.end) : "null",
-                       field_json(store.value_layout, row.value), row.timestamp);
+                       stored_value_json(store, row.value), row.timestamp);
   }
   return fmt::format("{}\t{}\t{}\t{}", escaped(value_text(store.key_layout, row.key)),
                      row_time_text(row.start), row.end ? row_time_text(*row.end) : "-",

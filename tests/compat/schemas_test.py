@@ -128,6 +128,11 @@ class Case(unittest.TestCase):
     @contextlib.contextmanager
     def pipeline(self, *settings):
         with Process(PIPELINE, self.data, *settings) as process:
+            def end_peer_if_pipeline_fails():
+                if process.child.wait():
+                    self.peer.child.kill()  # or it would wait for records until the timeout
+
+            threading.Thread(target=end_peer_if_pipeline_fails, daemon=True).start()
             yield
             process.child.terminate()
             self.assertEqual(process.child.wait(TIMEOUT), 0)
@@ -179,6 +184,8 @@ class Case(unittest.TestCase):
                                   [f"thé {n}" for n in range(3 * COUNT)])
         self.assertEqual(json.loads(self.weir("state", "get", "shop", "prices", '{"name":"k7"}')),
                          order("avro", 7, 7) | {"note": None})
+        stored = self.weir("state", "get", "shop", "orders", "k7", "--value-subject", "protobuf-out-value", *flags)
+        self.assertEqual(json.loads(stored), order("protobuf", 7, 8) | {"tags": {}, "lines": []})
 
 
 class BuiltIn(Case):

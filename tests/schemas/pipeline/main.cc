@@ -46,22 +46,28 @@ T add_cent(T order) {
 }
 
 template <class T>
-void add_copy(weir::StreamBuilder& builder, std::string_view input, std::string_view output) {
-  builder.from(weir::Topic<std::string, T>{input})
-      .map_values([](const T& order) { return add_cent(order); })
+weir::Stream<std::string, T> add_copy(weir::StreamBuilder& builder, std::string_view input,
+                                      std::string_view output) {
+  auto orders = builder.from(weir::Topic<std::string, T>{input});
+  orders.map_values([](const T& order) { return add_cent(order); })
       .to(weir::Topic<std::string, T>{output});
+  return orders;
 }
 
 weir::Topology topology() {
   weir::StreamBuilder builder;
   add_copy<Order>(builder, "avro-in", "avro-out");
-  add_copy<shop::Order>(builder, "protobuf-in", "protobuf-out");
+  add_copy<shop::Order>(builder, "protobuf-in", "protobuf-out")
+      .to_table(weir::KvStore<std::string, shop::Order>{"orders"});
   add_copy<Sale>(builder, "json-in", "json-out");
   const auto prices =
       builder.table_from(weir::Topic<Item, Order>{"prices"}, weir::KvStore<Item, Order>{"prices"});
   builder.from(weir::Topic<Item, std::string>{"wishes"})
-      .join(prices, [](const std::string& wish,
-                       const Order& price) { return Order{price.item, price.cents, wish}; })
+      .join(prices,
+            [](const std::string& wish, const Order& price) {
+              return Order{price.item, price.cents, wish};
+            },
+            {.name = "wishes"})
       .to(weir::Topic<Item, Order>{"offers"});
   return std::move(builder).build();
 }
