@@ -1,12 +1,11 @@
+#include "state/avro/plan.h"
 #include "state/schemas/avro_format.h"
 #include "state/schemas/serde_cache.h"
 
+#include <weir/runtime/logger.h>
 #include <weir/state/schemas/avro_serde.h>
 
 #include <fmt/core.h>
-
-#include <algorithm>
-#include <set>
 
 namespace weir {
 namespace {
@@ -14,58 +13,6 @@ namespace {
 using state::OutputSchema;
 using state::SerdeCache;
 using state::WriterSchemas;
-
-using AvroNodePairs = std::set<std::pair<const avro::Node*, const avro::Node*>>;
-
-std::vector<const avro::Node*> alternatives_of(const avro::Node& node) {
-  return node.type == avro::Type::kUnion ? node.branches : std::vector{&node};
-}
-
-std::string_view unqualified_name(std::string_view name) {
-  return name.substr(name.rfind('.') + 1);
-}
-
-std::string find_dropped_field(const avro::Node& own, const avro::Node& target,
-                               AvroNodePairs& seen);
-
-std::string find_dropped_record_field(const avro::Node& own, const avro::Node& target,
-                                      AvroNodePairs& seen) {
-  for (const avro::Field& field : own.fields) {
-    const auto match = std::ranges::find_if(target.fields, [&field](const avro::Field& other) {
-      return other.name == field.name || std::ranges::count(other.aliases, field.name) > 0;
-    });
-    std::string dropped = match == target.fields.end()
-                              ? fmt::format("{}.{}", own.name, field.name)
-                              : find_dropped_field(*field.type, *match->type, seen);
-    if (!dropped.empty()) {
-      return dropped;
-    }
-  }
-  return {};
-}
-
-// The name of a field that resolution to `target` would silently skip; empty if there is none.
-std::string find_dropped_field(const avro::Node& own, const avro::Node& target,
-                               AvroNodePairs& seen) {
-  for (const avro::Node* from : alternatives_of(own)) {
-    for (const avro::Node* to : alternatives_of(target)) {
-      const bool is_match =
-          from->type == to->type &&
-          (unqualified_name(from->name) == unqualified_name(to->name) ||
-           std::ranges::count(to->aliases, from->name) > 0 || target.type != avro::Type::kUnion);
-      if (!is_match || !seen.emplace(from, to).second) {
-        continue;
-      }
-      std::string dropped = from->element != nullptr
-                                ? find_dropped_field(*from->element, *to->element, seen)
-                                : find_dropped_record_field(*from, *to, seen);
-      if (!dropped.empty()) {
-        return dropped;
-      }
-    }
-  }
-  return {};
-}
 
 // Converts from the serde's own schema to the latest version.
 struct AvroConversion {
@@ -83,9 +30,8 @@ Result<const OutputSchema*> open_latest_avro(SerdeCache& cache, const avro::Sche
   if (!resolver.ok()) {
     return state::as_setup_error(resolver.error(), context);
   }
-  AvroNodePairs seen;
-  if (const std::string field = find_dropped_field(own.root(), target.root(), seen);
-      !field.empty()) {
+  const avro::detail::StepGraph plan(target.root(), own.root(), avro::Rules::kConverting);
+  if (const std::string field = plan.dropped_field(); !field.empty()) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("{}: it has no field {}; register a version with that field, or "
                              "remove the member",
@@ -181,11 +127,18 @@ Status internal::prepare_registry_avro(const AvroSchemaResult& schema, SerdeCont
 }
 
 Result<avro::Value> Serde<avro::Value>::read(ByteView bytes, SerdeContext& context) {
-  const auto prepare = [](WriterSchemas::Entry& entry) {
-    entry.plan = std::make_shared<avro::Resolver>(state::avro_schema_of(*entry.schema->parsed));
+  WEIR_TRY_ASSIGN(SerdeCache* const cache, SerdeCache::of(context, SchemaFormat::kAvro));
+  const auto prepare = [&](WriterSchemas::Entry& entry) {
+    const avro::Schema& schema = state::avro_schema_of(*entry.schema->parsed);
+    if (context.is_key && cache->note_avro_schema(schema.id())) {
+      WEIR_WARN(
+          "generic Avro keys of different schemas are never equal; read them as a struct to join "
+          "or aggregate them topic={}",
+          context.topic);
+    }
+    entry.plan = std::make_shared<avro::Resolver>(schema);
     return Status();
   };
-  WEIR_TRY_ASSIGN(SerdeCache* const cache, SerdeCache::of(context, SchemaFormat::kAvro));
   WEIR_TRY_ASSIGN(const auto payload, cache->read(bytes, context.headers, prepare));
   const avro::Resolver& resolver = resolver_of(payload);
   return avro::Value::decode(resolver, state::avro_encoding_of_payload(
@@ -195,8 +148,10 @@ Result<avro::Value> Serde<avro::Value>::read(ByteView bytes, SerdeContext& conte
 Status Serde<avro::Value>::write(const avro::Value& value, std::string& out,
                                  SerdeContext& context) {
   WEIR_TRY_ASSIGN(SerdeCache* const cache, SerdeCache::of(context, SchemaFormat::kAvro));
+  char key[sizeof(std::uint64_t)];
+  store_be(key, value.schema().id());
   WEIR_TRY_ASSIGN(const OutputSchema* const output,
-                  open_avro_output(*cache, value.schema(), value.schema().json()));
+                  open_avro_output(*cache, value.schema(), {key, sizeof(key)}));
   return write_avro_encoding(*output, value.schema(), value.bytes(), out, context);
 }
 

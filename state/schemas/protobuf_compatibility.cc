@@ -45,7 +45,7 @@ std::string field_type_text(const FieldDescriptor& field) {
 // Compares pairs of messages, and the messages of their fields, each pair once.
 class MessageComparison {
  public:
-  enum class Rules { kEncoding, kRegistry };
+  enum class Rules { kEncoding, kCoverage, kRegistry };
 
   explicit MessageComparison(Rules rules) : rules_(rules) {}
 
@@ -64,6 +64,8 @@ class MessageComparison {
       if (rules_ == Rules::kRegistry) {
         compare_required_fields(*reader, *writer);
         compare_oneofs(*reader, *writer);
+      } else if (rules_ == Rules::kCoverage) {
+        find_missing_fields(*reader, *writer);
       }
     }
     return std::move(problems_);
@@ -80,7 +82,7 @@ class MessageComparison {
         (writer.is_packable() && !reader.is_repeated())) {
       return false;
     }
-    return rules_ == Rules::kEncoding || reader.message_type() == nullptr ||
+    return rules_ != Rules::kRegistry || reader.message_type() == nullptr ||
            (reader.is_map() && writer.is_map()) ||
            reader.message_type()->full_name() == writer.message_type()->full_name();
   }
@@ -97,6 +99,14 @@ class MessageComparison {
                                 field_type_text(*written), field_type_text(field)));
       } else if (field.message_type() != nullptr) {
         add(*field.message_type(), *written->message_type());
+      }
+    }
+  }
+
+  void find_missing_fields(const Descriptor& reader, const Descriptor& writer) {
+    for (int i = 0; i < writer.field_count(); ++i) {
+      if (reader.FindFieldByNumber(writer.field(i)->number()) == nullptr) {
+        note(*writer.field(i), "is missing");
       }
     }
   }
@@ -170,6 +180,13 @@ std::vector<std::string> protobuf_file_problems(const google::protobuf::FileDesc
 std::vector<std::string> protobuf_encoding_problems(const Descriptor& reader,
                                                     const Descriptor& writer) {
   MessageComparison comparison(MessageComparison::Rules::kEncoding);
+  comparison.add(reader, writer);
+  return std::move(comparison).run({});
+}
+
+std::vector<std::string> protobuf_coverage_problems(const Descriptor& reader,
+                                                    const Descriptor& writer) {
+  MessageComparison comparison(MessageComparison::Rules::kCoverage);
   comparison.add(reader, writer);
   return std::move(comparison).run({});
 }

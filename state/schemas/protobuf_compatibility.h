@@ -16,4 +16,8 @@ std::vector<std::string> protobuf_file_problems(const google::protobuf::FileDesc
 std::vector<std::string> protobuf_encoding_problems(const google::protobuf::Descriptor& reader,
                                                     const google::protobuf::Descriptor& writer);
 
+// The same, and also the writer's fields that the reader does not have.
+std::vector<std::string> protobuf_coverage_problems(const google::protobuf::Descriptor& reader,
+                                                    const google::protobuf::Descriptor& writer);
+
 }  // namespace weir::state

@@ -45,7 +45,7 @@ Result<const OutputSchema*> open_latest_protobuf(SerdeCache& cache, const pb::De
   const pb::Descriptor* const target = file.pool()->FindMessageTypeByName(type.full_name());
   const std::vector<std::string> problems =
       target != nullptr && target->file() == &file
-          ? state::protobuf_encoding_problems(*target, type)
+          ? state::protobuf_coverage_problems(*target, type)
           : std::vector<std::string>{"it has no such message"};
   if (!problems.empty()) {
     return Error(Errc::kInvalidConfig,

@@ -10,7 +10,7 @@ struct RecordDecoder::Impl {
 };
 
 RecordDecoder::RecordDecoder(SchemaRegistry& registry, RecordPart part)
-    : impl_(std::make_unique<Impl>(Impl{{registry, part, std::nullopt}})) {}
+    : impl_(std::make_unique<Impl>(Impl{{registry, part}})) {}
 RecordDecoder::RecordDecoder(RecordDecoder&&) noexcept = default;
 RecordDecoder& RecordDecoder::operator=(RecordDecoder&&) noexcept = default;
 RecordDecoder::~RecordDecoder() = default;

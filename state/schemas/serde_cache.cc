@@ -17,7 +17,7 @@ SerdeCache::SerdeCache(const SerdeContext& context, const SerdeSettings& setting
       settings_(settings),
       format_(format),
       subjects_(*registry_, settings, context.topic, part_of(context)),
-      writers_(*registry_, part_of(context), format) {}
+      writers_(*registry_, part_of(context)) {}
 
 Status SerdeCache::create(SerdeContext& context, SchemaFormat format) {
   if (context.environment == nullptr || context.environment->schema_registry == nullptr) {
@@ -32,6 +32,29 @@ Status SerdeCache::create(SerdeContext& context, SchemaFormat format) {
                   SerdeSettings::parse(context.environment->settings, part_of(context)));
   context.cache = std::make_shared<SerdeCache>(context, settings, format);
   return {};
+}
+
+Status SerdeCache::check_format(const WriterSchema& schema) const {
+  if (schema.parsed->format() == format_) {
+    return {};
+  }
+  return Error(
+      Errc::kCorrupt,
+      fmt::format("{} has type {}, but the serde reads {}; choose the serde for that "
+                  "type, and check that this is the topic's registry",
+                  schema_title(*schema.registered), schema_format_name(schema.parsed->format()),
+                  schema_format_name(format_)));
+}
+
+// The usual cause is a mistake in the program, for which `continue` would skip the whole topic.
+Status SerdeCache::apply_mismatch_setting(Status verdict) const {
+  if (verdict.ok() || verdict.error().code() != Errc::kCorrupt ||
+      settings_.is_mismatch_bad_record) {
+    return verdict;
+  }
+  return Error(Errc::kInvalidConfig,
+               verdict.error().message() +
+                   " (weir.schema.mismatch=bad_record leaves such records to the error policy)");
 }
 
 Result<const OutputSchema*> SerdeCache::add_output(const RegisteredSchema& schema,

@@ -8,7 +8,9 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 namespace weir::state {
 
@@ -41,14 +43,20 @@ class SerdeCache {
   const SerdeSettings& settings() const { return settings_; }
   const TopicSubjects& subjects() const { return subjects_; }
   std::string& scratch() { return scratch_; }
+  // Notes the avro::Schema::id() of a writer. Returns whether it differs from the previous one.
+  bool note_avro_schema(std::uint64_t id) {
+    return std::exchange(avro_schema_, id).value_or(id) != id;
+  }
 
   // Finds the writer's schema. `prepare` runs once for each and can set the entry's plan. If it
-  // fails, all records of that schema have its error.
+  // fails, all records of that schema have its error; kCorrupt means that the type cannot read them.
   template <class Prepare>
   Result<WriterSchemas::Payload> read(ByteView bytes, HeadersView headers, const Prepare& prepare) {
     WEIR_TRY_ASSIGN(const WriterSchemas::Payload payload, writers_.read(bytes, headers));
     if (!payload.entry->verdict) [[unlikely]] {
-      payload.entry->verdict = prepare(*payload.entry);
+      const Status format = check_format(*payload.entry->schema);
+      payload.entry->verdict =
+          apply_mismatch_setting(format.ok() ? prepare(*payload.entry) : format);
     }
     WEIR_TRY(*payload.entry->verdict);
     return payload;
@@ -77,6 +85,8 @@ class SerdeCache {
 
  private:
   static Status create(SerdeContext& context, SchemaFormat format);
+  Status check_format(const WriterSchema& schema) const;
+  Status apply_mismatch_setting(Status verdict) const;
 
   const std::shared_ptr<SchemaRegistry> registry_;  // the cache can outlive the environment
   const SerdeSettings settings_;
@@ -85,6 +95,7 @@ class SerdeCache {
   WriterSchemas writers_;
   std::map<std::string, OutputSchema, std::less<>> outputs_;
   std::string scratch_;
+  std::optional<std::uint64_t> avro_schema_;
 };
 
 // "the schema with id 7", for messages.

@@ -45,6 +45,8 @@ Result<SerdeSettings> SerdeSettings::parse(const SettingMap& settings, RecordPar
   WEIR_TRY_ASSIGN(const auto location,
                   find_choice(settings, side + ".schema.id.serializer",
                               {"PrefixSchemaIdSerializer", "HeaderSchemaIdSerializer"}));
+  WEIR_TRY_ASSIGN(const auto mismatch,
+                  find_choice(settings, "weir.schema.mismatch", {"stop", "bad_record"}));
   if (registers.value_or(false) && uses_latest.value_or(false)) {
     return Error(Errc::kInvalidConfig,
                  "auto.register.schemas and use.latest.version are both true; remove one");
@@ -53,7 +55,8 @@ Result<SerdeSettings> SerdeSettings::parse(const SettingMap& settings, RecordPar
                        .uses_latest_version = uses_latest.value_or(false),
                        .subject_strategy = static_cast<SubjectStrategy>(strategy.value_or(0)),
                        .id_location = static_cast<SchemaIdLocation>(location.value_or(0)),
-                       .validates_json = validates};
+                       .validates_json = validates,
+                       .is_mismatch_bad_record = mismatch.value_or(0) == 1};
 }
 
 }  // namespace weir::state

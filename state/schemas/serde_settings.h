@@ -17,6 +17,8 @@ struct SerdeSettings {
   SubjectStrategy subject_strategy = SubjectStrategy::kTopic;
   SchemaIdLocation id_location = SchemaIdLocation::kPrefix;
   std::optional<bool> validates_json;
+  // Whether a schema that the type cannot read makes a bad record instead of stopping the reader.
+  bool is_mismatch_bad_record = false;
 
   // Ignores other settings, which can belong to other serdes. Errors: kInvalidConfig.
   static Result<SerdeSettings> parse(const std::map<std::string, std::string>& settings,

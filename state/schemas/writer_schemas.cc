@@ -20,16 +20,8 @@ Result<WriterSchemas::Payload> WriterSchemas::read(ByteView bytes, HeadersView h
   } else {
     WEIR_TRY_ASSIGN(known, fetch(frame.id));
   }
-  const SchemaFormat format = known->registered->definition.format;
-  if (known->parsed == nullptr) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("the schema with {} has type {}, but the serde reads {}; choose the "
-                             "serde for that type, and check that this is the topic's registry",
-                             frame.id.to_string(), schema_format_name(format),
-                             schema_format_name(*format_)));
-  }
   indexes_.clear();
-  if (format == SchemaFormat::kProtobuf) {
+  if (known->parsed->format() == SchemaFormat::kProtobuf) {
     WEIR_TRY(
         take_message_indexes(frame.header_rest ? *frame.header_rest : frame.payload, indexes_));
   }
@@ -58,18 +50,14 @@ Result<WriterSchemas::Known*> WriterSchemas::fetch(const SchemaId& id) {
   if (!found.ok()) {
     return as_setup_error(found.error(), context);
   }
-  Known known{.registered = *found};
-  if (!format_ || *format_ == known.registered->definition.format) {
-    const auto parsed = ParsedSchema::parse(known.registered->definition, registry_);
-    if (!parsed.ok()) {
-      return as_setup_error(parsed.error(), context);
-    }
-    known.parsed = *parsed;
+  const auto parsed = ParsedSchema::parse((*found)->definition, registry_);
+  if (!parsed.ok()) {
+    return as_setup_error(parsed.error(), context);
   }
   if (known_.size() >= kSchemasMax) {
     known_.clear();
   }
-  return &known_.emplace(id, std::move(known)).first->second;
+  return &known_.emplace(id, Known{*found, *parsed}).first->second;
 }
 
 Result<WriterSchemas::Entry*> WriterSchemas::add_entry(Known& known, const SchemaId& id) {

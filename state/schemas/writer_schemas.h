@@ -29,18 +29,16 @@ class WriterSchemas {
     ByteView bytes;
   };
 
-  // With a `format`, schemas of the other formats are refused.
-  WriterSchemas(SchemaRegistry& registry, RecordPart part, std::optional<SchemaFormat> format)
-      : registry_(registry), part_(part), format_(format) {}
+  WriterSchemas(SchemaRegistry& registry, RecordPart part) : registry_(registry), part_(part) {}
 
-  // Errors: kCorrupt for a bad frame, an unknown id or another format; kInvalidConfig for a schema
+  // Errors: kCorrupt for a bad frame or an unknown id; kInvalidConfig for a schema
   //         that cannot be parsed; otherwise the registry's.
   Result<Payload> read(ByteView bytes, HeadersView headers);
 
  private:
   struct Known {
     SchemaHandle registered;
-    ParsedSchemaHandle parsed = {};  // null if it has the wrong format
+    ParsedSchemaHandle parsed;
     // By message indexes; bounded by the messages of the schema.
     std::map<std::vector<std::int32_t>, Entry> entries = {};
   };
@@ -50,7 +48,6 @@ class WriterSchemas {
 
   SchemaRegistry& registry_;
   const RecordPart part_;
-  const std::optional<SchemaFormat> format_;
   std::map<SchemaId, Known> known_;
   std::vector<std::int32_t> indexes_;  // of the current record
 };

@@ -1,5 +1,6 @@
 #include "tests/schemas/fake_registry.h"
 #include "tests/schemas/outcome.h"
+#include "tests/support/captured_log.h"
 #include "tests/support/hex.h"
 
 #include <weir/state/schemas/avro_serde.h>
@@ -136,13 +137,16 @@ TEST_F(RegistrySerde, OnlyBadBytesAndUnknownIdsAreBadRecords) {
   registry->failure.reset();
   EXPECT_EQ(read_outcome<Avro>("00 00000001 06746561 f403"), "OK");
   EXPECT_THAT(read_outcome<Avro>("00 00000001 06746561"), is_error(Errc::kCorrupt, "cents"));
-  EXPECT_THAT(read_outcome<Avro>("00 00000002"), is_error(Errc::kCorrupt, "item"));
-  EXPECT_THAT(read_outcome<Avro>("00 00000003 00"), is_error(Errc::kCorrupt, "PROTOBUF"));
+  EXPECT_THAT(read_outcome<Avro>("00 00000002"), is_error(Errc::kInvalidConfig, "item"));
+  EXPECT_THAT(read_outcome<Avro>("00 00000003 00"), is_error(Errc::kInvalidConfig, "PROTOBUF"));
   EXPECT_THAT(read_outcome<Avro>("00 00000004"), is_error(Errc::kInvalidConfig, "id 4"));
   EXPECT_THAT(read_outcome<Avro>("00 00000009"), is_error(Errc::kCorrupt, "no schema with id 9"));
   EXPECT_THAT(read_outcome<Avro>("00 ffffffff"), is_error(Errc::kCorrupt, "id -1"));
   EXPECT_THAT(read_outcome<Avro>("00 0000"), is_error(Errc::kCorrupt, "no schema id"));
   EXPECT_THAT(read_outcome<Avro>("7b7d"), is_error(Errc::kCorrupt, "JsonSerde"));
+  configure({{"weir.schema.mismatch", "bad_record"}});
+  EXPECT_THAT(read_outcome<Avro>("00 00000002"), is_error(Errc::kCorrupt, "item"));
+  EXPECT_THAT(read_outcome<Avro>("00 00000003 00"), is_error(Errc::kCorrupt, "PROTOBUF"));
 }
 
 TEST_F(RegistrySerde, NamesTheNextStepWithoutARegistryOrWithBadSettings) {
@@ -223,6 +227,17 @@ TEST_F(RegistrySerde, GenericValuesAndScalarsKeepTheirSchemas) {
   EXPECT_EQ(Serde<Text>::read(from_hex("0000000005046162"), context).value().value, "ab");
 }
 
+TEST_F(RegistrySerde, WarnsOfGenericKeysWithDifferentSchemas) {
+  const testing::CapturedLog log;
+  context.is_key = true;
+  for (const char* schema : {R"("int")", R"({"type":"int"})", R"("long")"}) {
+    EXPECT_EQ(log.text(), "");
+    const std::int32_t id = registry->add("s", {SchemaFormat::kAvro, schema, {}});
+    EXPECT_EQ(read_outcome<Serde<avro::Value>>("00 0000000" + std::to_string(id) + "02"), "OK");
+  }
+  EXPECT_THAT(log.text(), ::testing::HasSubstr("never equal"));
+}
+
 TEST_F(RegistrySerde, WritesMessageIndexesAndRegistersImports) {
   shop::Order order;
   order.set_item("a");
@@ -243,6 +258,7 @@ TEST_F(RegistrySerde, WritesMessageIndexesAndRegistersImports) {
 }
 
 TEST_F(RegistrySerde, RefusesIndexesThatNameAnotherMessage) {
+  configure({{"weir.schema.mismatch", "bad_record"}});
   registry->add("s", shop_proto("message A { map<int32, int32> m = 1; } message Order {}"));
   registry->add("s", shop_proto("message Order { int64 item = 1; }"));
   const std::pair<const char*, const char*> cases[] = {
@@ -256,11 +272,15 @@ TEST_F(RegistrySerde, RefusesIndexesThatNameAnotherMessage) {
 }
 
 TEST_F(RegistrySerde, ProtobufUsesTheIndexesOfTheLatestVersion) {
+  const auto customer = [this] { return written<ProtobufSerde<shop::Customer>>(shop::Customer()); };
   configure({{"use.latest.version", "true"}});
   registry->add("orders-value", shop_proto("message A {}"));
-  EXPECT_THAT(written<Protobuf>(shop::Order()), is_error(Errc::kInvalidConfig, "no such message"));
-  registry->add("orders-value", shop_proto("message A {} message B {} message Order {}"));
-  EXPECT_EQ(written<Protobuf>(shop::Order()), "00000000020204");
+  EXPECT_THAT(customer(), is_error(Errc::kInvalidConfig, "no such message"));
+  registry->add("orders-value", shop_proto("message Customer {}"));
+  EXPECT_THAT(customer(), is_error(Errc::kInvalidConfig, "(shop.Customer.name) is missing"));
+  registry->add("orders-value",
+                shop_proto("message A {} message B {} message Customer { string name = 1; }"));
+  EXPECT_EQ(customer(), "00000000030204");
 }
 
 TEST_F(RegistrySerde, EqualProtobufKeysHaveEqualStoredBytes) {

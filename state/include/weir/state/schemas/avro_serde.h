@@ -27,8 +27,8 @@ Status prepare_registry_avro(const AvroSchemaResult& schema, SerdeContext& conte
 // no registry ids. See docs/schemas.md.
 //
 // Errors of the functions with a context: kCorrupt for a bad record; kInvalidArgument for a value
-// that cannot be written; kInvalidConfig if the registry is missing or refuses the schema; the
-// registry's outages.
+// that cannot be written; kInvalidConfig if the registry is missing or refuses the schema, or if T
+// cannot read a writer's schema at all; the registry's outages.
 template <class T>
 struct AvroSerde : avro::StoredSerde<T> {
   using InPlaceSerde = AvroSerde;
