@@ -1,7 +1,7 @@
-#include "operators/join/decoded_values.h"
 #include "operators/join/join_operator.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/keyed_records.h"
+#include "operators/join/partner_values.h"
 #include "operators/task/store_bounds.h"
 #include "operators/task/timer_queue.h"
 
@@ -214,7 +214,7 @@ class ValidityJoin final : public JoinOperator {
   StoreBounds& bounds_;
   std::unique_ptr<ErasedSerde> key_;
   std::array<std::unique_ptr<ErasedSerde>, 2> values_;
-  DecodedValues left_values_;
+  PartnerValues left_values_;
   JoinResults results_;
   KeyedRecords records_;
   // These three only with bounds.

@@ -37,15 +37,28 @@ Status write_lane_times(SessionContext& session, const LaneTimes& times) {
   return session.put(kLaneTimersName, times.empty() ? NullableBytes() : NullableBytes(bytes));
 }
 
+Outcome blame_timer(Outcome outcome, Timestamp time) {
+  if (!outcome.cause.ok()) {
+    outcome.cause = Error(outcome.cause.error())
+                        .with_context(fmt::format(
+                            "the timer at {} failed and stays set, so it can also fail the later "
+                            "records of its key (return ok() to give a timer up)",
+                            time));
+  }
+  return outcome;
+}
+
 // The timers during one attempt. Borrows its arguments.
 class TimedAttempt {
  public:
   TimedAttempt(const SessionRecord& record, SessionContext& session)
       : record_(record), session_(session) {}
 
+  // The header has the application id, with which the names of the internal topics start.
   bool is_wake_up() const {
-    return record_.record.value.size() == sizeof(Timestamp) &&
-           record_.record.headers.last(kLaneWakeHeader).has_value();
+    const std::optional<NullableBytes> sender = record_.record.headers.last(kLaneWakeHeader);
+    return sender.has_value() && record_.record.value.size() == sizeof(Timestamp) &&
+           record_.partition.topic.starts_with(std::string(sender->view_or_empty()) + "-");
   }
 
   Outcome fire_due(TimerClock clock, const SessionHandler& on_timer) {
@@ -54,7 +67,7 @@ class TimedAttempt {
       limit = load_be<Timestamp>(record_.record.value.view().data());
     }
     Result<Outcome> outcome = fire_until(limit, on_timer);
-    return outcome.ok() ? *std::move(outcome) : Outcome::stop(std::move(outcome).error());
+    return outcome.ok() ? *std::move(outcome) : refused(std::move(outcome).error());
   }
 
   // A cancelled timer is not withdrawn from the clock: its wake-up finds nothing to do.
@@ -78,7 +91,7 @@ class TimedAttempt {
       }
       WEIR_TRY(cancel_lane_timer(session_, time));
       if (Outcome outcome = fire(time, on_timer); outcome.kind != Outcome::Kind::kOk) {
-        return outcome;
+        return blame_timer(std::move(outcome), time);
       }
       WEIR_TRY_ASSIGN(times, read_lane_times(session_));
       if (!times.empty() && times.front() <= time) {

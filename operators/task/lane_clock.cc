@@ -61,7 +61,7 @@ void LaneClock::wake(ByteView key, Timestamp time) {
   mark.key_end = out.size();
   out.append(now, sizeof(now));
   Headers headers;
-  headers.add(kLaneWakeHeader, ByteView(""));
+  headers.add(kLaneWakeHeader, ByteView(core_.host().application_id()));
   lanes_input_.add(mark, std::max<Timestamp>(core_.stream_time(), 0), headers.view(),
                    *core_.flow());
 }
@@ -76,8 +76,11 @@ NodeId add_timed_lanes(PlanBuilder& builder, NodeId parent, const TimedLanes& la
   // Not a buffer: a key's requests must meet its records, which the placement check then ensures.
   builder.add_store(clock, std::string(lanes.timers.name), lanes.timers, false);
   builder.plan().stores.back().is_keyed_by_record = false;
+  // The upgrade check must not let unread wake-ups reach lanes without timers.
+  RepartitionFactories before = lanes.before;
+  before.layout.value = compose_layout("with_wake_ups", {before.layout.value});
   const NodeId results =
-      builder.add_lanes(lanes.name, clock, true, lanes.stage, lanes.before, lanes.behind);
+      builder.add_lanes(lanes.name, clock, true, lanes.stage, before, lanes.behind);
   const std::vector<PlanNode>& nodes = builder.plan().nodes;
   const auto added = std::ranges::find(nodes, lanes.stage, &PlanNode::lanes);
   builder.add_internal_sink(name + "-sink", topic, static_cast<NodeId>(added - nodes.begin()),

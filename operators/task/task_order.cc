@@ -292,13 +292,14 @@ void TaskOrder::take_ordered(const PartitionGroup::Run& run) {
   input.held.take(run.records.size());
 }
 
-// Disorder within a partition is part of the stored input, and no reason for a warning.
+// Disorder within a partition is part of the stored input, and no reason for a warning. Nor is
+// an input whose timestamps are all 0, such as the requests for the timers of lanes.
 void TaskOrder::take_direct(const PartitionGroup::Run& run) {
   Input& input = inputs_[run.partition];
   if (options_.holds) {
     for (const RecordView& record : run.records) {
       input.time = std::max(input.time, record.timestamp);
-      if (input.time < last_.time) {
+      if (input.time > 0 && input.time < last_.time) {
         late_.add({LateKind::kUnordered, input.options.topic, last_.time - input.time});
       }
     }

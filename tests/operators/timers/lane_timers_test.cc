@@ -100,6 +100,14 @@ TEST(LaneTimers, OfTheWallClockIgnoreEventTime) {
   EXPECT_THAT(events(driver), ElementsAre("a3t60000"));
 }
 
+TEST(LaneTimers, TreatTheWakeUpOfAnotherApplicationAsARecord) {
+  TopologyTestDriver driver(timed(TimerClock::kEventTime));
+  Headers headers;
+  headers.add("weir.timer", ByteView("other"));
+  ASSERT_TRUE(driver.pipe(kIn, "a", "+0000020", 1, headers.view()).ok());
+  EXPECT_THAT(events(driver), ElementsAre("a1r1"));
+}
+
 TEST(LaneTimers, NeedATimerStore) {
   EXPECT_THAT(TopologyTestDriver(untimed(on_command)).pipe(kIn, "a", "+1", 1).error().message(),
               HasSubstr("pass a TimerStore"));

@@ -14,9 +14,9 @@ namespace weir::internal {
 // many partners is decoded once.
 //
 // Bounds: kSlots values of at most kValueBytesMax. Threading: confined to the task.
-class DecodedValues {
+class PartnerValues {
  public:
-  explicit DecodedValues(SerdeFactory make_serde)
+  explicit PartnerValues(SerdeFactory make_serde)
       : make_serde_(make_serde), uncached_(make_serde()) {}
 
   // The result is valid until the next call.
