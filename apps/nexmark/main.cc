@@ -62,6 +62,9 @@ void add_query_options(CLI::App& app, std::string& query, cli::StreamOptions& op
       ->type_name("QUERY")
       ->required()
       ->check([](const std::string& name) {
+        if (name == "generate") {
+          return std::string("write generate before its options");
+        }
         return std::ranges::count(all_queries(), name, &Query::name) != 0
                    ? std::string()
                    : fmt::format("there is no query '{}'; --help lists them", name);
