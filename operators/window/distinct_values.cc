@@ -26,12 +26,10 @@ class StoredDistinctValues final : public DistinctValues {
   }
 
   std::span<const std::int64_t> add(const AggregatedRow& row, ByteView values) override {
-    std::ranges::fill(new_values_, 0);
-    set_prefix(row);
-    while (!values.empty()) {
-      check(add_batch(values, row.timestamp));
-    }
-    return new_values_;
+    return look_up(row, values, true);
+  }
+  std::span<const std::int64_t> count_new(const AggregatedRow& row, ByteView values) override {
+    return look_up(row, values, false);
   }
 
   void begin_row(const AggregatedRow& row) override {
@@ -49,6 +47,16 @@ class StoredDistinctValues final : public DistinctValues {
                  FailureKind::kInfrastructure);
       throw_returned(task_.status().error());
     }
+  }
+
+  // No value occurs twice in `values`.
+  std::span<const std::int64_t> look_up(const AggregatedRow& row, ByteView values, bool adds) {
+    std::ranges::fill(new_values_, 0);
+    set_prefix(row);
+    while (!values.empty()) {
+      check(look_up_batch(values, row.timestamp, adds));
+    }
+    return new_values_;
   }
 
   void set_prefix(const AggregatedRow& row) {
@@ -72,7 +80,7 @@ class StoredDistinctValues final : public DistinctValues {
   }
 
   // The lookups of a batch overlap their cache misses.
-  Status add_batch(ByteView& values, Timestamp timestamp) {
+  Status look_up_batch(ByteView& values, Timestamp timestamp, bool adds) {
     bounds_.make_room();  // one partial row can have thousands of values
     std::size_t size = 0;
     for (; size < kBatch && !values.empty(); ++size) {
@@ -85,12 +93,12 @@ class StoredDistinctValues final : public DistinctValues {
     }
     for (std::size_t i = 0; i < size; ++i) {
       WEIR_TRY_ASSIGN(Entry* const entry, store_.find_or_load(key_of(batch_[i]), hashes_[i]));
-      WEIR_TRY(add_bits(entry, batch_[i].bits, timestamp));
+      WEIR_TRY(count_bits(entry, batch_[i].bits, timestamp, adds));
     }
     return {};
   }
 
-  Status add_bits(Entry* entry, std::uint64_t bits, Timestamp timestamp) {
+  Status count_bits(Entry* entry, std::uint64_t bits, Timestamp timestamp, bool adds) {
     std::array<char, sizeof(bits)> value{};
     state::KeyValueStore::value(*entry).view_or_empty().copy(value.data(), value.size());
     const auto known = load_be<std::uint64_t>(value.data());
@@ -106,7 +114,7 @@ class StoredDistinctValues final : public DistinctValues {
       ++new_values_[static_cast<std::size_t>(std::countr_zero(added))];
     }
     store_be(value.data(), known | bits);
-    return put(entry, ByteView(value.data(), value.size()), timestamp);
+    return adds ? put(entry, ByteView(value.data(), value.size()), timestamp) : Status();
   }
 
   // The earlier row may have expired, or its store may have been discarded. A marker under the

@@ -4,6 +4,7 @@
 #include <weir/operators/internal/aggregate.h>
 #include <weir/operators/internal/window_plan.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -22,6 +23,8 @@ class DistinctValues {
   // Adds the values of a PartialRow, and returns how many are new to each distinct count. The result
   // is valid until the next call. On an error of the store, it fails the task and throws.
   virtual std::span<const std::int64_t> add(const AggregatedRow& row, ByteView values) = 0;
+  // The same result, but the values are not added.
+  virtual std::span<const std::int64_t> count_new(const AggregatedRow& row, ByteView values) = 0;
   // Call before the first add() to a row that is not stored. Forgets the values of an earlier one.
   virtual void begin_row(const AggregatedRow& row) = 0;
 };
@@ -35,7 +38,9 @@ class ColumnsAggregator {
  public:
   ColumnsAggregator(const NodeSlot& slot, Wiring& wiring, const ColumnList<V, Row>& columns)
       : columns_(columns),
-        values_(make_distinct_values(slot, wiring, columns.summary.distinct_counts)) {}
+        values_(make_distinct_values(slot, wiring, columns.summary.distinct_counts)),
+        survives_errors_(wiring.task().response(ErrorStage::kProcessing) ==
+                         ErrorResponse::kContinue) {}
 
   void add(const AggregatedRow& where, const V& value, std::optional<Row>& row) {
     add(where, columns_.evaluate(value), row);
@@ -53,12 +58,25 @@ class ColumnsAggregator {
     if (is_first) {
       values_->begin_row(where);
     }
-    columns_.add_distinct_counts(*row, values_->add(where, partial.second.data), is_first);
+    const ByteView values = partial.second.data;
+    if (!survives_errors_) {
+      columns_.add_distinct_counts(*row, values_->add(where, values), is_first);
+      return;
+    }
+    const std::span<const std::int64_t> new_values = values_->count_new(where, values);
+    columns_.add_distinct_counts(*row, new_values, is_first);
+    if (std::ranges::any_of(new_values, [](std::int64_t count) { return count > 0; })) {
+      trial_.clear();
+      append_bytes(*row, trial_);  // if this throws, the values must not count as seen
+      values_->add(where, values);
+    }
   }
 
  private:
   ColumnList<V, Row> columns_;
   std::unique_ptr<DistinctValues> values_;
+  bool survives_errors_;
+  std::string trial_;
 };
 
 template <class K, class In, class V, class Row>
