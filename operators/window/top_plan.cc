@@ -7,6 +7,29 @@
 #include <fmt/core.h>
 
 namespace weir::internal {
+namespace {
+
+// The filter assumes that each record that it forwards is ranked. It is therefore left out if an
+// exception handler may skip such a record, here or after the repartition.
+class TopFilterUnlessSkipping final : public NodeFactory {
+ public:
+  explicit TopFilterUnlessSkipping(FactoryPtr filter) : filter_(std::move(filter)) {}
+
+  std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
+    for (const ErrorStage stage :
+         {ErrorStage::kDeserialization, ErrorStage::kProcessing, ErrorStage::kProduction}) {
+      if (wiring.task().response(stage) == ErrorResponse::kContinue) {
+        return PassFactory().make(slot, wiring);
+      }
+    }
+    return filter_->make(slot, wiring);
+  }
+
+ private:
+  FactoryPtr filter_;
+};
+
+}  // namespace
 
 Handle plan_top(const GroupInput& input, const StoreDeclaration& records, const Top& top,
                 const WindowOptions* windows, FactoryPtr factory) {
@@ -48,7 +71,7 @@ GroupInput plan_top_filter(GroupInput input, std::string_view name, FactoryPtr f
     const NodeId filter = plan.add_node(
         {plan.group(input.group).parent},
         name.empty() ? plan.next_name("KSTREAM-FILTER-") : fmt::format("{}-candidates", name),
-        std::move(factory));
+        std::make_shared<TopFilterUnlessSkipping>(std::move(factory)));
     input.group = add_unshared_group(plan, input.group, filter);
   }
   return input;
