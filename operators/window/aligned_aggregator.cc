@@ -5,7 +5,7 @@
 namespace weir::internal {
 
 bool AlignedAggregator::aggregate(ByteView key, Flow& flow) {
-  const Timestamp time = flow.record.timestamp;
+  const Timestamp time = window_time(flow);
   if (time < pane_.from || time >= pane_.to) {
     pane_ = shape().pane_of(time);
   }

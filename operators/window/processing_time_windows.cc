@@ -10,19 +10,18 @@ namespace weir::internal {
 namespace {
 
 // Gives each record the time of the clock, and closes the windows with a wall-clock timer. The time
-// never decreases, so no record is late.
+// that chooses the windows never decreases, so no record is late.
 //
 // A record that is processed again after a crash falls into a later window. If consumers can see
 // aborted output, a window is therefore emitted only after a commit has fixed its content.
 class ProcessingTimeWindows final : public WindowLogic {
  public:
-  ProcessingTimeWindows(std::unique_ptr<WindowLogic> windows, const WindowParts& parts,
-                        ProcessorHost& host, Timestamp& time)
+  ProcessingTimeWindows(std::unique_ptr<WindowLogic> windows, const WindowParts& parts)
       : windows_(std::move(windows)),
         options_(parts.options),
         task_(parts.site.task),
-        host_(host),
-        time_(time) {
+        host_(parts.host),
+        time_(*parts.processing_time) {
     windows_->ignore_record_times();
   }
 
@@ -34,9 +33,9 @@ class ProcessingTimeWindows final : public WindowLogic {
   }
 
   bool process(ByteView key, Flow& flow) override {
-    time_ = std::max(time_, host_.wall_clock_time());
     Flow timed = flow;
-    timed.record.timestamp = time_;
+    timed.record.timestamp = host_.wall_clock_time();  // a changelog may refuse time_
+    time_ = std::max(time_, timed.record.timestamp);
     if (due_ == INT64_MAX && options_.emit == Emit::kOnClose) {
       schedule(options_.shape->slice_of(time_).closes_at);
     }
@@ -109,9 +108,8 @@ class ProcessingTimeWindows final : public WindowLogic {
 }  // namespace
 
 std::unique_ptr<WindowLogic> make_processing_time_windows(std::unique_ptr<WindowLogic> windows,
-                                                          const WindowParts& parts,
-                                                          ProcessorHost& host, Timestamp& time) {
-  return std::make_unique<ProcessingTimeWindows>(std::move(windows), parts, host, time);
+                                                          const WindowParts& parts) {
+  return std::make_unique<ProcessingTimeWindows>(std::move(windows), parts);
 }
 
 }  // namespace weir::internal

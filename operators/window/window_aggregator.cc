@@ -1,5 +1,7 @@
 #include "operators/window/window_aggregator.h"
 
+#include <weir/operators/internal/processor_host.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -15,7 +17,9 @@ WindowAggregator::WindowAggregator(const WindowParts& parts)
       shape_(*parts.options.shape),
       input_(parts.input),
       rows_(parts.cache.store()),
-      open_from_(parts.open_from) {
+      open_from_(parts.open_from),
+      host_(parts.host),
+      processing_time_(parts.processing_time) {
   if (!emits_on_close()) {
     const bool can_delete = !input_.is_count || shape_.kind == WindowKind::kSession;
     cache_.set_emission(*this, can_delete, parts.sends_old_values);
@@ -45,7 +49,7 @@ bool WindowAggregator::init() {
 }
 
 bool WindowAggregator::process(ByteView key, Flow& flow) {
-  const Timestamp time = flow.record.timestamp;
+  const Timestamp time = window_time(flow);
   if (time < 0 || time > kWindowTimeMax) [[unlikely]] {
     site_.task.reject(ErrorStage::kProcessing,
                       Error(Errc::kInvalidTimestamp,
@@ -183,7 +187,26 @@ void WindowAggregator::forward(const state::TimedRow& row, WindowResult result, 
     flow.record.timestamp = shape_.is_aligned() ? result.end - 1 : result.end;
   }
   flow.has_key_bytes = false;
+  const Counter& skipped = site_.task.dropped_counter(DropReason::kProduction);
+  const auto skipped_before = skipped.value();
   site_.guard(flow, [&] { input_.types.forward(result, flow); });
+  if (options_.result_time == ResultTime::kWindowEnd && skipped.value() != skipped_before)
+      [[unlikely]] {
+    refuse_early_loss(flow);
+  }
+}
+
+// A topic may refuse the result of a window that has not ended only because of its timestamp.
+// Failing keeps the window open, so the result is written when the window ends.
+void WindowAggregator::refuse_early_loss(const Flow& flow) {
+  if (flow.record.timestamp > std::max(flow.record.stream_time, host_.wall_clock_time())) {
+    site_.task.fail(Error(
+        Errc::kInvalidTimestamp,
+        fmt::format("store '{}': a result with the future timestamp {} could not be written, and "
+                    "its window stays open. Start again, and call finish_input() only after that "
+                    "time or after raising the topic's message.timestamp.after.max.ms",
+                    rows().options().name, flow.record.timestamp)));
+  }
 }
 
 void WindowAggregator::advance_time(Timestamp time, Flow& flow) {

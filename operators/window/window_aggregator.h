@@ -23,6 +23,10 @@ struct WindowParts {
   // place of the event time, so that a longer grace period in a later run reopens no window.
   Timestamp& open_from;
   bool sends_old_values = false;
+  ProcessorHost& host;
+  // In processing time, chooses the windows of the current record. It is committed with the task,
+  // and is ahead of the clock after the end of the input or if the clock was set back.
+  Timestamp* processing_time = nullptr;
 };
 
 // What all kinds of windows share: event time, writing aggregates, and emitting them on update or
@@ -91,6 +95,10 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
     return *entry;
   }
 
+  // The time that chooses the record's windows.
+  Timestamp window_time(const Flow& flow) const {
+    return processing_time_ == nullptr ? flow.record.timestamp : *processing_time_;
+  }
   const WindowShape& shape() const { return shape_; }
   Timestamp open_from() const { return open_from_; }
   // Time windows at lower positions count as absent.
@@ -113,6 +121,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   }
   bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
+  void refuse_early_loss(const Flow& flow);
   void emit_closed(Timestamp from, const Flow& flow);
 
   NodeSite site_;
@@ -123,6 +132,8 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   WindowInput input_;
   state::TimedStore rows_;
   Timestamp& open_from_;
+  ProcessorHost& host_;
+  const Timestamp* processing_time_;
   Timestamp next_close_ = 0;    // open_from_ does not change before this time
   Timestamp pending_from_ = 0;  // no window that awaits emission has a lower position
   Timestamp time_ = 0;          // the highest seen in this run
@@ -139,9 +150,8 @@ std::unique_ptr<WindowLogic> make_pane_counter(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_sliding_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_session_aggregator(const WindowParts& parts);
 std::unique_ptr<WindowLogic> make_window_top(const WindowParts& parts);
-// Drives `windows` with the clock. `time` is committed with the task.
+// Drives `windows` with the clock.
 std::unique_ptr<WindowLogic> make_processing_time_windows(std::unique_ptr<WindowLogic> windows,
-                                                          const WindowParts& parts,
-                                                          ProcessorHost& host, Timestamp& time);
+                                                          const WindowParts& parts);
 
 }  // namespace weir::internal

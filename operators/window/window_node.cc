@@ -45,11 +45,13 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
       .options = options,
       .input = input,
       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),
-      .sends_old_values = slot.sends_old_values};
+      .sends_old_values = slot.sends_old_values,
+      .host = wiring.processor_host(),
+      .processing_time =
+          options.shape->is_processing_time ? &wiring.operator_time(store + ":clock") : nullptr};
   logic_ = make_window_logic(parts);
   if (options.shape->is_processing_time) {
-    logic_ = make_processing_time_windows(std::move(logic_), parts, wiring.processor_host(),
-                                          wiring.operator_time(store + ":clock"));
+    logic_ = make_processing_time_windows(std::move(logic_), parts);
   }
   if (options.late_topic.has_value()) {
     late_records_ = &wiring.sink(*options.late_topic);
