@@ -50,7 +50,7 @@ using SchemaHandle = std::shared_ptr<const RegisteredSchema>;
 //
 // Errors:    kNotFound only if the registry answered that the schema or subject does not exist;
 //            kInvalidArgument for an invalid or incompatible schema; kUnauthorized; kUnavailable
-//            for every other failure, which a later call may not have.
+//            for a failure that a later call may not have; kInvalidConfig if its topic is unusable.
 // Threading: thread-safe. A call can block for a bounded time.
 class SchemaRegistry {
  public:
