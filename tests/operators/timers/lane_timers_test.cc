@@ -16,7 +16,6 @@ namespace {
 using std::chrono::milliseconds;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
-using ::testing::IsEmpty;
 using testing::TopologyTestDriver;
 
 constexpr Topic<Text, Text> kIn{"in"};
@@ -141,11 +140,12 @@ TEST_P(LaneTimersModel, FireOnceInTheOrderOfTheirKeyAcrossCrashes) {
     } else {
       timers.emplace(time, key);
     }
-    if (now % 50 == 0) {
+    if (now == 150) {
+      world.run_to_end(topology);  // the other runs may all crash before their first commit
+    } else if (now % 50 == 0) {
       world.run_and_crash(topology, 30);
     }
   }
-  EXPECT_THAT(world.read("out"), ::testing::Not(IsEmpty()));
   world.finish_input(*world.run_to_end(topology));
   fire_until(INT64_MAX);
   world.expect_output("out", expected);

@@ -249,11 +249,12 @@ TEST_P(TimersModel, EventTimeTimersFireOnceAndInOrderAcrossPartitionsAndCrashes)
       model[time] = random_key();
       world_.send("in", {now, model[time], "+" + std::to_string(time)});
     }
-    if (i % 40 == 0) {
+    if (i == 200) {
+      world_.run_to_end(topology);  // the other runs may all crash before their first commit
+    } else if (i % 40 == 0) {
       world_.run_and_crash(topology, 25);
     }
   }
-  EXPECT_THAT(world_.read("out"), ::testing::Not(IsEmpty()));
   world_.finish_input(*world_.run_to_end(topology));
   std::vector<TimedText> expected;
   for (const auto& [time, key] : model) {
