@@ -7,12 +7,25 @@
 
 #include <fmt/core.h>
 
+#include <atomic>
+
 namespace weir {
 namespace {
 
 using state::OutputSchema;
 using state::SerdeCache;
 using state::WriterSchemas;
+
+// Covers all topics of the process, because a serde does not know which of them are joined.
+void warn_if_key_schemas_differ(const avro::Schema& schema, std::string_view topic) {
+  static std::atomic<std::uint64_t> last_id{0};
+  if (const std::uint64_t id = last_id.exchange(schema.id()); id != 0 && id != schema.id()) {
+    WEIR_WARN(
+        "generic Avro keys of different schemas are never equal; read them as a struct to join "
+        "or aggregate them topic={}",
+        topic);
+  }
+}
 
 // Converts from the serde's own schema to the latest version.
 struct AvroConversion {
@@ -130,11 +143,8 @@ Result<avro::Value> Serde<avro::Value>::read(ByteView bytes, SerdeContext& conte
   WEIR_TRY_ASSIGN(SerdeCache* const cache, SerdeCache::of(context, SchemaFormat::kAvro));
   const auto prepare = [&](WriterSchemas::Entry& entry) {
     const avro::Schema& schema = state::avro_schema_of(*entry.schema->parsed);
-    if (context.is_key && cache->note_avro_schema(schema.id())) {
-      WEIR_WARN(
-          "generic Avro keys of different schemas are never equal; read them as a struct to join "
-          "or aggregate them topic={}",
-          context.topic);
+    if (context.is_key) {
+      warn_if_key_schemas_differ(schema, context.topic);
     }
     entry.plan = std::make_shared<avro::Resolver>(schema);
     return Status();

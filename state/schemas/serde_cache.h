@@ -43,10 +43,6 @@ class SerdeCache {
   const SerdeSettings& settings() const { return settings_; }
   const TopicSubjects& subjects() const { return subjects_; }
   std::string& scratch() { return scratch_; }
-  // Notes the avro::Schema::id() of a writer. Returns whether it differs from the previous one.
-  bool note_avro_schema(std::uint64_t id) {
-    return std::exchange(avro_schema_, id).value_or(id) != id;
-  }
 
   // Finds the writer's schema. `prepare` runs once for each and can set the entry's plan. If it
   // fails, all records of that schema have its error; kCorrupt means that the type cannot read them.
@@ -95,7 +91,6 @@ class SerdeCache {
   WriterSchemas writers_;
   std::map<std::string, OutputSchema, std::less<>> outputs_;
   std::string scratch_;
-  std::optional<std::uint64_t> avro_schema_;
 };
 
 // "the schema with id 7", for messages.

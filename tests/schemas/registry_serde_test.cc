@@ -228,13 +228,17 @@ TEST_F(RegistrySerde, GenericValuesAndScalarsKeepTheirSchemas) {
 }
 
 TEST_F(RegistrySerde, WarnsOfGenericKeysWithDifferentSchemas) {
-  const testing::CapturedLog log;
-  context.is_key = true;
-  for (const char* schema : {R"("int")", R"({"type":"int"})", R"("long")"}) {
-    EXPECT_EQ(log.text(), "");
+  const auto read_from_another_topic = [&](const char* schema) {
+    context.is_key = true;
+    context.cache.reset();
     const std::int32_t id = registry->add("s", {SchemaFormat::kAvro, schema, {}});
     EXPECT_EQ(read_outcome<Serde<avro::Value>>("00 0000000" + std::to_string(id) + "02"), "OK");
-  }
+  };
+  read_from_another_topic(R"("int")");
+  const testing::CapturedLog log;
+  read_from_another_topic(R"({"type":"int"})");
+  EXPECT_EQ(log.text(), "");
+  read_from_another_topic(R"("long")");
   EXPECT_THAT(log.text(), ::testing::HasSubstr("never equal"));
 }
 
