@@ -230,5 +230,42 @@ TEST(FutureResults, AreNotSkipped) {
   EXPECT_THAT(Text(finished.error().message()), HasSubstr("future timestamp 172799999"));
 }
 
+TEST(FutureResults, AreWrittenAfterARestartIfATopicRefusedThem) {
+  StreamBuilder builder;
+  builder.from(kInput)
+      .group_by_key()
+      .windowed_by(days())
+      .emit(Emit::kOnClose, ResultTime::kWindowEnd)
+      .count({"counts"})
+      .to_stream()
+      .select_key(&window_key)
+      .to(kNumbers);
+  const Topology topology = std::move(builder).build();
+  for (const char* guarantee : {"at_least_once", "exactly_once_v2"}) {
+    UpgradeWorld world;
+    world.guarantee = guarantee;
+    world.on_exception = "continue";
+    world.send("aa");
+    {
+      const std::unique_ptr<App> app = world.create(topology);
+      ASSERT_TRUE(app->start().ok());
+      ASSERT_TRUE(drain(world, *app).ok());
+      world.memory.fail_next(testing::MemoryBackend::FaultPoint::kSend,
+                             Error(Errc::kInvalidTimestamp, "too far ahead"));
+      const auto watch = app->finish_input();
+      ASSERT_TRUE(watch.ok());
+      const Status finished = step_until(world, *app, [&] {
+        const Result<bool> done = (*watch)->done();  // starts the closing rounds
+        return done.ok() && *done;
+      });
+      ASSERT_FALSE(finished.ok());
+      EXPECT_THAT(Text(finished.error().message()), HasSubstr("too far ahead"));
+    }
+    world.send("a");
+    world.produce("in", 0, {{ByteView("b"), ByteView("b"), 86'400'000, {}}});
+    EXPECT_EQ(world.run(topology), each_has("a", 3)) << guarantee;
+  }
+}
+
 }  // namespace
 }  // namespace weir::test::skipped_and_discarded_test
