@@ -1,5 +1,7 @@
 #include "operators/upgrade/migration_planner.h"
 
+#include "operators/upgrade/companion_stores.h"
+
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
@@ -42,6 +44,7 @@ Result<Migration> MigrationPlanner::run() {
       WEIR_TRY(drop_state(change.before, change.conflict));
     }
   }
+  WEIR_TRY(refuse_separated_stores(changes));
   for (const RecordedState& state : states_of(after_)) {
     if (!carried.contains(state.changelog)) {
       WEIR_TRY(add_state(state));
@@ -217,6 +220,18 @@ Status MigrationPlanner::refuse_state(const Migration::State& state, const std::
   conflicts_.push_back(
       fmt::format("{}: {}, or delete the state with weir.upgrade.accept=discard:{}", before.label(),
                   conflict, before.name));
+  return {};
+}
+
+Status MigrationPlanner::refuse_separated_stores(const PlanChanges& changes) {
+  WEIR_TRY_ASSIGN(const std::vector<SeparatedStore> stores,
+                  find_separated_stores(parts_.log, parts_.plan, changes, migration_));
+  for (const SeparatedStore& store : stores) {
+    std::erase_if(migration_.states, [&](const Migration::State& step) {
+      return step.before.changelog == store.state.before.changelog;
+    });
+    WEIR_TRY(refuse_state(store.state, store.conflict));
+  }
   return {};
 }
 

@@ -65,6 +65,7 @@ class MigrationPlanner {
   void lose_data(const std::string& topic, const std::string& conflict);
   Status add_state(const RecordedState& state);
   Status refuse_state(const Migration::State& state, const std::string& conflict);
+  Status refuse_separated_stores(const PlanChanges& changes);
   Status carry_state(Migration::State state);
   Status place_state(Migration::State state, std::int32_t partitions);
   Status check_empty_start(const RecordedState& state);
