@@ -299,6 +299,25 @@ class Postgres(ExportCase):
         self.export()
         self.assertEqual(self.rows("SELECT value FROM t"), [(1,)])
 
+    def test_a_change_of_mode_is_an_error_with_a_remedy_that_works(self):
+        self.create()
+        self.send([("a", "1"), ("b", "2")])
+        self.export("--mode", "upsert")
+        owner = self.sql("SELECT owner FROM weir_export_offsets")
+        self.send([("a", None), ("c", None)])
+        self.export(code=2)
+        self.assertIn("pass --mode upsert", self.stderr)
+        remedy = re.search(r"run: (UPDATE .* topic = 't')", self.stderr)[1]
+        self.assertEqual(self.sql("SELECT owner FROM weir_export_offsets"), owner)
+        self.export("--mode", "upsert")
+        self.assertEqual(self.rows("SELECT _key, value FROM t"), [("b", 2)])
+        self.sql(remedy)
+        self.send([("d", "4")])
+        self.export()
+        self.assertEqual(self.rows("SELECT _key, value FROM t ORDER BY 1"), [("b", 2), ("d", 4)])
+        self.export("--mode", "upsert", code=2)
+        self.assertIn("pass --mode append", self.stderr)
+
     def test_unsuitable_tables_are_refused(self):
         self.sql("CREATE UNLOGGED TABLE fast (value int); CREATE TABLE plain (value int);"
                  "CREATE TABLE heap (_key text)")

@@ -5,12 +5,13 @@
 namespace weir::exporting {
 
 OffsetsRow::OffsetsRow(Connection& connection, TableName table, std::string topic,
-                       std::string owner)
+                       std::string owner, std::string mode)
     : connection_(connection),
       table_(std::move(table)),
       offsets_{table_.schema, "weir_export_offsets"},
       topic_(std::move(topic)),
-      owner_(std::move(owner)) {}
+      owner_(std::move(owner)),
+      mode_(std::move(mode)) {}
 
 // CREATE TABLE IF NOT EXISTS alone would need the privilege even if the table exists.
 Status OffsetsRow::create_table_if_missing() {
@@ -38,8 +39,8 @@ Result<std::optional<ExportPosition>> OffsetsRow::lock() {
   WEIR_TRY_ASSIGN(
       const Rows row,
       connection_.query(fmt::format("SELECT owner, position, relation IS NULL OR relation = "
-                                    "to_regclass($3) FROM {} WHERE table_name = $1 AND topic = $2 "
-                                    "FOR UPDATE",
+                                    "to_regclass($3), position->>'mode' FROM {} "
+                                    "WHERE table_name = $1 AND topic = $2 FOR UPDATE",
                                     offsets_.sql()),
                         {table_.table, topic_, table_.sql()}));
   if (row.size() == 0 || row.text(0, 0) != owner_) {
@@ -58,6 +59,15 @@ Result<std::optional<ExportPosition>> OffsetsRow::lock() {
             "WHERE table_name = '{3}'",
             table_.text(), topic_, offsets_.sql(), table_.table));
   }
+  if (!row.is_null(0, 3) && row.text(0, 3) != mode_) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("topic {0} was exported to table {1} in mode {2}, but this export has mode "
+                    "{3}; pass --mode {2}, or choose another --table. To change the mode and keep "
+                    "the rows, run: UPDATE {4} SET position = position - 'mode' "
+                    "WHERE table_name = '{5}' AND topic = '{0}'",
+                    topic_, table_.text(), row.text(0, 3), mode_, offsets_.sql(), table_.table));
+  }
   if (row.is_null(0, 1)) {
     return std::optional<ExportPosition>();
   }
@@ -69,10 +79,11 @@ Result<std::optional<ExportPosition>> OffsetsRow::lock() {
 }
 
 Status OffsetsRow::store(const ExportPosition& position) {
-  return connection_.execute(fmt::format("UPDATE {} SET position = $3, relation = to_regclass($4) "
-                                         "WHERE table_name = $1 AND topic = $2",
-                                         offsets_.sql()),
-                             {table_.table, topic_, position.to_json(), table_.sql()});
+  return connection_.execute(
+      fmt::format("UPDATE {} SET position = $3::jsonb || jsonb_build_object('mode', $5::text), "
+                  "relation = to_regclass($4) WHERE table_name = $1 AND topic = $2",
+                  offsets_.sql()),
+      {table_.table, topic_, position.to_json(), table_.sql(), mode_});
 }
 
 }  // namespace weir::exporting

@@ -14,12 +14,13 @@ namespace weir::exporting {
 // All calls run inside the caller's transaction. It borrows the connection.
 class OffsetsRow {
  public:
-  OffsetsRow(Connection& connection, TableName table, std::string topic, std::string owner);
+  OffsetsRow(Connection& connection, TableName table, std::string topic, std::string owner,
+             std::string mode);
 
   // Creates the row and its table if necessary, and becomes the owner.
   Status take_over();
   // Returns the stored position. Errors: kFenced; kInvalidConfig if the exported table was dropped
-  // or replaced.
+  // or replaced, or was written in another mode.
   Result<std::optional<ExportPosition>> lock();
   Status store(const ExportPosition& position);
 
@@ -31,6 +32,7 @@ class OffsetsRow {
   TableName offsets_;
   std::string topic_;
   std::string owner_;
+  std::string mode_;  // "append" or "upsert"
 };
 
 }  // namespace weir::exporting

@@ -106,7 +106,8 @@ class PostgresDestination final : public ExportDestination {
         const TableName table,
         TableName::resolve(
             *connection_, options_.table.empty() ? quote_identifier(table_text_) : options_.table));
-    offsets_.emplace(*connection_, table, topic, owner_);
+    offsets_.emplace(*connection_, table, topic, owner_,
+                     applies_tombstones() ? "upsert" : "append");
     writer_.emplace(*connection_, table, options_);
 
     WEIR_TRY(connection_->execute(kBegin));
