@@ -151,8 +151,13 @@ Result<avro::Value> Serde<avro::Value>::read(ByteView bytes, SerdeContext& conte
   };
   WEIR_TRY_ASSIGN(const auto payload, cache->read(bytes, context.headers, prepare));
   const avro::Resolver& resolver = resolver_of(payload);
-  return avro::Value::decode(resolver, state::avro_encoding_of_payload(
-                                           resolver.writer(), payload.bytes, cache->scratch()));
+  const ByteView encoding =
+      state::avro_encoding_of_payload(resolver.writer(), payload.bytes, cache->scratch());
+  Result<avro::Value> value = avro::Value::decode(resolver, encoding);
+  if (!value.ok()) [[unlikely]] {
+    return state::with_registry_hint(value.error());
+  }
+  return value;
 }
 
 Status Serde<avro::Value>::write(const avro::Value& value, std::string& out,

@@ -20,7 +20,10 @@ Result<std::shared_ptr<const WriterSchema>> RecordDecoder::to_json(ByteView byte
                                                                    std::string& out) {
   WEIR_TRY_ASSIGN(const auto payload, impl_->schemas.read(bytes, headers));
   const std::shared_ptr<const WriterSchema>& schema = payload.entry->schema;
-  WEIR_TRY(schema->parsed->to_json(payload.bytes, schema->message_indexes, out));
+  const Status printed = schema->parsed->to_json(payload.bytes, schema->message_indexes, out);
+  if (!printed.ok()) {
+    return state::with_registry_hint(printed.error());
+  }
   return schema;
 }
 

@@ -41,19 +41,22 @@ Status SerdeCache::check_format(const WriterSchema& schema) const {
   return Error(
       Errc::kCorrupt,
       fmt::format("{} has type {}, but the serde reads {}; choose the serde for that "
-                  "type, and check that this is the topic's registry",
+                  "type",
                   schema_title(*schema.registered), schema_format_name(schema.parsed->format()),
                   schema_format_name(format_)));
 }
 
 // The usual cause is a mistake in the program, for which `continue` would skip the whole topic.
 Status SerdeCache::apply_mismatch_setting(Status verdict) const {
-  if (verdict.ok() || verdict.error().code() != Errc::kCorrupt ||
-      settings_.is_mismatch_bad_record) {
+  if (verdict.ok() || verdict.error().code() != Errc::kCorrupt) {
     return verdict;
   }
+  const Error mismatch = with_registry_hint(verdict.error());
+  if (settings_.is_mismatch_bad_record) {
+    return mismatch;
+  }
   return Error(Errc::kInvalidConfig,
-               verdict.error().message() +
+               mismatch.message() +
                    " (weir.schema.mismatch=bad_record leaves such records to the error policy)");
 }
 

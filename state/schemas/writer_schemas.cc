@@ -7,6 +7,12 @@
 
 namespace weir::state {
 
+Error with_registry_hint(const Error& error) {
+  return Error(error.code(), error.message() +
+                                 "; check that the schema registry (schema.registry.url) is the "
+                                 "one that the topic's producers use");
+}
+
 Error as_setup_error(const Error& error, std::string_view context) {
   return Error(is_serde_outage(error.code()) ? error.code() : Errc::kInvalidConfig, error.message())
       .with_context(context);
@@ -41,10 +47,8 @@ Result<WriterSchemas::Known*> WriterSchemas::fetch(const SchemaId& id) {
     found = registry_.schema_by_id(id.number);
   }
   if (!found.ok() && found.error().code() == Errc::kNotFound) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("the schema registry has no schema with {}; check that it is the "
-                             "registry that the topic's producers use",
-                             id.to_string()));
+    return with_registry_hint(Error(
+        Errc::kCorrupt, fmt::format("the schema registry has no schema with {}", id.to_string())));
   }
   const std::string context = fmt::format("cannot load the schema with {}", id.to_string());
   if (!found.ok()) {

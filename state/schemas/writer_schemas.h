@@ -52,6 +52,9 @@ class WriterSchemas {
   std::vector<std::int32_t> indexes_;  // of the current record
 };
 
+// Adds the advice for an id that is unknown or may name another schema than the producer's.
+Error with_registry_hint(const Error& error);
+
 // Changes the code of an error that is no outage to kInvalidConfig, so that nobody takes it for a
 // bad record.
 Error as_setup_error(const Error& error, std::string_view context);

@@ -149,6 +149,18 @@ TEST_F(RegistrySerde, OnlyBadBytesAndUnknownIdsAreBadRecords) {
   EXPECT_THAT(read_outcome<Avro>("00 00000003 00"), is_error(Errc::kCorrupt, "PROTOBUF"));
 }
 
+TEST_F(RegistrySerde, SuspectsTheRegistryIfAnIdNamesAnotherSchema) {
+  registry->add("s", {SchemaFormat::kAvro, R"({"type":"fixed","name":"Total","size":16})", {}});
+  const std::string hex = "00 00000001 06746561 f403";
+  EXPECT_THAT(read_outcome<Avro>(hex), is_error(Errc::kInvalidConfig, "schema.registry.url"));
+  configure({});
+  EXPECT_THAT(read_outcome<Serde<avro::Value>>(hex), is_error(Errc::kCorrupt, "producers use"));
+  RecordDecoder decoder(*registry, RecordPart::kValue);
+  std::string json;
+  EXPECT_THAT(outcome(decoder.to_json(from_hex(hex), {}, json).status()),
+              is_error(Errc::kCorrupt, "producers use"));
+}
+
 TEST_F(RegistrySerde, NamesTheNextStepWithoutARegistryOrWithBadSettings) {
   configure({{"value.subject.name.strategy", "Record"}});
   EXPECT_THAT(written<Avro>(Order()), is_error(Errc::kInvalidConfig, "RecordNameStrategy"));
