@@ -52,6 +52,10 @@ struct StepGraph {
   std::vector<std::string> problems;  // at most 20
 };
 
+// Whether `bytes` are a valid value of the writer with a type or symbol that the reader cannot
+// read. It compiles a plan, so it is only for classifying a failure.
+bool is_schema_mismatch(const Resolver& resolver, ByteView bytes);
+
 std::string unknown_symbol(const Node& reader, std::string_view symbol);
 
 }  // namespace weir::avro::detail

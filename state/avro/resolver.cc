@@ -35,8 +35,11 @@ class Converter {
       case Step::Kind::kFail:
         break;
     }
+    has_mismatch_ = true;
     return in_.fail(step.problem);
   }
+
+  bool has_mismatch() const { return has_mismatch_; }
 
   bool fits() {
     return out_.size() - start_ <= bytes_max_ ||
@@ -115,6 +118,7 @@ class Converter {
       return false;
     }
     if (step.targets[index] == Step::kDropped) {
+      has_mismatch_ = true;
       return in_.fail(unknown_symbol(*step.reader, step.writer->symbols[index]));
     }
     put_count(step.targets[index], out_);
@@ -207,9 +211,22 @@ class Converter {
   std::string& out_;
   std::size_t start_;
   std::size_t bytes_max_;
+  bool has_mismatch_ = false;
 };
 
 }  // namespace
+
+bool is_schema_mismatch(const Resolver& resolver, ByteView bytes) {
+  if (!validate(resolver.writer().root(), bytes).ok()) {
+    return false;
+  }
+  const StepGraph plan(resolver.reader().root(), resolver.writer().root(), Rules::kConverting);
+  Input in(bytes, resolver.limits());
+  std::string out;
+  Converter converter(in, out, resolver.limits().bytes_max);
+  return !converter.convert(plan.root()) && converter.has_mismatch();
+}
+
 }  // namespace detail
 
 struct Resolver::Plan : detail::StepGraph {

@@ -119,9 +119,15 @@ Status internal::read_registry_avro(ByteView bytes, SerdeContext& context,
   WEIR_TRY_ASSIGN(SerdeCache* const cache, open_avro_cache(context, schema));
   WEIR_TRY_ASSIGN(const auto payload, cache->read(bytes, context.headers, prepare));
   const avro::Resolver& resolver = resolver_of(payload);
-  return avro::detail::read_shaped(
-      resolver, state::avro_encoding_of_payload(resolver.writer(), payload.bytes, cache->scratch()),
-      shape, value);
+  const ByteView encoding =
+      state::avro_encoding_of_payload(resolver.writer(), payload.bytes, cache->scratch());
+  Status status = avro::detail::read_shaped(resolver, encoding, shape, value);
+  // A mismatch in a union, a container or an enum shows only in the values that reach it.
+  if (!status.ok() && !cache->settings().is_mismatch_bad_record &&
+      avro::detail::is_schema_mismatch(resolver, encoding)) [[unlikely]] {
+    return cache->apply_mismatch_setting(std::move(status));
+  }
+  return status;
 }
 
 Status internal::write_registry_avro(const void* value, const avro::detail::Shape& shape,

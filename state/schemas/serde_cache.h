@@ -58,6 +58,9 @@ class SerdeCache {
     return payload;
   }
 
+  // Turns kCorrupt, here a schema that the type cannot read, into what weir.schema.mismatch asks.
+  Status apply_mismatch_setting(Status verdict) const;
+
   // Null until add_output() has been called with the same key.
   const OutputSchema* find_output(std::string_view key = {}) const {
     const auto found = outputs_.find(key);
@@ -82,7 +85,6 @@ class SerdeCache {
  private:
   static Status create(SerdeContext& context, SchemaFormat format);
   Status check_format(const WriterSchema& schema) const;
-  Status apply_mismatch_setting(Status verdict) const;
 
   const std::shared_ptr<SchemaRegistry> registry_;  // the cache can outlive the environment
   const SerdeSettings settings_;

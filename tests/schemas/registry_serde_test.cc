@@ -161,6 +161,18 @@ TEST_F(RegistrySerde, SuspectsTheRegistryIfAnIdNamesAnotherSchema) {
               is_error(Errc::kCorrupt, "producers use"));
 }
 
+TEST_F(RegistrySerde, AMismatchInAUnionFollowsTheMismatchSetting) {
+  registry->add("s", avro_order(R"({"name":"item","type":"string"},
+                                   {"name":"cents","type":["long","string"]})"));
+  const std::string text_branch = "00 00000001 06746561 02 0261";
+  EXPECT_THAT(read_outcome<Avro>(text_branch),
+              is_error(Errc::kInvalidConfig, "weir.schema.mismatch"));
+  EXPECT_EQ(read_outcome<Avro>("00 00000001 06746561 00 f403"), "OK");
+  EXPECT_THAT(read_outcome<Avro>("00 00000001 06746561 02 08"), is_error(Errc::kCorrupt, "cents"));
+  configure({{"weir.schema.mismatch", "bad_record"}});
+  EXPECT_THAT(read_outcome<Avro>(text_branch), is_error(Errc::kCorrupt, "cannot be read as"));
+}
+
 TEST_F(RegistrySerde, NamesTheNextStepWithoutARegistryOrWithBadSettings) {
   configure({{"value.subject.name.strategy", "Record"}});
   EXPECT_THAT(written<Avro>(Order()), is_error(Errc::kInvalidConfig, "RecordNameStrategy"));
