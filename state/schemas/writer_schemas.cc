@@ -39,6 +39,11 @@ Result<WriterSchemas::Payload> WriterSchemas::read(ByteView bytes, HeadersView h
 }
 
 Result<WriterSchemas::Known*> WriterSchemas::fetch(const SchemaId& id) {
+  if (id.guid.is_zero() && id.number == 0) {
+    return Error(Errc::kCorrupt,
+                 "0 is not a schema id, so the bytes are probably a plain number; read them as "
+                 "one, for example with --value-format long or --key-format long");
+  }
   // Registries answer a request for an id that is not positive with all kinds of errors.
   Result<SchemaHandle> found = Error(Errc::kNotFound, "");
   if (!id.guid.is_zero()) {

@@ -107,6 +107,7 @@ class Files(ExportCase):
         self.word_count("--text", "-", stdin=b"b a b\n")
         self.export(topic="word-counts", code=1)
         self.assertIn("--value-format", self.stderr)
+        self.assertNotIn("registry", self.stderr)
         self.export("--value-format", "long", topic="word-counts")
         self.assertEqual({line["key"]: line["value"] for line in self.lines()}, {"a": 1, "b": 2})
 

@@ -141,6 +141,7 @@ TEST_F(RegistrySerde, OnlyBadBytesAndUnknownIdsAreBadRecords) {
   EXPECT_THAT(read_outcome<Avro>("00 00000003 00"), is_error(Errc::kInvalidConfig, "PROTOBUF"));
   EXPECT_THAT(read_outcome<Avro>("00 00000004"), is_error(Errc::kInvalidConfig, "id 4"));
   EXPECT_THAT(read_outcome<Avro>("00 00000009"), is_error(Errc::kCorrupt, "no schema with id 9"));
+  EXPECT_THAT(read_outcome<Avro>("00 00000000 000007"), is_error(Errc::kCorrupt, "plain number"));
   EXPECT_THAT(read_outcome<Avro>("00 ffffffff"), is_error(Errc::kCorrupt, "id -1"));
   EXPECT_THAT(read_outcome<Avro>("00 0000"), is_error(Errc::kCorrupt, "no schema id"));
   EXPECT_THAT(read_outcome<Avro>("7b7d"), is_error(Errc::kCorrupt, "JsonSerde"));
