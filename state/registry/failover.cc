@@ -39,13 +39,15 @@ Status Reply::to_status() const {
   if (error_code && (status == 409 || status == 413 || status == 422)) {
     return Error(Errc::kInvalidArgument, answer);
   }
-  return Error(
-      Errc::kUnavailable,
-      fmt::format("{}; {}", answer,
-                  is_temporary_status(status)
-                      ? "check the registry's log"
-                      : "check that schema.registry.url is the registry's own address, "
-                        "including its path, and that the registry supports this request"));
+  if (is_temporary_status(status)) {
+    return Error(Errc::kUnavailable, answer + "; check the registry's log");
+  }
+  // The server's text comes last, because it can be a long list of its routes.
+  return Error(Errc::kUnavailable,
+               fmt::format("the schema registry at {} answered HTTP {}; check that "
+                           "schema.registry.url is the registry's own address, including its path, "
+                           "and that the registry supports this request{}{}",
+                           url, status, message.empty() ? "" : ". The server said: ", message));
 }
 
 Duration Failover::pause_after(int failures) const {
