@@ -85,6 +85,10 @@ std::optional<std::string> plain_bytes_of(const Node& node, const JsonTree& json
   }
 }
 
+std::string no_such_field(const Node& record, std::string_view name) {
+  return fmt::format("{} has no field {}", describe(record), json_string(name.substr(0, 200)));
+}
+
 }  // namespace
 
 bool JsonEncoder::mismatch(const Node& node, const JsonTree& json) {
@@ -184,13 +188,23 @@ bool JsonEncoder::encode_record(const Node& node, const JsonTree& json) {
   }
   for (const Field& field : node.fields) {
     const auto member = members.extract(field.name);
-    if (!(member ? encode(*field.type, *member.mapped()) : encode_missing(field))) {
-      return walk_.within(field.name);
+    if (member ? encode(*field.type, *member.mapped()) : encode_missing(field)) {
+      continue;
     }
+    if (!member && dialect_ == Dialect::kPlain && !is_exhausted()) {
+      // A member that belongs to no field may be this one, misspelled.
+      for (const Field& known : node.fields) {
+        members.erase(known.name);
+      }
+      if (!members.empty()) {
+        walk_.fail("it is missing and has no default, and " +
+                   no_such_field(node, members.begin()->first));
+      }
+    }
+    return walk_.within(field.name);
   }
   return members.empty() || dialect_ == Dialect::kDefault ||
-         walk_.fail(fmt::format("{} has no field {}", describe(node),
-                                json_string(members.begin()->first.substr(0, 200))));
+         walk_.fail(no_such_field(node, members.begin()->first));
 }
 
 bool JsonEncoder::encode_array(const Node& node, const JsonTree& json) {

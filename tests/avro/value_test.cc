@@ -77,6 +77,8 @@ TEST(AvroValue, RefusesJsonThatItWouldChange) {
   const std::string outer =
       record("{'name':'a','type':['null'," + record("{'name':'b','type':'int'}", "S") + "]}");
   EXPECT_THAT(hex_of(outer, "{'a':{}}"), HasSubstr("field a.b: it is missing"));
+  EXPECT_THAT(hex_of(outer, "{'a':{'bb':1}}"),
+              HasSubstr("a.b: it is missing and has no default, and record S has no field \"bb\""));
   EXPECT_THAT(hex_of(outer, "{'typo':1}"), HasSubstr("record R has no field \"typo\""));
 }
 
