@@ -153,6 +153,14 @@ class Postgres(ExportCase):
         self.assertEqual(sorted(self.skipped()), [4, 5, 6])
         self.assertEqual(self.rows("SELECT * FROM t"), [(1, "a", 3, "new")])
 
+    def test_an_upsert_error_names_the_exported_table(self):
+        self.sql("CREATE TABLE t (_key text PRIMARY KEY, n inet)")
+        self.create()
+        self.send([("k", {"n": "x"})])
+        self.export("--mode", "upsert", code=1)
+        self.assertIn("COPY t, line 1, column n", self.stderr)
+        self.assertNotIn("weir_export_stage", self.stderr)
+
     def test_upsert_orders_a_key_in_two_partitions_by_time(self):
         self.create("--partitions", "2")
         for partition, value, when in ((1, b"2", 2000), (0, b"1", 1000)):

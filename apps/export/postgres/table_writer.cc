@@ -14,6 +14,17 @@ namespace {
 constexpr std::size_t kCopyPieceBytes = 32U << 10U;
 constexpr std::size_t kCopyRecordsMax = 1U << 20U;
 
+// The server names the temporary table into which an upsert copies.
+Error without_stage_table(const Error& error, const TableName& table) {
+  const std::string_view stage = kStageTable.substr(kStageTable.find('.') + 1);
+  std::string message = error.message();
+  for (std::size_t at = 0; (at = message.find(stage, at)) != std::string::npos;
+       at += table.table.size()) {
+    message.replace(at, stage.size(), table.table);
+  }
+  return Error(error.code(), std::move(message));
+}
+
 }  // namespace
 
 Status TableWriter::refresh_layout() {
@@ -43,7 +54,7 @@ Result<std::size_t> TableWriter::write(std::span<const ExportRecord> records) {
       return rows_;
     }
     if (loaded.error().code() != Errc::kInvalidRecord) {
-      return loaded.error();
+      return without_stage_table(loaded.error(), table_);
     }
     WEIR_TRY(connection_.execute("ROLLBACK TO weir_copy; RELEASE weir_copy"));
     if (has_changed_tables_) {
@@ -51,7 +62,7 @@ Result<std::size_t> TableWriter::write(std::span<const ExportRecord> records) {
       WEIR_TRY(refresh_layout());
     }
     if (rows_ <= 1) {
-      return loaded.error();
+      return without_stage_table(loaded.error(), table_);
     }
     records_max_ = rows_ / 2;
   }
