@@ -75,10 +75,14 @@ Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordVie
       return std::move(outage).error().with_context(
           fmt::format("{}-{} offset {}", table_.topic, partition.value(), record.offset.value()));
     } else if (context_.failed()) {
+      // No error policy applies to a wrong setup, such as a schema that the type cannot read.
+      const bool is_skippable = context_.status().error().code() != Errc::kInvalidConfig;
       return Error(context_.status().error())
-          .with_context(fmt::format("{}-{} offset {} (to skip such records, set "
-                                    "deserialization.exception.handler=continue)",
-                                    table_.topic, partition.value(), record.offset.value()));
+          .with_context(fmt::format(
+              "{}-{} offset {}{}", table_.topic, partition.value(), record.offset.value(),
+              is_skippable
+                  ? " (to skip such records, set deserialization.exception.handler=continue)"
+                  : ""));
     }
     if (store_.needs_early_commit()) {
       WEIR_TRY(publish());
