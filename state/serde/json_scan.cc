@@ -5,6 +5,8 @@
 #include <weir/runtime/json_text.h>
 
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <charconv>
 #include <cmath>
 #include <cstring>
@@ -12,6 +14,54 @@
 
 namespace weir::internal {
 namespace {
+
+template <class Word>
+Word word_at(const char* at) {
+  Word word = 0;
+  std::memcpy(&word, at, sizeof(word));
+  return word;
+}
+
+// Appends the digits that start the next eight bytes to `number`, and returns their count. A loop
+// over the digits would mispredict its end. Requires: little endian.
+[[gnu::always_inline]] inline int take_digits(const char* at, std::uint64_t& number) {
+  constexpr std::uint64_t kEachByte = 0x0101'0101'0101'0101;
+  static constexpr std::array<std::uint64_t, 9> kPowers{
+      1, 10, 100, 1'000, 10'000, 100'000, 1'000'000, 10'000'000, 100'000'000};
+  std::uint64_t digits = word_at<std::uint64_t>(at) ^ (kEachByte * '0');
+  const std::uint64_t above_nine = (digits | (digits + (kEachByte * 0x76))) & (kEachByte * 0x80);
+  const auto count = static_cast<unsigned>(std::countr_zero(above_nine)) / 8;
+  if (count == 0) {
+    return 0;
+  }
+  digits <<= 64 - (8 * count);
+  digits = ((digits * 10) + (digits >> 8U)) & 0x00ff'00ff'00ff'00ffU;
+  digits = ((digits * 100) + (digits >> 16U)) & 0x0000'ffff'0000'ffffU;
+  digits = ((digits * 10'000) + (digits >> 32U)) & 0xffff'ffffU;
+  number = (number * kPowers[count]) + digits;
+  return static_cast<int>(count);
+}
+
+// Compares the first and the last bytes, which cover most names without a call of memcmp().
+template <class Word>
+bool has_same_ends(std::string_view a, std::string_view b) {
+  const std::size_t last = a.size() - sizeof(Word);
+  return word_at<Word>(a.data()) == word_at<Word>(b.data()) &&
+         word_at<Word>(a.data() + last) == word_at<Word>(b.data() + last);
+}
+
+bool is_same_name(std::string_view a, std::string_view b) {
+  if (a.size() != b.size()) {
+    return false;
+  }
+  if (a.size() < 2 || a.size() > 16) {
+    return a == b;
+  }
+  if (a.size() < 4) {
+    return has_same_ends<std::uint16_t>(a, b);
+  }
+  return a.size() < 8 ? has_same_ends<std::uint32_t>(a, b) : has_same_ends<std::uint64_t>(a, b);
+}
 
 // Each function takes the position of a value and returns the one after it, or null to give up.
 class JsonScanner {
@@ -35,7 +85,7 @@ class JsonScanner {
     return at;
   }
 
-  const char* skip_space(const char* at) const {
+  [[gnu::always_inline]] const char* skip_space(const char* at) const {
     while (at != end_ && *at <= ' ' && (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t')) {
       ++at;
     }
@@ -80,7 +130,15 @@ class JsonScanner {
     const bool is_negative = is_at(at, '-');
     const char* const first = at + (is_negative ? 1 : 0);
     std::uint64_t magnitude = 0;
-    for (at = first; is_digit_at(at); ++at) {
+    at = first;
+    while (std::endian::native == std::endian::little && end_ - at >= 8) {
+      const int count = take_digits(at, magnitude);
+      at += count;
+      if (count < 8) {
+        break;
+      }
+    }
+    for (; is_digit_at(at); ++at) {
       magnitude = (10 * magnitude) + static_cast<std::uint64_t>(*at - '0');
     }
     if (at == first || at - first > kDigitsMax || (*first == '0' && at - first > 1)) {
@@ -188,10 +246,6 @@ class JsonScanner {
     }
     at = skip_space(at);
     return is_at(at, ':') ? skip_space(at + 1) : nullptr;
-  }
-
-  static bool is_same_name(std::string_view a, std::string_view b) {
-    return a.size() == b.size() && a.front() == b.front() && a == b;
   }
 
   [[gnu::flatten]] const char* read_members(const char* first, const JsonShape& shape,

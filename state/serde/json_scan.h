@@ -5,6 +5,7 @@
 
 #include <bit>
 #include <cstdint>
+#include <cstring>
 #include <utility>
 
 #ifdef __SSE2__
@@ -14,7 +15,7 @@
 namespace weir::internal {
 
 // The first quote, backslash, control character or byte above 0x7f; `end` if there is none.
-inline const char* find_json_special(const char* at, const char* end) {
+[[gnu::always_inline]] inline const char* find_json_special(const char* at, const char* end) {
 #ifdef __SSE2__
   // NOLINTBEGIN(portability-simd-intrinsics): the loop below is the portable form
   for (; end - at >= 16; at += 16) {
@@ -34,6 +35,10 @@ inline const char* find_json_special(const char* at, const char* end) {
   return at;
 }
 
+// Whether the value consists of one signed 64-bit number, which needs neither load() nor store().
+inline bool is_json_int64(const JsonShape& shape) {
+  return shape.size == sizeof(std::int64_t) && shape.is_signed;
+}
 inline std::uint64_t largest_json_integer(const JsonShape& shape) {
   return UINT64_MAX >> (64 - (8 * shape.size) + (shape.is_signed ? 1 : 0));
 }
@@ -41,7 +46,12 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
   return shape.is_signed ? -static_cast<std::int64_t>(largest_json_integer(shape)) - 1 : 0;
 }
 // False if the number is out of the type's range.
-inline bool store_json_integer(std::int64_t number, const JsonShape& shape, void* value) {
+[[gnu::always_inline]] inline bool store_json_integer(std::int64_t number, const JsonShape& shape,
+                                                      void* value) {
+  if (is_json_int64(shape)) [[likely]] {
+    std::memcpy(value, &number, sizeof(number));
+    return true;
+  }
   const bool fits = number >= smallest_json_integer(shape) &&
                     std::cmp_less_equal(number, largest_json_integer(shape));
   if (fits) {

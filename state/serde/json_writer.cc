@@ -72,6 +72,34 @@ class JsonOutput {
   std::array<char, 1024> buffer_;
 };
 
+// The eight decimal digits of a number below 10^8, one in each byte, the first in the lowest.
+std::uint64_t decimal_digits(std::uint64_t number) {
+  const std::uint64_t fours = (number / 10'000) | (number % 10'000 << 32U);
+  const std::uint64_t hundreds = (fours * 10'486 >> 20U) & 0x0000'007f'0000'007fU;
+  const std::uint64_t twos = hundreds | ((fours - (100 * hundreds)) << 16U);
+  const std::uint64_t tens = (twos * 103 >> 10U) & 0x000f'000f'000f'000fU;
+  return tens | ((twos - (10 * tens)) << 8U);
+}
+
+// Writes eight digits at a time, and up to seven bytes beyond the end that it returns.
+char* put_decimal(std::uint64_t number, char* text) {
+  constexpr std::uint64_t kGroup = 100'000'000;
+  if (std::endian::native != std::endian::little || number >= kGroup * kGroup || number == 0) {
+    return std::to_chars(text, text + 20, number).ptr;
+  }
+  const auto put = [&text](std::uint64_t digits, unsigned skipped) {
+    digits = (digits >> (8 * skipped)) + 0x3030'3030'3030'3030U;
+    std::memcpy(text, &digits, sizeof(digits));
+    text += sizeof(digits) - skipped;
+  };
+  const std::uint64_t first = decimal_digits(number >= kGroup ? number / kGroup : number);
+  put(first, static_cast<unsigned>(std::countr_zero(first)) / 8);
+  if (number >= kGroup) {
+    put(decimal_digits(number % kGroup), 0);
+  }
+  return text;
+}
+
 // Appends the bytes that nlohmann::json::dump() gives for the same value. Every function returns
 // false after it has recorded a problem; the callers then add their part of the path.
 class ShapedJsonWriter {
@@ -80,7 +108,7 @@ class ShapedJsonWriter {
 
   explicit ShapedJsonWriter(std::string& out) : out_(out) {}
 
-  bool write(const JsonShape& shape, void* value) {
+  [[gnu::noinline]] bool write(const JsonShape& shape, void* value) {
     switch (shape.kind) {
       case Kind::kBool:
         out_ += *static_cast<bool*>(value) ? "true" : "false";
@@ -113,17 +141,17 @@ class ShapedJsonWriter {
   }
 
  private:
-  [[gnu::cold]] bool fail(std::string problem) {
+  [[gnu::cold, gnu::noinline]] bool fail(std::string problem) {
     problem_ = std::move(problem);
     return false;
   }
-  [[gnu::cold]] bool fail_within(std::string_view name) {
+  [[gnu::cold, gnu::noinline]] bool fail_within(std::string_view name) {
     const std::string quoted = json_string(name.substr(0, 64));
     path_.insert(0, "/" + quoted.substr(1, quoted.size() - 2));
     return false;
   }
 
-  void write_escape(unsigned char byte) {
+  [[gnu::noinline]] void write_escape(unsigned char byte) {
     constexpr std::string_view kSpecial = "\"\\\b\t\n\f\r";
     constexpr std::string_view kLetters = "\"\\btnfr";
     if (const std::size_t at = kSpecial.find(static_cast<char>(byte));
@@ -156,11 +184,13 @@ class ShapedJsonWriter {
   }
 
   void write_integer(const JsonShape& shape, std::uint64_t bits) {
-    constexpr std::size_t kBytesMax = 24;
-    char* const text = out_.room(kBytesMax);
-    char* const end = text + kBytesMax;
-    out_.advance(shape.is_signed ? std::to_chars(text, end, static_cast<std::int64_t>(bits)).ptr
-                                 : std::to_chars(text, end, bits).ptr);
+    constexpr std::size_t kBytesMax = 32;
+    char* text = out_.room(kBytesMax);
+    if (shape.is_signed && static_cast<std::int64_t>(bits) < 0) {
+      *text++ = '-';
+      bits = 0 - bits;
+    }
+    out_.advance(put_decimal(bits, text));
   }
 
   [[gnu::noinline]] void write_nanosecond_time(std::uint64_t bits) {
@@ -244,7 +274,7 @@ class ShapedJsonWriter {
     return true;
   }
 
-  bool write_members(const JsonShape& shape, void* object) {
+  [[gnu::flatten]] bool write_members(const JsonShape& shape, void* object) {
     for (const JsonMember& member : shape.members) {
       if (!member.name.empty()) {
         out_ += '"';
@@ -252,7 +282,12 @@ class ShapedJsonWriter {
         out_ += '"';
         out_ += ':';
       }
-      if (!write(member.shape(), member.locate(object))) {
+      const JsonShape& type = member.shape();
+      void* const value = member.locate(object);
+      if (type.kind == Kind::kInteger) {
+        write_integer(type, type.load(value));
+      } else if (!(type.kind == Kind::kString ? write_string(*static_cast<std::string*>(value))
+                                              : write(type, value))) {
         return fail_within(member.name.empty() ? std::to_string(&member - shape.members.data())
                                                : std::string(member.name));
       }

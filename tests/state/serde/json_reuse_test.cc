@@ -23,6 +23,15 @@ struct Whole {
 };
 BOOST_DESCRIBE_STRUCT(Whole, (), (is_new, part, sizes))
 
+// Names of equal length that differ in one place.
+struct Similar {
+  std::int64_t ab = 0;
+  std::uint64_t abcde = 0;
+  std::optional<int> abcdefghijk;
+  std::optional<int> abcdefghijklmnopq;
+};
+BOOST_DESCRIBE_STRUCT(Similar, (), (ab, abcde, abcdefghijk, abcdefghijklmnopq))
+
 struct Stamped {
   std::chrono::sys_time<std::chrono::nanoseconds> at;
 };
@@ -93,6 +102,39 @@ TEST(JsonReuse, ReadingInPlaceAgreesWithSimdjsonOnDamagedDocuments) {
     }
   }
   EXPECT_GT(accepted, 2000);
+}
+
+TEST(JsonReuse, ReadsAndWritesIntegersOfEveryLength) {
+  std::vector<std::int64_t> numbers{INT64_MIN, INT64_MAX};
+  for (std::int64_t power = 1; power <= INT64_MAX / 10; power *= 10) {
+    for (const std::int64_t number : {power - 1, power, (power * 9) + (power / 7)}) {
+      numbers.insert(numbers.end(), {number, -number});
+    }
+  }
+  for (const std::int64_t number : numbers) {
+    const auto bits = static_cast<std::uint64_t>(number);
+    std::string text;
+    JsonSerde<Similar>::write({number, bits, {}, {}}, text);
+    const nlohmann::json expected{
+        {"ab", number}, {"abcde", bits}, {"abcdefghijk", nullptr}, {"abcdefghijklmnopq", nullptr}};
+    EXPECT_EQ(text, expected.dump());
+    const Similar read = JsonSerde<Similar>::read(text).value();
+    EXPECT_EQ(read.ab, number);
+    EXPECT_EQ(read.abcde, bits);
+  }
+}
+
+TEST(JsonReuse, IgnoresMembersWhoseNamesDifferInOneLetter) {
+  for (const std::string name : {"ab", "abcde", "abcdefghijk", "abcdefghijklmnopq"}) {
+    for (std::size_t at = 0; at < name.size(); ++at) {
+      std::string text = R"({"ab":1,"abcde":2,")";
+      text.append(std::string(name).replace(at, 1, "z")).append(R"(":9})");
+      const Similar read = JsonSerde<Similar>::read(text).value();
+      EXPECT_EQ(read.ab, 1) << text;
+      EXPECT_EQ(read.abcde, 2U) << text;
+      EXPECT_FALSE(read.abcdefghijk.has_value() || read.abcdefghijklmnopq.has_value()) << text;
+    }
+  }
 }
 
 TEST(JsonReuse, WritesTextsOfEveryLengthLikeNlohmannJson) {
