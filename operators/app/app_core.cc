@@ -92,6 +92,7 @@ Status AppCore::open() {
 
 Status AppCore::close() {
   time_monitor_.close();
+  retention_.check(time_monitor_.take_oldest_times());
   topics_.reset();
   guards_.clear();
   stores_.clear();
@@ -389,6 +390,7 @@ void AppCore::supervise() {
     check_missing_topics();
     follow_peers();
     time_monitor_.warn();
+    retention_.check(time_monitor_.take_oldest_times());
   }
   const MutexLock lock(mutex_);
   supervising_ = false;

@@ -2,6 +2,7 @@
 
 #include "operators/app/end_of_input.h"
 #include "operators/app/order_board.h"
+#include "operators/app/retention_warnings.h"
 #include "operators/app/time_monitor.h"
 #include "operators/app/topic_plan.h"
 #include "operators/commit/state_directory.h"
@@ -198,6 +199,7 @@ class AppCore {
 
   // Only of the thread that supervises.
   std::unique_ptr<InternalTopicManager> topics_;
+  RetentionWarnings retention_{topology_.plan(), backend_.admin(), environment_.clock};
 
   mutable Mutex mutex_;
   CondVar changed_;

@@ -4,6 +4,7 @@
 
 #include <weir/runtime/logger.h>
 
+#include <algorithm>
 #include <chrono>
 #include <set>
 #include <utility>
@@ -43,6 +44,11 @@ void TimeMonitor::observe(std::span<Task* const> tasks) {
       entry.progressed_at = now;
     }
     entry.event_time = task->event_time();
+    if (task->processed() != entry.processed && entry.event_time >= 0) {
+      Timestamp& oldest =
+          oldest_times_.try_emplace(task->id().sub_topology, INT64_MAX).first->second;
+      oldest = std::min(oldest, entry.event_time);
+    }
     entry.held_records = static_cast<std::int64_t>(task->held_records());
     entry.processed = task->processed();
     entry.wait = wait;
@@ -74,6 +80,11 @@ std::vector<TaskTime> TimeMonitor::times() const {
                      entry.wait ? waited.count() : 0});
   }
   return times;
+}
+
+std::map<std::uint32_t, Timestamp> TimeMonitor::take_oldest_times() {
+  const MutexLock lock(mutex_);
+  return std::exchange(oldest_times_, {});
 }
 
 void TimeMonitor::collect_metrics(std::vector<MetricSample>& samples) const {

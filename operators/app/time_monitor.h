@@ -39,6 +39,8 @@ class TimeMonitor {
 
   // In the order of the task ids.
   std::vector<TaskTime> times() const;
+  // The lowest event time at which each sub-topology has processed records since the last call.
+  std::map<std::uint32_t, Timestamp> take_oldest_times();
 
  private:
   struct Entry {
@@ -59,6 +61,7 @@ class TimeMonitor {
   Peers& peers_;
   mutable Mutex mutex_;
   std::map<TaskId, Entry> tasks_ WEIR_GUARDED_BY(mutex_);
+  std::map<std::uint32_t, Timestamp> oldest_times_ WEIR_GUARDED_BY(mutex_);
   LateWarnings late_ WEIR_GUARDED_BY(mutex_);
   MonotonicTime next_stall_warning_ WEIR_GUARDED_BY(mutex_){};
   MetricsRegistry::Handle metrics_;  // last: it reads the other members

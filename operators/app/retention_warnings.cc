@@ -1,0 +1,65 @@
+#include "operators/app/retention_warnings.h"
+
+#include <weir/runtime/logger.h>
+
+#include <charconv>
+#include <chrono>
+#include <vector>
+
+namespace weir::internal {
+namespace {
+
+// An application that keeps up with its input makes no request.
+constexpr std::int64_t kResultAgeMsMin = 60'000;
+
+// How long after its own timestamp a record is deleted; INT64_MAX if that does not apply.
+std::int64_t retention_by_timestamp(const std::vector<TopicSetting>& settings) {
+  std::int64_t retention_ms = -1;
+  for (const TopicSetting& setting : settings) {
+    const std::string& value = setting.value;
+    if ((setting.name == "cleanup.policy" && value.find("delete") == std::string::npos) ||
+        (setting.name == "message.timestamp.type" && value != "CreateTime")) {
+      return INT64_MAX;
+    }
+    if (setting.name == "retention.ms") {
+      std::from_chars(value.data(), value.data() + value.size(), retention_ms);
+    }
+  }
+  return retention_ms < 0 ? INT64_MAX : retention_ms;
+}
+
+}  // namespace
+
+void RetentionWarnings::check(const std::map<std::uint32_t, Timestamp>& oldest) {
+  for (const auto& [sub_topology, time] : oldest) {
+    const std::int64_t age_ms = clock_.now() - time;
+    for (const std::string& topic : plan_.sub_topologies[sub_topology].sink_topics) {
+      if (age_ms > kResultAgeMsMin && !plan_.is_repartition_topic(topic)) {
+        check_topic(topic, age_ms);
+      }
+    }
+  }
+}
+
+void RetentionWarnings::check_topic(const std::string& topic, std::int64_t age_ms) {
+  if (!retention_ms_.contains(topic)) {
+    if (clock_.monotonic() < next_request_) {
+      return;
+    }
+    const Result<std::vector<TopicSetting>> settings = admin_.topic_settings(topic);
+    if (!settings.ok() && is_retriable(settings.error().code())) {
+      next_request_ = clock_.monotonic() + std::chrono::minutes(1);
+      return;
+    }
+    retention_ms_[topic] = settings.ok() ? retention_by_timestamp(*settings) : INT64_MAX;
+  }
+  if (std::int64_t& retention_ms = retention_ms_[topic]; age_ms > retention_ms) {
+    WEIR_WARN(
+        "results have timestamps older than their topic's retention and will soon be deleted; set "
+        "retention.ms=-1 on the topic topic={} retention_ms={} age_ms={}",
+        topic, retention_ms, age_ms);
+    retention_ms = INT64_MAX;
+  }
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,44 @@
+#include "tests/operators/support/app_world.h"
+#include "tests/support/captured_log.h"
+
+#include <gtest/gtest.h>
+
+namespace weir::retention_warnings_test {
+namespace {
+
+constexpr Timestamp kDay = 86'400'000;
+
+// The warnings of a word count whose input has this age.
+int warnings(Timestamp age, const TopicConfig& output) {
+  test::World world;
+  world.make_topic("lines", 2);
+  EXPECT_TRUE(world.memory.admin().create_topic({"word-counts", 2, output}).ok());
+  world.produce_lines({"a b", "b c"}, world.clock.now() - age);
+  const testing::CapturedLog log;
+  const std::unique_ptr<App> app = world.make_app(test::word_count(), world.options());
+  EXPECT_TRUE(app->start().ok());
+  EXPECT_TRUE(test::drain(world, *app).ok());
+  EXPECT_TRUE(app->stop().ok());
+  const std::string text = log.text();
+  constexpr std::string_view kRemedy = "set retention.ms=-1 on the topic topic=word-counts";
+  int count = 0;
+  for (auto at = text.find(kRemedy); at != std::string::npos; at = text.find(kRemedy, at + 1)) {
+    ++count;
+  }
+  return count;
+}
+
+TEST(OutputRetention, WarnsOnceOfResultsThatAreAlreadyDue) {
+  EXPECT_EQ(warnings(8 * kDay, {}), 1);
+  EXPECT_EQ(warnings(kDay, {{"retention.ms", "3600000"}, {"cleanup.policy", "compact,delete"}}), 1);
+}
+
+TEST(OutputRetention, IsSilentIfTheResultsAreKept) {
+  EXPECT_EQ(warnings(6 * kDay, {}), 0);
+  EXPECT_EQ(warnings(8 * kDay, {{"retention.ms", "-1"}}), 0);
+  EXPECT_EQ(warnings(8 * kDay, {{"cleanup.policy", "compact"}}), 0);
+  EXPECT_EQ(warnings(8 * kDay, {{"message.timestamp.type", "LogAppendTime"}}), 0);
+}
+
+}  // namespace
+}  // namespace weir::retention_warnings_test
