@@ -26,7 +26,7 @@ class SerdeOutages {
  private:
   struct Entry {
     std::string error;
-    MonotonicTime time;
+    MonotonicTime time{};
   };
 
   mutable Mutex mutex_;

@@ -47,7 +47,7 @@ Result<const OutputSchema*> open_latest_protobuf(SerdeCache& cache, const pb::De
       target != nullptr && target->file() == &file
           ? state::protobuf_coverage_problems(*target, type)
           : std::vector<std::string>{"it has no such message"};
-  if (!problems.empty()) {
+  if (target == nullptr || !problems.empty()) {
     return Error(Errc::kInvalidConfig,
                  fmt::format("cannot write message {} with the latest version of subject {}: {}; "
                              "generate the class from that version",

@@ -11,8 +11,9 @@ namespace {
 
 template <class Number>
 bool contains_number(std::span<const std::byte> object, Number number) {
-  for (std::size_t at = 0; at + sizeof(Number) <= object.size(); at += sizeof(Number)) {
-    if (std::memcmp(object.data() + at, &number, sizeof(Number)) == 0) {
+  const auto bytes = std::bit_cast<std::array<std::byte, sizeof(Number)>>(number);
+  for (std::size_t at = 0; at + bytes.size() <= object.size(); at += bytes.size()) {
+    if (std::memcmp(object.data() + at, bytes.data(), bytes.size()) == 0) {
       return true;
     }
   }

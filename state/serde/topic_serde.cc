@@ -14,8 +14,8 @@ bool is_stale_schema_id(std::string_view name, HeadersView given, const RecordVi
 }  // namespace
 
 const SerdeEnvironment& environment_or_empty(const SerdeEnvironment* environment) {
-  static const SerdeEnvironment kEmpty;
-  return environment != nullptr ? *environment : kEmpty;
+  static const SerdeEnvironment empty;
+  return environment != nullptr ? *environment : empty;
 }
 
 SerdeContexts::SerdeContexts(const SerdeEnvironment* environment)

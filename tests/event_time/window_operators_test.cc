@@ -121,7 +121,7 @@ void add_chain(const Table<Windowed<Id>, std::int64_t>& counts, const Shape& sha
         .pre_aggregate()
         .windowed_by(TimeWindows::tumbling(milliseconds(size), kNoGrace))
         .emit(Emit::kOnClose, ResultTime::kWindowEnd)
-        .reduce({name}, std::plus<std::int64_t>());
+        .reduce({name}, [](std::int64_t a, std::int64_t b) { return a + b; });
   };
   write_rows("third",
              sum_up(sum_up(counts, 4, shape.advance, "second"), 2, 2 * shape.advance, "third")
@@ -442,6 +442,7 @@ TEST(WindowOperators, CloseAChainOfThreeInOrder) {
 
 TEST(WindowOperators, SendFewRecordsThroughTheRepartitionWhenCombined) {
   std::vector<Event> events;
+  events.reserve(600);
   for (std::int64_t i = 0; i < 600; ++i) {
     events.push_back({.bid = {i % 2, i % 5, (i * 7) % 100},
                       .time = kMidnight + i,

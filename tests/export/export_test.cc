@@ -67,7 +67,7 @@ class ListDestination final : public ExportDestination {
 };
 
 class Export : public ::testing::Test {
- protected:
+ public:
   Result<ExportProgress> run() { return run_export(topic.log, list, options); }
   std::string failure() {
     const Result<ExportProgress> result = run();

@@ -55,10 +55,10 @@ std::vector<std::string> sorted_lines(const Files& files) {
 }
 
 class FileExport : public ::testing::Test {
- protected:
+ public:
   FileExport() {
     for (int i = 0; i < 8; ++i) {
-      const Timestamp time = (i % 3) * 12 * kHour;
+      const Timestamp time = kHour * 12 * (i % 3);
       topic.send(i % 2, fmt::format(R"({{"n":{}}})", i), time);
       expected.push_back(fmt::format(
           R"(/out/dt=1970-01-0{}/hr={:02} {{"partition":{},"offset":{},"timestamp":{},"key":"k","value":{{"n":{}}}}}{})",

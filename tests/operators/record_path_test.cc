@@ -79,7 +79,7 @@ class RecordPath : public ::testing::Test {
     WEIR_TRY(app_->start());
     return test::drain(world_, *app_);
   }
-  std::set<std::string> values(const std::string& topic) {
+  std::set<std::string> values(const std::string& topic) const {
     std::set<std::string> found;
     for (int partition = 0; partition < 2; ++partition) {
       for (const auto& record : world_.memory.records({topic, PartitionId(partition)})) {
@@ -215,10 +215,10 @@ TEST(RecordPathValues, StayInOrderWhileTheQueueIsNeverEmpty) {
   constexpr int kAhead = 10;
   for (int i = 0; i < 200; ++i) {
     ASSERT_TRUE(values.next(3)->read(ByteView(std::to_string(i)), nullptr).ok());
-    values.keep(Offset(2 * i));
+    values.keep(Offset(std::int64_t{2} * i));
     if (const int next = i - kAhead; next >= 0 && next % 3 != 0) {
       EXPECT_EQ(values.take(Offset((2 * next) - 1)), nullptr);
-      EXPECT_EQ(values.take(Offset(2 * next))->get(), std::to_string(next));
+      EXPECT_EQ(values.take(Offset(std::int64_t{2} * next))->get(), std::to_string(next));
     }
   }
 }

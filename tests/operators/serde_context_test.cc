@@ -132,7 +132,7 @@ class SerdeContextApp : public ::testing::Test {
     const Status drained = test::drain(world_, *app_);
     ASSERT_TRUE(drained.ok()) << drained.error().to_string();
   }
-  Rows rows(const std::string& topic) {
+  Rows rows(const std::string& topic) const {
     Rows found;
     for (int partition = 0; partition < 4; ++partition) {
       for (const auto& record : world_.memory.records({topic, PartitionId(partition)})) {

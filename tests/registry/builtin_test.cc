@@ -52,7 +52,7 @@ std::unique_ptr<log::EmbeddedLog> open_log(testing::MemoryFileSystem& files) {
 }
 
 class BuiltinRegistry : public ::testing::Test {
- protected:
+ public:
   Status set_level(const std::string& subject, std::string_view name) {
     return own.change_level({subject, registry::CompatibilityLevel::parse(name).value()});
   }
@@ -133,6 +133,7 @@ TEST_F(BuiltinRegistry, ConcurrentWritersAgree) {
   constexpr std::size_t kEach = 10;
   std::array<SchemaHandle, kWriters * kEach> registered;
   std::vector<std::jthread> writers;
+  writers.reserve(kWriters);
   for (std::size_t writer = 0; writer < kWriters; ++writer) {
     writers.emplace_back([&, writer] {
       LogRegistry separate(memory, kPatient);

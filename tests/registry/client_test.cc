@@ -69,7 +69,7 @@ class FakeRegistry {
 };
 
 class RegistryClient : public ::testing::Test {
- protected:
+ public:
   std::shared_ptr<SchemaRegistry> open(Settings settings = {}) {
     settings.insert({{"schema.registry.url", fake.url()},
                      {"http.connect.timeout.ms", "60000"},
@@ -182,6 +182,7 @@ TEST_F(RegistryClient, ConcurrentCallersShareOneFetchAndDelayNoOther) {
   });
   const auto client = open();
   std::vector<std::jthread> callers;
+  callers.reserve(6);
   for (int i = 0; i < 6; ++i) {
     callers.emplace_back([&] { EXPECT_TRUE(client->schema_by_id(1).ok()); });
   }

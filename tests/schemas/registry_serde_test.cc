@@ -69,7 +69,7 @@ constexpr const char* kOrderFields =
     R"({"name":"item","type":"string"},{"name":"cents","type":"long"})";
 
 class RegistrySerde : public ::testing::Test {
- protected:
+ public:
   // Starts with an empty cache.
   void configure(std::map<std::string, std::string> settings) {
     environment.settings = std::move(settings);
@@ -317,7 +317,7 @@ TEST_F(RegistrySerde, EqualProtobufKeysHaveEqualStoredBytes) {
   registry->add("s", shop_proto("message Order { map<string, string> tags = 3; int32 x = 9; }"));
   const std::string a = "1a06 0a0161 120131";
   const std::string b = "1a06 0a0162 120132";
-  for (const std::string& payload : {a + b, "4801" + b + a}) {
+  for (const std::string& payload : {a + b, std::string("4801").append(b).append(a)}) {
     std::string stored;
     Protobuf::write(Protobuf::read(from_hex("00 00000001 00" + payload), context).value(), stored);
     EXPECT_EQ(stored, from_hex(a + b));

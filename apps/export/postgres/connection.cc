@@ -71,7 +71,7 @@ Error statement_error(const PGresult* result) {
   if (message.empty()) {
     message = one_line(PQresultErrorMessage(result));
   }
-  for (const int name : {PG_DIAG_MESSAGE_DETAIL, PG_DIAG_CONTEXT}) {
+  for (const char name : {PG_DIAG_MESSAGE_DETAIL, PG_DIAG_CONTEXT}) {
     if (const std::string text = field(name); !text.empty()) {
       message += fmt::format(" ({})", text);
     }
@@ -113,8 +113,10 @@ Status check_parameters(const std::string& parameters) {
     const std::string_view name = one->keyword;
     const std::string_view value = one->val != nullptr ? one->val : "";
     const bool is_shown = name == "host" || name == "port" || name == "dbname";
-    is_valid = !(is_uri && is_shown && value.find('@') != std::string_view::npos) &&
-               !(name != "password" && value.find("password=") != std::string_view::npos);
+    const bool may_hold_password =
+        (is_uri && is_shown && value.find('@') != std::string_view::npos) ||
+        (name != "password" && value.find("password=") != std::string_view::npos);
+    is_valid = !may_hold_password;
   }
   if (!is_valid) {
     return Error(Errc::kInvalidConfig,
@@ -257,7 +259,7 @@ Result<Rows> Connection::finish() {
     }
     last = std::move(next);
   }
-  WEIR_TRY(failure);
+  WEIR_TRY(std::move(failure));
   return last;
 }
 

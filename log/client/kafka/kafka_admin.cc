@@ -104,8 +104,7 @@ Status KafkaAdmin::delete_topic(const std::string& name) {
     rd_kafka_DeleteTopics(client_.get(), &topic, 1, options, queue);
     rd_kafka_DeleteTopic_destroy(topic);
   };
-  const Status deleted =
-      change_topic("delete topic " + name, rd_kafka_DeleteTopics_result_topics, send);
+  Status deleted = change_topic("delete topic " + name, rd_kafka_DeleteTopics_result_topics, send);
   // librdkafka uses a version of the response that has no message.
   if (!deleted.ok() && deleted.error().code() == Errc::kInvalidTopic && name == "_schemas") {
     return Error(
@@ -113,7 +112,7 @@ Status KafkaAdmin::delete_topic(const std::string& name) {
         "topic _schemas belongs to a schema registry and cannot be deleted; to discard the "
         "registry anyway, first set the topic's cleanup.policy to be empty");
   }
-  WEIR_TRY(deleted);
+  WEIR_TRY(std::move(deleted));
   topics_.await_change(name, [](const TopicInfo* info) { return info == nullptr; })
       .ignore("another client may have created it again");
   return {};

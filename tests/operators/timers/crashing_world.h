@@ -17,6 +17,7 @@ struct TimedText {
   std::string value;
   friend auto operator<=>(const TimedText&, const TimedText&) = default;
 };
+// NOLINTNEXTLINE(readability-identifier-naming): GoogleTest's name
 void PrintTo(const TimedText& record, std::ostream* out);
 
 // Runs an application with the id "t" on stored input, and kills it at random moments.

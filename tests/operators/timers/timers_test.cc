@@ -257,6 +257,7 @@ TEST_P(TimersModel, EventTimeTimersFireOnceAndInOrderAcrossPartitionsAndCrashes)
   }
   world_.finish_input(*world_.run_to_end(topology));
   std::vector<TimedText> expected;
+  expected.reserve(model.size());
   for (const auto& [time, key] : model) {
     expected.push_back({time, key, std::to_string(expected.size() + 1)});
   }

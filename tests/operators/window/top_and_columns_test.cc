@@ -191,6 +191,7 @@ TEST(DistinctCounts, SplitLargePartialRows) {
   builder.from(kText)
       .flat_map_values([](const Text& /*value*/) {
         std::vector<Text> values;
+        values.reserve(2000);
         for (int i = 0; i < 2000; ++i) {
           values.push_back(fmt::format("{:1000}", i % 1500));
         }

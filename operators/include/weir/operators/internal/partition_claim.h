@@ -16,7 +16,10 @@ class PartitionClaim {
   PartitionClaim(const NodeSlot& slot, TaskContext& task);
 
   // Whether to check the next record.
-  bool is_due() { return ++records_ <= kRecordsAtStart || records_ % kInterval == 0; }
+  bool is_due() {
+    ++records_;
+    return records_ <= kRecordsAtStart || records_ % kInterval == 0;
+  }
   // Fails the task if the key contradicts the claim.
   void check(ByteView key);
 

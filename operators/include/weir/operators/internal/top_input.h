@@ -40,7 +40,7 @@ void append_score(const T& score, std::string& out) {
     append_score(score.count(), out);
   } else {
     static_assert(
-        requires { std::tuple_size<T>::value; },
+        requires { typename std::tuple_size<T>::type; },
         "a score is a number, an enum, a time, a duration, a string, or a pair or tuple of them");
     std::apply([&out](const auto&... parts) { (append_score(parts, out), ...); }, score);
   }
