@@ -18,7 +18,7 @@ int warnings(Timestamp age, const TopicConfig& output) {
   const std::unique_ptr<App> app = world.make_app(test::word_count(), world.options());
   EXPECT_TRUE(app->start().ok());
   EXPECT_TRUE(test::drain(world, *app).ok());
-  EXPECT_TRUE(app->stop().ok());
+  EXPECT_TRUE(app->stop(std::chrono::seconds(5)).ok());
   const std::string text = log.text();
   constexpr std::string_view kRemedy = "set retention.ms=-1 on the topic topic=word-counts";
   int count = 0;
