@@ -407,11 +407,12 @@ Status check_run(std::uint64_t seed) {
                     {"statestore.cache.max.bytes", rng.chance(1, 2) ? "0" : "100000"}},
                    rng));
   WEIR_TRY(deployment.drain());
-  WEIR_TRY(deployment.step_until("windows to close on a quiet input", [&]() -> Result<bool> {
+  const auto have_closed = [&]() -> Result<bool> {
     WEIR_TRY(deployment.step(20));
     WEIR_TRY_ASSIGN(const Rows rows, read_rows(deployment.log(), is_exactly_once));
     return has_prompt_rows(rows, expected, latest_of(events) - shape.grace);
-  }));
+  };
+  WEIR_TRY(deployment.step_until("windows to close on a quiet input", have_closed));
   WEIR_TRY(deployment.finish_input());
   WEIR_TRY_ASSIGN(Rows rows, read_rows(deployment.log(), is_exactly_once));
   for (const auto& [name, value] : expected) {
