@@ -228,8 +228,9 @@ class FixedKeyProcessorContext final : public ProcessorContextBase {
 
   // As ProcessorContext::timers(). The function receives a record with the timer's key, whose value
   // and timestamp are the timer's time.
-  template <std::invocable<const FixedKeyRecord<K, Timestamp>&> F>
-  FixedKeyTimers<K> timers(TimerStore<K> handle, F function) {
+  // Key is a parameter because TimerStore<K> does not exist for an optional K.
+  template <std::same_as<K> Key, std::invocable<const FixedKeyRecord<K, Timestamp>&> F>
+  FixedKeyTimers<K> timers(TimerStore<Key> handle, F function) {
     return FixedKeyTimers<K>(Timers<K>(
         core_, handle, [function = std::move(function)](const K& key, Timestamp time) mutable {
           const FixedKeyRecord<K, Timestamp> timer = timer_record(key, time);
