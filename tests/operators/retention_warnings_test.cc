@@ -8,8 +8,9 @@ namespace {
 
 constexpr Timestamp kDay = 86'400'000;
 
-// The warnings of a word count whose input has this age.
-int warnings(Timestamp age, const TopicConfig& output) {
+// The warnings of a word count whose input has this age. The default retention is seven days.
+int warnings(Timestamp age, TopicConfig output) {
+  output.emplace("retention.ms", std::to_string(7 * kDay));
   test::World world;
   world.make_topic("lines", 2);
   EXPECT_TRUE(world.memory.admin().create_topic({"word-counts", 2, output}).ok());
