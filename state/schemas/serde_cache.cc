@@ -51,7 +51,7 @@ Status SerdeCache::apply_mismatch_setting(Status verdict) const {
   if (verdict.ok() || verdict.error().code() != Errc::kCorrupt) {
     return verdict;
   }
-  const Error mismatch = with_registry_hint(verdict.error());
+  Error mismatch = with_registry_hint(verdict.error());
   if (settings_.is_mismatch_bad_record) {
     return mismatch;
   }

@@ -70,7 +70,7 @@ class FakeRegistry {
 
 class RegistryClient : public ::testing::Test {
  public:
-  std::shared_ptr<SchemaRegistry> open(Settings settings = {}) {
+  std::shared_ptr<SchemaRegistry> open(Settings settings = {}) const {
     settings.insert({{"schema.registry.url", fake.url()},
                      {"http.connect.timeout.ms", "60000"},
                      {"http.read.timeout.ms", "60000"},
