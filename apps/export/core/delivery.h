@@ -12,7 +12,7 @@
 namespace weir::exporting {
 
 // Writes records to a destination, applies the error policy and commits. Its position is always
-// just behind the last record that was written or rejected. It borrows its arguments.
+// directly after the last record that was written or rejected. It borrows its arguments.
 class Delivery {
  public:
   Delivery(Backend& log, ExportDestination& destination, const ExportOptions& options,
