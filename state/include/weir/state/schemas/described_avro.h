@@ -179,7 +179,7 @@ inline constexpr auto kVariantBranches =
     variant_branches<T>(std::make_index_sequence<std::variant_size_v<T>>());
 
 template <class T>
-concept VariantType = requires { std::variant_size<T>::value; };
+concept VariantType = requires { typename std::variant_size<T>::type; };
 
 template <class T>
 constexpr Shape union_shape() {
