@@ -297,9 +297,4 @@ Error EpochView::ended() const {
                            epoch_.value(), log_->options().name.to_string(), node_.id));
 }
 
-Error EpochView::unsupported() const {
-  return Error(Errc::kUnsupported, fmt::format("{} is replicated, so only its node maintains it",
-                                               log_->options().name.to_string()));
-}
-
 }  // namespace weir::log

@@ -74,41 +74,9 @@ class EpochView final : public ReplicaView {
     return log_->has_open_transaction(id, epoch);
   }
   ProducerState producers() const override { return log_->producers(); }
-  std::optional<ProducersAt> flushed_producers() const override {
-    return log_->flushed_producers();
-  }
-  const RecoveryReport& recovery() const override { return log_->recovery(); }
   const OpenOptions& options() const override { return log_->options(); }
   PartitionSettings settings() const override { return log_->settings(); }
-  Offset recovery_point() const override { return log_->recovery_point(); }
-  std::vector<SegmentDamage> damage() const override { return log_->damage(); }
   std::vector<std::shared_ptr<Segment>> segments() const override { return log_->segments(); }
-  Identity identity() const override { return log_->identity(); }
-
-  // Maintenance is the directory's business.
-  Status set_leader_epoch(LeaderEpoch /*epoch*/) override { return unsupported(); }
-  Status set_settings(const PartitionSettings& /*settings*/) override { return unsupported(); }
-  Status refresh(Offset /*log_start*/, Offset /*high_watermark*/,
-                 std::optional<Offset> /*last_stable*/) override {
-    return unsupported();
-  }
-  Status advance_log_start(Offset /*before*/) override { return unsupported(); }
-  Status remove_old_segments() override { return unsupported(); }
-  Status roll_active() override { return unsupported(); }
-  Status replace_segments(const std::vector<std::shared_ptr<Segment>>& /*old*/,
-                          const CleanedSegment& /*cleaned*/) override {
-    return unsupported();
-  }
-  Status flush() override { return unsupported(); }
-  Status close(FlushMode /*mode*/) override { return unsupported(); }
-  Result<Unflushed> prepare_flush(FlushMode /*mode*/) override { return unsupported(); }
-  std::size_t unflushed_count() const override { return 0; }
-  void release_idle() override {}
-  void abandon() override {}
-  void on_flushed(Offset /*end*/) override {}
-  void on_durable(Offset /*end*/, std::uint32_t /*generation*/) override {}
-  void wake_waiters() override {}
-  void on_durability_lost(const Error& /*error*/) override {}
 
  private:
   struct InSync {
@@ -119,7 +87,6 @@ class EpochView final : public ReplicaView {
 
   Result<Appended> append_in_epoch(SharedBytes batch, AppendOptions options);
   Error ended() const;
-  Error unsupported() const;
   Status check_leader() const;
   Status check_min_isr() const;
   // This node and the in-sync followers that have fetched recently, up to `enough`.

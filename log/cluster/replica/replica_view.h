@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/storage/partition/partition.h"
+#include "log/storage/partition/partition_view.h"
 
 namespace weir::log {
 
@@ -10,10 +10,10 @@ namespace weir::log {
 //
 // append() also fails with kClosed on a follower, and with kUnavailable if
 // AppendOptions::requires_min_isr and too few in-sync replicas are reachable. Waiters are notified
-// when the high watermark or the durable end moves. Maintenance methods fail with kUnsupported.
+// when the high watermark or the durable end moves.
 //
 // Threading: thread-safe.
-class ReplicaView : public Partition {
+class ReplicaView : public PartitionView {
  public:
   virtual bool is_leader() const = 0;
   virtual bool has_other_replicas() const = 0;

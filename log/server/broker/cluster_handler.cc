@@ -69,7 +69,7 @@ DescribeQuorumResponse::Partition quorum_partition(const Outcome& outcome,
   return result;
 }
 
-std::int64_t stored_bytes_of(const Partition& partition) {
+std::int64_t stored_bytes_of(const PartitionView& partition) {
   std::uint64_t bytes = 0;
   for (const std::shared_ptr<Segment>& segment : partition.segments()) {
     bytes += segment->size_bytes();

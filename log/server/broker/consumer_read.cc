@@ -15,7 +15,7 @@ bool is_empty_batch(const FetchedBatch& batch) {
 
 // A batch that moves a consumer from `from` to the end of `empty`. If possible, it is the batch that
 // the consumer has just read, as if compaction had removed the later offsets from that batch.
-FetchedBatch batch_over_gap(Partition& log, Offset from, FetchedBatch empty) {
+FetchedBatch batch_over_gap(PartitionView& log, Offset from, FetchedBatch empty) {
   const Result<FetchResult> before = log.read(from.plus(-1), 1);
   if (!before.ok() || before->batches.empty()) {
     return empty;
@@ -39,7 +39,7 @@ FetchedBatch batch_over_gap(Partition& log, Offset from, FetchedBatch empty) {
 
 }  // namespace
 
-Result<FetchResult> read_for_consumer(Partition& log, Offset from, std::size_t bytes_max,
+Result<FetchResult> read_for_consumer(PartitionView& log, Offset from, std::size_t bytes_max,
                                       FetchIsolation isolation) {
   constexpr int kReadsMax = 1000;  // then the consumer continues from where these have ended
   std::optional<FetchedBatch> last_empty;

@@ -8,7 +8,7 @@ namespace weir::log::broker {
 // parse: kafka-go restarts at offset 1 after a response that has nothing else. If only empty batches
 // follow `from`, the result has one batch that ends where they end and has no record from `from` on,
 // so that the consumer still reaches the end of the log.
-Result<FetchResult> read_for_consumer(Partition& log, Offset from, std::size_t bytes_max,
+Result<FetchResult> read_for_consumer(PartitionView& log, Offset from, std::size_t bytes_max,
                                       FetchIsolation isolation);
 
 }  // namespace weir::log::broker

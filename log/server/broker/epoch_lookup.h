@@ -7,7 +7,7 @@
 namespace weir::log::broker {
 
 // The first leader epoch that ends after `offset`, or the current one.
-inline LeaderEpoch epoch_at(const Partition& partition, Offset offset, LeaderEpoch current) {
+inline LeaderEpoch epoch_at(const PartitionView& partition, Offset offset, LeaderEpoch current) {
   std::int32_t low = 0;
   std::int32_t high = current.value();
   while (low < high) {
@@ -28,7 +28,7 @@ struct EpochEnd {
 };
 
 // The largest epoch of the log up to `epoch`, and its end. nullopt if the log does not know `epoch`.
-inline std::optional<EpochEnd> find_epoch_end(const Partition& partition, LeaderEpoch epoch) {
+inline std::optional<EpochEnd> find_epoch_end(const PartitionView& partition, LeaderEpoch epoch) {
   const PartitionOffsets offsets = partition.offsets();
   const std::optional<Offset> end = partition.epoch_end_offset(epoch);
   if (!end) {

@@ -26,14 +26,14 @@ class FetchWait final : public Wait {
         is_committed_(request.isolation_level == 1),
         rack_(request.rack_id) {
     response_.responses.reserve(request.topics.size());
-    std::set<const Partition*> seen;
+    std::set<const PartitionView*> seen;
     for (const FetchRequest::Topic& topic : request.topics) {
       add_topic(topic, call, seen);
     }
   }
 
-  std::vector<std::shared_ptr<Partition>> partitions() const {
-    std::vector<std::shared_ptr<Partition>> all;
+  std::vector<std::shared_ptr<PartitionView>> partitions() const {
+    std::vector<std::shared_ptr<PartitionView>> all;
     all.reserve(sources_.size());
     for (const Source& source : sources_) {
       all.push_back(source.replica.log);
@@ -69,7 +69,8 @@ class FetchWait final : public Wait {
     FetchResponse::Partition* result = nullptr;  // in `response_`
   };
 
-  void add_topic(const FetchRequest::Topic& topic, Call& call, std::set<const Partition*>& seen) {
+  void add_topic(const FetchRequest::Topic& topic, Call& call,
+                 std::set<const PartitionView*>& seen) {
     FetchResponse::Entry& entry = response_.responses.emplace_back();
     entry.topic = topic.topic;
     entry.partitions.reserve(topic.partitions.size());
@@ -225,7 +226,7 @@ void FetchHandler::fetch(const FetchRequest& request, Call& call) const {
     return;
   }
   auto wait = std::make_unique<FetchWait>(request, call, bytes_max_, memory_);
-  std::vector<std::shared_ptr<Partition>> partitions = wait->partitions();
+  std::vector<std::shared_ptr<PartitionView>> partitions = wait->partitions();
   call.session.waits.add(std::move(wait), std::move(partitions),
                          std::chrono::milliseconds(request.max_wait_ms));
 }

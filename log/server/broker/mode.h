@@ -24,7 +24,7 @@ namespace weir::log::broker {
 
 // A partition on this node.
 struct Replica {
-  std::shared_ptr<Partition> log;
+  std::shared_ptr<PartitionView> log;
   const ReplicaView* view = nullptr;  // the same object, if it is replicated
 
   bool is_leader() const { return view == nullptr || view->is_leader(); }

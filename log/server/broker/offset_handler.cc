@@ -13,7 +13,7 @@ using protocol::ListOffsetsRequest;
 using protocol::ListOffsetsResponse;
 
 // Leaves `result` alone if no record below `end` is late enough.
-Status find_by_time(Partition& partition, Timestamp time, Offset end,
+Status find_by_time(PartitionView& partition, Timestamp time, Offset end,
                     ListOffsetsResponse::Partition& result) {
   WEIR_TRY_ASSIGN(const std::optional<Offset> offset, partition.offset_for_time(time));
   if (!offset || *offset >= end) {
@@ -43,7 +43,7 @@ std::int16_t list_offset(const Replica& replica, const ListOffsetsRequest::Parti
   const std::int16_t not_yet =
       version >= 5 ? error::kOffsetNotAvailable : error::kLeaderNotAvailable;
   const bool knows_end = replica.has_current_high_watermark();  // before the offsets are read
-  Partition& partition = *replica.log;
+  PartitionView& partition = *replica.log;
   const PartitionOffsets offsets = partition.offsets();
   if (const std::int16_t code =
           check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
@@ -68,7 +68,7 @@ std::int16_t list_offset(const Replica& replica, const ListOffsetsRequest::Parti
   return error::kNone;
 }
 
-std::int16_t describe_epoch(const Partition& partition,
+std::int16_t describe_epoch(const PartitionView& partition,
                             const protocol::OffsetForLeaderEpochRequest::Partition& asked,
                             protocol::OffsetForLeaderEpochResponse::Partition& result) {
   const PartitionOffsets offsets = partition.offsets();
@@ -101,7 +101,7 @@ void with_partition(Call& call, bool is_allowed, const std::string& topic, std::
 ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& request,
                                                 Call& call) const {
   ListOffsetsResponse response;
-  std::set<std::shared_ptr<Partition>> seen;
+  std::set<std::shared_ptr<PartitionView>> seen;
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.name = topic.name;
@@ -146,7 +146,7 @@ protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(
 protocol::DeleteRecordsResponse OffsetHandler::delete_records(
     const protocol::DeleteRecordsRequest& request, Call& call) const {
   protocol::DeleteRecordsResponse response;
-  std::set<std::shared_ptr<Partition>> seen;
+  std::set<std::shared_ptr<PartitionView>> seen;
   for (const auto& topic : request.topics) {
     auto& entry = response.topics.emplace_back();
     entry.name = topic.name;
@@ -156,7 +156,7 @@ protocol::DeleteRecordsResponse OffsetHandler::delete_records(
       result.partition_index = asked.partition_index;
       result.low_watermark = -1;
       const auto trim = [&](const Replica& leader) {
-        const Partition& partition = *leader.log;
+        const PartitionView& partition = *leader.log;
         if (is_internal_topic(topic.name)) {
           return error::kInvalidTopic;
         }

@@ -27,7 +27,7 @@ class PartitionCache {
 
  private:
   struct Slot {
-    std::weak_ptr<Partition> log;  // an idle connection must not keep deleted files open
+    std::weak_ptr<PartitionView> log;  // an idle connection must not keep deleted files open
     const ReplicaView* view = nullptr;
     bool can_append = false;
   };

@@ -21,7 +21,7 @@ using protocol::ProduceResponse;
 class ProduceWait final : public Wait {
  public:
   struct Unacknowledged {
-    std::shared_ptr<Partition> partition;
+    std::shared_ptr<PartitionView> partition;
     Offset end;
     ProduceResponse::PartitionResponse* result = nullptr;  // in `response`
   };
@@ -64,7 +64,7 @@ class ProduceWait final : public Wait {
 
  private:
   bool is_acknowledged(const Unacknowledged& batch) const {
-    const Partition& partition = *batch.partition;
+    const PartitionView& partition = *batch.partition;
     return (acks_ == 1 ? partition.durable_end() : partition.offsets().high_watermark) >= batch.end;
   }
 
@@ -138,7 +138,7 @@ Outcome check_topic(const ProduceRequest& request, const std::string& topic,
 }
 
 struct IncomingBatch {
-  std::shared_ptr<Partition> partition = {};
+  std::shared_ptr<PartitionView> partition = {};
   SharedSlice bytes = {};
   BatchHeader header = {};
   ProduceResponse::PartitionResponse* result = nullptr;
@@ -148,7 +148,7 @@ struct IncomingBatch {
 // Checks what can be checked before the append, and fills `batch`.
 Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
                     const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch,
-                    std::set<const Partition*>& seen) {
+                    std::set<const PartitionView*>& seen) {
   Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
   if (!opened.ok()) {
     return outcome_of(opened.status());
@@ -233,7 +233,7 @@ class BatchAppender {
       wait_->complete_without_response();
       return;
     }
-    std::vector<std::shared_ptr<Partition>> partitions;
+    std::vector<std::shared_ptr<PartitionView>> partitions;
     partitions.reserve(wait_->batches.size());
     for (const ProduceWait::Unacknowledged& batch : wait_->batches) {
       partitions.push_back(batch.partition);
@@ -313,7 +313,7 @@ void verify_and_append(Replicas& replicas, const std::string& transactional_id,
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
   std::vector<IncomingBatch> unverified;
-  std::set<const Partition*> seen;
+  std::set<const PartitionView*> seen;
   const bool allows_transaction =
       !request.transactional_id ||
       call.access.allows_transaction(Operation::kWrite, *request.transactional_id);

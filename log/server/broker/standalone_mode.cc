@@ -14,7 +14,7 @@ class StandaloneMode final : public Mode {
   explicit StandaloneMode(LogDirectory& directory) : directory_(directory) {}
 
   Result<Replica> open(const TopicPartition& name, PartitionUse use) override {
-    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> partition,
+    WEIR_TRY_ASSIGN(std::shared_ptr<PartitionView> partition,
                     use == PartitionUse::kAppend ? directory_.partition_for_append(name)
                                                  : directory_.partition(name));
     return Replica{std::move(partition)};

@@ -12,13 +12,13 @@ WaitList::~WaitList() {
   }
 }
 
-void WaitList::add(std::unique_ptr<Wait> wait, std::vector<std::shared_ptr<Partition>> partitions,
-                   Duration timeout) {
+void WaitList::add(std::unique_ptr<Wait> wait,
+                   std::vector<std::shared_ptr<PartitionView>> partitions, Duration timeout) {
   if (wait->try_complete(timeout <= Duration::zero())) {
     return;
   }
   if (partitions.size() > 1) {
-    std::set<const Partition*> seen;
+    std::set<const PartitionView*> seen;
     std::erase_if(partitions,
                   [&](const auto& partition) { return !seen.insert(partition.get()).second; });
   }

@@ -28,7 +28,7 @@ class WaitList {
   WaitList& operator=(const WaitList&) = delete;
 
   // Tries `wait` now and whenever the high watermark of one of the partitions moves.
-  void add(std::unique_ptr<Wait> wait, std::vector<std::shared_ptr<Partition>> partitions,
+  void add(std::unique_ptr<Wait> wait, std::vector<std::shared_ptr<PartitionView>> partitions,
            Duration timeout);
   // For a wait that has its own time limit and calls waker() when it can complete.
   void add(std::unique_ptr<Wait> wait);
@@ -49,7 +49,7 @@ class WaitList {
  private:
   struct Entry {
     std::unique_ptr<Wait> wait;
-    std::vector<std::shared_ptr<Partition>> partitions;
+    std::vector<std::shared_ptr<PartitionView>> partitions;
     MonotonicTime deadline = MonotonicTime::max();
   };
   void unwatch(const Entry& entry);

@@ -25,7 +25,7 @@ Status replay_batch(const FetchedBatch& batch, Offset from,
 
 }  // namespace
 
-Result<Offset> replay_records(Partition& partition, Offset from,
+Result<Offset> replay_records(PartitionView& partition, Offset from,
                               const std::function<Status(const RecordView&)>& record) {
   return replay_batches(partition, from,
                         [&record](const BatchHeader& batch, const RecordView& one) {
@@ -34,7 +34,7 @@ Result<Offset> replay_records(Partition& partition, Offset from,
 }
 
 Result<Offset> replay_batches(
-    Partition& partition, Offset from,
+    PartitionView& partition, Offset from,
     const std::function<Status(const BatchHeader&, const RecordView&)>& record) {
   for (;;) {
     WEIR_TRY_ASSIGN(const Offset next, replay_chunk(partition, from, record));
@@ -46,7 +46,7 @@ Result<Offset> replay_batches(
 }
 
 Result<Offset> replay_chunk(
-    Partition& partition, Offset from,
+    PartitionView& partition, Offset from,
     const std::function<Status(const BatchHeader&, const RecordView&)>& record) {
   WEIR_TRY_ASSIGN(const FetchResult fetched, partition.read(from, kReadBytes));
   for (const FetchedBatch& batch : fetched.batches) {
