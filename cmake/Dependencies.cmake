@@ -15,6 +15,7 @@ find_package(PkgConfig REQUIRED)
 # Not called lz4: its variables would be taken for those of RocksDB's module.
 pkg_check_modules(weir_lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
+pkg_check_modules(weir_re2 REQUIRED IMPORTED_TARGET re2)
 # Debian ships neither a CMake nor a pkg-config file for cctz.
 find_library(WEIR_CCTZ_LIBRARY cctz REQUIRED)
 add_library(weir_cctz::cctz UNKNOWN IMPORTED)

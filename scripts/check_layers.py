@@ -35,10 +35,10 @@ SEES_INTERNALS = ("bench", "tests")
 ORDERS = {
     "log": [
         "format/record", "format/protocol", "format/metadata",
-        "storage/segment", "storage/wal", "storage/partition", "storage/compaction",
-        "coordinator/group", "coordinator/transaction", "coordinator/api",
+        "storage/segment", "storage/wal", "storage/remote", "storage/partition", "storage/compaction",
+        "coordinator/runtime", "coordinator/group", "coordinator/transaction", "coordinator/share", "coordinator/api",
         "directory",
-        "inspect/dump", "inspect/verify", "inspect/stored",
+        "inspect/dump", "inspect/verify", "inspect/stored", "backup", "s3",
         "client/common", "client/embedded", "client/kafka",
         "cluster/net", "cluster/raft", "cluster/controller", "cluster/replica", "cluster/node",
         "server/broker", "server/security", "server/socket", "server/admin", "server/shared",
@@ -63,7 +63,9 @@ THIRD_PARTY = {
     "cctz": ("cctz", {"operators"}),
     "simdjson": ("simdjson", {"state"}),
     "valijson": ("Valijson", {"state"}),
-    "curl": ("libcurl", {"state"}),
+    "curl": ("libcurl", {"state", "log"}),
+    "re2": ("RE2", {"log"}),
+    "expat": ("Expat", {"log"}),
     "CLI": ("CLI11", set()),
     "nlohmann": ("nlohmann-json", {"log", "state"}),
 }
