@@ -27,7 +27,7 @@ from pathlib import Path
 PRIMITIVES = {
     "bool": "bool",
     **{name: f"std::{name}_t" for name in ("int8", "int16", "uint16", "int32", "uint32", "int64")},
-    "float64": "double",  # in the dump's tables only
+    "float64": "double",
     "uuid": "Uuid",
     "string": "std::string",
     "bytes": "Bytes",
@@ -61,12 +61,19 @@ class Node:
         limits = (("since", ">="), ("until", "<="))
         return [f"{stream}.version() {sign} {self.rules[rule]}" for rule, sign in limits if rule in self.rules]
 
-    def structs(self) -> Iterator["Node"]:
-        """The structs declared inside this one, innermost first."""
+    @property
+    def is_nullable_struct(self) -> bool:
+        return "nullable" in self.rules and self.type == self.element and self.type not in PRIMITIVES
+
+    def structs(self) -> list["Node"]:
+        """The structs declared inside this one, innermost first. A name that is used again is the same struct."""
+        found: dict[str, Node] = {}
         for child in self.fields:
             if child.element not in PRIMITIVES:
-                yield from child.structs()
-                yield child
+                for struct in (*child.structs(), child):
+                    if found.setdefault(struct.element, struct).fields != struct.fields:
+                        sys.exit(f"{self.element} has two different structs named {struct.element}")
+        return list(found.values())
 
 
 def parse(schema: Path) -> list[Node]:
@@ -126,6 +133,8 @@ def define(struct: Node, message: Node) -> Iterator[str]:
 
     yield f"{linkage}void read_fields(WireReader& in, {name}& value) {{"
     yield from (guarded(member.versions("in"), f"in.read(value.{member.name});") for member in plain)
+    # As in Kafka, a tagged struct that is absent is empty; null is written explicitly.
+    yield from (f"  value.{m.name} = {scope}{m.type}{{}};" for m in tagged if m.is_nullable_struct)
     yield "  for (TaggedFields tags(in); tags.next();) {"
     for member in tagged:
         # A record's tagged fields are read in every version, as the dump does.
@@ -141,7 +150,8 @@ def define(struct: Node, message: Node) -> Iterator[str]:
     yield from (guarded(member.versions("out"), write(member, "out")) for member in plain)
     yield "  TaggedFieldWriter tags(out);"
     for member in tagged:
-        default = f"{member.cpp_type(scope)}{{{member.rules.get('default', '')}}}"
+        default_type = scope + member.type if member.is_nullable_struct else member.cpp_type(scope)
+        default = f"{default_type}{{{member.rules.get('default', '')}}}"
         yield guarded([*member.versions("out"), f"value.{member.name} != {default}"],
                       write(member, f"tags.add({member.rules['tag']})"))
     yield "  tags.finish();\n}\n"

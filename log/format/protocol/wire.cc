@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 namespace weir::log::protocol {
 namespace {
@@ -111,6 +112,12 @@ void WireReader::read(bool& value) {
   value = byte != 0;
 }
 
+void WireReader::read(double& value) {
+  std::uint64_t bits = 0;
+  read(bits);
+  value = std::bit_cast<double>(bits);
+}
+
 void WireReader::read(Uuid& value) {
   std::ranges::copy(take(sizeof(value.bytes)), value.bytes.begin());
 }
@@ -154,6 +161,10 @@ void WireWriter::write_length(std::int64_t length) {
   } else {
     write(static_cast<std::int32_t>(length));
   }
+}
+
+void WireWriter::write(double value) {
+  write(std::bit_cast<std::uint64_t>(value));
 }
 
 void WireWriter::write(const Uuid& value) {
@@ -209,7 +220,7 @@ std::string WireWriter::to_string() const {
 }
 
 WireWriter& TaggedFieldWriter::add(std::uint32_t tag) {
-  return fields_.emplace_back(tag, WireWriter(out_.version_, true)).second;
+  return fields_.emplace_back(tag, WireWriter(out_.version_, true, out_.mode_)).second;
 }
 
 void TaggedFieldWriter::finish() {

@@ -55,7 +55,7 @@ struct Records {
 template <class T>
 concept Integer = std::integral<T> && !std::same_as<T, bool>;
 
-// If one is nullable, a byte precedes it: -1 for null, or else 1.
+// If one is nullable, a byte precedes it: -1 for null (0 in a record), or else 1.
 template <class T>
 concept NestedStruct = std::is_aggregate_v<T> && !std::same_as<T, Bytes>;
 
@@ -93,6 +93,7 @@ class WireReader {
     value = bytes.empty() ? T{} : load_be<T>(bytes.data());
   }
   void read(bool& value);
+  void read(double& value);
   void read(Uuid& value);
   void read(Records& value);
   void read(std::string& value) { read_content(value, read_size(kShort)); }
@@ -114,7 +115,7 @@ class WireReader {
     std::int8_t marker = 0;
     read(marker);
     value.reset();
-    if (marker >= 0) {
+    if (mode_ == WireMode::kRecord ? marker > 0 : marker >= 0) {
       value = T{};
       read(*value);
     }
@@ -190,6 +191,7 @@ class WireWriter {
     store_be(&bytes_[bytes_.size() - sizeof(T)], value);
   }
   void write(bool value) { bytes_.push_back(value ? '\1' : '\0'); }
+  void write(double value);
   void write(const Uuid& value);
   void write(const Records& value);
   void write(const std::string& value);
@@ -205,7 +207,8 @@ class WireWriter {
   template <class T>
   void write(const std::optional<T>& value, std::int16_t nullable_since = 0) {
     if constexpr (NestedStruct<T>) {
-      write(static_cast<std::int8_t>(value ? 1 : -1));
+      const int null_marker = mode_ == WireMode::kRecord ? 0 : -1;
+      write(static_cast<std::int8_t>(value ? 1 : null_marker));
     }
     if (value) {
       write(*value);

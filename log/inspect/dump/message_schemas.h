@@ -19,6 +19,10 @@ std::span<const MessageSchema> offsets_value_schemas();
 const MessageSchema& consumer_subscription_schema();
 const MessageSchema& consumer_assignment_schema();
 
+// __share_group_state.
+std::span<const MessageSchema> share_key_schemas();
+std::span<const MessageSchema> share_value_schemas();
+
 // __transaction_state.
 std::span<const MessageSchema> transaction_key_schemas();
 std::span<const MessageSchema> transaction_value_schemas();
