@@ -36,7 +36,7 @@ ORDERS = {
     "log": [
         "format/record", "format/protocol", "format/metadata",
         "storage/segment", "storage/wal", "storage/remote", "storage/partition", "storage/compaction",
-        "coordinator/runtime", "coordinator/group", "coordinator/transaction", "coordinator/share", "coordinator/api",
+        "coordinator/runtime", "coordinator/share", "coordinator/group", "coordinator/transaction", "coordinator/api",
         "directory",
         "inspect/dump", "inspect/verify", "inspect/stored", "backup", "s3",
         "client/common", "client/embedded", "client/kafka",
