@@ -78,17 +78,33 @@ std::shared_ptr<const std::vector<Acl>> MetadataCache::acls() const {
   return image_.acls().list();
 }
 
+GroupConfig MetadataCache::group_config(const std::string& group) const {
+  const MutexLock lock(mutex_);
+  const auto found = image_.group_configs().find(group);
+  return found == image_.group_configs().end() ? GroupConfig() : found->second;
+}
+
+void MetadataCache::set_standalone(bool is_standalone) {
+  const MutexLock lock(mutex_);
+  image_.set_standalone(is_standalone);
+}
+
 Status MetadataCache::apply(const std::vector<MetadataRecord>& records) {
   const MutexLock lock(mutex_);
   for (const MetadataRecord& record : records) {
     WEIR_TRY(image_.apply(record));
+    if (std::holds_alternative<ClientQuotaMetadataRecord>(record)) {
+      ++quota_generation_;
+    }
   }
   return {};
 }
 
 void MetadataCache::replace(MetadataImage image) {
   const MutexLock lock(mutex_);
+  image.set_standalone(image_.is_standalone());
   image_ = std::move(image);
+  ++quota_generation_;
 }
 
 void MetadataCache::forget_removed() {

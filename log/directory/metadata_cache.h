@@ -33,7 +33,18 @@ class MetadataCache {
   TopicConfig topic_defaults() const {
     return read([](const MetadataImage& image) { return image.topic_defaults(); });
   }
+  Features features() const {
+    return read([](const MetadataImage& image) { return image.features(); });
+  }
+  // Empty if the group has no settings of its own.
+  GroupConfig group_config(const std::string& group) const;
+  // Changes when the client quotas may have changed.
+  std::uint64_t quota_generation() const {
+    return quota_generation_.load(std::memory_order_acquire);
+  }
 
+  // See MetadataImage::set_standalone. It also applies to the images of later replace() calls.
+  void set_standalone(bool is_standalone);
   Status apply(const std::vector<MetadataRecord>& records);
   void replace(MetadataImage image);
   void forget_removed();
@@ -49,6 +60,7 @@ class MetadataCache {
   MetadataImage image_ WEIR_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<Notifier>> waiters_ WEIR_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> generation_{1};
+  std::atomic<std::uint64_t> quota_generation_{1};
 };
 
 }  // namespace weir::log

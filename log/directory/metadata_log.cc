@@ -43,6 +43,7 @@ TopicImage MetadataLog::topic() {
 }
 
 Status MetadataLog::load_snapshot() {
+  cache_.set_standalone(!context_.is_clustered());
   const std::string& folder = partition().options().path;
   std::vector<std::string> notes;
   WEIR_TRY_ASSIGN(std::optional<LoadedSnapshot> snapshot,

@@ -2,6 +2,7 @@
 
 #include "log/format/metadata/config_records.h"
 #include "log/format/metadata/topic_defaults.h"
+#include "log/format/record/text_fields.h"
 
 #include <fmt/core.h>
 
@@ -10,6 +11,34 @@
 #include <variant>
 
 namespace weir::log {
+namespace {
+
+// Removes table[outer][inner], and table[outer] if that leaves it empty.
+template <class Table, class Inner>
+void erase_nested(Table& table, const typename Table::key_type& outer, const Inner& inner) {
+  if (const auto found = table.find(outer); found != table.end()) {
+    found->second.erase(inner);
+    if (found->second.empty()) {
+      table.erase(found);
+    }
+  }
+}
+
+void add_setting_records(const MetadataImage& image, std::vector<MetadataRecord>& all) {
+  for (const auto& [group, settings] : image.group_configs()) {
+    for (const auto& [name, value] : settings) {
+      all.emplace_back(
+          ConfigMetadataRecord{ConfigMetadataRecord::kGroupResource, group, name, value});
+    }
+  }
+  for (const auto& [entity, values] : image.quotas()) {
+    for (const auto& [key, value] : values) {
+      all.emplace_back(ClientQuotaMetadataRecord{entity, key, value});
+    }
+  }
+}
+
+}  // namespace
 
 TopicConfig TopicImage::inherited_config() const {
   return defaults ? log::inherited_config(name, *defaults) : TopicConfig();
@@ -97,17 +126,71 @@ void MetadataImage::set_topic_default(const std::string& setting,
   }
 }
 
+Status MetadataImage::take(const ScramMetadataRecord& credential) {
+  scram_credentials_[credential.user][credential.mechanism] = credential;
+  return {};
+}
+
+Status MetadataImage::take(const RemoveScramMetadataRecord& removed) {
+  erase_nested(scram_credentials_, removed.user, removed.mechanism);
+  return {};
+}
+
+Status MetadataImage::take(const ClientQuotaMetadataRecord& quota) {
+  if (quota.value) {
+    quotas_[quota.entity][quota.key] = *quota.value;
+  } else {
+    erase_nested(quotas_, quota.entity, quota.key);
+  }
+  return {};
+}
+
+Features MetadataImage::features() const {
+  Features features{.weir = is_standalone_ ? kWeirLevelMax : weir_level_, .epoch = features_epoch_};
+  // Release 0.2 stores Kafka's levels without implementing them.
+  const auto level_of = [&](std::string_view name) {
+    const auto found = feature_levels_.find(name);
+    return features.has_0_3() && found != feature_levels_.end() ? found->second : std::int16_t{0};
+  };
+  features.transaction = level_of("transaction.version");
+  features.group = level_of("group.version");
+  features.share = level_of("share.version");
+  return features;
+}
+
+void MetadataImage::take_cluster_config(const ConfigMetadataRecord& config) {
+  const auto name = std::tuple(config.resource_type, config.resource_name, config.name);
+  if (config.value) {
+    other_configs_[name] = *config.value;
+  } else {
+    other_configs_.erase(name);
+  }
+  if (const TopicSynonym* synonym = changed_default(config)) {
+    set_topic_default(std::string(synonym->topic_name), config.value);
+  }
+  std::int64_t number = 0;
+  if (config.resource_type != ConfigMetadataRecord::kBrokerResource ||
+      !config.resource_name.empty() || !config.value || !parse_decimal(*config.value, &number)) {
+    return;
+  }
+  if (config.name == kWeirFeature) {
+    weir_level_ = static_cast<std::int16_t>(std::clamp<std::int64_t>(number, 0, INT16_MAX));
+  } else if (config.name == ConfigMetadataRecord::kFeaturesEpoch) {
+    features_epoch_ = number;
+  }
+}
+
 Status MetadataImage::take(const ConfigMetadataRecord& config) {
-  if (config.resource_type != ConfigMetadataRecord::kTopicResource) {
-    const auto name = std::tuple(config.resource_type, config.resource_name, config.name);
+  if (config.resource_type == ConfigMetadataRecord::kGroupResource) {
     if (config.value) {
-      other_configs_[name] = *config.value;
+      group_configs_[config.resource_name][config.name] = *config.value;
     } else {
-      other_configs_.erase(name);
+      erase_nested(group_configs_, config.resource_name, config.name);
     }
-    if (const TopicSynonym* synonym = changed_default(config)) {
-      set_topic_default(std::string(synonym->topic_name), config.value);
-    }
+    return {};
+  }
+  if (config.resource_type != ConfigMetadataRecord::kTopicResource) {
+    take_cluster_config(config);
     return {};
   }
   const auto found = topics_.find(config.resource_name);
@@ -269,11 +352,17 @@ std::vector<MetadataRecord> MetadataImage::records() const {
   for (const auto& [name, settings] : early_configs_) {
     add_configs(name, settings);
   }
+  add_setting_records(*this, all);
   if (producer_ids_) {
     all.emplace_back(*producer_ids_);
   }
   for (const auto& [id, acl] : acls_.by_id()) {
     all.emplace_back(AccessControlEntryMetadataRecord{id, acl});
+  }
+  for (const auto& [user, credentials] : scram_credentials_) {
+    for (const auto& [mechanism, credential] : credentials) {
+      all.emplace_back(credential);
+    }
   }
   return all;
 }

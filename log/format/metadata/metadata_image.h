@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/format/metadata/acl_image.h"
+#include "log/format/metadata/features.h"
 #include "log/format/metadata/metadata_records.h"
 
 #include <weir/runtime/backend.h>
@@ -33,6 +34,13 @@ struct TopicImage {
   TopicConfig effective_config() const;
 };
 
+// The settings of one group, by name.
+using GroupConfig = std::map<std::string, std::string>;
+// By entity and quota key.
+using ClientQuotas = std::map<QuotaEntity, std::map<std::string, double>>;
+// By user name and mechanism.
+using ScramCredentials = std::map<std::string, std::map<std::int8_t, ScramMetadataRecord>>;
+
 // What the metadata log says so far. Pure: records in, state out.
 // Threading: confined to its owner.
 class MetadataImage {
@@ -52,6 +60,14 @@ class MetadataImage {
   const AclImage& acls() const { return acls_; }
   // See topic_defaults.h.
   TopicConfig topic_defaults() const { return topic_defaults_ ? *topic_defaults_ : TopicConfig(); }
+  // Only groups that have settings.
+  const std::map<std::string, GroupConfig>& group_configs() const { return group_configs_; }
+  const ClientQuotas& quotas() const { return quotas_; }
+  const ScramCredentials& scram_credentials() const { return scram_credentials_; }
+  Features features() const;
+  // A directory outside a cluster has no other node to wait for, so it has the highest weir.version.
+  void set_standalone(bool is_standalone) { is_standalone_ = is_standalone; }
+  bool is_standalone() const { return is_standalone_; }
   // Whether the records that begin every metadata log are still to come.
   bool is_empty() const { return feature_levels_.empty(); }
   // The content of a snapshot: records that rebuild this image, in the order of Kafka's snapshots
@@ -85,6 +101,10 @@ class MetadataImage {
   Status take(const FeatureLevelMetadataRecord& level);
   Status take(const AccessControlEntryMetadataRecord& entry);
   Status take(const RemoveAccessControlEntryMetadataRecord& removed);
+  Status take(const ScramMetadataRecord& credential);
+  Status take(const RemoveScramMetadataRecord& removed);
+  Status take(const ClientQuotaMetadataRecord& quota);
+  void take_cluster_config(const ConfigMetadataRecord& config);
   // What is of no concern here.
   Status take(const OtherMetadataRecord& /*other*/) { return {}; }
   void set_topic_default(const std::string& setting, const std::optional<std::string>& value);
@@ -97,7 +117,13 @@ class MetadataImage {
   std::set<Uuid> removed_;
   std::map<std::string, Uuid> removed_names_;
   std::map<NodeId, BrokerImage> brokers_;
-  std::map<std::string, std::int16_t> feature_levels_;
+  std::map<std::string, std::int16_t, std::less<>> feature_levels_;
+  std::int16_t weir_level_ = 0;  // these two are parsed from other_configs_
+  std::int64_t features_epoch_ = 0;
+  bool is_standalone_ = false;
+  std::map<std::string, GroupConfig> group_configs_;
+  ClientQuotas quotas_;
+  ScramCredentials scram_credentials_;
   // Of brokers and the cluster, by type, resource and name.
   std::map<std::tuple<std::int8_t, std::string, std::string>, std::string> other_configs_;
   std::shared_ptr<const TopicConfig> topic_defaults_;  // a part of other_configs_; may be null

@@ -119,6 +119,25 @@ std::string encode_one(const AccessControlEntryMetadataRecord& record) {
 std::string encode_one(const RemoveAccessControlEntryMetadataRecord& record) {
   return in_frame(protocol::RemoveAccessControlEntryRecord{record.id});
 }
+std::string encode_one(const ScramMetadataRecord& record) {
+  return in_frame(protocol::UserScramCredentialRecord{record.user,
+                                                      record.mechanism,
+                                                      {record.salt},
+                                                      {record.stored_key},
+                                                      {record.server_key},
+                                                      record.iterations});
+}
+std::string encode_one(const RemoveScramMetadataRecord& record) {
+  return in_frame(protocol::RemoveUserScramCredentialRecord{record.user, record.mechanism});
+}
+std::string encode_one(const ClientQuotaMetadataRecord& record) {
+  protocol::ClientQuotaRecord message{
+      .key = record.key, .value = record.value.value_or(0), .remove = !record.value};
+  for (const auto& [type, name] : record.entity) {
+    message.entity.push_back({type, name});
+  }
+  return in_frame(message);
+}
 std::string encode_one(const OtherMetadataRecord& /*record*/) {
   WEIR_ASSERT(false);
   return {};
@@ -197,6 +216,25 @@ RemoveAccessControlEntryMetadataRecord from_message(
     const protocol::RemoveAccessControlEntryRecord& message) {
   return {message.id};
 }
+ScramMetadataRecord from_message(const protocol::UserScramCredentialRecord& message) {
+  return {message.name,
+          message.mechanism,
+          message.salt.data,
+          message.stored_key.data,
+          message.server_key.data,
+          message.iterations};
+}
+RemoveScramMetadataRecord from_message(const protocol::RemoveUserScramCredentialRecord& message) {
+  return {message.name, message.mechanism};
+}
+ClientQuotaMetadataRecord from_message(const protocol::ClientQuotaRecord& message) {
+  ClientQuotaMetadataRecord record{
+      {}, message.key, message.remove ? std::nullopt : std::optional(message.value)};
+  for (const auto& part : message.entity) {
+    record.entity[part.entity_type] = part.entity_name;
+  }
+  return record;
+}
 
 // Decodes the message that has this type. An unknown version is read as the latest known one.
 template <class Message, class... Others>
@@ -236,13 +274,14 @@ Result<MetadataRecord> decode_metadata_record(ByteView value) {
                  fmt::format("metadata record has frame version {}, this program reads {}", frame,
                              kFrameVersion));
   }
-  return decode_one_of<protocol::RegisterBrokerRecord, protocol::TopicRecord,
-                       protocol::PartitionRecord, protocol::ConfigRecord,
-                       protocol::PartitionChangeRecord, protocol::RemoveTopicRecord,
-                       protocol::FeatureLevelRecord, protocol::ProducerIdsRecord,
-                       protocol::AccessControlEntryRecord, protocol::RemoveAccessControlEntryRecord,
-                       protocol::UnregisterBrokerRecord, protocol::BrokerRegistrationChangeRecord>(
-      type, version, in.raw(in.left()));
+  return decode_one_of<
+      protocol::RegisterBrokerRecord, protocol::TopicRecord, protocol::PartitionRecord,
+      protocol::ConfigRecord, protocol::PartitionChangeRecord, protocol::RemoveTopicRecord,
+      protocol::FeatureLevelRecord, protocol::ProducerIdsRecord, protocol::AccessControlEntryRecord,
+      protocol::RemoveAccessControlEntryRecord, protocol::UnregisterBrokerRecord,
+      protocol::BrokerRegistrationChangeRecord, protocol::UserScramCredentialRecord,
+      protocol::RemoveUserScramCredentialRecord, protocol::ClientQuotaRecord>(type, version,
+                                                                              in.raw(in.left()));
 }
 
 }  // namespace weir::log

@@ -9,6 +9,7 @@
 #include <weir/runtime/types.h>
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -58,6 +59,12 @@ struct PartitionMetadataRecord {  // type 3, written as version 1, or 2 if it ha
 };
 struct ConfigMetadataRecord {  // type 4
   static constexpr std::int8_t kTopicResource = 2;
+  static constexpr std::int8_t kBrokerResource = 4;  // an empty name stands for the cluster
+  static constexpr std::int8_t kGroupResource = 32;
+  // Settings of the cluster. Kafka refuses a log with a FEATURE_LEVEL record that it does not know,
+  // so weir.version is stored as a setting, under the feature's name.
+  static constexpr std::string_view kFeaturesEpoch = "weir.features.epoch";
+
   std::int8_t resource_type = kTopicResource;
   std::string resource_name;
   std::string name;
@@ -96,6 +103,28 @@ struct AccessControlEntryMetadataRecord {  // type 18
 struct RemoveAccessControlEntryMetadataRecord {  // type 19
   Uuid id;
 };
+struct ScramMetadataRecord {  // type 11
+  static constexpr std::int8_t kSha256 = 1;
+  static constexpr std::int8_t kSha512 = 2;
+
+  std::string user;
+  std::int8_t mechanism = kSha256;
+  std::string salt;
+  std::string stored_key;
+  std::string server_key;
+  std::int32_t iterations = 0;
+};
+struct RemoveScramMetadataRecord {  // type 22
+  std::string user;
+  std::int8_t mechanism = ScramMetadataRecord::kSha256;
+};
+// Names by entity type, such as "user" or "client-id". nullopt stands for the default entity.
+using QuotaEntity = std::map<std::string, std::optional<std::string>>;
+struct ClientQuotaMetadataRecord {  // type 14
+  QuotaEntity entity;
+  std::string key;
+  std::optional<double> value;  // nullopt removes
+};
 struct OtherMetadataRecord {  // understood by nobody here, kept in the log
   std::uint32_t type = 0;
 };
@@ -105,7 +134,8 @@ using MetadataRecord =
                  ConfigMetadataRecord, PartitionChangeMetadataRecord, RemoveTopicMetadataRecord,
                  FeatureLevelMetadataRecord, ProducerIdsMetadataRecord,
                  AccessControlEntryMetadataRecord, RemoveAccessControlEntryMetadataRecord,
-                 UnregisterBrokerMetadataRecord, BrokerChangeMetadataRecord, OtherMetadataRecord>;
+                 UnregisterBrokerMetadataRecord, BrokerChangeMetadataRecord, ScramMetadataRecord,
+                 RemoveScramMetadataRecord, ClientQuotaMetadataRecord, OtherMetadataRecord>;
 
 // The value of a record in the log. Requires: not an OtherMetadataRecord.
 std::string encode_metadata_record(const MetadataRecord& record);

@@ -1,0 +1,27 @@
+#include "log/format/metadata/features.h"
+
+#include <fmt/core.h>
+
+namespace weir::log {
+
+Status Features::require_0_3(std::string_view action) const {
+  if (has_0_3()) {
+    return {};
+  }
+  return Error(Errc::kUnsupported,
+               fmt::format("cannot {}: the cluster is at weir.version 0; upgrade and start every "
+                           "registered node, or unregister those that are gone",
+                           action));
+}
+
+std::vector<AdvertisedFeature> advertised_features(const Features& features) {
+  constexpr std::int16_t kMetadataLevel = 30;  // Kafka's 4.3-IV0
+  return {{"eligible.leader.replicas.version", 1, 1, 1},
+          {"group.version", 0, 1, features.group},
+          {"metadata.version", kMetadataLevel, kMetadataLevel, kMetadataLevel},
+          {"share.version", 0, 1, features.share},
+          {"transaction.version", 0, 2, features.transaction},
+          {kWeirFeature, 0, kWeirLevelMax, features.weir}};
+}
+
+}  // namespace weir::log
