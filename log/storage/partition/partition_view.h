@@ -85,6 +85,18 @@ struct FetchResult {
   LeaderEpoch leader_epoch;
 };
 
+// The offsets of tiered storage, as ListOffsets reports them.
+struct TierOffsets {
+  Offset local_start;                // the log start if nothing is only in the bucket
+  Offset last_tiered = kNoOffset;    // kNoOffset: no record of the log is in the bucket
+  Offset first_pending = kNoOffset;  // kNoOffset: no closed segment waits for its upload
+};
+
+// Whether a read or a time lookup failed only because its download has not finished.
+inline bool is_download_pending(const Error& error) {
+  return error.code() == Errc::kTimedOut;
+}
+
 // What requests and coordinators use of a partition. Maintenance is in Partition.
 //
 // Threading: thread-safe.
@@ -163,13 +175,18 @@ class PartitionView {
   // Whole batches from the one that holds `from`, as far as the isolation lets one see. At least
   // one batch if there is any, then up to `bytes_max`. Errors: kOffsetOutOfRange (names log start
   // and end), kCorrupt (names file, position, offset), kIo.
+  // It never waits for the bucket. Below the local log start it also fails with
+  // is_download_pending(), and the waiters are notified when it is worth repeating; or with
+  // kUnavailable while the bucket cannot be read. kLogEnd reads only local segments.
   virtual Result<FetchResult> read(Offset from, std::size_t bytes_max,
                                    FetchIsolation isolation = FetchIsolation::kHighWatermark) = 0;
 
   // First offset at or after `time` by record timestamps; nullopt when there is none.
+  // Errors: as read().
   virtual Result<std::optional<Offset>> offset_for_time(Timestamp time) = 0;
   virtual std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const = 0;
   virtual PartitionOffsets offsets() const = 0;
+  virtual TierOffsets tier_offsets() const { return {offsets().log_start}; }
   // The end of what this copy can acknowledge: what is on disk, or the log end of a `memory` topic.
   // Unless the log is replicated, this is the high watermark.
   virtual Offset durable_end() const = 0;
