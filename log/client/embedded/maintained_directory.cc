@@ -1,6 +1,7 @@
 #include "log/client/embedded/maintained_directory.h"
 
 #include "log/coordinator/group/offset_expiry.h"
+#include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
 
 #include <weir/runtime/logger.h>
@@ -74,6 +75,7 @@ Result<std::unique_ptr<MaintainedDirectory>> MaintainedDirectory::open(
   std::unique_ptr<MaintainedDirectory> owner(new MaintainedDirectory(given));
   WEIR_TRY_ASSIGN(owner->given_defaults_, parse_default_settings(given.topic_defaults));
   LogDirectoryOptions wanted = directory_options(given);
+  WEIR_TRY(read_table_settings(given.further_settings, wanted));
   wanted.membership = membership;
   if (given.background) {
     wanted.checkpoint_due = [self = owner.get()] { self->checkpoints_.wake(); };

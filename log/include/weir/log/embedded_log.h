@@ -86,6 +86,8 @@ struct EmbeddedLogOptions {
   // are stored in the log and stay in effect until another value is given; the value "default"
   // restores the built-in one (docs/topic_settings.md). Ignored if `read_only`.
   std::map<std::string, std::string> topic_defaults = {};
+  // Log settings that have no field above, by name. `weir config log` lists them.
+  std::map<std::string, std::string> further_settings = {};
 
   // Sets what has a name above. Errors: kInvalidConfig with every mistake.
   Status set(const std::map<std::string, std::string>& settings);
