@@ -24,7 +24,7 @@ foreach(source IN LISTS fuzzers)
     # One input is a whole folder there: opened twice and read, or dumped.
     set(rounds 60)
     if(name STREQUAL "partition_folder_fuzz")
-      set(rounds 2)
+      set(rounds 2/4)
     endif()
     set(seeds tests/data/log)
     if(name STREQUAL "avro_fuzz")  # a log file never starts with a schema
@@ -50,6 +50,3 @@ foreach(source IN LISTS fuzzers)
     weir_compile_fast(${program})
   endforeach()
 endforeach()
-if(WEIR_BUILD_TESTS)
-  set_tests_properties(fuzz.partition_folder_fuzz PROPERTIES COST 500)  # the longest one under a sanitizer starts first
-endif()

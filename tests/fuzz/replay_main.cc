@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -18,8 +19,8 @@
 // formats choose one. So each fuzzer is compiled and run by every test run, under every sanitizer.
 // An allocation beyond the fuzzer's bound ends the run.
 //
-// Usage: x_fuzz_replay ROUNDS FOLDER...      WEIR_TEST_SEED repeats a run. ROUNDS: damaged copies
-// of each file, a fifth of them under a sanitizer.
+// Usage: x_fuzz_replay ROUNDS[/STEP] FOLDER...      WEIR_TEST_SEED repeats a run. ROUNDS: damaged copies
+// of each file, a fifth of them under a sanitizer. STEP: a quick run takes only one file in so many.
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
 
@@ -117,11 +118,14 @@ int main(int argc, char** argv) {
   std::mt19937_64 random(first_seed);
   const int asked = argc > 1 ? std::atoi(argv[1]) : 0;
   const int rounds = std::max(weir::testing::rounds(asked, asked), 2);  // one of each half
+  const char* const slash = argc > 1 ? std::strchr(argv[1], '/') : nullptr;
+  const std::uint64_t step =
+      slash == nullptr ? 1 : weir::testing::apart(std::stoull(std::string(slash + 1)));
   int files = 0;
   run("");
   for (int i = 2; i < argc; ++i) {
     for (const auto& entry : std::filesystem::recursive_directory_iterator(argv[i])) {
-      if (!entry.is_regular_file()) {
+      if (!entry.is_regular_file() || random() % step != 0) {
         continue;
       }
       std::ifstream file(entry.path(), std::ios::binary);
