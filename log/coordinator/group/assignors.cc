@@ -1,4 +1,4 @@
-#include "log/client/common/assignors.h"
+#include "log/coordinator/group/assignors.h"
 
 #include <algorithm>
 #include <array>

@@ -1,7 +1,7 @@
 // Assignors: the examples of Kafka's own documentation (RangeAssignor, RoundRobinAssignor,
 // StickyAssignor), and properties over random groups. Optimal balance is checked against a flow
 // search that shares nothing with the assignor.
-#include "log/client/common/assignors.h"
+#include "log/coordinator/group/assignors.h"
 
 #include <weir/runtime/rng.h>
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 // Who of a consumer group reads which partition (Kafka's ConsumerPartitionAssignor). Pure
-// functions; the leader of the group runs one of them.
+// functions. The leader of a classic group runs one of them, or the coordinator of a consumer group.
 
 namespace weir::log {
 

@@ -1,4 +1,4 @@
-#include "log/client/common/assignors.h"
+#include "log/coordinator/group/assignors.h"
 
 #include <algorithm>
 #include <deque>
@@ -31,11 +31,15 @@ class Sticky {
   void move(std::size_t partition, std::size_t from, std::size_t to);
   bool wants(std::size_t member, std::size_t partition) const;
   std::size_t lightest_for(std::size_t partition) const;
+  const std::vector<std::size_t>& readers_of(std::size_t partition) const {
+    return readers_[topic_of_[partition]];
+  }
 
   std::vector<Member> members_;  // by member id
   std::vector<TopicPartition> partitions_;
   std::map<TopicPartition, std::size_t> index_;
-  std::vector<std::vector<std::size_t>> readers_;  // of each partition
+  std::vector<std::vector<std::size_t>> readers_;  // of each topic
+  std::vector<std::size_t> topic_of_;              // each partition
   std::vector<std::size_t> former_;                // owner of each partition
   std::vector<bool> given_;
   bool equal_ = true;  // all subscribe to the same
@@ -61,8 +65,9 @@ Sticky::Sticky(const PartitionCounts& topics, const std::vector<GroupSubscriber>
       const TopicPartition name{topic, PartitionId(i)};
       index_[name] = partitions_.size();
       partitions_.push_back(name);
-      readers_.push_back(readers);
+      topic_of_.push_back(readers_.size());
     }
+    readers_.push_back(std::move(readers));
   }
   given_.assign(partitions_.size(), false);
   former_.assign(partitions_.size(), kNobody);
@@ -98,7 +103,7 @@ void Sticky::find_former_owners() {
 }
 
 bool Sticky::wants(std::size_t member, std::size_t partition) const {
-  return std::ranges::binary_search(readers_[partition], member);
+  return std::ranges::binary_search(readers_of(partition), member);
 }
 
 void Sticky::give(std::size_t partition, std::size_t member) {
@@ -149,7 +154,7 @@ void Sticky::keep_all() {
 }
 
 std::size_t Sticky::lightest_for(std::size_t partition) const {
-  return *std::ranges::min_element(readers_[partition], {},
+  return *std::ranges::min_element(readers_of(partition), {},
                                    [this](std::size_t m) { return members_[m].has.size(); });
 }
 
@@ -161,7 +166,7 @@ void Sticky::give_out() {
       open.push_back(p);
     }
   }
-  std::ranges::stable_sort(open, {}, [this](std::size_t p) { return readers_[p].size(); });
+  std::ranges::stable_sort(open, {}, [this](std::size_t p) { return readers_of(p).size(); });
   for (const std::size_t p : open) {
     give(p, lightest_for(p));
   }
@@ -181,7 +186,7 @@ bool Sticky::shorten(std::size_t from) {
   std::deque<std::size_t> queue{from};
   seen[from] = true;
   const auto offer = [&](std::size_t owner, std::size_t partition) {
-    for (const std::size_t to : readers_[partition]) {
+    for (const std::size_t to : readers_of(partition)) {
       if (!seen[to]) {
         seen[to] = true;
         back[to] = {owner, partition};
