@@ -14,6 +14,8 @@ std::string_view group_error_name(GroupError error) {
   switch (error) {
     case GroupError::kNone:
       return "NONE";
+    case GroupError::kCoordinatorLoadInProgress:
+      return "COORDINATOR_LOAD_IN_PROGRESS";
     case GroupError::kCoordinatorNotAvailable:
       return "COORDINATOR_NOT_AVAILABLE";
     case GroupError::kNotCoordinator:
@@ -42,8 +44,32 @@ std::string_view group_error_name(GroupError error) {
       return "FENCED_INSTANCE_ID";
     case GroupError::kGroupSubscribedToTopic:
       return "GROUP_SUBSCRIBED_TO_TOPIC";
+    case GroupError::kUnsupportedVersion:
+      return "UNSUPPORTED_VERSION";
+    case GroupError::kInvalidRequest:
+      return "INVALID_REQUEST";
+    case GroupError::kFencedMemberEpoch:
+      return "FENCED_MEMBER_EPOCH";
+    case GroupError::kUnreleasedInstanceId:
+      return "UNRELEASED_INSTANCE_ID";
+    case GroupError::kUnsupportedAssignor:
+      return "UNSUPPORTED_ASSIGNOR";
+    case GroupError::kStaleMemberEpoch:
+      return "STALE_MEMBER_EPOCH";
   }
   return "UNKNOWN_SERVER_ERROR";
+}
+
+std::string_view group_type_name(GroupType type) {
+  switch (type) {
+    case GroupType::kClassic:
+      return "classic";
+    case GroupType::kConsumer:
+      return "consumer";
+    case GroupType::kShare:
+      return "share";
+  }
+  return "unknown";
 }
 
 std::string_view group_state_name(GroupState state) {
@@ -58,6 +84,10 @@ std::string_view group_state_name(GroupState state) {
       return "Stable";
     case GroupState::kDead:
       return "Dead";
+    case GroupState::kAssigning:
+      return "Assigning";
+    case GroupState::kReconciling:
+      return "Reconciling";
   }
   return "Unknown";
 }

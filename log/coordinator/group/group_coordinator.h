@@ -2,6 +2,7 @@
 
 #include "log/coordinator/group/classic_group.h"
 #include "log/coordinator/group/group_messages.h"
+#include "log/coordinator/group/group_settings.h"
 
 #include <cstdint>
 #include <map>
@@ -23,6 +24,7 @@ struct GroupConfig {
   std::int32_t members_max = 10'000;                // group.max.size; Kafka has no limit
   std::int32_t new_member_timeout_ms = 300'000;     // of a parked join without an id yet
   std::uint64_t member_id_seed = 0;                 // makes ids of this life unlike those before
+  ModernGroupConfig modern = {};
 };
 
 // What the coordinator knows of a group, for tools and for the expiry of offsets.
@@ -35,6 +37,7 @@ struct GroupSnapshot {
   Timestamp state_timestamp = kNoTimestamp;
   std::vector<GroupMemberValue> members;
   std::optional<std::set<std::string>> subscribed_topics;  // nullopt: cannot be told
+  GroupType type = GroupType::kClassic;
 };
 
 // The coordinator of classic consumer groups as a state machine without clock, I/O, threads, log

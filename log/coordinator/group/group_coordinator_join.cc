@@ -82,6 +82,8 @@ bool GroupCoordinator::accepts(const ClassicGroup& group, const std::string& mem
   switch (group.state) {
     case GroupState::kEmpty:
     case GroupState::kDead:
+    case GroupState::kAssigning:
+    case GroupState::kReconciling:
       return true;
     case GroupState::kPreparingRebalance:
       // Those that joined count: when the limit was lowered, the last to rejoin have to go.
@@ -280,6 +282,8 @@ void GroupCoordinator::replace_static(ClassicGroup& group, const std::string& ne
       return;
     case GroupState::kEmpty:
     case GroupState::kDead:
+    case GroupState::kAssigning:
+    case GroupState::kReconciling:
       return;  // no members: not reached
   }
 }

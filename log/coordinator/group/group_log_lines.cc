@@ -26,6 +26,10 @@ void log_group_note(const GroupNote& note) {
       WEIR_INFO("member fenced group={} generation={} member={} reason=\"{}\"", note.group,
                 note.generation, note.member_id, note.detail);
       return;
+    case GroupNote::Kind::kMigrated:
+      WEIR_INFO("group changed its protocol group={} protocol={} generation={} members={}",
+                note.group, note.detail, note.generation, note.members);
+      return;
     case GroupNote::Kind::kNobodyRejoined:
       WEIR_WARN("no member joined the rebalance; retrying group={} generation={}", note.group,
                 note.generation);

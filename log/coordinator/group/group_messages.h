@@ -21,6 +21,7 @@ namespace weir::log {
 // Numbers and names of Kafka's protocol (org.apache.kafka.common.protocol.Errors).
 enum class GroupError : std::int16_t {
   kNone = 0,
+  kCoordinatorLoadInProgress = 14,
   kCoordinatorNotAvailable = 15,  // the group's record could not be written: join again
   kNotCoordinator = 16,           // the group was unloaded
   kIllegalGeneration = 22,
@@ -29,16 +30,34 @@ enum class GroupError : std::int16_t {
   kUnknownMemberId = 25,
   kInvalidSessionTimeout = 26,
   kRebalanceInProgress = 27,
+  kUnsupportedVersion = 35,
+  kInvalidRequest = 42,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,
   kMemberIdRequired = 79,  // join again under the id that the answer gives
   kGroupMaxSizeReached = 81,
   kFencedInstanceId = 82,
   kGroupSubscribedToTopic = 86,
+  kFencedMemberEpoch = 110,
+  kUnreleasedInstanceId = 111,
+  kUnsupportedAssignor = 112,
+  kStaleMemberEpoch = 113,
 };
 std::string_view group_error_name(GroupError error);
 
-enum class GroupState { kEmpty, kPreparingRebalance, kCompletingRebalance, kStable, kDead };
+enum class GroupType { kClassic, kConsumer, kShare };
+std::string_view group_type_name(GroupType type);  // "classic", as in ListGroups
+
+// Only consumer groups are kAssigning or kReconciling.
+enum class GroupState {
+  kEmpty,
+  kPreparingRebalance,
+  kCompletingRebalance,
+  kStable,
+  kDead,
+  kAssigning,
+  kReconciling,
+};
 std::string_view group_state_name(GroupState state);  // "PreparingRebalance", Kafka's
 
 // Both clocks, read once for one input.
@@ -108,9 +127,10 @@ struct SyncGroupAnswer {
 // Who says it: heartbeats and commits.
 struct GroupIdentity {
   std::string group;
-  std::int32_t generation = -1;
+  std::int32_t generation = -1;  // or the member epoch
   std::string member_id;
   std::optional<std::string> instance_id;
+  bool knows_member_epochs = true;  // false for OffsetCommit before version 9
 };
 
 struct LeavingMember {
@@ -123,10 +143,12 @@ struct LeavingMember {
 struct AnswerJoin {
   RequestToken token = 0;
   JoinGroupAnswer answer;
+  bool awaits_commit = false;  // send it only when all that the shard has appended is committed
 };
 struct AnswerSync {
   RequestToken token = 0;
   SyncGroupAnswer answer;
+  bool awaits_commit = false;  // as in AnswerJoin
 };
 // Write the group's record, a tombstone when `value` is empty; then say appended(id). Records of
 // one group are written in the order of their ids.
@@ -144,6 +166,7 @@ struct GroupNote {
     kMemberRemoved,   // `detail` says why
     kMemberFenced,    // a static member's earlier incarnation
     kNobodyRejoined,  // the rebalance waits for another round
+    kMigrated,        // to the protocol that `detail` names
   };
   Kind kind{};
   std::string group;
