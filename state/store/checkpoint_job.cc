@@ -6,6 +6,7 @@
 
 #include <tbb/parallel_sort.h>
 
+#include <algorithm>
 #include <exception>
 #include <iterator>
 #include <thread>
@@ -16,6 +17,7 @@ namespace {
 
 // How far the keys are looked ahead when they are written in their order.
 constexpr std::size_t kKeysAhead = 8;
+constexpr std::size_t kSortedPrefixBytesMax = 128;
 
 ByteView key_of(const KeyValueStore::Entry& entry) {
   return KeyValueStore::key(entry);
@@ -59,19 +61,15 @@ void CheckpointJob::wait() {
   }
 }
 
-void CheckpointJob::Copies::add(const Entry& entry, std::uint32_t buffer) {
-  Frozen copy{.prefix = key_prefix(key_of(entry)),
-              .entry = &entry,
-              .offset = values.size(),
-              .size = kDeleted,
-              .buffer = buffer};
+void CheckpointJob::Copies::add(const Entry& entry) {
+  Frozen copy{.prefix = key_prefix(key_of(entry)), .entry = &entry};
   const NullableBytes value = KeyValueStore::committed_value(entry);
   if (!value.is_null()) {
-    char timestamp[8];
-    store_be(timestamp, KeyValueStore::committed_timestamp(entry));
-    values.append(timestamp, sizeof(timestamp));
-    values += value.view();
-    copy.size = static_cast<std::uint32_t>(values.size() - copy.offset);
+    copy.size = sizeof(Timestamp) + value.size();
+    char* const stored = static_cast<char*>(values.allocate(copy.size, 1));
+    store_be(stored, KeyValueStore::committed_timestamp(entry));
+    value.view().copy(stored + sizeof(Timestamp), value.size());
+    copy.value = stored;
   } else {
     has_deletes = true;
   }
@@ -82,7 +80,7 @@ void CheckpointJob::preserve(Entry& entry) {
   std::uint8_t expected = generation_;
   if (entry.dirty.compare_exchange_strong(expected, KeyValueStore::kBusy,
                                           std::memory_order_acquire)) {
-    preserved_.add(entry, 1);
+    preserved_.add(entry);
     entry.dirty.store(KeyValueStore::kClean, std::memory_order_release);
     return;
   }
@@ -100,7 +98,7 @@ void CheckpointJob::copy_frozen() {
     std::uint8_t expected = generation_;
     if (entry->dirty.compare_exchange_strong(expected, KeyValueStore::kBusy,
                                              std::memory_order_acquire)) {
-      built_.add(*entry, 0);
+      built_.add(*entry);
       entry->dirty.store(KeyValueStore::kClean, std::memory_order_release);
       continue;
     }
@@ -112,8 +110,28 @@ void CheckpointJob::copy_frozen() {
   }
 }
 
-bool CheckpointJob::before(const Frozen& a, const Frozen& b) {
-  return a.prefix != b.prefix ? a.prefix < b.prefix : key_of(*a.entry) < key_of(*b.entry);
+// Requires: the keys are equal before `key_offset`, and the prefixes start there. Keys with equal
+// prefixes are sorted by their next bytes, so that a key is read once per round instead of once per
+// comparison.
+// NOLINTNEXTLINE(misc-no-recursion): at most kSortedPrefixBytesMax / sizeof(KeyPrefix) levels
+void CheckpointJob::sort(std::span<Frozen> copies, std::size_t key_offset) {
+  tbb::parallel_sort(copies.begin(), copies.end(),
+                     [](const Frozen& a, const Frozen& b) { return a.prefix < b.prefix; });
+  const std::size_t next_offset = key_offset + sizeof(KeyPrefix);
+  for (auto first = copies.begin(); first != copies.end();) {
+    const auto last = std::find_if(
+        first, copies.end(), [&](const Frozen& copy) { return copy.prefix != first->prefix; });
+    const std::span<Frozen> ties(std::exchange(first, last), last);
+    if (ties.size() <= 2 || next_offset >= kSortedPrefixBytesMax) {
+      std::ranges::sort(ties, {}, [](const Frozen& copy) { return key_of(*copy.entry); });
+      continue;
+    }
+    for (Frozen& copy : ties) {
+      const ByteView key = key_of(*copy.entry);
+      copy.prefix = key_prefix(key.substr(std::min(next_offset, key.size())));
+    }
+    sort(ties, next_offset);
+  }
 }
 
 Status CheckpointJob::build() {
@@ -123,28 +141,29 @@ Status CheckpointJob::build() {
   copy_frozen();
   std::vector<Frozen>& frozen = built_.frozen;
   frozen.insert(frozen.end(), preserved_.frozen.begin(), preserved_.frozen.end());
-  tbb::parallel_sort(frozen.begin(), frozen.end(),
-                     [](const Frozen& a, const Frozen& b) { return before(a, b); });
+  sort(frozen, 0);
 
   std::size_t at = 0;
   const auto next = [&](StoreChange& change) {
     if (at == frozen.size()) {
       return false;
     }
-    if (at + kKeysAhead < frozen.size()) {
-      __builtin_prefetch(frozen[at + kKeysAhead].entry);
+    if (at + (2 * kKeysAhead) < frozen.size()) {
+      __builtin_prefetch(frozen[at + (2 * kKeysAhead)].entry);
+      const Frozen& ahead = frozen[at + kKeysAhead];
+      __builtin_prefetch(key_of(*ahead.entry).data());
+      __builtin_prefetch(ahead.value);
     }
     const Frozen& copy = frozen[at++];
-    const std::string& values = copy.buffer == 0 ? built_.values : preserved_.values;
     change.key = key_of(*copy.entry);
-    change.value = copy.size == kDeleted
-                       ? NullableBytes()
-                       : NullableBytes(ByteView(values).substr(copy.offset, copy.size));
+    change.value =
+        copy.value == nullptr ? NullableBytes() : NullableBytes(ByteView(copy.value, copy.size));
     return true;
   };
   Status ingested = store_.ingest(next, position_);
   has_deletes_ = built_.has_deletes || preserved_.has_deletes;
-  built_ = Copies();
+  built_.frozen = std::vector<Frozen>();
+  built_.values.release();
   return ingested;
 }
 

@@ -6,6 +6,8 @@
 #include <weir/state/key_value_store.h>
 
 #include <atomic>
+#include <memory_resource>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -48,27 +50,25 @@ class CheckpointJob {
 
  private:
   enum class Stage : std::uint8_t { kWaiting, kRunning, kDone, kCancelled };
-  // A copied value; 32 bytes, so that sorting stays in the cache.
+  // A copied value. It is small, so that sorting stays in the cache.
   struct Frozen {
     KeyPrefix prefix;
     const Entry* entry = nullptr;
-    std::size_t offset = 0;  // of the stored value in the buffer
-    std::uint32_t size = 0;  // kDeleted: a tombstone
-    std::uint32_t buffer = 0;
+    const char* value = nullptr;  // as it is stored; null for a tombstone
+    std::size_t size = 0;
   };
-  static constexpr std::uint32_t kDeleted = UINT32_MAX;
 
   // Values copied by one thread.
   struct Copies {
     std::vector<Frozen> frozen;
-    std::string values;
+    std::pmr::monotonic_buffer_resource values;
     bool has_deletes = false;
-    void add(const Entry& entry, std::uint32_t buffer);
+    void add(const Entry& entry);
   };
 
   Status build();
   void copy_frozen();
-  static bool before(const Frozen& a, const Frozen& b);
+  static void sort(std::span<Frozen> copies, std::size_t key_offset);
 
   CheckpointStore& store_;
   std::vector<Entry*> entries_;
