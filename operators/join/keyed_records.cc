@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace weir::internal {
 
 Status KeyedRecords::select(ByteView key) {
@@ -79,6 +81,42 @@ Status KeyedRecords::erase(JoinSide side, std::uint32_t position) {
   ++queues_[side].first;
   --queues_[side].size;
   return write_queues(front.timestamp);
+}
+
+// Old rows have left the processor's cache. Their slots and entries are requested for
+// the whole batch, so that the misses overlap.
+void KeyedRecords::prefetch_front(JoinSide side) {
+  const std::uint32_t count = std::min(size(side), kEraseBatch);
+  std::array<std::uint64_t, kEraseBatch> hashes{};
+  for (std::uint32_t i = 0; i < count; ++i) {
+    hashes[i] = state::KeyValueStore::hash(row_key(side, i));
+    rows_.prefetch(hashes[i]);
+  }
+  for (std::uint32_t i = 0; i < count; ++i) {
+    rows_.prefetch_entry(hashes[i]);
+  }
+}
+
+Result<std::optional<KeyedRecords::Row>> KeyedRecords::erase_front(JoinSide side,
+                                                                   Timestamp horizon) {
+  prefetch_front(side);
+  std::optional<Timestamp> erased_at;
+  std::optional<Row> front;
+  for (std::uint32_t erased = 0; size(side) > 0; ++erased) {
+    WEIR_TRY_ASSIGN(const Row row, get(side, 0));
+    if (row.end >= horizon || erased == kEraseBatch) {
+      front = row;
+      break;
+    }
+    WEIR_TRY(rows_.put(row_key(side, 0), {}, row.timestamp));
+    erased_at = row.timestamp;
+    ++queues_[side].first;
+    --queues_[side].size;
+  }
+  if (erased_at.has_value()) {
+    WEIR_TRY(write_queues(*erased_at));
+  }
+  return front;
 }
 
 }  // namespace weir::internal

@@ -6,6 +6,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 
 namespace weir::internal {
@@ -32,14 +33,20 @@ class KeyedRecords {
   Status push_back(JoinSide side, const Row& row);
   // The front record takes the place of the erased one.
   Status erase(JoinSide side, std::uint32_t position);
+  // Erases the front records that end before `horizon`, a bounded number of them. Returns the
+  // new front record, if there is one.
+  Result<std::optional<Row>> erase_front(JoinSide side, Timestamp horizon);
 
  private:
+  static constexpr std::uint32_t kEraseBatch = 16;
+
   struct Queue {
     std::uint32_t first = 0;  // wraps around
     std::uint32_t size = 0;
   };
 
   ByteView row_key(JoinSide side, std::uint32_t position);
+  void prefetch_front(JoinSide side);
   Status write(JoinSide side, std::uint32_t position, const Row& row);
   Status write_queues(Timestamp timestamp);
 

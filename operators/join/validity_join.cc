@@ -200,11 +200,13 @@ class ValidityJoin final : public JoinOperator {
     }
     while (records_.size(kRightSide) > 0) {
       bounds_.make_room();
-      WEIR_TRY_ASSIGN(const Row right, records_.get(kRightSide, 0));
-      if (right.end >= horizon()) {
-        return expire_later(key, right);
+      WEIR_TRY_ASSIGN(std::optional<Row> front, records_.erase_front(kRightSide, horizon()));
+      if (front.has_value() && front->end >= horizon()) {
+        // Expired rows never match, so they can wait and leave together with their successors.
+        const Timestamp delay = spec_.validity.grace_ms / 8;
+        front->end += front->end <= kTimerTimeMax - delay ? delay : 0;
+        return expire_later(key, *front);
       }
-      WEIR_TRY(records_.erase(kRightSide, 0));
     }
     return {};
   }
