@@ -205,8 +205,15 @@ void ReplicaChecker::check(SimNode& node, Watched& watched, Partition& log) {
 
 void ReplicaChecker::notice_recopy(NodeId node, Watched& watched, const PartitionOffsets& offsets) {
   const PartitionHistory& partition = *watched.partition;
-  if (!partition.expires_deletions || offsets.log_end > Offset(0) ||
-      has_node(partition.state.isr, node) || has_node(partition.state.elr, node)) {
+  if (!partition.expires_deletions || has_node(partition.state.isr, node) ||
+      has_node(partition.state.elr, node)) {
+    return;
+  }
+  // The high watermark is reset first, and the disk can fail before the log is emptied.
+  if (offsets.high_watermark == Offset(0)) {
+    watched.offsets.high_watermark = Offset(0);
+  }
+  if (offsets.log_end > Offset(0)) {
     return;
   }
   if (watched.offsets.log_end > Offset(0)) {
