@@ -142,7 +142,7 @@ void ReplicaChecker::watch(SimNode& node, const TopicPartition& name, const Uuid
     }
   }
   const Result<std::shared_ptr<ReplicaView>> view = node.cluster().replicas().view(name);
-  if (!view.ok() || !(*view)->health().ok() || (*view)->identity().topic_id != topic_id) {
+  if (!view.ok() || !(*view)->health().ok() || (*view)->options().topic_id != topic_id) {
     lacks_views_ = true;
     return;
   }
