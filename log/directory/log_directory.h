@@ -72,6 +72,10 @@ class LogDirectory {
   // kClosed, kTimedOut, kIo, kNoSpace.
   Status create_acls(const std::vector<Acl>& acls) { return controller_.create_acls(acls); }
   Status delete_acls(const std::vector<Acl>& acls) { return controller_.delete_acls(acls); }
+  // Feature levels, group settings, quotas and credentials; see plan_setting_changes().
+  Status change_settings(const std::vector<MetadataRecord>& wanted) {
+    return controller_.change_settings(wanted);
+  }
   // A sorted, immutable snapshot; never null. The pointer is the same until the ACLs change.
   std::shared_ptr<const std::vector<Acl>> acls() const { return cache_.acls(); }
   // The cluster.id of meta.properties.

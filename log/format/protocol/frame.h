@@ -19,6 +19,9 @@ struct RequestFrame {
   // Null if the API or its version is not implemented; the body is then empty.
   const MessageInfo* api = nullptr;
   SharedSlice body;
+  // From the client's quotas: the time that a Produce response reports, and the limit of a fetch.
+  std::int32_t throttle_time_ms = 0;
+  std::size_t fetch_bytes_max = SIZE_MAX;
 };
 
 // Every request in requests.schema, by API key.

@@ -18,6 +18,7 @@
 namespace weir::log {
 
 class ClusterNode;
+class CredentialSource;
 class DenialLog;
 class LogDirectory;
 
@@ -39,6 +40,8 @@ struct BrokerOptions {
   std::set<std::string> given_settings = {};  // those of described_settings that are not defaults
   // Null: denials are not logged. The copies of these options share its rate limit.
   std::shared_ptr<DenialLog> denials = {};
+  // Null: the requests for SCRAM credentials fail with SECURITY_DISABLED.
+  std::shared_ptr<const CredentialSource> credentials = {};
 };
 
 // The outcome of a request.

@@ -312,6 +312,7 @@ void verify_and_append(Replicas& replicas, const std::string& transactional_id,
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
+  appender.response().throttle_time_ms = call.frame.throttle_time_ms;
   std::vector<IncomingBatch> unverified;
   std::set<const PartitionView*> seen;
   const bool allows_transaction =

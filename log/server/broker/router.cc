@@ -46,6 +46,9 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
       transactions_(directory, options),
       topics_(options, mode),
       configs_(options, mode),
+      features_(mode),
+      quotas_(mode),
+      credentials_(options, mode),
       acls_(directory, options, mode) {
   using enum Pool;
   add(kStorage, produce_, &ProduceHandler::produce);
@@ -85,6 +88,12 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kStorage, configs_, &ConfigHandler::describe);
   add(kCoordination, configs_, &ConfigHandler::replace);
   add(kCoordination, configs_, &ConfigHandler::alter);
+  add(kStorage, configs_, &ConfigHandler::list);
+  add(kCoordination, features_, &FeatureHandler::update);
+  add(kStorage, quotas_, &QuotaHandler::describe);
+  add(kCoordination, quotas_, &QuotaHandler::alter);
+  add(kCoordination, credentials_, &ScramHandler::describe);
+  add(kCoordination, credentials_, &ScramHandler::alter);
   add(kStorage, acls_, &AclHandler::describe);
   add(kCoordination, acls_, &AclHandler::create);
   add(kCoordination, acls_, &AclHandler::remove);

@@ -5,13 +5,16 @@
 #include "log/server/broker/cluster_handler.h"
 #include "log/server/broker/commit_handler.h"
 #include "log/server/broker/config_handler.h"
+#include "log/server/broker/feature_handler.h"
 #include "log/server/broker/fetch_handler.h"
 #include "log/server/broker/group_handler.h"
 #include "log/server/broker/metadata_handler.h"
 #include "log/server/broker/offset_handler.h"
 #include "log/server/broker/produce_handler.h"
+#include "log/server/broker/quota_handler.h"
 #include "log/server/broker/reassignment_handler.h"
 #include "log/server/broker/scheduler.h"
+#include "log/server/broker/scram_handler.h"
 #include "log/server/broker/topic_handler.h"
 #include "log/server/broker/transaction_handler.h"
 
@@ -59,6 +62,9 @@ class Router {
   const TransactionHandler transactions_;
   const TopicHandler topics_;
   const ConfigHandler configs_;
+  const FeatureHandler features_;
+  const QuotaHandler quotas_;
+  const ScramHandler credentials_;
   const AclHandler acls_;
   std::array<Route, kApiKeysMax> routes_;
 };
