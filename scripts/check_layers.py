@@ -36,6 +36,7 @@ ORDERS = {
     "log": [
         "format/record", "format/protocol", "format/metadata",
         "storage/segment", "storage/wal", "storage/remote", "storage/partition", "storage/compaction",
+        "storage/tiering",
         "coordinator/runtime", "coordinator/share", "coordinator/group", "coordinator/transaction", "coordinator/api",
         "directory",
         "inspect/dump", "inspect/verify", "inspect/stored", "backup", "s3",
