@@ -1,6 +1,7 @@
 #include "log/directory/directory_layout.h"
 
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/share/share_state.h"
 #include "log/coordinator/transaction/transactions.h"
 
 #include <weir/runtime/file_system.h>
@@ -40,7 +41,8 @@ std::string DirectoryLayout::truncation_file(const Uuid& topic_id, PartitionId p
 }
 
 bool is_internal_topic(const std::string& topic) {
-  return topic == kMetadataTopic || topic == kOffsetsTopic || topic == kTransactionTopic;
+  return topic == kMetadataTopic || topic == kOffsetsTopic || topic == kTransactionTopic ||
+         topic == kShareStateTopic;
 }
 
 }  // namespace weir::log

@@ -3,6 +3,7 @@
 #include "log/directory/directory_owner.h"
 #include "log/directory/kafka_files.h"
 #include "log/directory/topic_rules.h"
+#include "log/format/metadata/setting_changes.h"
 #include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
 
@@ -133,11 +134,13 @@ void LocalController::snapshot_if_due_locked() {
 
 Result<TopicDescription> LocalController::create_topic(const TopicSpec& spec) {
   WEIR_TRY(context_.check_standalone(fmt::format("create topic {}", spec.name)));
-  WEIR_TRY(check_topic_spec(spec));
   const MutexLock change(mutex_);
   WEIR_TRY(begin_change(fmt::format("create topic {}", spec.name)));
-  WEIR_TRY(cache_.read(
-      [&spec](const MetadataImage& image) { return check_name_is_free(image, spec.name); }));
+  const Uuid id = new_topic_id();
+  const auto plan = [&](const MetadataImage& image) {
+    return plan_topic_creation(image, spec, id, standalone_placement(context_.start.directory_id));
+  };
+  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records, cache_.read(plan));
   if (cache_.removed_id(spec.name)) {
     WEIR_TRY(folders_.remove_leftovers(spec));
     // Checkpoint files identify topics by name. After a crash, the deleted topic's offsets must not
@@ -145,7 +148,7 @@ Result<TopicDescription> LocalController::create_topic(const TopicSpec& spec) {
     WEIR_TRY(checkpointer_.write_offset_files());
     WEIR_TRY(cleaning_.write_checkpoint());
   }
-  WEIR_TRY(commit(creation_records(spec, new_topic_id(), context_.start.directory_id)));
+  WEIR_TRY(commit(std::move(records)));
   warn_of_ineffective_settings(spec.name, spec.config);
   cache_.topics_changed();
   return description_of(cache_.topic(spec.name).value());
@@ -165,18 +168,14 @@ Uuid LocalController::new_topic_id() {
 
 Result<Uuid> LocalController::delete_topic(const std::string& name) {
   WEIR_TRY(context_.check_standalone(fmt::format("delete topic {}", name)));
-  if (is_internal_topic(name)) {
-    return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is internal and cannot be deleted", name));
-  }
   TopicDescription topic;
   Result<std::vector<std::string>> renamed = std::vector<std::string>();
   {
     const MutexLock change(mutex_);
     WEIR_TRY_ASSIGN(const TopicImage image, begin_topic_change(name, "delete"));
-    WEIR_TRY(check_topic_deletion(image));
+    WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records, plan_topic_deletion(image));
     topic = description_of(image);
-    if (Status written = commit(removal_records(image)); !written.ok()) {
+    if (Status written = commit(std::move(records)); !written.ok()) {
       if (log_.has_pending()) {
         // The deletion may still take effect, so no more appends may be acknowledged.
         logs_.set_pending_removal(topic);
@@ -195,14 +194,12 @@ Result<Uuid> LocalController::delete_topic(const std::string& name) {
 Status LocalController::grow_topic(const std::string& name, std::int32_t partitions,
                                    OrderedGrowth ordered) {
   WEIR_TRY(context_.check_standalone(fmt::format("grow topic {}", name)));
-  if (is_internal_topic(name)) {
-    return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is internal: its partition count cannot change", name));
-  }
   const MutexLock change(mutex_);
   WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "grow"));
-  WEIR_TRY(check_growth(topic, partitions, ordered));
-  WEIR_TRY(commit(growth_records(topic, partitions, context_.start.directory_id)));
+  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records,
+                  plan_topic_growth(topic, partitions, ordered,
+                                    standalone_placement(context_.start.directory_id)));
+  WEIR_TRY(commit(std::move(records)));
   cache_.topics_changed();
   return {};
 }
@@ -214,19 +211,14 @@ Status LocalController::alter_topic(const std::string& name, const TopicConfig& 
   // No partition may open with settings that are about to change.
   const MutexLock opening(logs_.open_mutex());
   WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "change the settings of"));
-  WEIR_TRY(check_config_change(topic, set, remove));
-  const std::vector<MetadataRecord> records = config_change_records(topic, set, remove);
+  WEIR_TRY_ASSIGN(const std::vector<MetadataRecord> records,
+                  plan_topic_change(cache_.features(), topic, set, remove));
   if (records.empty()) {
     return {};
   }
   const PartitionSettings before = partition_settings_of(topic);
   TopicImage changed = topic;
-  for (const auto& [key, value] : set) {
-    changed.config[key] = value;
-  }
-  for (const std::string& key : remove) {
-    changed.config.erase(key);
-  }
+  changed.config = changed_config(topic, set, remove);
   const PartitionSettings after = partition_settings_of(changed);
   const std::vector<std::shared_ptr<Partition>> partitions = logs_.opened_partitions(topic);
   // Recovery treats damage in an fsync partition as corruption, so all data must be on disk before
@@ -283,6 +275,14 @@ Status LocalController::delete_acls(const std::vector<Acl>& acls) {
   WEIR_TRY(begin_change("delete ACLs"));
   std::vector<MetadataRecord> records = cache_.read(
       [&acls](const MetadataImage& image) { return image.acls().records_to_delete(acls); });
+  return records.empty() ? Status() : commit(std::move(records));
+}
+
+Status LocalController::change_settings(const std::vector<MetadataRecord>& wanted) {
+  WEIR_TRY(context_.check_standalone("change settings"));
+  const MutexLock change(mutex_);
+  WEIR_TRY(begin_change("change settings"));
+  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records, cache_.read(plan_setting_changes, wanted));
   return records.empty() ? Status() : commit(std::move(records));
 }
 

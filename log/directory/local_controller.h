@@ -37,6 +37,7 @@ class LocalController {
   Status alter_topic_defaults(const TopicConfig& set, const std::vector<std::string>& remove);
   Status create_acls(const std::vector<Acl>& acls);
   Status delete_acls(const std::vector<Acl>& acls);
+  Status change_settings(const std::vector<MetadataRecord>& wanted);
   Result<std::shared_ptr<Partition>> partition_for_append(const TopicPartition& name);
   Result<ProducerId> next_producer_id();
 

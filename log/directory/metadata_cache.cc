@@ -78,10 +78,10 @@ std::shared_ptr<const std::vector<Acl>> MetadataCache::acls() const {
   return image_.acls().list();
 }
 
-GroupConfig MetadataCache::group_config(const std::string& group) const {
+GroupOverrides MetadataCache::group_config(const std::string& group) const {
   const MutexLock lock(mutex_);
   const auto found = image_.group_configs().find(group);
-  return found == image_.group_configs().end() ? GroupConfig() : found->second;
+  return found == image_.group_configs().end() ? GroupOverrides() : found->second;
 }
 
 void MetadataCache::set_standalone(bool is_standalone) {

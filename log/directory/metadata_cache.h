@@ -37,7 +37,7 @@ class MetadataCache {
     return read([](const MetadataImage& image) { return image.features(); });
   }
   // Empty if the group has no settings of its own.
-  GroupConfig group_config(const std::string& group) const;
+  GroupOverrides group_config(const std::string& group) const;
   // Changes when the client quotas may have changed.
   std::uint64_t quota_generation() const {
     return quota_generation_.load(std::memory_order_acquire);

@@ -7,9 +7,9 @@ namespace {
 
 // Calls `visit(properties, settings)` for each table.
 template <class Options, class Visit>
-void for_each_setting_table([[maybe_unused]] Options& options,
-                            [[maybe_unused]] const Visit& visit) {
+void for_each_setting_table(Options& options, const Visit& visit) {
   // One line for each table.
+  visit(modern_group_properties(), options.groups.groups.modern);
 }
 
 template <class Struct>

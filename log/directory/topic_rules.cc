@@ -1,6 +1,7 @@
 #include "log/directory/topic_rules.h"
 
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/share/share_state.h"
 #include "log/directory/directory_layout.h"
 #include "log/format/metadata/config_records.h"
 #include "log/storage/partition/topic_settings.h"
@@ -30,12 +31,6 @@ bool is_topic_property(const std::string& key) {
                      [&key](const auto& property) { return property.name == key; });
 }
 
-std::vector<PartitionImage> standalone_partitions(std::int32_t count, const Uuid& directory) {
-  const PartitionImage partition{
-      .replicas = {kNodeId}, .directories = {directory}, .isr = {kNodeId}, .leader = kNodeId};
-  return std::vector<PartitionImage>(static_cast<std::size_t>(std::max(count, 0)), partition);
-}
-
 void add_partition_records(const Uuid& topic_id, PartitionId index,
                            const std::vector<PartitionImage>& partitions,
                            std::vector<MetadataRecord>& records) {
@@ -53,43 +48,6 @@ std::string_view own_cleanup_policy(const TopicConfig& config, std::string_view 
 bool keeps_schemas(const TopicImage& topic) {
   return topic.name == kSchemasTopic &&
          own_cleanup_policy(topic.config, "delete").find("delete") == std::string_view::npos;
-}
-
-}  // namespace
-
-TopicDescription description_of(const TopicImage& topic) {
-  TopicDescription description;
-  description.name = topic.name;
-  description.id = topic.id;
-  description.partitions = topic.partitions;
-  description.internal = is_internal_topic(topic.name);
-  description.config = topic.config;
-  return description;
-}
-
-PartitionSettings partition_settings_of(const TopicImage& topic) {
-  PartitionSettings result;
-  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.effective_config());
-  if (settings.ok()) {
-    result = partition_settings(*settings);
-  } else {
-    // Another version wrote them. Use the defaults, but keep all data.
-    result.cleanup.deletes = false;
-    WEIR_WARN("topic settings ignored topic={} error=\"{}\"", topic.name,
-              settings.error().message());
-  }
-  if (is_internal_topic(topic.name)) {
-    result.durability = DurabilityMode::kFsync;
-  }
-  return result;
-}
-
-TopicSpec internal_topic_spec(std::string_view name, std::int32_t partitions) {
-  return {.name = std::string(name),
-          .partitions = partitions,
-          .config = {{"cleanup.policy", "compact"},
-                     {"compression.type", name == kOffsetsTopic ? "producer" : "uncompressed"},
-                     {"segment.bytes", "104857600"}}};
 }
 
 Status check_topic_spec(const TopicSpec& spec) {
@@ -122,6 +80,11 @@ Status check_name_is_free(const MetadataImage& image, const std::string& name) {
 }
 
 Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGrowth ordered) {
+  if (is_internal_topic(topic.name)) {
+    return Error(
+        Errc::kInvalidTopic,
+        fmt::format("topic {} is internal: its partition count cannot change", topic.name));
+  }
   const std::int32_t present = topic.partitions;
   if (partitions <= present || partitions > kPartitionsMax) {
     return Error(Errc::kInvalidArgument,
@@ -172,15 +135,61 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
   return parse_topic_settings(topic.name, judged, std::move(problems)).status();
 }
 
-Status check_topic_deletion(const TopicImage& topic) {
-  if (keeps_schemas(topic) && !own_cleanup_policy(topic.config, "").empty()) {
-    return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} belongs to a schema registry and cannot be deleted, because "
-                             "records that use its schemas would become unreadable; to discard the "
-                             "registry anyway, first set the topic's cleanup.policy to be empty",
-                             topic.name));
+// A node of release 0.2 that cannot parse one setting of a topic ignores all of them.
+Status check_nodes_understand(const Features& features, const std::string& topic,
+                              const TopicConfig& set) {
+  const Result<TopicSettings> parsed = parse_topic_settings(topic, set);
+  if (!parsed.ok() || !parsed->remote_storage_enable) {
+    return {};
   }
-  return {};
+  const Status allowed =
+      features.require_0_3(fmt::format("enable tiered storage for topic {}", topic));
+  return allowed.ok() ? Status() : Error(Errc::kInvalidConfig, allowed.error().message());
+}
+
+}  // namespace
+
+TopicDescription description_of(const TopicImage& topic) {
+  TopicDescription description;
+  description.name = topic.name;
+  description.id = topic.id;
+  description.partitions = topic.partitions;
+  description.internal = is_internal_topic(topic.name);
+  description.config = topic.config;
+  return description;
+}
+
+PartitionSettings partition_settings_of(const TopicImage& topic) {
+  PartitionSettings result;
+  const Result<TopicSettings> settings = parse_topic_settings(topic.name, topic.effective_config());
+  if (settings.ok()) {
+    result = partition_settings(*settings);
+  } else {
+    // Another version wrote them. Use the defaults, but keep all data.
+    result.cleanup.deletes = false;
+    WEIR_WARN("topic settings ignored topic={} error=\"{}\"", topic.name,
+              settings.error().message());
+  }
+  if (is_internal_topic(topic.name)) {
+    result.durability = DurabilityMode::kFsync;
+  }
+  return result;
+}
+
+TopicSpec internal_topic_spec(std::string_view name, std::int32_t partitions) {
+  if (name == kShareStateTopic) {
+    return {.name = std::string(name),
+            .partitions = partitions,
+            .config = {{"cleanup.policy", "delete"},
+                       {"compression.type", "producer"},
+                       {"retention.ms", "-1"},
+                       {"segment.bytes", "104857600"}}};
+  }
+  return {.name = std::string(name),
+          .partitions = partitions,
+          .config = {{"cleanup.policy", "compact"},
+                     {"compression.type", name == kOffsetsTopic ? "producer" : "uncompressed"},
+                     {"segment.bytes", "104857600"}}};
 }
 
 Status check_policy_deletes(const TopicImage& topic) {
@@ -201,8 +210,21 @@ Status check_policy_deletes(const TopicImage& topic) {
   return {};
 }
 
-std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
-                                             const std::vector<PartitionImage>& partitions) {
+PartitionPlacement standalone_placement(const Uuid& directory) {
+  return [directory](std::int32_t count) -> Result<std::vector<PartitionImage>> {
+    const PartitionImage partition{
+        .replicas = {kNodeId}, .directories = {directory}, .isr = {kNodeId}, .leader = kNodeId};
+    return std::vector<PartitionImage>(static_cast<std::size_t>(count), partition);
+  };
+}
+
+// In the order of Kafka's controller: topic, settings, partitions.
+PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& spec,
+                                   const Uuid& id, const PartitionPlacement& place) {
+  WEIR_TRY(check_topic_spec(spec));
+  WEIR_TRY(check_name_is_free(image, spec.name));
+  WEIR_TRY(check_nodes_understand(image.features(), spec.name, spec.config));
+  WEIR_TRY_ASSIGN(const std::vector<PartitionImage> partitions, place(spec.partitions));
   std::vector<MetadataRecord> records{TopicMetadataRecord{spec.name, id}};
   for (const auto& [key, value] : spec.config) {
     const auto settings = config_records(spec.name, {}, key, value);
@@ -212,25 +234,42 @@ std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& 
   return records;
 }
 
-std::vector<MetadataRecord> growth_records(const TopicImage& topic,
-                                           const std::vector<PartitionImage>& added) {
+PlannedRecords plan_topic_growth(const TopicImage& topic, std::int32_t partitions,
+                                 OrderedGrowth ordered, const PartitionPlacement& place) {
+  WEIR_TRY(check_growth(topic, partitions, ordered));
+  WEIR_TRY_ASSIGN(const std::vector<PartitionImage> added, place(partitions - topic.partitions));
   std::vector<MetadataRecord> records;
   add_partition_records(topic.id, PartitionId(topic.partitions), added, records);
   return records;
 }
 
-std::vector<MetadataRecord> creation_records(const TopicSpec& spec, const Uuid& id,
-                                             const Uuid& directory) {
-  return creation_records(spec, id, standalone_partitions(spec.partitions, directory));
+// The settings are removed first. A Kafka broker that loads the whole metadata log at once would
+// otherwise keep them and apply them to a later topic of the same name.
+PlannedRecords plan_topic_deletion(const TopicImage& topic) {
+  if (is_internal_topic(topic.name)) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("topic {} is internal and cannot be deleted", topic.name));
+  }
+  if (keeps_schemas(topic) && !own_cleanup_policy(topic.config, "").empty()) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("topic {} belongs to a schema registry and cannot be deleted, because "
+                             "records that use its schemas would become unreadable; to discard the "
+                             "registry anyway, first set the topic's cleanup.policy to be empty",
+                             topic.name));
+  }
+  std::vector<MetadataRecord> records;
+  for (const auto& [key, value] : topic.config) {
+    const auto settings = config_records(topic.name, topic.config, key, std::nullopt);
+    records.insert(records.end(), settings.begin(), settings.end());
+  }
+  records.emplace_back(RemoveTopicMetadataRecord{topic.id});
+  return records;
 }
 
-std::vector<MetadataRecord> growth_records(const TopicImage& topic, std::int32_t partitions,
-                                           const Uuid& directory) {
-  return growth_records(topic, standalone_partitions(partitions - topic.partitions, directory));
-}
-
-std::vector<MetadataRecord> config_change_records(const TopicImage& topic, const TopicConfig& set,
-                                                  const std::vector<std::string>& remove) {
+PlannedRecords plan_topic_change(const Features& features, const TopicImage& topic,
+                                 const TopicConfig& set, const std::vector<std::string>& remove) {
+  WEIR_TRY(check_config_change(topic, set, remove));
+  WEIR_TRY(check_nodes_understand(features, topic.name, set));
   std::vector<MetadataRecord> records;
   const auto add = [&](const std::string& key, const std::optional<std::string>& value) {
     const auto changes = config_records(topic.name, topic.config, key, value);
@@ -245,16 +284,14 @@ std::vector<MetadataRecord> config_change_records(const TopicImage& topic, const
   return records;
 }
 
-// The settings are removed first. A Kafka broker that loads the whole metadata log at once would
-// otherwise keep them and apply them to a later topic of the same name.
-std::vector<MetadataRecord> removal_records(const TopicImage& topic) {
-  std::vector<MetadataRecord> records;
-  for (const auto& [key, value] : topic.config) {
-    const auto settings = config_records(topic.name, topic.config, key, std::nullopt);
-    records.insert(records.end(), settings.begin(), settings.end());
+TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
+                           const std::vector<std::string>& remove) {
+  TopicConfig config = set;
+  config.insert(topic.config.begin(), topic.config.end());
+  for (const std::string& key : remove) {
+    config.erase(key);
   }
-  records.emplace_back(RemoveTopicMetadataRecord{topic.id});
-  return records;
+  return config;
 }
 
 }  // namespace weir::log

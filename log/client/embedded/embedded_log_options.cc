@@ -1,5 +1,6 @@
 #include "log/client/embedded/embedded_log_options.h"
 
+#include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
 
 #include <weir/log/settings.h>
@@ -106,22 +107,26 @@ std::span<const Property<EmbeddedLogOptions>> log_properties() {
 
 Status EmbeddedLogOptions::set(const std::map<std::string, std::string>& settings) {
   EmbeddedLogOptions changed = *this;
-  std::map<std::string, std::string> others;
+  std::map<std::string, std::string> others = further_settings;
   for (const auto& [name, value] : settings) {
     (is_default_setting(name) ? changed.topic_defaults : others)[name] = value;
   }
   std::vector<std::string> problems;
   read_default_settings(changed.topic_defaults, problems);
-  WEIR_TRY_ASSIGN(
-      *this, parse_settings<EmbeddedLogOptions>("log", kLogProperties, others, std::move(changed),
-                                                std::move(problems)));
+  LogDirectoryOptions parsed;
+  const std::map<std::string, std::string> own = read_table_settings(others, parsed, problems);
+  std::erase_if(others, [&own](const auto& entry) { return own.contains(entry.first); });
+  changed.further_settings = std::move(others);
+  WEIR_TRY_ASSIGN(*this, parse_settings<EmbeddedLogOptions>(
+                             "log", kLogProperties, own, std::move(changed), std::move(problems)));
   return Status();
 }
 
 std::vector<SettingDescription> log_settings() {
   std::vector<SettingDescription> all = describe_settings<EmbeddedLogOptions>(kLogProperties);
-  const std::vector<SettingDescription> defaults = describe_default_settings();
-  all.insert(all.end(), defaults.begin(), defaults.end());
+  for (const auto& further : {describe_table_settings(), describe_default_settings()}) {
+    all.insert(all.end(), further.begin(), further.end());
+  }
   return all;
 }
 

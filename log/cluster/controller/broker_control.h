@@ -2,6 +2,7 @@
 
 #include "log/cluster/controller/broker_sessions.h"
 #include "log/cluster/controller/controller_state.h"
+#include "log/cluster/controller/feature_control.h"
 
 namespace weir::log::control {
 
@@ -10,6 +11,7 @@ struct Registration {
   // The registration that this one replaces. A dead incarnation cannot know that of its successor.
   std::int64_t replaced_broker_epoch = -1;
   std::int64_t clean_shutdown_epoch = -1;
+  std::int16_t weir_level_max = 0;
 };
 
 struct Heartbeat {
@@ -19,6 +21,7 @@ struct Heartbeat {
   Offset metadata_offset;
   bool wants_shutdown = false;
   std::set<TopicPartition> unfit = {};
+  std::int16_t weir_level_max = 0;
 };
 
 struct Verdict {
@@ -37,7 +40,8 @@ class BrokerControl {
   // Shortens the first session of a node that is known to have been silent.
   void note_silence(NodeId node, MonotonicTime since) { sessions_.assume(node, since); }
 
-  // Errors: DUPLICATE_BROKER_REGISTRATION, STALE_BROKER_EPOCH, INVALID_REQUEST.
+  // Errors: DUPLICATE_BROKER_REGISTRATION, STALE_BROKER_EPOCH, INVALID_REQUEST,
+  // UNSUPPORTED_VERSION.
   ControllerResult register_node(Registration request, MonotonicTime now);
   // Errors: BROKER_ID_NOT_REGISTERED, STALE_BROKER_EPOCH.
   Verdict heartbeat(Heartbeat beat, MonotonicTime now);
@@ -49,6 +53,7 @@ class BrokerControl {
   // Shortly after the controller's start: the voters that are about to become active. New
   // partitions should wait for them.
   NodeIds starting_voters() const;
+  FeatureControl& features() { return features_; }
 
  private:
   enum class Loss { kPageCache, kDisk };
@@ -62,6 +67,7 @@ class BrokerControl {
 
   ControllerState& state_;
   BrokerSessions sessions_;
+  FeatureControl features_{state_};
   const MonotonicTime started_;
 };
 

@@ -142,6 +142,18 @@ struct Execution {
     return answer_of(state.write_atomically(std::move(records).value(), flags));
   }
 
+  ControllerAnswer run(const protocol::ChangeSettingsCall& body) const {
+    std::vector<MetadataRecord> wanted;
+    for (const protocol::Bytes& value : body.records) {
+      Result<MetadataRecord> record = decode_metadata_record(value.data);
+      if (!record.ok()) {
+        return answer_of({error::kInvalidRequest, record.error().message()});
+      }
+      wanted.push_back(*std::move(record));
+    }
+    return answer_of(active.brokers().features().change_settings(wanted, flags));
+  }
+
   ControllerAnswer run(const protocol::ReassignCall& body) const {
     return answer_each(body.moves, [this](const auto& move) {
       return reassign(state, {{move.topic, PartitionId(move.partition)}, move.replicas}, flags);
@@ -231,7 +243,8 @@ protocol::ControllerAnswer execute_call(ClusterController& active, Quorum& quoru
       protocol::AlterPartitionsCall, protocol::AllocateProducerIdsCall, protocol::CreateTopicCall,
       protocol::CreateInternalTopicCall, protocol::GrowTopicCall, protocol::DeleteTopicCall,
       protocol::AlterTopicCall, protocol::ChangeAclsCall, protocol::ReassignCall,
-      protocol::ElectLeadersCall, protocol::UnregisterNodeCall, protocol::DescribeQuorumCall>();
+      protocol::ElectLeadersCall, protocol::UnregisterNodeCall, protocol::DescribeQuorumCall,
+      protocol::ChangeSettingsCall>();
 }
 
 }  // namespace weir::log::control

@@ -119,6 +119,15 @@ void ControllerClient::delete_acls(std::vector<Acl> acls, Options options, Done 
   calls_->submit(acls_call(true, std::move(acls)), options, with_result(std::move(done)));
 }
 
+void ControllerClient::change_settings(const std::vector<MetadataRecord>& wanted, Options options,
+                                       Done done) {
+  protocol::ChangeSettingsCall call;
+  for (const MetadataRecord& record : wanted) {
+    call.records.push_back({encode_metadata_record(record)});
+  }
+  calls_->submit(call, options, with_result(std::move(done)));
+}
+
 void ControllerClient::create_internal_topic(std::string name, Options options, Done done) {
   calls_->submit(protocol::CreateInternalTopicCall{std::move(name), calls_->new_topic_id()},
                  options, with_result(std::move(done)));

@@ -52,7 +52,9 @@ class ControllerClient {
                    Options options, Done done);
   void create_acls(std::vector<Acl> acls, Options options, Done done);
   void delete_acls(std::vector<Acl> acls, Options options, Done done);
-  // Creates `__consumer_offsets` or `__transaction_state` unless it exists.
+  // See plan_setting_changes().
+  void change_settings(const std::vector<MetadataRecord>& wanted, Options options, Done done);
+  // Creates a coordinator's topic unless it exists.
   void create_internal_topic(std::string name, Options options, Done done);
 
   using Reassignment = PartitionMove;

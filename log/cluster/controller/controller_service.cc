@@ -19,7 +19,8 @@ control::ControllerSettings controller_settings(const NodeContext& context,
       .replication_factor = config.default_replication_factor(),
       .offsets_partitions = context.directory.options().offsets_partitions,
       .transaction_partitions = context.directory.options().transaction_partitions,
-      .seed = context.seed ^ (static_cast<std::uint64_t>(status.epoch.value()) << 32U)};
+      .seed = context.seed ^ (static_cast<std::uint64_t>(status.epoch.value()) << 32U),
+      .upgrades_features = config.upgrades_features};
   for (const QuorumStatus::Member& member : status.members) {
     if (member.is_voter) {
       settings.voters.push_back(member.id);
@@ -149,7 +150,8 @@ void ControllerService::handle(const Peer& from, const protocol::NodeRegistratio
                                          .directory = from.directory,
                                          .rack = message.rack},
                                 .replaced_broker_epoch = message.replaced_broker_epoch,
-                                .clean_shutdown_epoch = message.clean_shutdown_epoch};
+                                .clean_shutdown_epoch = message.clean_shutdown_epoch,
+                                .weir_level_max = message.weir_level_max};
   for (const auto& endpoint : message.endpoints) {
     request.node.endpoints.push_back(
         {endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol});
@@ -167,6 +169,7 @@ void ControllerService::handle(const Peer& from, const protocol::NodeRegistratio
 void ControllerService::handle(const Peer& from, const protocol::NodeHeartbeat& message) {
   control::Heartbeat beat{from.id, message.broker_epoch, message.sequence,
                           Offset(message.metadata_offset), message.wants_shutdown};
+  beat.weir_level_max = message.weir_level_max;
   for (const auto& name : message.unfit) {
     beat.unfit.insert({name.topic, PartitionId(name.partition)});
   }

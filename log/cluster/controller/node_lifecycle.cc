@@ -92,6 +92,7 @@ void NodeLifecycle::send_registration() {
                                      context_.directory.metadata_store().clean_shutdown_epoch(),
                                      context_.config.rack,
                                      {}};
+  message.weir_level_max = context_.config.weir_level_max;
   std::vector<Endpoint> endpoints = context_.config.client_endpoints;
   endpoints.push_back(context_.config.node_endpoint);
   for (const Endpoint& endpoint : endpoints) {
@@ -112,6 +113,7 @@ void NodeLifecycle::send_heartbeat() {
                                   has_joined_ ? quorum_.applied_offset().value() : -1,
                                   phase_ == Phase::kMovingLeaders,
                                   {}};
+  message.weir_level_max = context_.config.weir_level_max;
   message.has_full_disk = !context_.directory.write_status().ok();
   for (const TopicPartition& name : unfit_) {
     message.unfit.push_back({name.topic, name.partition.value()});

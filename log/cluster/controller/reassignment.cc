@@ -2,7 +2,8 @@
 
 #include "log/cluster/controller/partition_change.h"
 #include "log/cluster/controller/replica_placement.h"
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/share/share_state.h"
 #include "log/coordinator/transaction/transactions.h"
 
 #include <fmt/format.h>
@@ -97,7 +98,7 @@ void replicate_internal_topics(ControllerState& state) {
     }
   }
   const auto factor = static_cast<std::size_t>(state.settings().replication_factor);
-  for (const std::string_view name : {kOffsetsTopic, kTransactionTopic}) {
+  for (const std::string_view name : {kOffsetsTopic, kTransactionTopic, kShareStateTopic}) {
     const TopicImage* topic = state.image().find(std::string(name));
     if (topic != nullptr && nodes.size() >= factor) {
       replicate_topic(state, *topic, nodes, factor);

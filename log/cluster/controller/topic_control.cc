@@ -3,7 +3,8 @@
 #include "log/cluster/controller/partition_change.h"
 #include "log/cluster/controller/reassignment.h"
 #include "log/cluster/controller/replica_placement.h"
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/share/share_state.h"
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/directory_layout.h"
 #include "log/directory/topic_rules.h"
@@ -130,6 +131,25 @@ std::vector<PartitionImage> first_states(const ControllerState& state, const Top
   return partitions;
 }
 
+// Writes the records of `plan`, which is given the placement of the `wanted` partitions.
+template <class Plan>
+ControllerResult add_partitions(ControllerState& state, NewPartitions wanted,
+                                const TopicConfig& config, CallFlags flags, const Plan& plan) {
+  ControllerResult assigned;
+  PlannedRecords records = plan([&](std::int32_t count) -> Result<std::vector<PartitionImage>> {
+    wanted.count = count;
+    assigned = assign_partitions(state, wanted);
+    if (!assigned.ok()) {
+      return Error(Errc::kInvalidArgument, assigned.message);
+    }
+    return first_states(state, config, wanted.assignment);
+  });
+  if (!records.ok()) {
+    return assigned.ok() ? topic_refusal(records.error()) : assigned;
+  }
+  return state.write_atomically(*std::move(records), flags);
+}
+
 // If the ISR meets a lowered min ISR, the high watermark can pass the ELR's members. After a change to fsync, a
 // member that has lost its page cache would no longer be noticed. A partition without a leader keeps
 // its ELR, because nothing else says where its records are; the election applies the new min ISR.
@@ -160,6 +180,11 @@ ControllerResult alter_topic_defaults(ControllerState& state, const TopicDefault
   const TopicConfig after = change.applied_to(before);
   if (after == before) {
     return {};
+  }
+  // A node of release 0.2 would keep its own retention and min ISR.
+  if (const Status allowed = state.image().features().require_0_3("store topic defaults");
+      !allowed.ok()) {
+    return {error::kUnsupportedVersion, allowed.error().message()};
   }
   for (const auto& [name, topic] : state.image().topics()) {
     clear_outdated_elrs(state, topic, with_defaults(name, topic.config, after));
@@ -192,41 +217,34 @@ ControllerResult create_topic(ControllerState& state, TopicSpec spec, const Uuid
   } else if (spec.replication_factor == -1) {
     spec.replication_factor = state.settings().replication_factor;
   }
-  for (const Status& checked :
-       {check_topic_spec(spec), check_name_is_free(state.image(), spec.name)}) {
-    if (!checked.ok()) {
-      return topic_refusal(checked.error());
-    }
-  }
-  NewPartitions wanted{spec.name, spec.partitions, spec.replication_factor, std::move(assignment)};
-  if (ControllerResult assigned = assign_partitions(state, wanted); !assigned.ok()) {
-    return assigned;
-  }
   const TopicConfig config = with_defaults(spec.name, spec.config, state.image().topic_defaults());
-  return state.write_atomically(
-      creation_records(spec, id, first_states(state, config, wanted.assignment)), flags);
+  return add_partitions(state, {spec.name, 0, spec.replication_factor, std::move(assignment)},
+                        config, flags, [&](const PartitionPlacement& place) {
+                          return plan_topic_creation(state.image(), spec, id, place);
+                        });
 }
 
 ControllerResult create_internal_topic(ControllerState& state, const std::string& name,
                                        const Uuid& id, CallFlags flags) {
-  if (name != kOffsetsTopic && name != kTransactionTopic) {
+  if (name != kOffsetsTopic && name != kTransactionTopic && name != kShareStateTopic) {
     return {error::kInvalidTopic, fmt::format("topic {} is not a coordinator's topic", name)};
   }
   if (state.image().find(name) != nullptr) {
     return {};
   }
-  const std::int32_t partitions = name == kOffsetsTopic ? state.settings().offsets_partitions
-                                                        : state.settings().transaction_partitions;
+  if (const Status allowed = state.image().features().require_0_3("use share groups");
+      name == kShareStateTopic && !allowed.ok()) {
+    return {error::kUnsupportedVersion, allowed.error().message()};
+  }
+  const std::int32_t partitions = name == kTransactionTopic
+                                      ? state.settings().transaction_partitions
+                                      : state.settings().offsets_partitions;
   return create_topic(state, internal_topic_spec(name, partitions), id, {}, flags);
 }
 
 ControllerResult grow_topic(ControllerState& state, const std::string& name,
                             std::int32_t partitions, std::vector<NodeIds> assignment,
                             CallFlags flags) {
-  if (is_internal_topic(name)) {
-    return {error::kInvalidTopic,
-            fmt::format("topic {} is internal: its partition count cannot change", name)};
-  }
   const TopicImage* topic = state.image().find(name);
   if (topic == nullptr) {
     return unknown_topic(name);
@@ -234,20 +252,13 @@ ControllerResult grow_topic(ControllerState& state, const std::string& name,
   if (flags.is_repeated && topic->partitions == partitions) {
     return {};
   }
-  if (const Status checked = check_growth(*topic, partitions, OrderedGrowth::kRefuse);
-      !checked.ok()) {
-    return topic_refusal(checked.error());
-  }
   const PartitionImage& first = state.image().partitions(topic->id).front();
-  NewPartitions wanted{name, partitions - topic->partitions,
-                       static_cast<std::int32_t>(first.replicas.size() - first.removing.size()),
-                       std::move(assignment)};
-  if (ControllerResult assigned = assign_partitions(state, wanted); !assigned.ok()) {
-    return assigned;
-  }
-  return state.write_atomically(
-      growth_records(*topic, first_states(state, topic->effective_config(), wanted.assignment)),
-      flags);
+  const auto factor = static_cast<std::int32_t>(first.replicas.size() - first.removing.size());
+  return add_partitions(state, {name, 0, factor, std::move(assignment)}, topic->effective_config(),
+                        flags, [&](const PartitionPlacement& place) {
+                          return plan_topic_growth(*topic, partitions, OrderedGrowth::kRefuse,
+                                                   place);
+                        });
 }
 
 ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags flags) {
@@ -258,14 +269,9 @@ ControllerResult delete_topic(ControllerState& state, const Uuid& id, CallFlags 
                : ControllerResult{error::kUnknownTopicId,
                                   fmt::format("no topic has the id {}", id.to_string())};
   }
-  if (is_internal_topic(topic->name)) {
-    return {error::kInvalidTopic,
-            fmt::format("topic {} is internal and cannot be deleted", topic->name)};
-  }
-  if (const Status checked = check_topic_deletion(*topic); !checked.ok()) {
-    return topic_refusal(checked.error());
-  }
-  return state.write_atomically(removal_records(*topic), flags);
+  PlannedRecords records = plan_topic_deletion(*topic);
+  return records.ok() ? state.write_atomically(*std::move(records), flags)
+                      : topic_refusal(records.error());
 }
 
 ControllerResult alter_topic(ControllerState& state, const std::string& name,
@@ -278,19 +284,16 @@ ControllerResult alter_topic(ControllerState& state, const std::string& name,
   if (altered == nullptr) {
     return unknown_topic(name);
   }
-  if (const Status checked = check_config_change(*altered, set, remove); !checked.ok()) {
-    return topic_refusal(checked.error());
+  PlannedRecords records = plan_topic_change(state.image().features(), *altered, set, remove);
+  if (!records.ok()) {
+    return topic_refusal(records.error());
   }
   if (flags.validate_only) {
     return {};
   }
-  TopicConfig config = set;
-  config.insert(altered->config.begin(), altered->config.end());
-  for (const std::string& key : remove) {
-    config.erase(key);
-  }
+  const TopicConfig config = changed_config(*altered, set, remove);
   clear_outdated_elrs(state, *altered, with_defaults(name, config, state.image().topic_defaults()));
-  ControllerResult result = state.write_atomically(config_change_records(*altered, set, remove));
+  ControllerResult result = state.write_atomically(*std::move(records));
   elect_missing_leaders(state, *altered);
   return result;
 }

@@ -14,6 +14,13 @@ Status Features::require_0_3(std::string_view action) const {
                            action));
 }
 
+std::string outdated_node_text(std::int32_t node, std::int16_t level_max, std::int16_t level) {
+  return fmt::format(
+      "node {} runs a release that supports weir.version {}, but the cluster is at "
+      "{} and cannot be downgraded; run the same release as the other nodes",
+      node, level_max, level);
+}
+
 std::vector<AdvertisedFeature> advertised_features(const Features& features) {
   constexpr std::int16_t kMetadataLevel = 30;  // Kafka's 4.3-IV0
   return {{"eligible.leader.replicas.version", 1, 1, 1},

@@ -3,6 +3,7 @@
 #include <weir/runtime/result.h>
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -36,6 +37,9 @@ struct AdvertisedFeature {
   std::int16_t supported_max = 0;
   std::int16_t level = 0;  // finalized; 0: the feature is off
 };
+
+// Why a node that supports weir.version up to `level_max` cannot join a cluster that is at `level`.
+std::string outdated_node_text(std::int32_t node, std::int16_t level_max, std::int16_t level);
 
 // Every feature of this release, sorted by name.
 std::vector<AdvertisedFeature> advertised_features(const Features& features);

@@ -2,6 +2,7 @@
 
 #include "log/format/metadata/config_records.h"
 #include "log/format/metadata/min_isr.h"
+#include "log/format/metadata/setting_changes.h"
 #include "log/format/metadata/topic_defaults.h"
 
 #include <algorithm>
@@ -127,7 +128,7 @@ StorageChange storage_change_of(const MetadataImage& before,
             config != nullptr ? before.find(config->resource_name) : nullptr) {
       add_setting(*topic, *config, reconfigured);
     }
-    change.must_be_recorded |= config != nullptr ||
+    change.must_be_recorded |= config != nullptr || is_setting_record(record) ||
                                std::holds_alternative<TopicMetadataRecord>(record) ||
                                std::holds_alternative<PartitionMetadataRecord>(record) ||
                                std::holds_alternative<RemoveTopicMetadataRecord>(record);

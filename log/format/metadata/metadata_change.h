@@ -18,7 +18,7 @@ struct StorageChange {
   };
   std::vector<Replica> removed;
   std::vector<TopicImage> reconfigured;  // existing topics, with their new settings
-  // Recovery depends on the change: it also covers new topics and replicas.
+  // Recovery depends on the change: it also covers new topics, replicas and settings.
   bool must_be_recorded = false;
 };
 

@@ -35,7 +35,7 @@ struct TopicImage {
 };
 
 // The settings of one group, by name.
-using GroupConfig = std::map<std::string, std::string>;
+using GroupOverrides = std::map<std::string, std::string>;
 // By entity and quota key.
 using ClientQuotas = std::map<QuotaEntity, std::map<std::string, double>>;
 // By user name and mechanism.
@@ -61,7 +61,7 @@ class MetadataImage {
   // See topic_defaults.h.
   TopicConfig topic_defaults() const { return topic_defaults_ ? *topic_defaults_ : TopicConfig(); }
   // Only groups that have settings.
-  const std::map<std::string, GroupConfig>& group_configs() const { return group_configs_; }
+  const std::map<std::string, GroupOverrides>& group_configs() const { return group_configs_; }
   const ClientQuotas& quotas() const { return quotas_; }
   const ScramCredentials& scram_credentials() const { return scram_credentials_; }
   Features features() const;
@@ -121,7 +121,7 @@ class MetadataImage {
   std::int16_t weir_level_ = 0;  // these two are parsed from other_configs_
   std::int64_t features_epoch_ = 0;
   bool is_standalone_ = false;
-  std::map<std::string, GroupConfig> group_configs_;
+  std::map<std::string, GroupOverrides> group_configs_;
   ClientQuotas quotas_;
   ScramCredentials scram_credentials_;
   // Of brokers and the cluster, by type, resource and name.

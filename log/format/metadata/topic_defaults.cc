@@ -94,7 +94,8 @@ const TopicSynonym* changed_default(const MetadataRecord& record) {
 }
 
 TopicConfig inherited_config(std::string_view topic, const TopicConfig& defaults) {
-  if (topic == "__consumer_offsets" || topic == "__transaction_state") {
+  if (topic == "__consumer_offsets" || topic == "__transaction_state" ||
+      topic == "__share_group_state") {
     return {};
   }
   TopicConfig inherited = defaults;

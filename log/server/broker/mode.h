@@ -2,6 +2,7 @@
 
 #include "log/cluster/controller/controller_client.h"
 #include "log/cluster/replica/replica_view.h"
+#include "log/coordinator/group/group_settings.h"
 #include "log/server/broker/client_info.h"
 #include "log/server/broker/wire_errors.h"
 
@@ -51,9 +52,6 @@ class Replicas {
   virtual bool is_unused(const TopicPartition& name) const = 0;
   // Blocks on the local disk.
   virtual Status delete_records(const TopicPartition& name, Offset before) = 0;
-  // Whether the partition is in the producer's open transaction, as the result of a Produce.
-  virtual void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                      const TopicPartition& name, OutcomeCallback done) = 0;
 };
 
 struct BrokerAddress {
@@ -85,6 +83,8 @@ class Topology {
   // If the outcome is an error, the status is what this node knows by itself.
   virtual void describe_quorum(std::function<void(Outcome, QuorumStatus)> done) const = 0;
   virtual std::int32_t default_replication_factor() const = 0;
+  // This node's defaults and bounds for the settings of groups.
+  virtual const ModernGroupConfig& group_defaults() const = 0;
 
   // Sorted by name.
   virtual std::vector<TopicDescription> topics() const = 0;
@@ -128,6 +128,8 @@ class MetadataChanges {
                            OutcomeCallback done) = 0;
   virtual void create_acls(const std::vector<Acl>& acls, OutcomeCallback done) = 0;
   virtual void delete_acls(const std::vector<Acl>& acls, OutcomeCallback done) = 0;
+  virtual void change_settings(const std::vector<MetadataRecord>& wanted, Options options,
+                               OutcomeCallback done) = 0;
   virtual void elect(Election kind, const std::vector<TopicPartition>& names, Options options,
                      EachCallback done) = 0;
   virtual void reassign(const std::vector<Reassignment>& moves, Options options,

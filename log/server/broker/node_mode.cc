@@ -78,11 +78,7 @@ class NodeMode final : public Mode {
     return node_.replicas().delete_records(name, before);
   }
 
-  void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-              const TopicPartition& name, OutcomeCallback done) override {
-    node_.coordinators().verify(transactional_id, producer, {name},
-                                [then = std::move(done)](std::int16_t code) { then({code}); });
-  }
+
 
   NodeId node_id() const override { return node_.context().id(); }
   std::string cluster_id() const override { return node_.context().directory.cluster_id(); }
@@ -141,6 +137,10 @@ class NodeMode final : public Mode {
 
   std::int32_t default_replication_factor() const override {
     return node_.context().config.default_replication_factor();
+  }
+
+  const ModernGroupConfig& group_defaults() const override {
+    return node_.context().directory.options().groups.groups.modern;
   }
 
   std::vector<TopicDescription> topics() const override {
@@ -225,6 +225,10 @@ class NodeMode final : public Mode {
   }
   void delete_acls(const std::vector<Acl>& acls, OutcomeCallback done) override {
     node_.controller().delete_acls(acls, {}, forward_outcome(std::move(done)));
+  }
+  void change_settings(const std::vector<MetadataRecord>& wanted, Options options,
+                       OutcomeCallback done) override {
+    node_.controller().change_settings(wanted, options, forward_outcome(std::move(done)));
   }
   void elect(Election kind, const std::vector<TopicPartition>& names, Options options,
              EachCallback done) override {

@@ -1,4 +1,5 @@
 #include "log/directory/topic_rules.h"
+#include "log/format/metadata/setting_changes.h"
 #include "log/server/broker/mode.h"
 
 #include <fmt/format.h>
@@ -34,18 +35,7 @@ class StandaloneMode final : public Mode {
     return directory_.delete_records(name, before);
   }
 
-  void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-              const TopicPartition& name, OutcomeCallback done) override {
-    TransactionCode code = TransactionCode::kNone;
-    Outcome outcome =
-        outcome_of(directory_.transactions().verify(transactional_id, producer, {name}, 0, &code));
-    if (code == TransactionCode::kConcurrentTransactions) {
-      outcome.code = error::kNotEnoughReplicas;  // every producer retries this one
-    } else if (code == TransactionCode::kInvalidProducerIdMapping) {
-      outcome.code = static_cast<std::int16_t>(code);
-    }
-    done(std::move(outcome));
-  }
+
 
   NodeId node_id() const override { return kNodeId; }
   std::string cluster_id() const override { return directory_.cluster_id(); }
@@ -59,6 +49,9 @@ class StandaloneMode final : public Mode {
     return kNodeId;
   }
   std::int32_t default_replication_factor() const override { return 1; }
+  const ModernGroupConfig& group_defaults() const override {
+    return directory_.options().groups.groups.modern;
+  }
 
   void describe_quorum(std::function<void(Outcome, QuorumStatus)> done) const override {
     const auto log = directory_.partition({std::string(kMetadataTopic), PartitionId(0)});
@@ -97,10 +90,11 @@ class StandaloneMode final : public Mode {
 
   void create_topic(const TopicSpec& spec, const std::vector<NodeIds>& assignment, Options options,
                     OutcomeCallback done) override {
-    const Status is_free = directory_.metadata().read(
-        [&](const MetadataImage& image) { return check_name_is_free(image, spec.name); });
-    if (!is_free.ok()) {
-      done(outcome_of(is_free));
+    const Status valid = directory_.metadata().read([&](const MetadataImage& image) {
+      return plan_topic_creation(image, spec, {}, standalone_placement({})).status();
+    });
+    if (!valid.ok()) {
+      done(outcome_of(valid));
     } else if (spec.replication_factor != -1 && spec.replication_factor != 1) {
       done({error::kInvalidReplicationFactor,
             fmt::format("replication factor {} is not possible with one broker; use 1 or -1",
@@ -108,26 +102,29 @@ class StandaloneMode final : public Mode {
     } else if (!std::ranges::all_of(assignment, is_this_broker)) {
       done(invalid_assignment());
     } else {
-      done(outcome_of(options.validate_only ? check_topic_spec(spec)
-                                            : directory_.create_topic(spec).status()));
+      done(options.validate_only ? Outcome() : outcome_of(directory_.create_topic(spec).status()));
     }
   }
 
   void grow_topic(const std::string& name, std::int32_t count,
                   const std::vector<NodeIds>& assignment, Options options,
                   OutcomeCallback done) override {
-    if (is_internal_topic(name)) {
-      done({error::kInvalidTopic,
-            fmt::format("topic {} is internal: its partition count cannot change", name)});
-    } else if (!std::ranges::all_of(assignment, is_this_broker)) {
+    const Result<TopicImage> grown = directory_.metadata().topic(name);
+    Status status = grown.ok() ? plan_topic_growth(*grown, count, OrderedGrowth::kRefuse,
+                                                   standalone_placement({}))
+                                     .status()
+                               : grown.status();
+    if (status.ok() && !std::ranges::all_of(assignment, is_this_broker)) {
       done(invalid_assignment());
-    } else if (options.validate_only) {
-      done({});
-    } else {
-      Outcome grown = outcome_of(directory_.grow_topic(name, count, OrderedGrowth::kRefuse));
-      grown.code = grown.code == error::kInvalidRequest ? error::kInvalidPartitions : grown.code;
-      done(std::move(grown));
+      return;
     }
+    if (status.ok() && !options.validate_only) {
+      status = directory_.grow_topic(name, count, OrderedGrowth::kRefuse);
+    }
+    Outcome outcome = outcome_of(status);
+    outcome.code =
+        outcome.code == error::kInvalidRequest ? error::kInvalidPartitions : outcome.code;
+    done(std::move(outcome));
   }
 
   void delete_topic(const TopicDescription& deleted, Options /*options*/,
@@ -142,7 +139,9 @@ class StandaloneMode final : public Mode {
       return;
     }
     const Result<TopicImage> altered = directory_.metadata().topic(name);
-    done(outcome_of(altered.ok() ? check_config_change(*altered, changes.set, changes.remove)
+    done(outcome_of(altered.ok() ? plan_topic_change(metadata().features(), *altered, changes.set,
+                                                     changes.remove)
+                                       .status()
                                  : altered.status()));
   }
 
@@ -151,6 +150,12 @@ class StandaloneMode final : public Mode {
   }
   void delete_acls(const std::vector<Acl>& acls, OutcomeCallback done) override {
     done(outcome_of(directory_.delete_acls(acls)));
+  }
+
+  void change_settings(const std::vector<MetadataRecord>& wanted, Options options,
+                       OutcomeCallback done) override {
+    done(outcome_of(options.validate_only ? metadata().read(plan_setting_changes, wanted).status()
+                                          : directory_.change_settings(wanted)));
   }
 
   void elect(Election /*kind*/, const std::vector<TopicPartition>& names, Options /*options*/,

@@ -177,8 +177,11 @@ TEST(ControllerStart, AGrownDirectoryKeepsItsPartitionsAndReplicatesInternalTopi
   for (const auto& records :
        {first_metadata_records({.broker_id = 1, .incarnation_id = {}, .directory = directory},
                                Offset(1)),
-        creation_records({"t", 1, {}}, rig.rng.uuid(), directory),
-        creation_records(internal_topic_spec(offsets, 2), rig.rng.uuid(), directory)}) {
+        plan_topic_creation({}, {"t", 1, {}}, rig.rng.uuid(), standalone_placement(directory))
+            .value(),
+        plan_topic_creation({}, internal_topic_spec(offsets, 2), rig.rng.uuid(),
+                            standalone_placement(directory))
+            .value()}) {
     for (const MetadataRecord& record : records) {
       ASSERT_TRUE(rig.committed.apply(record).ok());
       rig.log_end = rig.log_end.next();
