@@ -201,6 +201,7 @@ struct LogDumpOptions {
   // At most one; else by the folder's topic.
   bool offsets_decoder = false;
   bool transaction_log_decoder = false;
+  bool share_group_state_decoder = false;
   bool cluster_metadata_decoder = false;
   bool no_decoder = false;
 };

@@ -21,6 +21,8 @@ void define_log_dump(CommandLine& line, CLI::App& parent) {
                    "Decode records as __consumer_offsets");
   command.add_flag("--transaction-log-decoder", options.transaction_log_decoder,
                    "Decode records as __transaction_state");
+  command.add_flag("--share-group-state-decoder", options.share_group_state_decoder,
+                   "Decode records as __share_group_state");
   command.add_flag("--cluster-metadata-decoder", options.cluster_metadata_decoder,
                    "Decode records as __cluster_metadata");
   command.add_flag("--no-decoder", options.no_decoder, "Print records as bytes");

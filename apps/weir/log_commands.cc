@@ -219,22 +219,24 @@ int repair_directory(const CommonOptions& common, const std::string& directory,
 int log_dump(const CommonOptions& common, const LogDumpOptions& options) {
   const int decoders = static_cast<int>(options.offsets_decoder) +
                        static_cast<int>(options.transaction_log_decoder) +
+                       static_cast<int>(options.share_group_state_decoder) +
                        static_cast<int>(options.cluster_metadata_decoder) +
                        static_cast<int>(options.no_decoder);
   if (decoders > 1) {
     return report(kProgram, Error(Errc::kInvalidArgument,
                                   "more than one decoder is named: give one of --offsets-decoder, "
-                                  "--transaction-log-decoder, --cluster-metadata-decoder and "
-                                  "--no-decoder"));
+                                  "--transaction-log-decoder, --share-group-state-decoder, "
+                                  "--cluster-metadata-decoder and --no-decoder"));
   }
   log::DumpOptions dump;
   dump.json = common.format == Format::kJson;
   dump.records = !options.skip_records;
-  dump.decoder = options.offsets_decoder            ? log::RecordDecoder::kOffsets
-                 : options.transaction_log_decoder  ? log::RecordDecoder::kTransactionLog
-                 : options.cluster_metadata_decoder ? log::RecordDecoder::kClusterMetadata
-                 : options.no_decoder               ? log::RecordDecoder::kNone
-                                                    : log::RecordDecoder::kByTopic;
+  dump.decoder = options.offsets_decoder             ? log::RecordDecoder::kOffsets
+                 : options.transaction_log_decoder   ? log::RecordDecoder::kTransactionLog
+                 : options.share_group_state_decoder ? log::RecordDecoder::kShareGroupState
+                 : options.cluster_metadata_decoder  ? log::RecordDecoder::kClusterMetadata
+                 : options.no_decoder                ? log::RecordDecoder::kNone
+                                                     : log::RecordDecoder::kByTopic;
   Output out;
   const Status dumped = log::dump_log(posix_file_system(), options.path, dump,
                                       [&out](std::string_view text) { out.write(text); });

@@ -113,7 +113,7 @@ Status add_partitions(ServerSession& server, const std::string& topic, Partition
   if (server.version_of(Request::kInfo) < 0) {
     protocol::MetadataRequest request{.allow_auto_topic_creation = false};
     if (!topic.empty()) {
-      request.topics.emplace().push_back({topic});
+      request.topics.emplace().push_back({.name = topic});
     }
     WEIR_TRY_ASSIGN(const auto response, server.call(request));
     return add_topics(response.topics, topic.empty(), states);

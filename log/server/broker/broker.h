@@ -21,6 +21,7 @@ class ClusterNode;
 class CredentialSource;
 class DenialLog;
 class LogDirectory;
+struct Features;
 
 struct BrokerOptions {
   bool auto_create_topics = false;           // auto.create.topics.enable
@@ -85,6 +86,8 @@ class Broker {
 };
 
 // The reply to ApiVersions, in any version. A client sends it before it authenticates.
-Reply reply_api_versions(const protocol::RequestFrame& request);
+// `finalized` is null if the feature levels are not known.
+Reply reply_api_versions(const protocol::RequestFrame& request,
+                         const Features* finalized = nullptr);
 
 }  // namespace weir::log

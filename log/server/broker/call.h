@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/coordinator/transaction/connection_number.h"
 #include "log/format/protocol/requests.h"
 #include "log/server/broker/authorizer.h"
 #include "log/server/broker/broker.h"
@@ -16,6 +17,8 @@
 
 namespace weir::log::broker {
 
+class FetchSession;
+
 // The state of one connection. Threading: confined to the connection.
 struct Session {
   Session(LogDirectory& directory, const BrokerOptions& options, Mode& mode, ClientInfo peer,
@@ -27,7 +30,9 @@ struct Session {
 
   const ClientInfo client;
   const Authorizer access;
+  const ConnectionNumber number = next_connection_number();
   PartitionCache partitions;
+  std::shared_ptr<FetchSession> fetch_session;  // may be null
   // Group and member ID of the members that leave when the connection closes.
   std::set<std::pair<std::string, std::string>> members;
   WaitList waits;

@@ -35,7 +35,8 @@ void Router::refuse_sasl() {
 Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode)
     : topology_(mode),
       metrics_(options.metrics),
-      produce_(mode),
+      produce_(directory, options),
+      producers_(directory.clock()),
       fetch_(options),
       offsets_(mode),
       metadata_(options, mode),
@@ -52,6 +53,8 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
       acls_(directory, options, mode) {
   using enum Pool;
   add(kStorage, produce_, &ProduceHandler::produce);
+  add(kStorage, producers_, &ProducerStateHandler::describe);
+  add(kStorage, producers_, &ProducerStateHandler::write_markers);
   add(kStorage, fetch_, &FetchHandler::fetch);
   add(kStorage, offsets_, &OffsetHandler::list_offsets);
   add(kStorage, offsets_, &OffsetHandler::offset_for_leader_epoch);
@@ -81,6 +84,7 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, transactions_, &TransactionHandler::add_offsets);
   add(kCoordination, transactions_, &TransactionHandler::commit_offsets);
   add(kCoordination, transactions_, &TransactionHandler::end);
+  add(kCoordination, transactions_, &TransactionHandler::describe);
   add(kCoordination, transactions_, &TransactionHandler::list);
   add(kCoordination, topics_, &TopicHandler::create);
   add(kCoordination, topics_, &TopicHandler::remove);
@@ -99,8 +103,10 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, acls_, &AclHandler::remove);
   refuse_sasl<protocol::SaslHandshakeResponse>();
   refuse_sasl<protocol::SaslAuthenticateResponse>();
-  routes_[protocol::ApiVersionsRequest::kInfo.key].serve = [](Call& call) {
-    call.responder.send(reply_api_versions(call.frame));
+  routes_[protocol::ApiVersionsRequest::kInfo.key].serve = [&mode, &directory](Call& call) {
+    const bool is_current = mode.has_caught_up();
+    const Features features = directory.metadata().features();
+    call.responder.send(reply_api_versions(call.frame, is_current ? &features : nullptr));
   };
   for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
     WEIR_ASSERT(routes_.at(static_cast<std::size_t>(api.key)).serve != nullptr);

@@ -11,6 +11,7 @@
 #include "log/server/broker/metadata_handler.h"
 #include "log/server/broker/offset_handler.h"
 #include "log/server/broker/produce_handler.h"
+#include "log/server/broker/producer_state_handler.h"
 #include "log/server/broker/quota_handler.h"
 #include "log/server/broker/reassignment_handler.h"
 #include "log/server/broker/scheduler.h"
@@ -52,6 +53,7 @@ class Router {
   const Topology& topology_;
   RequestMetrics metrics_;
   const ProduceHandler produce_;
+  const ProducerStateHandler producers_;
   const FetchHandler fetch_;
   const OffsetHandler offsets_;
   const MetadataHandler metadata_;

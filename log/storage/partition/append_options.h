@@ -18,7 +18,8 @@ struct AppendOptions {
   AppendOrigin origin = AppendOrigin::kClient;
   // What start_verification() gave; 0: none. Only a client's first batch of a transaction needs it.
   std::uint64_t verification = 0;
-  // Of the transaction that a marker ends. From 2 on the marker has a later epoch than its records.
+  // Of the batch's transaction. From 2 on, a marker has a later epoch than its records, and a client's
+  // sequences start at 0 in each epoch.
   std::int16_t transaction_version = 0;
   // In a replicated log, the append fails with kClosed unless this node leads in this epoch.
   LeaderEpoch leader_epoch = kNoLeaderEpoch;

@@ -131,6 +131,14 @@ Status ProducerState::check_verified(const BatchHeader& header,
                              "partition to the transaction first",
                              header.producer_id.value(), header.producer_epoch.value()));
   }
+  if (options.transaction_version >= 2 && header.base_sequence != 0 &&
+      find(header.producer_id) == nullptr) {
+    return Error(Errc::kOutOfOrderSequence,
+                 fmt::format("producer {} epoch {}: sequences {} came first, but a transaction "
+                             "starts at sequence 0",
+                             header.producer_id.value(), header.producer_epoch.value(),
+                             sequences_text(header)));
+  }
   if (header.base_sequence > found->second.lowest_sequence) {
     return Error(Errc::kOutOfOrderSequence,
                  fmt::format("producer {} epoch {}: sequences {} came before sequence {}, which is "

@@ -16,6 +16,7 @@ enum class RecordDecoder {
   kOffsets,          // __consumer_offsets
   kTransactionLog,   // __transaction_state
   kClusterMetadata,  // __cluster_metadata and its snapshots
+  kShareGroupState,  // __share_group_state
 };
 
 struct DumpOptions {
