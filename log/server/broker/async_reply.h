@@ -81,6 +81,17 @@ class AsyncReply {
   OutcomeCallback store_in(Item& item) {
     return expect<Outcome>([&item](Outcome outcome) { std::move(outcome).store_in(item); });
   }
+  // For one change that all the items without an error have asked for.
+  template <class Item>
+  OutcomeCallback store_in_accepted(std::vector<Item>& items) {
+    return expect<Outcome>([&items](const Outcome& outcome) {
+      for (Item& item : items) {
+        if (item.error_code == error::kNone) {
+          Outcome(outcome).store_in(item);
+        }
+      }
+    });
+  }
   // Sends the response when all steps have run.
   void send() { waits_.hold(std::move(steps_)); }
 

@@ -17,6 +17,7 @@ constexpr std::int8_t kTopicSource = 1;
 constexpr std::int8_t kClusterSource = 3;  // DYNAMIC_DEFAULT_BROKER_CONFIG
 constexpr std::int8_t kStaticBrokerSource = 4;
 constexpr std::int8_t kDefaultSource = 5;
+constexpr std::int8_t kGroupSource = 8;
 
 enum class ConfigType : std::int8_t { kBoolean = 1, kString, kInt, kShort, kLong, kDouble, kList };
 
@@ -37,6 +38,14 @@ ConfigType config_type_of(std::string_view name) {
     return ConfigType::kBoolean;
   }
   return found->max <= INT32_MAX ? ConfigType::kInt : ConfigType::kLong;
+}
+
+ConfigType config_type_of(GroupSettingDescription::Type type) {
+  if (type == GroupSettingDescription::Type::kInt) {
+    return ConfigType::kInt;
+  }
+  return type == GroupSettingDescription::Type::kBoolean ? ConfigType::kBoolean
+                                                         : ConfigType::kString;
 }
 
 // The built-in default of min.insync.replicas depends on the replication factor.
@@ -104,6 +113,23 @@ ConfigDescription::Configs ConfigDescription::of_topic(const std::string& name,
       synonyms.insert(synonyms.begin(), {setting.name, setting.value, kTopicSource});
     }
     configs.push_back(config_with(setting.name, std::move(synonyms), config_type_of(setting.name)));
+    configs.back().documentation = setting.doc;
+  }
+  return configs;
+}
+
+ConfigDescription::Configs ConfigDescription::of_group(const std::string& group) const {
+  Configs configs;
+  for (const GroupSettingDescription& setting :
+       topology_.group_defaults().describe(topology_.metadata().group_config(group))) {
+    Synonyms synonyms;
+    if (setting.is_overridden) {
+      synonyms.push_back({setting.name, setting.value, kGroupSource});
+    }
+    const bool is_given = options_.given_settings.contains(setting.broker_name);
+    synonyms.push_back({setting.broker_name.empty() ? setting.name : setting.broker_name,
+                        setting.default_value, is_given ? kStaticBrokerSource : kDefaultSource});
+    configs.push_back(config_with(setting.name, std::move(synonyms), config_type_of(setting.type)));
     configs.back().documentation = setting.doc;
   }
   return configs;

@@ -23,6 +23,7 @@ class ConfigDescription {
 
   Configs of_topic(const std::string& name, const TopicConfig& own,
                    std::int32_t replication_factor) const;
+  Configs of_group(const std::string& group) const;
   Configs of_broker() const;
   // The stored topic defaults.
   Configs of_cluster() const;

@@ -15,12 +15,16 @@ namespace {
 
 using protocol::DescribeConfigsResponse;
 
-constexpr std::int8_t kTopicResource = 2;
-constexpr std::int8_t kBrokerResource = 4;
+constexpr std::int8_t kTopicResource = ConfigMetadataRecord::kTopicResource;
+constexpr std::int8_t kBrokerResource = ConfigMetadataRecord::kBrokerResource;
+constexpr std::int8_t kLoggerResource = 8;
+constexpr std::int8_t kClientMetricsResource = 16;
+constexpr std::int8_t kGroupResource = ConfigMetadataRecord::kGroupResource;
 
 // A change above one of these limits is refused.
 constexpr std::size_t kChangedSettingsMax = 100;
 constexpr std::size_t kSettingBytesMax = 256;
+constexpr std::size_t kConfiguredGroupBytesMax = 1024;
 
 enum class ConfigChange : std::int8_t { kSet, kDelete, kAppend, kSubtract };
 
@@ -94,6 +98,42 @@ Outcome plan_changes(const protocol::IncrementalAlterConfigsRequest::Resource& r
   return {};
 }
 
+template <class Resource>
+Outcome check_given_settings(const Resource& resource) {
+  if (resource.configs.size() > kChangedSettingsMax) {
+    return {error::kInvalidRequest,
+            fmt::format("change at most {} settings of a resource at once", kChangedSettingsMax)};
+  }
+  std::set<std::string_view> seen;
+  for (const auto& config : resource.configs) {
+    const bool has_value = config.value && !is_throttle_setting(config.name);
+    if (std::max(config.name.size(), has_value ? config.value->size() : 0) > kSettingBytesMax) {
+      return {error::kInvalidConfig,
+              fmt::format("the name and the value of a setting have at most {} bytes each",
+                          kSettingBytesMax)};
+    }
+    if (!seen.insert(config.name).second) {
+      return {error::kInvalidRequest,
+              fmt::format("setting {} is given more than once", config.name)};
+    }
+  }
+  return {};
+}
+
+Outcome check_group_resource(const std::string& name, Operation operation, const Call& call,
+                             const Topology& topology) {
+  if (!call.access.allows_group(operation, name)) {
+    return {error::kGroupAuthorizationFailed};
+  }
+  if (name.empty() || name.size() > kConfiguredGroupBytesMax) {
+    return {error::kInvalidRequest,
+            fmt::format("only groups whose ID has 1 to {} bytes have settings; for defaults, use "
+                        "the broker's group.consumer.* and group.share.* settings",
+                        kConfiguredGroupBytesMax)};
+  }
+  return topology.has_caught_up() ? Outcome() : catching_up();
+}
+
 }  // namespace
 
 bool is_throttle_setting(std::string_view name) {
@@ -112,6 +152,15 @@ Outcome ConfigHandler::describe_topic(const std::string& name, const ConfigDescr
   }
   configs = description.of_topic(name, topic->config, topic->replication_factor);
   return {};
+}
+
+Outcome ConfigHandler::describe_group(const std::string& name, const ConfigDescription& description,
+                                      Call& call, Configs& configs) const {
+  Outcome checked = check_group_resource(name, Operation::kDescribeConfigs, call, mode_);
+  if (checked.ok()) {
+    configs = description.of_group(name);
+  }
+  return checked;
 }
 
 Outcome ConfigHandler::describe_broker(const std::string& name,
@@ -149,8 +198,11 @@ DescribeConfigsResponse ConfigHandler::describe(const protocol::DescribeConfigsR
       describe_topic(resource.resource_name, description, call, result.configs).store_in(result);
     } else if (resource.resource_type == kBrokerResource) {
       describe_broker(resource.resource_name, description, call, result.configs).store_in(result);
+    } else if (resource.resource_type == kGroupResource) {
+      describe_group(resource.resource_name, description, call, result.configs).store_in(result);
     } else {
-      Outcome{error::kInvalidRequest, "only topics and the broker have settings"}.store_in(result);
+      Outcome{error::kInvalidRequest, "only topics, groups and the broker have settings"}.store_in(
+          result);
     }
     const auto& keys = resource.configuration_keys;
     std::erase_if(result.configs, [&](const auto& config) {
@@ -166,13 +218,77 @@ DescribeConfigsResponse ConfigHandler::describe(const protocol::DescribeConfigsR
   return response;
 }
 
+protocol::ListConfigResourcesResponse ConfigHandler::list(
+    const protocol::ListConfigResourcesRequest& request, Call& call) const {
+  if (!call.access.allows_cluster(Operation::kDescribeConfigs)) {
+    return {.error_code = error::kClusterAuthorizationFailed};
+  }
+  if (!mode_.has_caught_up()) {
+    return {.error_code = catching_up().code};
+  }
+  const std::set<std::int8_t> known{kTopicResource, kBrokerResource, kLoggerResource,
+                                    kClientMetricsResource, kGroupResource};
+  const std::set<std::int8_t> asked(request.resource_types.begin(), request.resource_types.end());
+  if (!std::ranges::includes(known, asked)) {
+    return {.error_code = error::kUnsupportedVersion};
+  }
+  protocol::ListConfigResourcesResponse response;
+  // Version 0 lists only subscriptions to client metrics, of which there are none.
+  const auto add = [&](std::int8_t type, const std::string& name) {
+    if (call.version > 0 && (asked.empty() || asked.contains(type))) {
+      response.config_resources.push_back({name, type});
+    }
+  };
+  for (const BrokerAddress& broker : mode_.brokers(call.session.client)) {
+    add(kBrokerResource, std::to_string(broker.id));
+  }
+  mode_.metadata().read([&](const MetadataImage& image) {
+    for (const auto& [name, topic] : image.topics()) {
+      add(kTopicResource, name);
+    }
+    for (const auto& [name, settings] : image.group_configs()) {
+      add(kGroupResource, name);
+    }
+  });
+  return response;
+}
+
+template <class Resource>
+Outcome ConfigHandler::plan_group(const Resource& resource, Call& call,
+                                  std::vector<MetadataRecord>& records) const {
+  const std::string& name = resource.resource_name;
+  Outcome outcome = check_group_resource(name, Operation::kAlterConfigs, call, mode_);
+  if (outcome.ok()) {
+    outcome = check_given_settings(resource);
+  }
+  if (!outcome.ok()) {
+    return outcome;
+  }
+  GroupOverrides settings = mode_.metadata().group_config(name);
+  ConfigChanges changes;
+  outcome = plan_changes(resource, settings, {}, changes);
+  for (const std::string& key : changes.remove) {
+    settings.erase(key);
+    records.emplace_back(ConfigMetadataRecord{kGroupResource, name, key, std::nullopt});
+  }
+  for (const auto& [key, value] : changes.set) {
+    settings[key] = value;
+    records.emplace_back(ConfigMetadataRecord{kGroupResource, name, key, value});
+  }
+  // Stored values that this server would refuse must remain removable.
+  return outcome.ok() && !changes.set.empty()
+             ? outcome_of(mode_.group_defaults().validate(name, settings))
+             : outcome;
+}
+
 template <class Resource>
 Outcome ConfigHandler::plan(const Resource& resource, Call& call, ConfigChanges& changes) const {
   const std::string& name = resource.resource_name;
   if (resource.resource_type != kTopicResource) {
     return call.access.allows_cluster(Operation::kAlterConfigs)
                ? Outcome{error::kInvalidRequest,
-                         "only the settings of topics can change while the server runs; edit its "
+                         "only the settings of topics and groups can change while the server runs; "
+                         "edit its "
                          "settings and restart it"}
                : Outcome{error::kClusterAuthorizationFailed};
   }
@@ -183,22 +299,8 @@ Outcome ConfigHandler::plan(const Resource& resource, Call& call, ConfigChanges&
   if (!topic) {
     return mode_.unknown_topic(name);
   }
-  if (resource.configs.size() > kChangedSettingsMax) {
-    return {error::kInvalidRequest,
-            fmt::format("change at most {} settings of a topic at once", kChangedSettingsMax)};
-  }
-  std::set<std::string_view> seen;
-  for (const auto& config : resource.configs) {
-    const bool has_value = config.value && !is_throttle_setting(config.name);
-    if (std::max(config.name.size(), has_value ? config.value->size() : 0) > kSettingBytesMax) {
-      return {error::kInvalidConfig,
-              fmt::format("the name and the value of a setting have at most {} bytes each",
-                          kSettingBytesMax)};
-    }
-    if (!seen.insert(config.name).second) {
-      return {error::kInvalidRequest,
-              fmt::format("setting {} is given more than once", config.name)};
-    }
+  if (Outcome checked = check_given_settings(resource); !checked.ok()) {
+    return checked;
   }
   const TopicConfig inherited = inherited_config(name, mode_.metadata().topic_defaults());
   if (Outcome planned = plan_changes(resource, topic->config, inherited, changes); !planned.ok()) {
@@ -221,6 +323,15 @@ void ConfigHandler::change_all(const Request& request, Call& call) const {
     if (!seen.emplace(resource.resource_type, resource.resource_name).second) {
       Outcome{error::kInvalidRequest, "the request names the resource more than once"}.store_in(
           result);
+      continue;
+    }
+    if (resource.resource_type == kGroupResource) {
+      std::vector<MetadataRecord> records;
+      plan_group(resource, call, records).store_in(result);
+      if (result.error_code == error::kNone) {
+        mode_.change_settings(records, {.validate_only = request.validate_only},
+                              reply.store_in(result));
+      }
       continue;
     }
     ConfigChanges changes;
