@@ -10,13 +10,6 @@
 #include <algorithm>
 
 namespace weir::log {
-namespace {
-
-std::string principal_after(const SaslChallenge& challenge) {
-  return challenge.user ? fmt::format("User:{}", *challenge.user) : std::string();
-}
-
-}  // namespace
 
 SaslSession::Outcome SaslSession::handle(const SharedSlice& frame) {
   Result<Outcome> outcome = dispatch(frame);
@@ -61,7 +54,12 @@ Result<SaslSession::Outcome> SaslSession::handshake(const protocol::RequestFrame
     response.error_code = protocol::error::kUnsupportedSaslMechanism;
     outcome.reply.close_reason = fmt::format("mechanism {} is not in sasl.enabled.mechanisms",
                                              json_string(body.mechanism.substr(0, 32)));
+  } else if (previous_ && previous_->mechanism != body.mechanism) {
+    response.error_code = protocol::error::kUnsupportedSaslMechanism;
+    response.mechanisms = {previous_->mechanism};
+    outcome.reply.close_reason = "the mechanism changed in a re-authentication";
   } else {
+    mechanism_name_ = body.mechanism;
     mechanism_ = SaslMechanism::create(body.mechanism, users_, hex_text(secure_random_bytes(16)));
     has_bare_tokens_ = request.version == 0;
   }
@@ -79,9 +77,11 @@ Result<SaslSession::Outcome> SaslSession::authenticate(const protocol::RequestFr
     response.error_code = protocol::error::kIllegalSaslState;
     outcome.reply.close_reason = "SaslAuthenticate before SaslHandshake";
     response.error_message = outcome.reply.close_reason;
-  } else if (const auto challenge = mechanism_->respond(body.auth_bytes.data); challenge.ok()) {
+  } else if (const auto challenge = respond(body.auth_bytes.data, outcome); challenge.ok()) {
     response.auth_bytes.data = challenge->token;
-    outcome.principal = principal_after(*challenge);
+    response.session_lifetime_ms = outcome.identity ? lifetime_ / std::chrono::milliseconds(1) : 0;
+  } else if (challenge.error().code() == Errc::kUnavailable) {
+    return challenge.error();  // clients retry after a disconnection, but not after an error code
   } else {
     response.error_code = protocol::error::kSaslAuthenticationFailed;
     response.error_message = "Authentication failed: invalid user name or password";
@@ -93,11 +93,28 @@ Result<SaslSession::Outcome> SaslSession::authenticate(const protocol::RequestFr
 }
 
 Result<SaslSession::Outcome> SaslSession::authenticate_bare(ByteView token) {
-  WEIR_TRY_ASSIGN(const SaslChallenge challenge, mechanism_->respond(token));
+  Outcome outcome;
+  WEIR_TRY_ASSIGN(const SaslChallenge challenge, respond(token, outcome));
   protocol::WireWriter out(0, false);
   out.write(protocol::Bytes{challenge.token});
-  return Outcome{.reply = {.frame = out.slices(), .close_reason = {}},
-                 .principal = principal_after(challenge)};
+  outcome.reply.frame = out.slices();
+  return outcome;
+}
+
+// Sets the outcome's identity if the exchange is complete.
+Result<SaslChallenge> SaslSession::respond(ByteView token, Outcome& outcome) {
+  WEIR_TRY_ASSIGN(SaslChallenge challenge, mechanism_->respond(token));
+  if (!challenge.user) {
+    return challenge;
+  }
+  const std::string principal = fmt::format("User:{}", *challenge.user);
+  if (previous_ && previous_->principal != principal) {
+    return Error(Errc::kUnauthorized,
+                 fmt::format("{} re-authenticated as {}; open a new connection for another user",
+                             previous_->principal, principal));
+  }
+  outcome.identity = SaslIdentity{principal, mechanism_name_};
+  return challenge;
 }
 
 }  // namespace weir::log

@@ -4,25 +4,37 @@
 #include "log/server/security/sasl_mechanism.h"
 
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace weir::log {
 
-// Answers the frames that a client of a SASL listener sends before it is authenticated.
+struct SaslIdentity {
+  std::string principal = {};
+  std::string mechanism = {};
+};
+
+// Answers the frames of one authentication or re-authentication (KIP-368) on a SASL listener.
 // Threading: as UserStore.
 class SaslSession {
  public:
   struct Outcome {
     Reply reply;
-    std::string principal = {};  // not empty if the client is now authenticated
+    std::optional<SaslIdentity> identity = {};  // set if the client is now authenticated
   };
 
-  // Both arguments outlive the session.
-  SaslSession(const std::vector<std::string>& mechanisms, UserStore& users)
-      : mechanisms_(mechanisms), users_(users) {}
+  // The first two arguments outlive the session. `lifetime` is what the client is told; zero means
+  // unlimited. In a re-authentication, the client must keep its `previous` identity.
+  SaslSession(const std::vector<std::string>& mechanisms, UserStore& users, Duration lifetime,
+              std::optional<SaslIdentity> previous)
+      : mechanisms_(mechanisms),
+        users_(users),
+        lifetime_(lifetime),
+        previous_(std::move(previous)) {}
 
-  // `frame` excludes the size. Requires: no earlier outcome had a principal or a close reason.
+  // `frame` excludes the size. Requires: no earlier outcome had an identity or a close reason.
   Outcome handle(const SharedSlice& frame);
 
  private:
@@ -30,9 +42,13 @@ class SaslSession {
   Result<Outcome> handshake(const protocol::RequestFrame& request);
   Result<Outcome> authenticate(const protocol::RequestFrame& request);
   Result<Outcome> authenticate_bare(ByteView token);
+  Result<SaslChallenge> respond(ByteView token, Outcome& outcome);
 
   const std::vector<std::string>& mechanisms_;
   UserStore& users_;
+  const Duration lifetime_;
+  const std::optional<SaslIdentity> previous_;
+  std::string mechanism_name_;
   std::unique_ptr<SaslMechanism> mechanism_;  // null before the handshake
   bool has_bare_tokens_ = false;              // after handshake version 0, tokens have no header
 };

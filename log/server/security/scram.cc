@@ -50,6 +50,15 @@ std::string exclusive_or(std::string a, ByteView b) {
   return a;
 }
 
+ScramVerifier verifier_of_salted(ScramHash hash, ByteView salted, std::string salt,
+                                 int iterations) {
+  return {.hash = hash,
+          .iterations = iterations,
+          .salt = std::move(salt),
+          .stored_key = digest_of(hash, hmac(hash, salted, "Client Key")),
+          .server_key = hmac(hash, salted, "Server Key")};
+}
+
 }  // namespace
 
 std::string_view scram_mechanism(ScramHash hash) {
@@ -78,13 +87,16 @@ ScramClientKeys ScramClientKeys::derive(ScramHash hash, std::string_view passwor
                         static_cast<int>(salt.size()), iterations, algorithm_of(hash),
                         static_cast<int>(salted.size()), writable_octets(salted));
   WEIR_ASSERT(done == 1);
-  const std::string key = hmac(hash, salted, "Client Key");
-  return {.verifier = {.hash = hash,
-                       .iterations = iterations,
-                       .salt = std::move(salt),
-                       .stored_key = digest_of(hash, key),
-                       .server_key = hmac(hash, salted, "Server Key")},
-          .client_key = key};
+  return {.verifier = verifier_of_salted(hash, salted, std::move(salt), iterations),
+          .client_key = hmac(hash, salted, "Client Key")};
+}
+
+std::optional<ScramVerifier> ScramVerifier::from_salted_password(ScramHash hash, ByteView salted,
+                                                                 std::string salt, int iterations) {
+  if (salted.size() != digest_size(hash)) {
+    return std::nullopt;
+  }
+  return verifier_of_salted(hash, salted, std::move(salt), iterations);
 }
 
 std::string ScramClientKeys::proof(std::string_view auth_message) const {

@@ -32,6 +32,9 @@ struct ScramVerifier {
   // Takes milliseconds.
   static ScramVerifier derive(ScramHash hash, std::string_view password, std::string salt,
                               int iterations = kScramIterations);
+  // From the result of the key derivation. nullopt if that has the wrong size.
+  static std::optional<ScramVerifier> from_salted_password(ScramHash hash, ByteView salted,
+                                                           std::string salt, int iterations);
   // "SCRAM-SHA-256$iterations:salt$stored key:server key" (RFC 5803).
   static std::optional<ScramVerifier> parse(std::string_view text);
   std::string to_string() const;

@@ -6,6 +6,7 @@
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <climits>
@@ -115,7 +116,7 @@ void warn_of_validity(SSL_CTX* context, const std::string& file) {
     if (const ASN1_TIME* end = X509_get0_notAfter(certificate); X509_cmp_current_time(end) < 0) {
       WEIR_WARN(
           "ssl.keystore.location: the certificate of {} in {} expired at {}, so clients and nodes "
-          "will refuse it; renew it and restart the server",
+          "will refuse it; renew it",
           subject, file, certificate_time(end));
     }
     if (const ASN1_TIME* start = X509_get0_notBefore(certificate);
@@ -278,7 +279,7 @@ Result<std::unique_ptr<TlsContext>> TlsContext::create() {
   return owner;
 }
 
-Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) {
+Result<std::unique_ptr<TlsContext>> TlsContext::read_server(const TlsOptions& options) {
   WEIR_TRY_ASSIGN(auto owner, create());
   WEIR_TRY(load_identity(owner->context_, options));
   WEIR_TRY(load_trust(owner->context_, options));
@@ -287,7 +288,7 @@ Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) 
   return owner;
 }
 
-Result<std::unique_ptr<TlsContext>> TlsContext::load_client(const TlsClientOptions& options) {
+Result<std::unique_ptr<TlsContext>> TlsContext::read_client(const TlsClientOptions& options) {
   WEIR_TRY_ASSIGN(auto owner, create());
   owner->verifies_host_ = options.verifies_host;
   if (!options.certificate_file.empty()) {
@@ -305,11 +306,66 @@ Result<std::unique_ptr<TlsContext>> TlsContext::load_client(const TlsClientOptio
   return owner;
 }
 
+Result<std::unique_ptr<TlsContext>> TlsContext::load(const TlsOptions& options) {
+  const bool trusts = options.client_certificates != ClientCertificates::kNone;
+  return load_watched(
+      [options] { return read_server(options); },
+      {options.certificate_file, options.key_file, trusts ? options.trust_file : ""},
+      options.reload);
+}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::load_client(const TlsClientOptions& options) {
+  return load_watched([options] { return read_client(options); },
+                      {options.certificate_file, options.key_file, options.trust_file},
+                      options.reload);
+}
+
+Result<std::unique_ptr<TlsContext>> TlsContext::load_watched(const Loader& loader,
+                                                             std::vector<std::string> files,
+                                                             TlsReload reload) {
+  if (reload.interval == Duration::zero()) {
+    return loader();
+  }
+  std::erase(files, "");
+  const std::string names = fmt::format("{}", fmt::join(files, ","));
+  // First, so that a change during the load is noticed.
+  auto watch = std::make_unique<FileWatch>(std::move(files));
+  WEIR_TRY_ASSIGN(std::unique_ptr<TlsContext> owner, loader());
+  watch->start(reload.interval, [self = owner.get(), loader, reload, names] {
+    if (const Status replaced = self->replace_with(loader, reload); replaced.ok()) {
+      WEIR_INFO("reloaded the TLS certificates files={}", names);
+    } else {
+      WEIR_WARN("the changed TLS files are unusable, so the previous certificates stay in use: {}",
+                replaced.error().message());
+    }
+  });
+  owner->watch_ = std::move(watch);
+  return owner;
+}
+
+// Sessions hold their own reference to the previous context.
+Status TlsContext::replace_with(const Loader& loader, TlsReload reload) {
+  WEIR_TRY_ASSIGN(const std::unique_ptr<TlsContext> fresh, loader());
+  if (reload.keeps_subject && fresh->own_name() != own_name()) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("ssl.keystore.location: the subject would change from {} to {}, but it "
+                    "identifies this node; keep the subject, or restart the node",
+                    json_string(own_name().value_or("")),
+                    json_string(fresh->own_name().value_or(""))));
+  }
+  const MutexLock lock(mutex_);
+  std::swap(context_, fresh->context_);
+  return {};
+}
+
 TlsContext::~TlsContext() {
+  watch_.reset();
   SSL_CTX_free(context_);
 }
 
 Result<SSL*> TlsContext::new_ssl(int socket) const {
+  const MutexLock lock(mutex_);
   SSL* const ssl = SSL_new(context_);
   if (ssl == nullptr || SSL_set_fd(ssl, socket) != 1) {
     SSL_free(ssl);
@@ -341,6 +397,7 @@ Result<std::unique_ptr<TlsSession>> TlsContext::connect(int socket, const std::s
 }
 
 std::optional<std::string> TlsContext::own_name() const {
+  const MutexLock lock(mutex_);
   const X509* const certificate = SSL_CTX_get0_certificate(context_);
   return certificate == nullptr ? std::nullopt : std::optional(subject_of(certificate));
 }

@@ -1,11 +1,14 @@
 #pragma once
 
+#include "log/server/security/file_watch.h"
 #include "log/server/security/principal_mapper.h"
 
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/result.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -21,6 +24,12 @@ namespace weir::log {
 
 enum class ClientCertificates { kNone, kRequested, kRequired };
 
+// How a context follows changes of its files. Open connections keep what they began with.
+struct TlsReload {
+  Duration interval = {};      // zero: the files are read only once
+  bool keeps_subject = false;  // the subject is an identity, so another one is refused
+};
+
 // All files are in PEM format.
 struct TlsOptions {
   std::string certificate_file;  // the chain, and the key if key_file is empty
@@ -30,6 +39,7 @@ struct TlsOptions {
   ClientCertificates client_certificates = ClientCertificates::kNone;
   // Null: the user name is the subject. The listeners and the node transport share it.
   std::shared_ptr<const PrincipalMapper> mapper = {};
+  TlsReload reload = {};
 };
 
 // Who a peer is, by its certificate.
@@ -45,6 +55,7 @@ struct TlsClientOptions {
   std::string key_file = {};
   std::string key_password = {};
   bool verifies_host = true;  // ssl.endpoint.identification.algorithm is not empty
+  TlsReload reload = {};
 };
 
 // One side of TLS on a socket, usually a non-blocking one. OpenSSL drives the socket itself because
@@ -104,12 +115,22 @@ class TlsContext {
 
  private:
   explicit TlsContext(ssl_ctx_st* context) : context_(context) {}
+  using Loader = std::function<Result<std::unique_ptr<TlsContext>>()>;
+
   static Result<std::unique_ptr<TlsContext>> create();
+  static Result<std::unique_ptr<TlsContext>> read_server(const TlsOptions& options);
+  static Result<std::unique_ptr<TlsContext>> read_client(const TlsClientOptions& options);
+  static Result<std::unique_ptr<TlsContext>> load_watched(const Loader& loader,
+                                                          std::vector<std::string> files,
+                                                          TlsReload reload);
+  Status replace_with(const Loader& loader, TlsReload reload);
   Result<ssl_st*> new_ssl(int socket) const;
 
-  ssl_ctx_st* const context_;
+  mutable Mutex mutex_;
+  ssl_ctx_st* context_;  // under mutex_ once the object is shared
   std::shared_ptr<const PrincipalMapper> mapper_;
   bool verifies_host_ = false;
+  std::unique_ptr<FileWatch> watch_;
 };
 
 }  // namespace weir::log

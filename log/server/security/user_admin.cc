@@ -6,7 +6,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cstdlib>
 #include <fcntl.h>
 #include <filesystem>
@@ -17,14 +16,7 @@
 namespace weir::log {
 namespace {
 
-constexpr std::size_t kUserNameBytesMax = 255;
 constexpr std::size_t kPasswordBytesMax = 1024;
-
-bool is_valid_user_name(std::string_view name) {
-  const auto is_blank = [](unsigned char c) { return c <= ' ' || c == 0x7f; };
-  return !name.empty() && name.size() <= kUserNameBytesMax && is_utf8(name) &&
-         std::ranges::none_of(name, is_blank) && name != "*" && name != "ANONYMOUS";
-}
 
 std::string users_text(const UserTable& users) {
   std::string text;
@@ -94,12 +86,7 @@ Status edit_users(const std::string& file, const std::function<Status(UserTable&
 }  // namespace
 
 Status add_user(const std::string& file, const std::string& name, std::string_view password) {
-  if (!is_valid_user_name(name)) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("{} is not a valid user name; use 1 to {} bytes of UTF-8 without "
-                             "spaces or control characters, other than * and ANONYMOUS",
-                             json_string(name), kUserNameBytesMax));
-  }
+  WEIR_TRY(check_user_name(name));
   if (password.empty() || password.size() > kPasswordBytesMax ||
       password.find('\0') != std::string_view::npos) {
     return Error(Errc::kInvalidArgument,

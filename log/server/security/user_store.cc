@@ -2,12 +2,17 @@
 
 #include "log/server/security/text_split.h"
 
+#include <weir/runtime/json_text.h>
+
 #include <fmt/format.h>
+
+#include <algorithm>
 
 namespace weir::log {
 namespace {
 
 constexpr std::size_t kUsersFileBytesMax = 16U << 20U;
+constexpr std::size_t kUserNameBytesMax = 255;
 
 Result<UserTable> parse_users(std::string_view text, const std::string& path) {
   UserTable users;
@@ -37,6 +42,18 @@ Result<UserTable> parse_users(std::string_view text, const std::string& path) {
 
 }  // namespace
 
+Status check_user_name(std::string_view name) {
+  const auto is_blank = [](unsigned char c) { return c <= ' ' || c == 0x7f; };
+  if (!name.empty() && name.size() <= kUserNameBytesMax && is_utf8(name) &&
+      std::ranges::none_of(name, is_blank) && name != "*" && name != "ANONYMOUS") {
+    return {};
+  }
+  return Error(Errc::kInvalidArgument,
+               fmt::format("{} is not a valid user name; use 1 to {} bytes of UTF-8 without "
+                           "spaces or control characters, other than * and ANONYMOUS",
+                           json_string(name.substr(0, 2 * kUserNameBytesMax)), kUserNameBytesMax));
+}
+
 Result<UserTable> read_users(FileSystem& files, const std::string& path) {
   WEIR_TRY_ASSIGN(const std::string text, read_file(files, path, kUsersFileBytesMax));
   return parse_users(text, path);
@@ -53,11 +70,15 @@ Result<ScramVerifier> UserStore::find(const std::string& user, std::optional<Scr
   decoy.hash = hash.value_or(ScramHash::kSha256);
   decoy.salt = hmac(decoy.hash, decoy_key_, user).substr(0, kScramSaltBytes);
   decoy.stored_key = secure_random_bytes(kScramSaltBytes);  // no digest has this length
+  std::vector<ScramVerifier> verifiers;
   if (const auto found = users_.find(user); found != users_.end()) {
-    for (const ScramVerifier& verifier : found->second) {
-      if (!hash || verifier.hash == *hash) {
-        return verifier;
-      }
+    verifiers = found->second;
+  } else if (stored_) {
+    WEIR_TRY_ASSIGN(verifiers, stored_(user));
+  }
+  for (const ScramVerifier& verifier : verifiers) {
+    if (!hash || verifier.hash == *hash) {
+      return verifier;
     }
   }
   return decoy;

@@ -1,4 +1,5 @@
 #include "log/server/broker/authorizer.h"
+#include "log/server/security/stored_credentials.h"
 #include "log/server/security/user_store.h"
 #include "log/server/shared/node_log.h"
 #include "log/server/socket/socket_server.h"
@@ -95,7 +96,8 @@ class ServerHttpAccess final : public HttpAccess {
             config.listeners,
             [](const ListenerConfig& one) { return one.uses_tls && !one.uses_sasl; })),
         failure_delay_(config.limits.failed_authentication_delay),
-        users_(posix_file_system(), config.users_file) {}
+        users_(posix_file_system(), config.users_file,
+               [this](const std::string& user) { return find_stored(user); }) {}
 
   Result<HttpEndpointOptions> endpoint_options(std::string_view listen,
                                                bool allow_unauthenticated) const override {
@@ -180,6 +182,16 @@ class ServerHttpAccess final : public HttpAccess {
     warn(host, "unknown user or wrong password for " + json_string(user.substr(0, 64)));
     Notifier().wait(0, failure_delay_);
     return std::optional<std::string>();
+  }
+
+  Result<std::vector<ScramVerifier>> find_stored(const std::string& user) const {
+    std::vector<ScramVerifier> verifiers;
+    WEIR_TRY(with_server_([&](const Server& server) {
+      verifiers =
+          stored_verifiers(dynamic_cast<const SocketServer&>(server).directory().metadata(), user);
+      return Status();
+    }));
+    return verifiers;
   }
 
   Result<ScramVerifier> find_verifier(const std::string& user) {

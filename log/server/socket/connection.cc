@@ -7,6 +7,9 @@ namespace weir::log {
 namespace {
 
 constexpr std::int16_t kProduceApiKey = 0;
+constexpr std::int16_t kSaslHandshakeApiKey = 17;
+// A longer delay is waited for in steps, so that the timers of closed connections end soon.
+constexpr Duration kQuotaTimerMax = std::chrono::seconds(1);
 // At this many unanswered requests, the connection is paused.
 constexpr std::size_t kPipelinedRequestsMax = 256;
 // After this many reads or writes, the other connections get a turn.
@@ -133,6 +136,9 @@ Status Connection::transfer() {
   }
   if (broker_ == nullptr && sasl_ == nullptr) {
     broker_ = context_.services.broker().connect(client_);
+    if (!client_.is_attached) {
+      throttle_.emplace(context_.services.new_throttle(client_.principal));
+    }
   }
   WEIR_TRY(send());
   return receive();
@@ -156,7 +162,7 @@ Status Connection::send() {
 
 Status Connection::receive() {
   for (int turn = 0; turn < kTransfersPerTurn; ++turn) {
-    if (request_.is_complete() && may_dispatch()) {
+    if (request_.is_complete() && may_dispatch() && !awaits_quota()) {
       WEIR_TRY(dispatch(request_.take()));
     }
     if (request_.is_complete() || has_input_ended_) {
@@ -192,6 +198,23 @@ bool Connection::may_dispatch() const {
           !context_.owner.is_short_of_memory());
 }
 
+bool Connection::awaits_quota() {
+  const Duration left =
+      throttle_ ? throttle_->muted_until() - context_.clock.monotonic() : Duration();
+  if (left <= Duration::zero()) {
+    return false;
+  }
+  if (!std::exchange(has_quota_timer_, true)) {
+    context_.loop.post_after(std::min(left, kQuotaTimerMax), [weak = weak_from_this()] {
+      if (const std::shared_ptr<Connection> self = weak.lock()) {
+        self->has_quota_timer_ = false;
+        self->advance();
+      }
+    });
+  }
+  return true;
+}
+
 Status Connection::dispatch(const SharedSlice& frame) {
   if (sasl_ != nullptr) {
     dispatch_to_sasl(responses_.reserve(frame.bytes.size()), frame);
@@ -200,6 +223,15 @@ Status Connection::dispatch(const SharedSlice& frame) {
   Result<protocol::RequestFrame> request = protocol::parse_request(frame);
   if (!request.ok()) {
     return std::move(request).error().with_context("malformed request header");
+  }
+  if (identity_ && request->api_key == kSaslHandshakeApiKey) {
+    sasl_ = context_.services.new_sasl_session(identity_);
+    dispatch_to_sasl(responses_.reserve(frame.bytes.size()), frame);
+    return {};
+  }
+  if (identity_ && last_received_ > session_end_) {
+    return Error(Errc::kUnauthorized,
+                 "the client did not re-authenticate within connections.max.reauth.ms");
   }
   // Closing a connection does not free the requests that the broker still has to run.
   std::atomic<std::size_t>& submitted = context_.services.submitted_bytes();
@@ -212,6 +244,9 @@ Status Connection::dispatch(const SharedSlice& frame) {
   const ResponseQueue::Ticket ticket = responses_.reserve(frame.bytes.size());
   if (request->api_key != kProduceApiKey) {
     barrier_ = ticket;
+  }
+  if (throttle_) {
+    throttle_->on_request(*request, frame.bytes.size(), context_.clock.monotonic());
   }
   broker_->submit(std::move(*request),
                   [loop = &context_.loop, weak = weak_from_this(), ticket, charge](Reply reply) {
@@ -245,9 +280,13 @@ void Connection::dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlic
 }
 
 void Connection::on_sasl_outcome(ResponseQueue::Ticket ticket, SaslSession::Outcome outcome) {
-  if (!outcome.principal.empty()) {
-    client_.principal = std::move(outcome.principal);
+  if (outcome.identity) {
+    client_.principal = outcome.identity->principal;
     sasl_.reset();
+    if (context_.limits.session_lifetime > Duration::zero()) {
+      identity_ = std::move(outcome.identity);
+      session_end_ = context_.clock.monotonic() + context_.limits.session_lifetime;
+    }
   }
   on_reply(ticket, std::move(outcome.reply));
 }
@@ -255,6 +294,9 @@ void Connection::on_sasl_outcome(ResponseQueue::Ticket ticket, SaslSession::Outc
 void Connection::on_reply(ResponseQueue::Ticket ticket, Reply reply) {
   if (barrier_ == ticket) {
     barrier_.reset();
+    if (throttle_) {
+      throttle_->on_reply(reply, context_.clock.monotonic());
+    }
   }
   if (responses_.output().empty()) {
     last_sent_ = context_.clock.monotonic();

@@ -65,6 +65,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Status send();
   Status receive();
   bool may_dispatch() const;
+  // Whether a quota delays the next request. If so, the connection resumes by itself.
+  bool awaits_quota();
   Status dispatch(const SharedSlice& frame);
   void dispatch_to_sasl(ResponseQueue::Ticket ticket, const SharedSlice& frame);
   void on_sasl_outcome(ResponseQueue::Ticket ticket, SaslSession::Outcome outcome);
@@ -74,8 +76,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ClientInfo client_;
   std::string peer_;
   std::optional<SocketStream> stream_;        // empty once closed
-  std::shared_ptr<SaslSession> sasl_;         // set until SASL succeeds
+  std::shared_ptr<SaslSession> sasl_;         // set during an authentication
   std::shared_ptr<BrokerConnection> broker_;  // set once authenticated
+  std::optional<ClientThrottle> throttle_;    // the same, unless the client is attached
+  std::optional<SaslIdentity> identity_;      // set if the authentication expires
+  MonotonicTime session_end_{};
   FrameBuffer request_;
   ResponseQueue responses_;
   // The unanswered request, other than Produce, that later ones wait for.
@@ -88,6 +93,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool has_input_ended_ = false;
   bool is_finishing_ = false;
   bool is_scheduled_ = false;
+  bool has_quota_timer_ = false;
 };
 
 }  // namespace weir::log

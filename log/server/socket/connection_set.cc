@@ -151,6 +151,7 @@ void ConnectionSet::collect(std::vector<MetricSample>& samples) const {
          "Accepted connections.");
   sample("weir_server_connections_dropped_total", dropped_, MetricKind::kCounter,
          "Connections closed because of a limit, a malformed request or failed authentication.");
+  context_.services.quotas().collect(samples);
 }
 
 }  // namespace weir::log

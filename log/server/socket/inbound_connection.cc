@@ -40,7 +40,7 @@ Status InboundConnection::on_frame(std::int16_t type, SharedSlice body) {
     return {};
   }
   if (is_expected && type == node_frame::kHello) {
-    WEIR_TRY_ASSIGN(NodeHello caller, NodeHello::decode(std::move(body)));
+    WEIR_TRY_ASSIGN(NodeHello caller, NodeHello::decode(body));
     on_hello(std::move(caller));
     return {};
   }

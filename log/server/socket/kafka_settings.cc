@@ -58,20 +58,21 @@ constexpr Counterpart kCounterparts[] = {
     {"principal.builder.class", "set ssl.principal.mapping.rules"},
     {"sasl.kerberos.* sasl.oauthbearer.* delegation.token.*",
      "clients authenticate with PLAIN, SCRAM or a certificate"},
-    {"connections.max.reauth.ms", "an authenticated connection stays open until it is idle"},
     {"max.connections.per.ip* max.connection.creation.rate",
      "only max.connections limits connections; limit single addresses in a firewall"},
     {"queued.max.request*", "weir.server.buffer.bytes limits the buffered requests"},
     {"replica.fetch.max.bytes", "set replica.fetch.response.max.bytes"},
     {"replica.selector.class", "consumers with client.rack always read from their broker.rack"},
     {"metric.reporters kafka.metrics.*", "set weir.http.listen to serve metrics for Prometheus"},
-    {"remote.log.*", "there is no tiered storage, so all retained records are on the local disk"},
+    {"remote.log.storage.manager.* remote.log.metadata.*",
+     "tiered storage needs no plugin; give the bucket in the weir.remote settings"},
     {"log.flush.scheduler.interval.ms", "the topic setting weir.durability decides when to sync"},
     {"num.network.threads num.recovery.threads.per.data.dir num.replica.fetchers "
      "background.threads log.cleaner.threads log.cleaner.io.buffer.* socket.send.buffer.bytes "
      "socket.receive.buffer.bytes replica.socket.receive.buffer.bytes",
      "it only sizes Kafka's threads or buffers, so you can remove it"},
-    {"share.coordinator.* group.share.*", "there are no share groups, so you can remove it"},
+    {"share.coordinator.state.topic.replication.factor share.coordinator.state.topic.min.isr",
+     "__share_group_state has default.replication.factor replicas, and needs a majority of them"},
 };
 
 bool matches_setting(std::string_view pattern, std::string_view name) {

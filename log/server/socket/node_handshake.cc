@@ -51,19 +51,25 @@ Result<SaslFrame> SaslFrame::decode(SharedSlice body) {
 
 std::vector<SharedSlice> NodeHello::encode() const {
   return encode_handshake(version, cluster_id, peer.id, peer.directory, peer.incarnation,
-                          peer.address, expected_id, is_established);
+                          peer.address, expected_id, is_established, weir_level_max);
 }
 
-Result<NodeHello> NodeHello::decode(SharedSlice body) {
+Result<NodeHello> NodeHello::decode(const SharedSlice& body) {
   NodeHello hello;
   WEIR_TRY(decode_handshake(body, hello.version));
   if (hello.version != kNodeProtocolVersion) {
     return hello;
   }
   Peer& from = hello.peer;
-  WEIR_TRY(decode_handshake(std::move(body), hello.version, hello.cluster_id, from.id,
-                            from.directory, from.incarnation, from.address, hello.expected_id,
-                            hello.is_established));
+  const auto decode_with = [&](auto&... further) {
+    return decode_handshake(body, hello.version, hello.cluster_id, from.id, from.directory,
+                            from.incarnation, from.address, hello.expected_id, hello.is_established,
+                            further...);
+  };
+  if (!decode_with(hello.weir_level_max).ok()) {
+    hello.weir_level_max = 0;
+    WEIR_TRY(decode_with());
+  }
   if (from.id < 0 || !parse_node_address(from.address)) {
     return Error(Errc::kCorrupt, "the handshake has an invalid node id or address");
   }
@@ -84,7 +90,7 @@ Result<NodeRefusal> NodeRefusal::decode(SharedSlice body) {
 }
 
 std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHello& caller,
-                                        const Peer* rival) {
+                                        const Peer* rival, std::int16_t weir_level) {
   if (caller.version != receiver.version) {
     return NodeRefusal{.cause = fmt::format("node protocol version {} is not supported, only {}; "
                                             "run compatible releases on all nodes",
@@ -97,6 +103,12 @@ std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHel
                              "and --voters",
                              caller.peer.id, json_string(caller.cluster_id.substr(0, 255)),
                              receiver.peer.id, json_string(receiver.cluster_id))};
+  }
+  // Of the kinds that release 0.2 knows, this one stops it at once.
+  if (caller.weir_level_max < weir_level) {
+    return NodeRefusal{
+        .kind = NodeRefusal::kWrongCluster,
+        .cause = outdated_node_text(caller.peer.id, caller.weir_level_max, weir_level)};
   }
   if (caller.peer.id == receiver.peer.id && caller.peer.incarnation != receiver.peer.incarnation) {
     return duplicate_id(caller.peer, receiver.peer);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/cluster/net/transport.h"
+#include "log/format/metadata/features.h"
 
 #include <cstdint>
 #include <optional>
@@ -38,10 +39,11 @@ struct NodeHello {
   Peer peer = {};
   NodeId expected_id = kNoNode;
   bool is_established = false;
+  std::int16_t weir_level_max = kWeirLevelMax;  // release 0.2 omits it, which means 0
 
   std::vector<SharedSlice> encode() const;
   // Of an unknown version, only `version` is read.
-  static Result<NodeHello> decode(SharedSlice body);
+  static Result<NodeHello> decode(const SharedSlice& body);
 };
 
 struct NodeRefusal {
@@ -56,8 +58,8 @@ struct NodeRefusal {
 };
 
 // Why `receiver` refuses `caller`, if it does. `rival` is another incarnation with the caller's id
-// that is connected and talking, or null.
+// that is connected and talking, or null. `weir_level` is the cluster's.
 std::optional<NodeRefusal> judge_caller(const NodeHello& receiver, const NodeHello& caller,
-                                        const Peer* rival);
+                                        const Peer* rival, std::int16_t weir_level);
 
 }  // namespace weir::log

@@ -19,7 +19,7 @@ Result<std::unique_ptr<NodeSecurity>> NodeSecurity::load(const NodeSecurityOptio
     return security;
   }
   TlsOptions accepting = *options.tls;
-  TlsClientOptions dialing{.trust_file = accepting.trust_file};
+  TlsClientOptions dialing{.trust_file = accepting.trust_file, .reload = accepting.reload};
   accepting.client_certificates = ClientCertificates::kNone;
   if (!options.sasl) {
     accepting.client_certificates = ClientCertificates::kRequired;

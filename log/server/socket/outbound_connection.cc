@@ -33,7 +33,7 @@ Status OutboundConnection::on_frame(std::int16_t type, SharedSlice body) {
                  [this](const Result<std::optional<std::string>>& next) { on_token(next); });
     return {};
   }
-  WEIR_TRY_ASSIGN(NodeHello welcome, NodeHello::decode(std::move(body)));
+  WEIR_TRY_ASSIGN(NodeHello welcome, NodeHello::decode(body));
   if (welcome.peer.id != to_ || welcome.cluster_id != context().self.cluster_id) {
     return Error(Errc::kCorrupt, "another node answered; check --voters");
   }

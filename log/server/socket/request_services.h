@@ -2,6 +2,7 @@
 
 #include "log/server/broker/broker.h"
 #include "log/server/security/sasl_session.h"
+#include "log/server/socket/client_throttle.h"
 #include "log/server/socket/server_config.h"
 
 #include <atomic>
@@ -20,14 +21,20 @@ class RequestServices {
   Broker& broker();
   // Bytes of the requests that the broker has neither answered nor dropped. Thread-safe.
   std::atomic<std::size_t>& submitted_bytes() { return submitted_bytes_; }
+  ClientThrottle new_throttle(std::string_view principal);
+  const QuotaBuckets& quotas() const { return quotas_; }
   // These two require a SASL listener. Sessions may be used only on the executor.
-  std::shared_ptr<SaslSession> new_sasl_session();
+  std::shared_ptr<SaslSession> new_sasl_session(std::optional<SaslIdentity> previous = {});
   Executor& sasl_executor() { return *sasl_executor_; }
 
  private:
+  Result<std::vector<ScramVerifier>> find_stored(const std::string& user);
+
   LogDirectory& directory_;
   const ServerConfig& config_;
   std::atomic<std::size_t> submitted_bytes_{0};  // outlives the broker and its threads
+  QuotaBuckets quotas_;
+  bool has_caught_up_ = false;  // confined to the SASL executor
   std::unique_ptr<UserStore> users_;
   std::unique_ptr<Executor> sasl_executor_;
   std::unique_ptr<Executor> storage_;

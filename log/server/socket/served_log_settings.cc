@@ -2,6 +2,7 @@
 
 #include "log/client/embedded/embedded_log_options.h"
 #include "log/directory/log_directory.h"
+#include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
 #include "log/storage/partition/topic_settings.h"
 
@@ -36,6 +37,15 @@ void adopt_log_settings(const LogDirectory& directory, const EmbeddedLogOptions&
     broker.described_settings.emplace(property.name, value);
     if (value != property_text(property, defaults)) {
       describe_given(property.name, value);
+    }
+  }
+  for (const SettingDescription& setting : describe_table_settings(directory.options())) {
+    if (is_secret_setting(setting.name)) {
+      continue;
+    }
+    broker.described_settings[setting.name] = setting.default_value;
+    if (options.further_settings.contains(setting.name)) {
+      broker.given_settings.insert(setting.name);
     }
   }
   for (const auto& [name, value] : options.topic_defaults) {

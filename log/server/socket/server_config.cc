@@ -2,6 +2,7 @@
 
 #include "log/server/broker/denial_log.h"
 #include "log/server/security/scram.h"
+#include "log/server/security/stored_credentials.h"
 #include "log/server/security/text_split.h"
 #include "log/server/socket/kafka_settings.h"
 
@@ -28,6 +29,10 @@ struct ServerSettings : NodeSettings {
   std::int64_t stall_ms = 30'000;
   std::int64_t authentication_ms = 10'000;
   std::int64_t failed_authentication_ms = 100;
+  std::int64_t reauthentication_ms = 0;
+  std::int64_t quota_windows = 11;
+  std::int64_t quota_window_seconds = 1;
+  std::int64_t tls_reload_ms = 10'000;
   std::string keystore;
   std::string keystore_type = "PEM";
   std::string key;
@@ -90,6 +95,14 @@ constexpr std::array kServerProperties{
     number_setting("connection.failed.authentication.delay.ms",
                    &ServerSettings::failed_authentication_ms, 0, 60'000,
                    "Delay before a failed SASL authentication is reported."),
+    number_setting("connections.max.reauth.ms", &ServerSettings::reauthentication_ms, 0,
+                   kTimeoutMsMax, "How long a SASL authentication is valid; 0 is unlimited."),
+    number_setting("quota.window.num", &ServerSettings::quota_windows, 2, 1000,
+                   "A client may use the quota of this many windows, less one, at once."),
+    number_setting("quota.window.size.seconds", &ServerSettings::quota_window_seconds, 1, 3600,
+                   "Length of a quota window."),
+    number_setting("weir.ssl.reload.interval.ms", &ServerSettings::tls_reload_ms, 0, kTimeoutMsMax,
+                   "Interval between checks for changed certificate files; 0 turns them off."),
     text_setting("ssl.keystore.location", &ServerSettings::keystore,
                  "PEM file with the server's certificate chain and private key."),
     text_setting("ssl.keystore.type", &ServerSettings::keystore_type, "Format of the key store.",
@@ -173,7 +186,7 @@ Status configure_listeners(const ServerOptions& options, const ServerSettings& s
   return {};
 }
 
-Result<TlsOptions> tls_options(const ServerSettings& settings) {
+Result<TlsOptions> tls_options(const ServerSettings& settings, const ClusterOptions& cluster) {
   Result<std::unique_ptr<PrincipalMapper>> mapper = PrincipalMapper::parse(settings.mapping_rules);
   if (!mapper.ok()) {
     return invalid_server_setting(mapper.error().message());
@@ -182,7 +195,9 @@ Result<TlsOptions> tls_options(const ServerSettings& settings) {
                     .key_file = settings.key,
                     .key_password = settings.key_password,
                     .trust_file = settings.truststore,
-                    .mapper = std::move(mapper).value()};
+                    .mapper = std::move(mapper).value(),
+                    .reload = {.interval = std::chrono::milliseconds(settings.tls_reload_ms),
+                               .keeps_subject = cluster.is_set()}};
 }
 
 Status configure_tls(const ServerSettings& settings, const TlsOptions& tls, ServerConfig& config) {
@@ -240,7 +255,10 @@ Status configure_limits(const ServerSettings& settings, ServerConfig& config) {
                    .idle_timeout = milliseconds(settings.idle_ms),
                    .stall_timeout = milliseconds(settings.stall_ms),
                    .authentication_timeout = milliseconds(settings.authentication_ms),
-                   .failed_authentication_delay = milliseconds(settings.failed_authentication_ms)};
+                   .failed_authentication_delay = milliseconds(settings.failed_authentication_ms),
+                   .session_lifetime = milliseconds(settings.reauthentication_ms),
+                   .quota_burst = std::chrono::seconds((settings.quota_windows - 1) *
+                                                       settings.quota_window_seconds)};
   config.storage_threads = static_cast<int>(settings.io_threads);
   config.coordination_threads = static_cast<int>(settings.coordination_threads);
   return {};
@@ -255,6 +273,7 @@ Status configure_broker(const ServerSettings& settings, BrokerOptions& broker) {
   broker.fetch_memory_bytes = static_cast<std::size_t>(settings.total_bytes / 4);
   broker.authorizes = !settings.authorizer.empty();
   broker.allows_without_acl = settings.allows_without_acl;
+  broker.credentials = make_credential_source(settings.users_file);
   broker.denials = std::make_shared<DenialLog>();
   for (const std::string_view principal : list_items(settings.super_users, ';')) {
     if (!principal.starts_with("User:")) {
@@ -344,7 +363,7 @@ Result<ServerConfig> ServerConfig::parse(const ServerOptions& options,
   ServerConfig config;
   WEIR_TRY_ASSIGN(config.http, parse_http_settings(of_http));
   WEIR_TRY(configure_listeners(options, settings, config));
-  WEIR_TRY_ASSIGN(const TlsOptions tls, tls_options(settings));
+  WEIR_TRY_ASSIGN(const TlsOptions tls, tls_options(settings, cluster));
   WEIR_TRY(configure_tls(settings, tls, config));
   WEIR_TRY(configure_sasl(settings, config));
   WEIR_TRY(configure_limits(settings, config));

@@ -25,6 +25,8 @@ struct ConnectionLimits {
   Duration stall_timeout{};
   Duration authentication_timeout{};
   Duration failed_authentication_delay{};
+  Duration session_lifetime{};  // of a SASL authentication; zero: unlimited
+  Duration quota_burst{};       // a client may use its quota for this long at once
 };
 
 // Validated ServerOptions.

@@ -193,6 +193,27 @@ TEST_F(NodeTransport, ReachesANodeAgainAfterItsRestart) {
   EXPECT_EQ(two.transport->problems(), "");
 }
 
+TEST_F(NodeTransport, ANodeOfRelease02IsRefusedOnceTheClusterIsUpgraded) {
+  const auto level = std::make_shared<std::atomic<std::int16_t>>(0);
+  const Station& one = start(1, {.weir_level = [level] { return level->load(); }});
+  // That release ends its hello before the level.
+  std::string hello =
+      frame(node_frame::kHello,
+            NodeHello{.cluster_id = "ours", .peer = {2, {}, {}, "127.0.0.1:1"}, .expected_id = 1}
+                .encode());
+  hello = size_prefix(hello.size() - 6) + hello.substr(4, hello.size() - 6);
+  const RawClient early(one.peer.address);
+  early.send(hello);
+  EXPECT_EQ(load_be<std::int16_t>(early.receive().value().data()), node_frame::kWelcome);
+  *level = 1;
+  while (early.receive()) {
+  }
+  const RawClient late(one.peer.address);
+  late.send(hello);
+  EXPECT_THAT(late.receive().value(),
+              HasSubstr("node 2 runs a release that supports weir.version 0"));
+}
+
 TEST_F(NodeTransport, AWrongClusterIdStopsOnlyANewNodeThatMeetsAnEstablishedOne) {
   Station& one = start(1);
   Station& stranger = start_calling(one, 2, {.cluster_id = "theirs"});
