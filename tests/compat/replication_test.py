@@ -17,11 +17,14 @@ class Replication(Shop):
 
     def setUp(self):
         python = served.installed("python") / "bin/python"
-        self.prepare(lambda folder: Nodes(folder, served.WEIR))
+        self.prepare(self.make_cluster)
         for topic in ("plain", "atomic"):
             self.weir("topic", "create", topic, "--partitions", "3", "--replication-factor", "3")
         self.ledger = self.enterContext(served.Process(python, served.DRIVERS / "ledger.py", self.cluster.bootstrap))
         self.await_writes()
+
+    def make_cluster(self, folder):
+        return Nodes(folder, served.WEIR)
 
     def await_writes(self):
         print(file=self.ledger.child.stdin)
