@@ -1,13 +1,16 @@
-"""Runs confluent-kafka against three Weir nodes and three Kafka brokers, and measures a large leader handover.
+"""Runs confluent-kafka against three Weir nodes and three Kafka brokers, and times Weir with many partitions.
 
 Topics have replication factor 3 and min.insync.replicas=2, and the producer is idempotent with acks=all. Kafka has its
 default JVM options, threads and timeouts. `memory` and `fsync` mean the same as in server.py.
 """
 import argparse
+import contextlib
 import functools
 import importlib
 import signal
+import socket
 import statistics
+import struct
 import sys
 import tempfile
 import time
@@ -139,17 +142,69 @@ def measure(cluster: Any, topics: dict[str, dict[str, str]], warm_up: float,
         yield f"longest.{name}", max(pauses)
 
 
+def start_node(nodes: Any, node: int) -> None:
+    nodes.start(node, *(() if node in nodes.ids else ("--node-address", nodes.node_address(node))))
+
+
+def fill_five_nodes(nodes: Any, partitions: int, per_topic: int, replicas: int) -> Any:
+    """Adds two nodes that are not voters, and creates the topics 0, 1 and so on. Returns the admin client."""
+    for node in (4, 5):
+        start_node(nodes, node)
+    admin = server.admin.AdminClient({"bootstrap.servers": nodes.bootstrap, "log_level": 0})
+    wait_until(lambda: len(admin.list_topics(timeout=server.TIMEOUT).brokers) == 5)
+    topics = [server.admin.NewTopic(str(topic), per_topic, replicas) for topic in range(partitions // per_topic)]
+    step = 1000 // per_topic
+    for first in range(0, len(topics), step):
+        for created in admin.create_topics(topics[first:first + step]).values():
+            created.result()
+    nodes.await_healthy()
+    return admin
+
+
+def await_metadata_change(address: str, value: int) -> None:
+    """Sets retention.ms of topic 0 with a raw request, because a client would first fetch all metadata."""
+    def string(text: str) -> bytes:
+        return struct.pack(">h", len(text)) + text.encode()
+
+    request = (struct.pack(">hhihib", 44, 0, 1, -1, 1, 2) + string("0") + struct.pack(">i", 1) +
+               string("retention.ms") + b"\0" + string(str(value)) + b"\0")
+    host, port = address.split(":")
+    deadline = time.monotonic() + server.TIMEOUT
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError), socket.create_connection((host, int(port)), server.TIMEOUT) as connection:
+            connection.sendall(struct.pack(">i", len(request)) + request)
+            if connection.recv(18, socket.MSG_WAITALL)[16:] == b"\0\0":
+                return
+        time.sleep(0.01)
+    sys.exit("replication: no controller took over")
+
+
+def controller(folder: Path, options: argparse.Namespace) -> Iterator[tuple[str, float]]:
+    """Milliseconds until a new controller has committed a change: from the start of all five nodes, and from kill -9
+    of the active controller. As in Kafka's published test, each topic has 50 partitions with one replica."""
+    folder.mkdir()
+    with Nodes(folder, options.program) as nodes:
+        fill_five_nodes(nodes, options.controller_partitions, 50, 1)
+        for node in (5, 4, 3, 2, 1):
+            nodes.stop(node)
+        start = time.monotonic()
+        for node in range(1, 6):
+            start_node(nodes, node)
+        await_metadata_change(nodes.address(1), 1_000_000)
+        yield "controller.start", (time.monotonic() - start) * 1e3
+        nodes.await_healthy()
+        active = nodes.rows("cluster", "status")[0]["controller"]
+        start = time.monotonic()
+        nodes.kill(active)
+        await_metadata_change(nodes.address(active % 3 + 1), 2_000_000)
+        yield "controller.crash", (time.monotonic() - start) * 1e3
+
+
 def handover(folder: Path, options: argparse.Namespace) -> float:
     """Milliseconds from SIGTERM to the exit of one of five nodes. By then the others know all new leaders."""
     folder.mkdir()
     with Nodes(folder, options.program) as nodes:
-        for node in (4, 5):
-            nodes.start(node, "--node-address", nodes.node_address(node))
-        admin = server.admin.AdminClient({"bootstrap.servers": nodes.bootstrap})
-        wait_until(lambda: len(admin.list_topics(timeout=server.TIMEOUT).brokers) == 5)
-        for topic in map(str, range(options.partitions // 1000)):
-            admin.create_topics([server.admin.NewTopic(topic, 1000, 2)])[topic].result()
-        nodes.await_healthy()
+        admin = fill_five_nodes(nodes, options.partitions, 1000, 2)
         start = time.monotonic()
         nodes.stop(5)
         elapsed = time.monotonic() - start
@@ -164,13 +219,15 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--seconds", type=float, default=4, help="duration of each throughput case")
     parser.add_argument("--warm-up", type=float, default=120, help="seconds of load on Kafka before them")
     parser.add_argument("--partitions", type=int, default=50_000, help="for the handover; a multiple of 1,000")
+    parser.add_argument("--controller-partitions", type=int, default=100_000, help="a multiple of 1,000")
+    parser.add_argument("--only-controller", action="store_true", help="measure only the controller's start")
     parser.add_argument("--without-kafka", action="store_true", help="measure Weir alone")
     parser.add_argument("--folder", help="put the data on this disk")
     parser.add_argument("--program", default=str(server.ROOT / "build/bin/weir"), help="the weir tool")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
-    if min(options.seconds, options.warm_up) <= 0 or options.partitions < 1000:
-        parser.error("--seconds and --warm-up must be positive, and --partitions at least 1000")
+    if min(options.seconds, options.warm_up) <= 0 or min(options.partitions, options.controller_partitions) < 1000:
+        parser.error("--seconds and --warm-up must be positive, and the partition counts at least 1000")
     return options
 
 
@@ -179,6 +236,10 @@ def main() -> None:
     report = functools.partial(server.report, options.output, "replication")
     baseline: dict[str, float] = {}
     with tempfile.TemporaryDirectory(prefix="weir-bench-", dir=options.folder) as folder:
+        for metric, value in controller(Path(folder, "controller"), options):
+            report(metric, value, None)
+        if options.only_controller:
+            return
         if not options.without_kafka:
             if reason := server.kafka.missing():
                 sys.exit(f"replication: {reason}")
