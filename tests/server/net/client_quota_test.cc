@@ -8,33 +8,34 @@
 
 namespace weir::log::client_quota_test {
 
-using namespace std::chrono_literals;
 using net_testing::RawClient;
 using net_testing::request_bytes;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 
-constexpr MonotonicTime kStart(1h);
+constexpr MonotonicTime kStart(seconds(3600));
 
 TEST(QuotaBuckets, AllowABurstAndThenTheRate) {
-  QuotaBuckets buckets(10s);
+  QuotaBuckets buckets(seconds(10));
   const ClientQuota quota{1000, "a", "default"};
-  EXPECT_EQ(buckets.charge(quota, 10'000, kStart), 0ms);
-  EXPECT_EQ(buckets.charge(quota, 500, kStart), 500ms);
-  EXPECT_EQ(buckets.charge({1000, "b", "default"}, 500, kStart), 0ms);
-  EXPECT_EQ(buckets.charge(quota, 2000, kStart + 500ms), 2000ms);
-  EXPECT_EQ(buckets.charge(quota, 10'250, kStart + 1h), 250ms);
+  EXPECT_EQ(buckets.charge(quota, 10'000, kStart), milliseconds(0));
+  EXPECT_EQ(buckets.charge(quota, 500, kStart), milliseconds(500));
+  EXPECT_EQ(buckets.charge({1000, "b", "default"}, 500, kStart), milliseconds(0));
+  EXPECT_EQ(buckets.charge(quota, 2000, kStart + milliseconds(500)), milliseconds(2000));
+  EXPECT_EQ(buckets.charge(quota, 10'250, kStart + seconds(3600)), milliseconds(250));
   // A higher quota also covers what was used before.
-  EXPECT_EQ(buckets.charge({2000, "a", "default"}, 1000, kStart + 1h), 0ms);
+  EXPECT_EQ(buckets.charge({2000, "a", "default"}, 1000, kStart + seconds(3600)), milliseconds(0));
 }
 
 TEST(QuotaBuckets, ManyClientIdsCannotGrowTheTableOrEscapeTheQuota) {
-  QuotaBuckets buckets(1s);
+  QuotaBuckets buckets(seconds(1));
   for (std::size_t i = 0; i < QuotaBuckets::kGroupsMax; ++i) {
     buckets.charge({1000, std::to_string(i), "default"}, 1000, kStart);
   }
-  EXPECT_EQ(buckets.charge({1000, "x", "default"}, 1000, kStart), 0ms);
-  EXPECT_EQ(buckets.charge({1000, "y", "default"}, 1000, kStart), 1000ms);
+  EXPECT_EQ(buckets.charge({1000, "x", "default"}, 1000, kStart), milliseconds(0));
+  EXPECT_EQ(buckets.charge({1000, "y", "default"}, 1000, kStart), milliseconds(1000));
   EXPECT_EQ(buckets.size(), QuotaBuckets::kGroupsMax + 1);
-  EXPECT_EQ(buckets.charge({1000, "y", "default"}, 1000, kStart + 5s), 0ms);
+  EXPECT_EQ(buckets.charge({1000, "y", "default"}, 1000, kStart + seconds(5)), milliseconds(0));
   EXPECT_EQ(buckets.size(), 1U);
 }
 
@@ -95,7 +96,7 @@ TEST_F(ServedQuota, AProducerIsToldItsDelayAndMutedForIt) {
   client.send(request_bytes(protocol::MetadataRequest(), 1));
   clock_.advance(std::chrono::milliseconds(response.throttle_time_ms - 1));
   EXPECT_TRUE(is_muted(client));
-  clock_.advance(1ms);
+  clock_.advance(milliseconds(1));
   EXPECT_TRUE(client.receive().has_value());
 
   // A new connection has the same bucket, which is empty.

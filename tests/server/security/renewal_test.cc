@@ -14,10 +14,11 @@
 
 namespace weir::log::renewal_test {
 
-using namespace std::chrono_literals;
 using net_testing::eventually;
 using net_testing::RawClient;
 using net_testing::write_identity;
+using std::chrono::milliseconds;
+using std::chrono::seconds;
 using ::testing::HasSubstr;
 
 class Renewal : public net_testing::ServedLog {
@@ -147,12 +148,12 @@ TEST_F(Renewal, ASessionEndsUnlessTheClientAuthenticatesAgain) {
   const RawClient client(address_);
   for (int round = 0; round < 2; ++round) {
     EXPECT_EQ(log_in(client, alice_), 60'000);
-    clock_.advance(59s);
+    clock_.advance(seconds(59));
     EXPECT_TRUE(client.is_served());
   }
-  clock_.advance(2s);
+  clock_.advance(seconds(2));
   EXPECT_EQ(log_in(client, alice_), 60'000);  // an idle client may renew late
-  clock_.advance(61s);
+  clock_.advance(seconds(61));
   EXPECT_FALSE(client.is_served());
   EXPECT_TRUE(logs("connections.max.reauth.ms"));
 }
@@ -201,7 +202,7 @@ TEST_F(Renewal, ANodeKeepsItsSubject) {
   write_identity(served, "node");
   TlsOptions options;
   options.certificate_file = served;
-  options.reload = {.interval = 5ms, .keeps_subject = true};
+  options.reload = {.interval = milliseconds(5), .keeps_subject = true};
   const auto context = TlsContext::load(options).value();
   write_identity(next, "other");
   install(next, served);

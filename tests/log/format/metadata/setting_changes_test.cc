@@ -7,7 +7,10 @@
 
 namespace weir::log::setting_changes_test {
 
-using namespace std::string_literals;
+template <std::size_t Size>
+std::string bytes_of(const char (&text)[Size]) {
+  return {text, Size - 1};
+}
 
 MetadataImage standalone_image() {
   MetadataImage image;
@@ -25,18 +28,20 @@ Status apply_changes(MetadataImage& image, const std::vector<MetadataRecord>& wa
 
 // The bodies are Kafka's, from tests/data/messages/metadata-records.jsonl.
 TEST(SettingRecords, HaveKafkasBytes) {
-  const std::string credential =
+  const std::string credential = bytes_of(
       "\x01\x0b\x00\x02\x61\x86\x09\x5b\xf6\xbd\x1e\xf2\xa3\x2b\xeb\x0e\x15\xcd\xda\x8a\x7e\x94\x6b"
-      "\x3e\x0c\xb3\xf6\xe9\x76\x02\x0d\x00\x01\x06\xb9\x00"s;
+      "\x3e\x0c\xb3\xf6\xe9\x76\x02\x0d\x00\x01\x06\xb9\x00");
   const auto read = std::get<ScramMetadataRecord>(decode_metadata_record(credential).value());
   EXPECT_EQ(std::tuple(read.user, read.salt.size(), read.server_key, read.iterations),
             std::tuple("a", 8U, "\x0d", 67257));
   EXPECT_EQ(encode_metadata_record(read), credential);
   EXPECT_EQ(encode_metadata_record(RemoveScramMetadataRecord{"a", -33}),
-            "\x01\x16\x00\x02\x61\xdf\x00"s);
+            bytes_of("\x01\x16\x00\x02\x61\xdf\x00"));
   // Kafka's sample also sets the flag that removes the quota.
-  EXPECT_EQ(encode_metadata_record(ClientQuotaMetadataRecord{{{"topic-1", ""}}, "a", 30.75}),
-            "\x01\x0e\x00\x02\x08topic-1\x01\x00\x02\x61\x40\x3e\xc0\x00\x00\x00\x00\x00\x00\x00"s);
+  EXPECT_EQ(
+      encode_metadata_record(ClientQuotaMetadataRecord{{{"topic-1", ""}}, "a", 30.75}),
+      bytes_of(
+          "\x01\x0e\x00\x02\x08topic-1\x01\x00\x02\x61\x40\x3e\xc0\x00\x00\x00\x00\x00\x00\x00"));
 }
 
 TEST(SettingChanges, SurviveASnapshot) {
