@@ -31,12 +31,13 @@ void WaitList::add(std::unique_ptr<Wait> wait,
     unwatch(entry);
     return;
   }
-  next_deadline_ = std::min(next_deadline_, entry.deadline);
+  next_deadline_ = std::min({next_deadline_, entry.deadline, entry.wait->retry_at()});
   entries_.push_back(std::move(entry));
 }
 
 void WaitList::add(std::unique_ptr<Wait> wait) {
   if (!wait->try_complete(false)) {
+    next_deadline_ = std::min(next_deadline_, wait->retry_at());
     entries_.emplace_back().wait = std::move(wait);
   }
 }
@@ -65,7 +66,7 @@ void WaitList::poll() {
       unwatch(entry);
       entry.wait.reset();
     } else {
-      next_deadline_ = std::min(next_deadline_, entry.deadline);
+      next_deadline_ = std::min({next_deadline_, entry.deadline, entry.wait->retry_at()});
     }
   }
   std::erase_if(entries_, [](const Entry& entry) { return entry.wait == nullptr; });

@@ -14,6 +14,8 @@ class Wait {
   virtual ~Wait() = default;
   // Replies and returns true if the wait is over. It must be over if `is_expired`.
   virtual bool try_complete(bool is_expired) = 0;
+  // When to try again, even if nothing has called waker(). hold() ignores it.
+  virtual MonotonicTime retry_at() const { return MonotonicTime::max(); }
 };
 
 // The waiting requests of one connection.
@@ -39,6 +41,7 @@ class WaitList {
   void pause(Duration duration);
   bool is_held() const { return held_ != nullptr || paused_until_.has_value(); }
   const std::function<void()>& waker() const { return wake_; }
+  const Clock& clock() const { return clock_; }
 
   void poll();
   // MonotonicTime::max() if nothing expires.
