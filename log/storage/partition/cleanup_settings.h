@@ -17,6 +17,7 @@ struct CleanupSettings {
   double min_cleanable_dirty_ratio = 0.5;
   bool is_tiered = false;                   // remote.storage.enable
   bool copies_to_remote = true;             // not remote.log.copy.disable
+  bool deletes_remote = false;              // not tiered, and remote.log.delete.on.disable
   std::int64_t local_retention_ms = -1;     // -1: no limit
   std::int64_t local_retention_bytes = -1;  // -1: no limit
   friend bool operator==(const CleanupSettings&, const CleanupSettings&) = default;

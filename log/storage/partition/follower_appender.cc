@@ -99,7 +99,8 @@ Status FollowerAppender::make_room_before_start(const BatchHeader& first) {
   log_.active_ = nullptr;
   {
     const MutexLock lock(log_.mutex_);
-    log_.forget(std::exchange(log_.segments_, {}));
+    log_.segments_.retire_all();
+    log_.segments_.assign({});
   }
   return log_.poison_unless_shortage(files.sync_directory(log_.options_.path));
 }

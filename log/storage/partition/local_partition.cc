@@ -92,10 +92,10 @@ LocalPartition::LocalPartition(const Environment& environment, OpenOptions optio
   if (!producers_.empty()) {
     captured_producers_ = std::move(log.producers.at_last_segment);
   }
-  for (const std::shared_ptr<Segment>& segment : segments_) {
+  for (const std::shared_ptr<Segment>& segment : segments_.all()) {
     if (segment != active_ &&
         (segment->next_offset() >= recovery_point_ || segment->indexes_rebuilt() > 0)) {
-      unsynced_indexes_.push_back(segment);
+      segments_.add_unsynced_indexes(segment);
     }
   }
 }
@@ -440,10 +440,10 @@ Status LocalPartition::roll(const PartitionSettings& settings, Offset base) {
   note_side_change();
   const MutexLock lock(mutex_);
   if (active_ != nullptr) {
-    unsynced_indexes_.push_back(active_);
+    segments_.add_unsynced_indexes(active_);
   }
   active_ = next;
-  segments_.push_back(std::move(next));
+  segments_.add(std::move(next));
   return Status();
 }
 
@@ -483,6 +483,12 @@ Status LocalPartition::check_follower() const {
       Errc::kInvalidArgument,
       fmt::format("this node leads {}, so it cannot truncate the log or copy batches to it",
                   options_.name.to_string()));
+}
+
+std::optional<LeaderEpoch> LocalPartition::leading_epoch() const {
+  const MutexLock lock(mutex_);
+  const bool leads = options_.replicated ? is_leader_ : !options_.read_only;
+  return leads && !closed_ && !failure_ ? std::optional(leader_epoch_) : std::nullopt;
 }
 
 void LocalPartition::resign() {
@@ -607,7 +613,7 @@ void LocalPartition::abandon() {
 
 std::vector<std::shared_ptr<Segment>> LocalPartition::segments() const {
   const MutexLock lock(mutex_);
-  return segments_;
+  return segments_.all();
 }
 
 }  // namespace weir::log

@@ -7,12 +7,12 @@
 #include "log/storage/partition/partition_loader.h"
 #include "log/storage/partition/reader_gate.h"
 #include "log/storage/partition/replica_log.h"
+#include "log/storage/partition/segment_set.h"
 #include "log/storage/partition/tail_cache.h"
 #include "log/storage/partition/truncation_file.h"
 
 #include <weir/runtime/thread_annotations.h>
 
-#include <array>
 #include <atomic>
 #include <deque>
 
@@ -67,6 +67,7 @@ class LocalPartition final : public ReplicaLog {
   void abandon() override;
 
   void resign() override;
+  std::optional<LeaderEpoch> leading_epoch() const override;
   void advance_high_watermark(Offset offset) override;
   Status append_replicated(const SharedSlice& batches) override;
   bool is_installing_repair() const override { return is_installing_repair_; }
@@ -93,7 +94,6 @@ class LocalPartition final : public ReplicaLog {
   friend class GroupAppender;     // log/storage/partition/append_group.h
   friend class FollowerAppender;  // log/storage/partition/follower_appender.h
   friend class LogEditor;         // log/storage/partition/log_editor.h
-  using Segments = std::vector<std::shared_ptr<Segment>>;
 
   // --- Appending; local_partition.cc. Flushing and closing; local_partition_flush.cc
   struct Pending {
@@ -175,8 +175,6 @@ class LocalPartition final : public ReplicaLog {
   // Commits the swap of the ".cleaned" files of `base`, or drops them.
   Status commit_cleaned(Offset base);
   void take_place(const Segments& old, const CleanedSegment& cleaned) WEIR_REQUIRES(names_mutex_);
-  // Nobody is sent to these any more.
-  void forget(const Segments& segments) WEIR_REQUIRES(mutex_);
 
   // --- Reading; local_partition_read.cc
   void suspect(Offset offset) WEIR_EXCLUDES(mutex_);
@@ -189,14 +187,8 @@ class LocalPartition final : public ReplicaLog {
   // again.
   bool segments_changed(const Error& error, std::uint64_t seen) WEIR_EXCLUDES(mutex_);
   bool has_changed(std::uint64_t seen) const WEIR_EXCLUDES(mutex_);
-  struct Place {
-    std::shared_ptr<Segment> segment;
-    std::optional<std::uint64_t> position;  // known without a look-up
-    Offset offset_end = kOffsetMax;         // base of the next segment
-  };
-  // The segment that holds `offset`, or the first behind it.
-  std::optional<Place> place_of(Offset offset) const WEIR_REQUIRES(mutex_);
-  std::optional<Place> place_behind(const Segment& segment) const WEIR_EXCLUDES(mutex_);
+  using Place = SegmentSet::Place;
+  std::optional<Place> place_after(const Segment& segment) const WEIR_EXCLUDES(mutex_);
   // `seen`: counts removals and replacements of segments up to the look.
   Result<FetchResult> read_batches_from(Offset from, std::size_t bytes_max,
                                         FetchIsolation isolation, std::uint64_t& seen);
@@ -218,7 +210,7 @@ class LocalPartition final : public ReplicaLog {
 
   ReaderGate files_gate_;  // shared by readers, exclusive while a LogEditor changes files
   Mutex checksum_mutex_;   // one writer of side-cars; behind append_mutex_, held during I/O
-  // segment_changes_ and the base offset of the active segment, as of the last manifest.
+  // segments_.changes() and the base offset of the active segment, as of the last manifest.
   std::pair<std::uint64_t, Offset> manifest_at_ WEIR_GUARDED_BY(checksum_mutex_);
   MarkerCache marker_cache_;
   Mutex names_mutex_;
@@ -237,9 +229,8 @@ class LocalPartition final : public ReplicaLog {
 
   mutable Mutex mutex_;
   PartitionSettings settings_ WEIR_GUARDED_BY(mutex_);
-  Segments segments_ WEIR_GUARDED_BY(mutex_);
-  std::uint64_t segment_changes_ WEIR_GUARDED_BY(mutex_) = 0;  // removals and replacements
-  std::optional<std::uint64_t> indexes_complete_at_ WEIR_GUARDED_BY(mutex_);  // segment_changes_
+  SegmentSet segments_ WEIR_GUARDED_BY(mutex_);
+  std::optional<std::uint64_t> indexes_complete_at_ WEIR_GUARDED_BY(mutex_);  // segments_.changes()
   LeaderEpochCache epochs_ WEIR_GUARDED_BY(mutex_);
   LeaderEpoch leader_epoch_ WEIR_GUARDED_BY(mutex_);
   bool is_leader_ WEIR_GUARDED_BY(mutex_) = false;  // of a replicated log
@@ -261,25 +252,12 @@ class LocalPartition final : public ReplicaLog {
   std::uint64_t side_changes_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t side_prepared_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t side_flushed_ WEIR_GUARDED_BY(mutex_) = 0;
-  // Sealed segments whose index files no flush has covered; the first of them by the running one.
-  Segments unsynced_indexes_ WEIR_GUARDED_BY(mutex_);
-  std::size_t indexes_prepared_ WEIR_GUARDED_BY(mutex_) = 0;
   std::optional<Error> failure_ WEIR_GUARDED_BY(mutex_);
   bool durability_lost_ WEIR_GUARDED_BY(mutex_) = false;
   // Behind the last batch of a transaction or of an atomic group.
   Offset transactional_end_ WEIR_GUARDED_BY(mutex_);
   bool closed_ WEIR_GUARDED_BY(mutex_) = false;
   bool abandoned_ WEIR_GUARDED_BY(mutex_) = false;
-  // Where the last disk reads ended: a reader that goes on from there needs no look-up.
-  struct Hint {
-    Offset next;
-    std::uint64_t position = 0;
-    std::shared_ptr<Segment> segment;
-  };
-  std::array<Hint, 8> hints_ WEIR_GUARDED_BY(mutex_);
-  std::size_t next_hint_ WEIR_GUARDED_BY(mutex_) = 0;
-  // Sealed segments with an open file or loaded indexes, least recently used first.
-  std::vector<std::shared_ptr<Segment>> recent_ WEIR_GUARDED_BY(mutex_);
 
   Mutex waiters_mutex_;
   std::vector<std::shared_ptr<Notifier>> waiters_ WEIR_GUARDED_BY(waiters_mutex_);

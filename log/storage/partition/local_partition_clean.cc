@@ -11,39 +11,9 @@
 
 namespace weir::log {
 
-// They stay readable for those who hold them as long as their files are open.
-void LocalPartition::forget(const Segments& segments) {
-  const auto is_gone = [&segments](const std::shared_ptr<Segment>& segment) {
-    return segment != nullptr &&
-           std::find(segments.begin(), segments.end(), segment) != segments.end();
-  };
-  for (const std::shared_ptr<Segment>& segment : segments) {
-    segment->retire();
-  }
-  std::erase_if(recent_, is_gone);
-  for (Hint& hint : hints_) {
-    if (is_gone(hint.segment)) {
-      hint = {};
-    }
-  }
-  std::size_t at = 0;
-  std::erase_if(unsynced_indexes_,
-                [&](const std::shared_ptr<Segment>& segment) WEIR_NO_THREAD_SAFETY_ANALYSIS {
-                  const bool gone = is_gone(segment);
-                  indexes_prepared_ -= gone && at < indexes_prepared_ ? 1U : 0U;
-                  at += gone ? 0U : 1U;
-                  return gone;
-                });
-  segment_changes_ += segments.empty() ? 0U : 1U;
-}
-
 Status LocalPartition::check_replaceable(const Segments& old) const {
   const MutexLock lock(mutex_);
-  const auto first =
-      old.empty() ? segments_.end() : std::find(segments_.begin(), segments_.end(), old.front());
-  const auto left = static_cast<std::size_t>(segments_.end() - first);
-  // Behind the last of them the active one must be left.
-  if (left <= old.size() || !std::equal(old.begin(), old.end(), first)) {
+  if (!segments_.can_replace(old)) {
     return Error(Errc::kNotFound,
                  fmt::format("the segments of {} that were compacted are not its segments any more",
                              options_.name.to_string()));
@@ -97,10 +67,7 @@ void LocalPartition::take_place(const Segments& old, const CleanedSegment& clean
     segment->distrust_aborted();
   }
   const MutexLock lock(mutex_);
-  const auto first = std::find(segments_.begin(), segments_.end(), old.front());
-  const auto behind = segments_.erase(first, first + static_cast<std::ptrdiff_t>(old.size()));
-  segments_.insert(behind, std::move(segment));
-  forget(old);
+  segments_.replace(old, std::move(segment));
   // What was removed is not to be read from memory either.
   tail_.drop_below(cleaned.end);
   count_tail();

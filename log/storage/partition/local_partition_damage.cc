@@ -20,7 +20,7 @@ Status LocalPartition::write_checksums(Offset end) {
     if (durability_lost_) {  // or it is to be deleted
       return Status();
     }
-    for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_)) {
+    for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_.all())) {
       if (std::min(segment->next_offset(), offsets_.end()) <= recovery_point_) {
         break;
       }

@@ -13,15 +13,15 @@
 
 namespace weir::log {
 
-LocalPartition::Segments LocalPartition::unflushed_segments(bool with_active, Offset* end) const {
+Segments LocalPartition::unflushed_segments(bool with_active, Offset* end) const {
   Segments unflushed;
   *end = recovery_point_;
-  for (auto segment = segments_.rbegin(); segment != segments_.rend(); ++segment) {
+  for (auto segment = segments_.all().rbegin(); segment != segments_.all().rend(); ++segment) {
     const Offset next = std::min((*segment)->next_offset(), offsets_.end());
     if (next <= recovery_point_) {
       break;
     }
-    if (with_active || segment != segments_.rbegin()) {
+    if (with_active || segment != segments_.all().rbegin()) {
       unflushed.push_back(*segment);
       *end = std::max(*end, next);
     }
@@ -33,7 +33,7 @@ std::size_t LocalPartition::unflushed_count() const {
   const MutexLock lock(mutex_);
   Offset end;
   return unflushed_segments(settings_.durability == DurabilityMode::kFsync, &end).size() +
-         4 * unsynced_indexes_.size() + (side_changes_ != side_flushed_ ? 2U : 0U);
+         4 * segments_.unsynced_indexes().size() + (side_changes_ != side_flushed_ ? 2U : 0U);
 }
 
 // What a `memory` log still appends to is left to the operating system.
@@ -66,7 +66,7 @@ Result<DurableLog::Unflushed> LocalPartition::prepare(FlushMode mode, bool with_
           Error(Errc::kIo, fmt::format("{} has lost unknown bytes", options_.name.to_string())));
     }
     segments = unflushed_segments(with_active, &result.end);
-    indexed = unsynced_indexes_;
+    indexed = segments_.unsynced_indexes();
     side = side_changes_ != side_flushed_;
   }
   for (const std::shared_ptr<Segment>& segment : indexed) {
@@ -95,7 +95,7 @@ Result<DurableLog::Unflushed> LocalPartition::prepare(FlushMode mode, bool with_
   }
   const MutexLock lock(mutex_);
   side_prepared_ = side_changes_;
-  indexes_prepared_ = unsynced_indexes_.size();
+  segments_.begin_index_flush();
   return result;
 }
 
@@ -164,9 +164,7 @@ void LocalPartition::mark_flushed(Offset end) {
       flushed_producers_ = std::exchange(captured_producers_, std::nullopt);
     }
     side_flushed_ = side_prepared_;
-    unsynced_indexes_.erase(unsynced_indexes_.begin(),
-                            unsynced_indexes_.begin() +
-                                static_cast<std::ptrdiff_t>(std::exchange(indexes_prepared_, 0)));
+    segments_.finish_index_flush();
   }
 }
 
@@ -254,7 +252,7 @@ void LocalPartition::release_idle() {
     }
     tail_.clear();
     count_tail();
-    active = segments_.empty() ? nullptr : segments_.back();
+    active = segments_.last();
   }
   if (active != nullptr) {
     active->close_file();
@@ -282,11 +280,10 @@ Status LocalPartition::close(FlushMode mode) {
     {
       const MutexLock lock(mutex_);
       offsets_.stop_publishing();
-      recent_.clear();
-      hints_ = {};
+      segments_.forget_reads();
       tail_.clear();
       count_tail();
-      segments = segments_;
+      segments = segments_.all();
     }
     if (!segments.empty()) {
       segments.back()->seal(offsets().log_end);

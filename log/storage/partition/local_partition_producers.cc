@@ -191,16 +191,16 @@ void LocalPartition::update_transaction_manifest() {
   Segments sealed;
   {
     const MutexLock lock(mutex_);
-    if (segments_.empty() || failure_ || durability_lost_ || abandoned_) {
+    const Segments& all = segments_.all();
+    if (all.empty() || failure_ || durability_lost_ || abandoned_) {
       return;
     }
-    const bool has_active = !segments_.back()->sealed();
-    const std::pair now(segment_changes_,
-                        has_active ? segments_.back()->base_offset() : kOffsetMax);
+    const bool has_active = !all.back()->sealed();
+    const std::pair now(segments_.changes(), has_active ? all.back()->base_offset() : kOffsetMax);
     if (std::exchange(manifest_at_, now) == now) {
       return;
     }
-    sealed.assign(segments_.begin(), segments_.end() - (has_active ? 1 : 0));
+    sealed.assign(all.begin(), all.end() - (has_active ? 1 : 0));
   }
   write_transaction_manifest(environment_.files, options_.checksum_folder, sealed);
 }
@@ -216,7 +216,7 @@ Status LocalPartition::collect_aborted(FetchResult& result) {
   std::uint64_t changes = 0;
   {
     const MutexLock lock(mutex_);
-    changes = segment_changes_;
+    changes = segments_.changes();
   }
   const auto read_from = [this](Offset from) {
     constexpr std::size_t kSearchBytes = 256U << 10U;
@@ -239,7 +239,7 @@ Status LocalPartition::collect_aborted(FetchResult& result) {
 
 bool LocalPartition::trusts_transaction_indexes(Offset from) const {
   const MutexLock lock(mutex_);
-  for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_)) {
+  for (const std::shared_ptr<Segment>& segment : std::views::reverse(segments_.all())) {
     if (!segment->trusts_aborted()) {
       return false;
     }
@@ -268,13 +268,13 @@ bool LocalPartition::has_complete_transaction_indexes(Offset from) {
   std::uint64_t changes = 0;
   {
     const MutexLock lock(mutex_);
-    if (indexes_complete_at_ == segment_changes_) {
+    if (indexes_complete_at_ == segments_.changes()) {
       return true;
     }
-    segments = segments_;
+    segments = segments_.all();
     start = offsets_.start();
     end = offsets_.end();
-    changes = segment_changes_;
+    changes = segments_.changes();
   }
   if (may_lack_offsets(environment_.files, segments, start, end)) {
     return false;
@@ -292,10 +292,7 @@ Status LocalPartition::collect_indexed(FetchResult& result) const {
     if (newest_abort_ < from) {
       return Status();
     }
-    const auto above = std::upper_bound(
-        segments_.begin(), segments_.end(), from,
-        [](Offset value, const auto& segment) { return value < segment->base_offset(); });
-    segments.assign(above == segments_.begin() ? above : std::prev(above), segments_.end());
+    segments = segments_.from(from);
   }
   for (const std::shared_ptr<Segment>& segment : segments) {
     WEIR_TRY_ASSIGN(const bool complete,

@@ -12,8 +12,6 @@
 namespace weir::log {
 namespace {
 
-// Sealed segments that keep their file open and their indexes in memory.
-constexpr std::size_t kOpenSegmentsMax = 4;
 // How often a read looks again when the segment that it was sent to is gone.
 constexpr int kLooksMax = 8;
 
@@ -103,7 +101,7 @@ Result<FetchResult> LocalPartition::read_or_suspect(Offset from, std::size_t byt
 
 bool LocalPartition::has_changed(std::uint64_t seen) const {
   const MutexLock lock(mutex_);
-  return segment_changes_ != seen;
+  return segments_.changes() != seen;
 }
 
 bool LocalPartition::segments_changed(const Error& error, std::uint64_t seen) {
@@ -118,7 +116,8 @@ bool LocalPartition::segments_changed(const Error& error, std::uint64_t seen) {
       return false;
     }
     const MutexLock lock(mutex_);
-    forget(std::exchange(segments_, *std::move(segments)));
+    segments_.retire_all();
+    segments_.assign(*std::move(segments));
     return true;
   }
   return may_be_gone && has_changed(seen);
@@ -132,7 +131,7 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
   std::optional<Place> place;
   {
     const MutexLock lock(mutex_);
-    seen = segment_changes_;
+    seen = segments_.changes();
     if (from < offsets_.start() || from > offsets_.end()) {
       return offset_out_of_range_error(options_.name, from, offsets_.start(), offsets_.end());
     }
@@ -154,7 +153,7 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
       }
       return result;
     }
-    place = place_of(from);
+    place = segments_.place_of(from);
   }
   if (!place) {
     return missing_offsets_error(options_, from, limit);
@@ -162,38 +161,9 @@ Result<FetchResult> LocalPartition::read_batches_from(Offset from, std::size_t b
   return read_files(std::move(result), *std::move(place), limit, bytes_max);
 }
 
-std::optional<LocalPartition::Place> LocalPartition::place_of(Offset offset) const {
-  const auto above = std::upper_bound(
-      segments_.begin(), segments_.end(), offset,
-      [](Offset value, const auto& segment) { return value < segment->base_offset(); });
-  if (segments_.empty()) {
-    return std::nullopt;
-  }
-  Place place;
-  if (above == segments_.begin()) {
-    place.segment = *above;
-    place.offset_end = segments_.size() > 1 ? segments_[1]->base_offset() : kOffsetMax;
-    return place;
-  }
-  place.segment = *std::prev(above);
-  place.offset_end = above == segments_.end() ? kOffsetMax : (*above)->base_offset();
-  for (const Hint& hint : hints_) {
-    if (hint.segment == place.segment && hint.next == offset) {
-      place.position = hint.position;
-    }
-  }
-  return place;
-}
-
-std::optional<LocalPartition::Place> LocalPartition::place_behind(const Segment& segment) const {
+std::optional<LocalPartition::Place> LocalPartition::place_after(const Segment& segment) const {
   const MutexLock lock(mutex_);
-  const auto next = std::upper_bound(
-      segments_.begin(), segments_.end(), segment.base_offset(),
-      [](Offset value, const auto& other) { return value < other->base_offset(); });
-  if (next == segments_.end()) {
-    return std::nullopt;
-  }
-  return place_of((*next)->base_offset());
+  return segments_.place_after(segment);
 }
 
 Result<FetchResult> LocalPartition::read_files(FetchResult result, Place place, Offset limit,
@@ -228,7 +198,7 @@ Result<FetchResult> LocalPartition::read_files(FetchResult result, Place place, 
         return result;
       }
     }
-    std::optional<Place> next = place_behind(*place.segment);
+    std::optional<Place> next = place_after(*place.segment);
     if (!next || next->segment->base_offset() >= limit) {
       return missing_offsets_error(options_, from, limit);
     }
@@ -240,8 +210,8 @@ Result<FetchResult> LocalPartition::read_files(FetchResult result, Place place, 
 void LocalPartition::remember(const std::shared_ptr<Segment>& segment, Offset next,
                               std::uint64_t position) {
   const MutexLock lock(mutex_);
-  if (!closed_ && !segment->is_retired()) {
-    hints_[next_hint_++ % hints_.size()] = Hint{next, position, segment};
+  if (!closed_) {
+    segments_.remember(segment, next, position);
   }
 }
 
@@ -253,15 +223,7 @@ void LocalPartition::touch(const std::shared_ptr<Segment>& segment) {
   std::shared_ptr<Segment> oldest;
   {
     const MutexLock lock(mutex_);
-    if (!recent_.empty() && recent_.back() == segment) {
-      return;
-    }
-    std::erase(recent_, segment);
-    recent_.push_back(segment);
-    if (recent_.size() > kOpenSegmentsMax) {
-      oldest = recent_.front();
-      recent_.erase(recent_.begin());
-    }
+    oldest = segments_.touch(segment);
   }
   if (oldest != nullptr) {
     oldest->release();
@@ -285,8 +247,8 @@ Result<std::optional<Offset>> LocalPartition::find_time(Timestamp time, std::uin
   Offset limit;
   {
     const MutexLock lock(mutex_);
-    seen = segment_changes_;
-    segments = segments_;
+    seen = segments_.changes();
+    segments = segments_.all();
     from = offsets_.start();
     limit = offsets_.high_watermark();
   }
@@ -338,7 +300,7 @@ Status LocalPartition::refresh(Offset log_start, Offset high_watermark,
       }
     }
     const MutexLock lock(mutex_);
-    segments_ = std::move(segments);
+    segments_.assign(std::move(segments));
     indexes_complete_at_.reset();
     offsets_.follow(log_start, high_watermark, high_watermark, stable);
     newest_abort_ = high_watermark;  // unknown: the files are asked
@@ -351,11 +313,11 @@ Status LocalPartition::refresh(Offset log_start, Offset high_watermark,
   return Status();
 }
 
-Result<LocalPartition::Segments> LocalPartition::list_segments(Offset high_watermark, bool anew) {
+Result<Segments> LocalPartition::list_segments(Offset high_watermark, bool anew) {
   Segments known;
   if (!anew) {
     const MutexLock lock(mutex_);
-    known = segments_;
+    known = segments_.all();
   }
   Segments segments;
   Result<std::vector<DirectoryEntry>> entries = environment_.files.list(options_.path);

@@ -40,11 +40,7 @@ Status LocalPartition::remove_old_segments() {
   Segments doomed;
   {
     const MutexLock lock(mutex_);
-    while (segments_.size() > 1 && segments_[1]->base_offset() <= offsets_.start()) {
-      doomed.push_back(segments_.front());
-      segments_.erase(segments_.begin());
-    }
-    forget(doomed);
+    doomed = segments_.remove_below(offsets_.start());
     tail_.drop_below(offsets_.start());
     count_tail();
   }

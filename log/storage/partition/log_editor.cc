@@ -99,7 +99,7 @@ Status LogEditor::restart_at(Offset start, const ForgetTail& forget_tail) {
 
 Result<Truncation> LogEditor::plan(Offset end) {
   const Offset start = log_.offsets().log_start;
-  const LocalPartition::Segments segments = log_.segments();
+  const Segments segments = log_.segments();
   const auto above = std::ranges::upper_bound(segments, end, {}, &Segment::base_offset);
   if (end < start || above == segments.begin()) {
     return restart_of(std::min(start, end));
@@ -279,7 +279,7 @@ Partition::OpenOptions LogEditor::current_options() const {
 
 void LogEditor::retire_segments() {
   const MutexLock lock(log_.mutex_);
-  log_.forget(log_.segments_);
+  log_.segments_.retire_all();
   log_.tail_.clear();
   log_.count_tail();
 }
@@ -303,7 +303,7 @@ Status LogEditor::reload(const Partition::OpenOptions& options) {
     producers = ProducersAt{end, log_.producers_.encode()};
   }
   const MutexLock lock(log_.mutex_);
-  log_.segments_ = std::move(loaded.segments);
+  log_.segments_.assign(std::move(loaded.segments));
   log_.offsets_.reset(options.log_start, end, log_.offsets_.high_watermark(), std::move(unstable));
   log_.recovery_point_ = end;
   log_.flush_limit_ = std::min(log_.flush_limit_, end);

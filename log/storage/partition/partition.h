@@ -70,6 +70,8 @@ class Partition : public PartitionView,
   virtual std::optional<ProducersAt> flushed_producers() const = 0;
 
   virtual const RecoveryReport& recovery() const = 0;
+  // nullopt for a follower, and for a log that is read-only, closed or has failed.
+  virtual std::optional<LeaderEpoch> leading_epoch() const = 0;
   // Raises the leader epoch; the next batch starts it. Writes leader-epoch-checkpoint.
   virtual Status set_leader_epoch(LeaderEpoch epoch) = 0;
   // In force from the next append on. When weir.durability changes, what was appended under the
