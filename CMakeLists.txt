@@ -48,6 +48,7 @@ weir_library(log DEPENDS runtime
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
 weir_messages(log log/format/protocol/requests.schema)
 weir_messages(log log/format/protocol/records.schema)
+weir_messages(log log/format/protocol/share_messages.schema)
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/client/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)

@@ -45,6 +45,8 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
       groups_(directory, options),
       commits_(directory, options),
       transactions_(directory, options),
+      shares_(directory, options, mode),
+      share_offsets_(directory, options, mode),
       topics_(options, mode),
       configs_(options, mode),
       features_(mode),
@@ -86,6 +88,11 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, transactions_, &TransactionHandler::end);
   add(kCoordination, transactions_, &TransactionHandler::describe);
   add(kCoordination, transactions_, &TransactionHandler::list);
+  add(kStorage, shares_, &ShareHandler::fetch);
+  add(kStorage, shares_, &ShareHandler::acknowledge);
+  add(kCoordination, share_offsets_, &ShareOffsetsHandler::describe);
+  add(kCoordination, share_offsets_, &ShareOffsetsHandler::alter);
+  add(kCoordination, share_offsets_, &ShareOffsetsHandler::remove);
   add(kCoordination, topics_, &TopicHandler::create);
   add(kCoordination, topics_, &TopicHandler::remove);
   add(kCoordination, topics_, &TopicHandler::create_partitions);

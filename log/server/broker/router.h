@@ -16,6 +16,8 @@
 #include "log/server/broker/reassignment_handler.h"
 #include "log/server/broker/scheduler.h"
 #include "log/server/broker/scram_handler.h"
+#include "log/server/broker/share_handler.h"
+#include "log/server/broker/share_offsets_handler.h"
 #include "log/server/broker/topic_handler.h"
 #include "log/server/broker/transaction_handler.h"
 
@@ -36,7 +38,10 @@ class Router {
   bool awaits_catch_up(const protocol::RequestFrame& request) const;
   void handle(Session& session, const protocol::RequestFrame& request, BrokerConnection::Done done);
   // Blocks if the session has group members.
-  void end_session(const Session& session) const { groups_.remove_members(session); }
+  void end_session(const Session& session) const {
+    shares_.end_session(session);
+    groups_.remove_members(session);
+  }
 
  private:
   struct Route {
@@ -62,6 +67,8 @@ class Router {
   const GroupHandler groups_;
   const CommitHandler commits_;
   const TransactionHandler transactions_;
+  const ShareHandler shares_;
+  const ShareOffsetsHandler share_offsets_;
   const TopicHandler topics_;
   const ConfigHandler configs_;
   const FeatureHandler features_;
