@@ -1,5 +1,5 @@
-#include "log/client/common/assignors.h"
 #include "log/client/common/offset_reset.h"
+#include "log/coordinator/group/assignors.h"
 
 #include <weir/log/consumer.h>
 #include <weir/log/settings.h>
