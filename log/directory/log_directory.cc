@@ -1,5 +1,6 @@
 #include "log/directory/log_directory.h"
 
+#include "log/directory/directory_coordinators.h"
 #include "log/directory/directory_recovery.h"
 #include "log/directory/recovery_result.h"
 #include "log/directory/topic_rules.h"
@@ -20,9 +21,9 @@ LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& o
       replica_store_(context_, cache_, logs_, checkpointer_, cleaning_, background_step_mutex_),
       metadata_store_(context_, cache_, logs_, checkpointer_, cleaning_, replica_store_),
       internal_topics_(context_, cache_, logs_, controller_),
-      offsets_(internal_topics_, context_.clock),
-      transactions_(internal_topics_, offsets_, context_.clock, options.transactions),
-      groups_(internal_topics_, offsets_, context_.clock, options.groups) {}
+      transactions_(internal_topics_, context_.clock, options.transactions),
+      coordinators_(std::make_unique<DirectoryCoordinators>(context_, cache_, internal_topics_,
+                                                            checkpointer_)) {}
 
 LogDirectory::~LogDirectory() {
   scrubbing_.stop();
@@ -73,7 +74,7 @@ Result<std::vector<TopicSetting>> LogDirectory::topic_settings(const std::string
 
 Status LogDirectory::delete_topic(const std::string& name) {
   WEIR_TRY_ASSIGN(const Uuid id, controller_.delete_topic(name));
-  return offsets_.forget_topic(name, id);
+  return groups_.forget_topic(name, id);
 }
 
 Status LogDirectory::delete_records(const TopicPartition& name, Offset before) {

@@ -1,11 +1,10 @@
 #pragma once
 
-#include "log/coordinator/group/group_offsets.h"
-#include "log/coordinator/group/group_service.h"
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/checkpointer.h"
 #include "log/directory/cleaner_service.h"
 #include "log/directory/directory_context.h"
+#include "log/directory/directory_groups.h"
 #include "log/directory/disk_watch.h"
 #include "log/directory/internal_topics.h"
 #include "log/directory/local_controller.h"
@@ -111,10 +110,11 @@ class LogDirectory {
   // What recovery found at startup.
   RecoveryResult recovery() const;
 
-  GroupOffsets& offsets() { return offsets_; }
   // Requires: not read-only.
   Transactions& transactions() { return transactions_; }
-  GroupService& groups() { return groups_; }
+  // These two are for a standalone directory.
+  DirectoryGroups& groups() { return groups_; }
+  DirectoryCoordinators& coordinators() { return *coordinators_; }
   const DirectoryLayout& layout() const { return context_.layout; }
   // Requires: not read-only.
   WriteAheadLog::Metrics wal_metrics() const { return logs_.wal().metrics(); }
@@ -188,9 +188,9 @@ class LogDirectory {
   ReplicaStore replica_store_;
   MetadataStore metadata_store_;
   InternalTopics internal_topics_;
-  GroupOffsets offsets_;
   Transactions transactions_;
-  GroupService groups_;
+  const std::unique_ptr<DirectoryCoordinators> coordinators_;
+  DirectoryGroups groups_{*coordinators_};
 };
 
 }  // namespace weir::log

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/group/group_service.h"
+#include "log/coordinator/group/group_shard_options.h"
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/cleaner.h"
 #include "log/directory/scrubber.h"
@@ -33,7 +33,7 @@ struct LogDirectoryOptions {
   std::int32_t transaction_partitions = 50;      // transaction.state.log.num.partitions
   TransactionCoordinatorOptions transactions;
   ProducerState::Limits producers;  // per partition
-  GroupServiceOptions groups;
+  GroupShardOptions groups;
   WalOptions wal;
   ScrubOptions scrub;
   CleanerOptions cleaner;

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/cluster/net/task_queue.h"
 #include "log/cluster/net/transport.h"
+#include "log/coordinator/runtime/task_queue.h"
 #include "log/format/protocol/wire.h"
 
 #include <atomic>
@@ -51,8 +51,12 @@ class Messenger {
   // For Transport::Receiver. Unknown types are ignored: they may come from a newer version.
   void dispatch(const Peer& from, std::int16_t type, SharedSlice body) const;
 
- private:
+  // on() and send() for encoded messages.
   using Decoder = std::function<void(const Peer&, SharedSlice)>;
+  void add_route(std::int16_t type, TaskQueue queue, Decoder decoder);
+  void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body);
+
+ private:
   struct Route {
     Route(TaskQueue on, Decoder decoder) : queue(std::move(on)), handle(std::move(decoder)) {}
     const TaskQueue queue;
@@ -60,8 +64,6 @@ class Messenger {
     std::atomic<std::size_t> waiting_bytes = 0;
   };
 
-  void add_route(std::int16_t type, TaskQueue queue, Decoder decoder);
-  void send(NodeId to, std::int16_t type, std::vector<SharedSlice> body);
   void enqueue(const Peer& from, std::int16_t type, SharedSlice body) const;
 
   Transport& transport_;

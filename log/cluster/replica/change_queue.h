@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/cluster/net/task_queue.h"
 #include "log/cluster/replica/replica_key.h"
+#include "log/coordinator/runtime/task_queue.h"
 
 #include <functional>
 #include <memory>

@@ -1,6 +1,7 @@
 #include "log/server/broker/broker.h"
 
 #include "log/server/broker/connection.h"
+#include "log/server/broker/coordinator_apis.h"
 
 #include <map>
 #include <utility>
@@ -48,6 +49,7 @@ class DirectoryBroker final : public Broker {
   const BrokerOptions options_;
   const std::unique_ptr<broker::Mode> mode_;
   const std::shared_ptr<broker::Scheduler> scheduler_;
+  const broker::CoordinatorHelper helper_{directory_, scheduler_};
   broker::Router router_;
   std::atomic<std::uint64_t> next_id_ = 0;
   Mutex mutex_;

@@ -1,6 +1,6 @@
 #include "log/server/broker/group_handler.h"
 
-#include "log/server/broker/local_groups.h"
+#include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/pending_reply.h"
 
 #include <algorithm>
