@@ -37,7 +37,7 @@ Status GlobalReplica::open_store(state::CheckpointDatabase* database) {
     WEIR_TRY_ASSIGN(saved_rows_, database->open_store(name + ".global"));
     WEIR_TRY_ASSIGN(saved_offsets_, database->open_store(name + ".global.offsets"));
   }
-  const state::StoreOptions store{
+  state::StoreOptions store{
       .name = name,
       .mode = store_mode_of(options_),
       .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes)};
@@ -45,7 +45,23 @@ Status GlobalReplica::open_store(state::CheckpointDatabase* database) {
                                                      &environment_.executor, environment_.clock));
   writer_ = std::make_unique<GlobalStoreWriter>(
       table_, *store_, error_policies_of(options_).deserialization, &serdes_);
+  if (!writer_->keys_have_schema_ids()) {
+    return {};
+  }
+  store.name = name + ".global.deletions";
+  if (database != nullptr) {
+    WEIR_TRY_ASSIGN(saved_deletions_, database->open_store(store.name));
+  }
+  WEIR_TRY_ASSIGN(deletions_,
+                  state::KeyValueStore::open(store, saved_deletions_.get(), &environment_.executor,
+                                             environment_.clock));
   return {};
+}
+
+std::vector<state::KeyValueStore*> GlobalReplica::stores() const {
+  std::vector all{store_.get(), deletions_.get()};
+  std::erase(all, nullptr);
+  return all;
 }
 
 Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
@@ -90,10 +106,14 @@ Status GlobalReplica::load(state::CheckpointDatabase* database) {
     if (!resumes) {
       positions_.clear();
       WEIR_TRY(saved_offsets_->clear());
-      WEIR_TRY(store_->clear());
+      for (state::KeyValueStore* store : stores()) {
+        WEIR_TRY(store->clear());
+      }
     }
   }
-  WEIR_TRY(store_->warm());
+  for (state::KeyValueStore* store : stores()) {
+    WEIR_TRY(store->warm());
+  }
   WEIR_TRY(add_partitions());
   return catch_up();
 }
@@ -127,7 +147,9 @@ Status GlobalReplica::add_partitions() {
     positions_.push_back({topic.id, log.log_start});
     source_.reset();
   }
-  writer_->set_partitions(topic.partitions);
+  if (deletions_ != nullptr && topic.partitions > 1) {
+    writer_->order_by_time(*deletions_);
+  }
   next_topic_check_ = environment_.clock.monotonic() + kGlobalTopicCheck;
   return {};
 }
@@ -160,6 +182,7 @@ Status GlobalReplica::read(Duration timeout) {
     positions_[block.assignment].next_offset = block.next_offset;
     positions_[block.assignment].leader_epoch = block.leader_epoch;
   }
+  WEIR_TRY(deletions_ == nullptr ? Status() : deletions_->poll_checkpoint());
   return store_->poll_checkpoint();
 }
 
@@ -167,7 +190,9 @@ Status GlobalReplica::poll(Duration timeout) {
   Status polled = read(timeout);
   if (!polled.ok()) {
     source_.reset();
-    store_->roll_back();
+    for (state::KeyValueStore* store : stores()) {
+      store->roll_back();
+    }
     const Errc code = polled.error().code();
     if (code == Errc::kUnknownTopic || code == Errc::kOffsetOutOfRange) {
       return global_topic_lost(table_.topic, polled.error().message());
@@ -181,9 +206,11 @@ Status GlobalReplica::checkpoint() {
     return {};
   }
   WEIR_TRY(schemas_.record());  // no Committer sees these rows
-  store_->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");
-  WEIR_TRY(store_->begin_checkpoint());
-  WEIR_TRY(store_->wait_checkpoint());
+  for (state::KeyValueStore* store : stores()) {
+    store->wait_checkpoint().ignore("the next checkpoint includes the keys of a failed one");
+    WEIR_TRY(store->begin_checkpoint());
+    WEIR_TRY(store->wait_checkpoint());
+  }
   std::string offsets;
   append_number(static_cast<std::int32_t>(positions_.size()), offsets);
   append_with_length(ByteView(table_.store.layout.key), offsets);

@@ -41,6 +41,7 @@ class GlobalReplica {
  private:
   TopicPartition partition(std::size_t index) const;
   Status open_store(state::CheckpointDatabase* database);
+  std::vector<state::KeyValueStore*> stores() const;
   Result<bool> resume_from_checkpoint(std::int32_t partitions);
   Status add_partitions();
   Status open_source();
@@ -54,7 +55,9 @@ class GlobalReplica {
   SchemaArchive schemas_{log_, static_cast<std::int32_t>(options_.replication_factor)};
   std::unique_ptr<state::CheckpointStore> saved_rows_;
   std::unique_ptr<state::CheckpointStore> saved_offsets_;
+  std::unique_ptr<state::CheckpointStore> saved_deletions_;
   std::unique_ptr<state::KeyValueStore> store_;
+  std::unique_ptr<state::KeyValueStore> deletions_;  // only if the keys have schema ids
   std::unique_ptr<GlobalStoreWriter> writer_;
   std::unique_ptr<RecordSource> source_;         // null after an error
   std::vector<state::StorePosition> positions_;  // by partition

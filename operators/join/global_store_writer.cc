@@ -44,18 +44,16 @@ bool GlobalStoreWriter::to_stored(RecordView& row, const Flow& flow) {
 
 Status GlobalStoreWriter::put(const RecordView& row) {
   const ByteView key = row.key.view();
-  if (orders_by_time_) {
-    WEIR_TRY_ASSIGN(const auto stored, store_.get(key));
-    const auto deleted = deleted_at_.find(key);
+  if (deletions_ != nullptr) {
+    WEIR_TRY_ASSIGN(const auto stored, store_.peek(key));
+    WEIR_TRY_ASSIGN(const auto deleted, deletions_->peek(key));
     if ((stored.has_value() && stored->timestamp > row.timestamp) ||
-        (deleted != deleted_at_.end() && deleted->second > row.timestamp)) {
+        (deleted.has_value() && deleted->timestamp > row.timestamp)) {
       return {};
     }
-    if (row.value.is_null()) {
-      if (deleted_at_.size() >= kDeletedKeysMax) {
-        deleted_at_.clear();
-      }
-      deleted_at_[std::string(key)] = row.timestamp;
+    if (row.value.is_null() || deleted.has_value()) {
+      const NullableBytes mark = row.value.is_null() ? ByteView("") : NullableBytes();
+      WEIR_TRY(deletions_->put(key, mark, row.timestamp));
     }
   }
   return store_.put(key, row.value, row.timestamp);
@@ -84,18 +82,24 @@ Status GlobalStoreWriter::apply(PartitionId partition, std::span<const RecordVie
                   ? " (to skip such records, set deserialization.exception.handler=continue)"
                   : ""));
     }
-    if (store_.needs_early_commit()) {
+    if (store_.needs_early_commit() ||
+        (deletions_ != nullptr && deletions_->needs_early_commit())) {
       WEIR_TRY(publish());
     }
   }
   return publish();
 }
 
-// The store has no changelog, so its position only counts updates.
+// The stores have no changelog, so their positions only count updates.
 Status GlobalStoreWriter::publish() {
-  state::StorePosition position = store_.position().value_or(state::StorePosition());
-  position.next_offset = Offset(position.next_offset.value() + 1);
-  return store_.promote(position);
+  for (state::KeyValueStore* store : {deletions_, &store_}) {
+    if (store != nullptr) {
+      state::StorePosition position = store->position().value_or(state::StorePosition());
+      position.next_offset = Offset(position.next_offset.value() + 1);
+      WEIR_TRY(store->promote(position));
+    }
+  }
+  return {};
 }
 
 }  // namespace weir::internal

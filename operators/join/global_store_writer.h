@@ -4,7 +4,6 @@
 
 #include <weir/state/key_value_store.h>
 
-#include <map>
 #include <memory>
 #include <span>
 
@@ -18,9 +17,9 @@ class GlobalStoreWriter {
                     ErrorResponse on_invalid, const SerdeEnvironment* serdes);
 
   // In several partitions, equal keys with different schema ids have no order but their timestamps.
-  void set_partitions(std::int32_t partitions) {
-    orders_by_time_ = partitions > 1 && key_->has_context();
-  }
+  bool keys_have_schema_ids() const { return key_->has_context(); }
+  // `deletions` is borrowed, and keeps the time at which each absent key was deleted.
+  void order_by_time(state::KeyValueStore& deletions) { deletions_ = &deletions; }
 
   // On success the records are visible to KeyValueStore::get_committed().
   // Errors also: a serde outage, after which the same records may be applied again.
@@ -31,8 +30,6 @@ class GlobalStoreWriter {
   const TaskContext& context() const { return context_; }
 
  private:
-  static constexpr std::size_t kDeletedKeysMax = 1U << 20U;
-
   bool to_stored(ErasedSerde& serde, RecordSide side, NullableBytes& bytes, const Flow& flow);
   bool to_stored(RecordView& row, const Flow& flow);
   Status put(const RecordView& row);
@@ -44,9 +41,7 @@ class GlobalStoreWriter {
   std::unique_ptr<ErasedSerde> key_;
   std::unique_ptr<ErasedSerde> value_;
   SerdeContexts contexts_;
-  // When keys were deleted, if orders_by_time_. Cleared when it has kDeletedKeysMax entries.
-  std::map<std::string, Timestamp, std::less<>> deleted_at_;
-  bool orders_by_time_ = false;
+  state::KeyValueStore* deletions_ = nullptr;
   bool is_paused_ = false;
 };
 

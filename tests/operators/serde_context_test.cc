@@ -214,6 +214,27 @@ TEST_F(SerdeContextApp, JoinsATableAndAGlobalTableWhateverTheIds) {
   EXPECT_EQ(app_->store(KvStore<Tag, Tag>{"all"}).get(Tag{"k"}).value(), Tag{"H"});
 }
 
+TEST_F(SerdeContextApp, AnOlderRecordDoesNotRestoreADeletedGlobalKeyAfterARestart) {
+  world_.make_topic("global", 2);
+  const auto run = [&] {
+    StreamBuilder builder;
+    builder.global_table_from(Topic<Tag, Tag>{"global"}, {"all"});
+    builder.from(kIn).to(kOut);
+    EXPECT_TRUE(start(builder).ok());
+    drain();
+    const auto row = app_->store(KvStore<Tag, Tag>{"all"}).get(Tag{"k"}).value();
+    EXPECT_TRUE(app_->stop().ok());
+    app_.reset();
+    return row;
+  };
+  world_.produce("global", 0, {{ByteView("1k"), NullableBytes(), 20, {}}});
+  EXPECT_EQ(run(), std::nullopt);
+  world_.produce("global", 1, {{ByteView("2k"), ByteView("2old"), 10, {}}});
+  EXPECT_EQ(run(), std::nullopt);
+  world_.produce("global", 1, {{ByteView("2k"), ByteView("2new"), 30, {}}});
+  EXPECT_EQ(run(), Tag{"new"});
+}
+
 TEST_F(SerdeContextApp, AnOutagePausesOnlyItsPartition) {
   registry().error = Errc::kUnauthorized;
   builder_.from(kIn).to(kOut);
