@@ -76,6 +76,16 @@ class Postgres(ExportCase):
             ("c", None, "5", True, {"x": ["\n", 2**70]}), ("d", None, None, None, None)])
         self.assertEqual(self.sql("SELECT DISTINCT _timestamp FROM t"), "2026-03-01 00:00:00+00")
 
+    def test_warns_after_truncate_but_not_after_a_rewrite(self):
+        self.create()
+        for statement, warnings, rows in (("SELECT 1", 0, 1), ("VACUUM FULL t", 0, 2), ("TRUNCATE t", 1, 1),
+                                          ("SELECT 1", 0, 2)):
+            self.sql(statement)
+            self.send([("k", {"n": 1})])
+            self.export()
+            self.assertEqual(self.stderr.count("was truncated"), warnings, statement)
+            self.assertEqual(self.rows("SELECT count(*) FROM t"), [(rows,)])
+
     def test_member_names_are_only_identifiers(self):
         names = ['x" text); DROP TABLE t; --', "select", "a", "A", "{0} $1 %s", "xmin", "weir tombstone",
                  "é" * 40 + "1", "é" * 40 + "2"]

@@ -1,5 +1,7 @@
 #include "apps/export/postgres/offsets_row.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 namespace weir::exporting {
@@ -78,9 +80,35 @@ Result<std::optional<ExportPosition>> OffsetsRow::lock() {
   return std::optional(*std::move(position));
 }
 
+// TRUNCATE gives a table a new file. So do VACUUM FULL and CLUSTER, but they keep the rows.
+Status OffsetsRow::warn_if_truncated() {
+  WEIR_TRY_ASSIGN(
+      const Rows has_new_file,
+      connection_.query(fmt::format("SELECT 1 FROM {} WHERE table_name = $1 AND topic = $2 AND "
+                                    "position->>'file' <> pg_relation_filenode(relation)::text",
+                                    offsets_.sql()),
+                        {table_.table, topic_}));
+  if (has_new_file.size() == 0 || has_warned_) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const Rows any,
+                  connection_.query(fmt::format("SELECT 1 FROM {} LIMIT 1", table_.sql()), {}));
+  if (any.size() == 0) {
+    has_warned_ = true;
+    WEIR_WARN(
+        "table {0} was truncated, and the export of topic {1} continues where it stopped. To "
+        "export the topic from its start, stop the export and run: TRUNCATE {2}; DELETE FROM "
+        "{3} WHERE table_name = '{4}'",
+        table_.text(), topic_, table_.sql(), offsets_.sql(), table_.table);
+  }
+  return {};
+}
+
 Status OffsetsRow::store(const ExportPosition& position) {
+  has_warned_ = false;
   return connection_.execute(
-      fmt::format("UPDATE {} SET position = $3::jsonb || jsonb_build_object('mode', $5::text), "
+      fmt::format("UPDATE {} SET position = $3::jsonb || jsonb_build_object('mode', $5::text, "
+                  "'file', pg_relation_filenode(to_regclass($4))::text), "
                   "relation = to_regclass($4) WHERE table_name = $1 AND topic = $2",
                   offsets_.sql()),
       {table_.table, topic_, position.to_json(), table_.sql(), mode_});

@@ -22,6 +22,8 @@ class OffsetsRow {
   // Returns the stored position. Errors: kFenced; kInvalidConfig if the exported table was dropped
   // or replaced, or was written in another mode.
   Result<std::optional<ExportPosition>> lock();
+  // Warns if the table was truncated since the last commit. Requires: the table is locked.
+  Status warn_if_truncated();
   Status store(const ExportPosition& position);
 
  private:
@@ -32,7 +34,8 @@ class OffsetsRow {
   TableName offsets_;
   std::string topic_;
   std::string owner_;
-  std::string mode_;  // "append" or "upsert"
+  std::string mode_;         // "append" or "upsert"
+  bool has_warned_ = false;  // since the last store()
 };
 
 }  // namespace weir::exporting

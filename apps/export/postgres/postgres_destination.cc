@@ -117,6 +117,7 @@ class PostgresDestination final : public ExportDestination {
     }
     WEIR_TRY_ASSIGN(std::optional<ExportPosition> position, offsets_->lock());
     WEIR_TRY(writer_->refresh_layout());
+    WEIR_TRY(offsets_->warn_if_truncated());
     WEIR_TRY(connection_->execute("COMMIT"));
     owned_topic_ = topic;
     return position;
@@ -130,6 +131,7 @@ class PostgresDestination final : public ExportDestination {
       WEIR_TRY(connection_->execute(kBegin));
       WEIR_TRY(offsets_->lock().status());
       WEIR_TRY(writer_->refresh_layout());
+      WEIR_TRY(offsets_->warn_if_truncated());
       is_in_transaction_ = true;
       copies_ = 0;
     }
