@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -74,11 +75,32 @@ class ObjectStore {
   // Lists the keys that start with `prefix`. `token` is empty or the `next` of the previous page.
   virtual Result<ObjectPage> list(const std::string& prefix, const std::string& token) = 0;
 
+  // Fills `buffers` one after the other with the bytes from `position` on, in one request. Returns
+  // how many were read: fewer than fit only at the end of the object. Errors: kNotFound.
+  virtual Result<std::size_t> read_into(const std::string& key, std::uint64_t position,
+                                        std::span<const std::span<char>> buffers);
+  // The distinct names N of the keys `prefix`N/..., sorted. `prefix` is empty or ends with `/`.
+  virtual Result<std::vector<std::string>> list_folders(const std::string& prefix);
+
   // Succeeds also if the object does not exist.
   virtual Status remove(const std::string& key) = 0;
+
+  // Discards the parts that a crash during upload() left below `prefix`, if the upload began before
+  // `before_ms` (since the Unix epoch). They take space, but list() does not show them.
+  virtual Status abort_uploads(const std::string& /*prefix*/, std::int64_t /*before_ms*/) {
+    return {};
+  }
 
   // Makes running and later calls fail with kClosed, so that the caller's threads can stop.
   virtual void cancel() = 0;
 };
+
+// All pages of ObjectStore::list(), sorted by key.
+Result<std::vector<ObjectInfo>> list_objects(ObjectStore& store, const std::string& prefix);
+
+// A key has at most 1,024 bytes and consists of names separated by `/`. A name is not empty, has at
+// most 255 bytes and no control character, and does not start with a dot.
+// Errors: kInvalidArgument.
+Status check_object_key(std::string_view key);
 
 }  // namespace weir
