@@ -29,6 +29,7 @@ VALUE = bytes(100)
 TIMEOUT = 120
 UNITS = {"start": "ms", "idle_rss": "MiB", "peak_rss": "MiB", "cpu": "ns", "ack_p99": "us", "end_to_end_p99": "us",
          "throughput": "MB/s", "crash": "ms", "stop": "ms", "handover": "ms"}
+UNITS["rate"] = "records/s"
 WEIR_TOPICS = {"memory": {"weir.durability": "memory"}, "fsync": {"weir.durability": "fsync"}}
 KAFKA_TOPICS = {"memory": {}, "fsync": {"flush.messages": "1"}}
 # Those of kafka-server-start.sh and kafka-run-class.sh.

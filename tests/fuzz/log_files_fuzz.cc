@@ -1,4 +1,5 @@
 #include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/share/share_state_table.h"
 #include "log/directory/meta_properties.h"
 #include "log/format/metadata/metadata_image.h"
 #include "log/format/metadata/metadata_records.h"
@@ -77,7 +78,25 @@ void fuzz_metadata_record(ByteView bytes) {
   }
 }
 
+// A snapshot and an update. Whatever the table accepts, it can write and read again.
+void fuzz_share_state(ByteView bytes) {
+  using weir::log::ShareStateTable;
+  ShareStateTable table;
+  std::string key = ShareStateTable::tombstone({}).key;
+  table.apply(Offset(0), key, bytes.substr(0, bytes.size() / 2)).ignore("a refusal is an answer");
+  key[1] = 1;
+  table.apply(Offset(1), key, bytes.substr(bytes.size() / 2)).ignore("a refusal is an answer");
+  if (!table.entries().empty()) {
+    const weir::log::ShareProgress before = table.entries().at({}).state.progress;
+    const ShareStateTable::Record snapshot = table.snapshot({}, 0);
+    WEIR_ASSERT(table.apply(Offset(2), snapshot.key, snapshot.value).ok());
+    WEIR_ASSERT(table.entries().at({}).state.progress == before);
+  }
+  table.apply(Offset(3), bytes, std::nullopt).ignore("a refusal is an answer");
+}
+
 void fuzz_offsets(ByteView bytes) {
+  fuzz_share_state(bytes);
   const auto key = weir::log::decode_offset_key(bytes);
   if (key.ok() && key.value().has_value()) {
     const std::string again = weir::log::encode_offset_key(*key.value());
