@@ -1,8 +1,9 @@
 #include "operators/app/retention_warnings.h"
 
+#include "operators/commit/topic_setting_values.h"
+
 #include <weir/runtime/logger.h>
 
-#include <charconv>
 #include <chrono>
 #include <vector>
 
@@ -14,18 +15,11 @@ constexpr std::int64_t kResultAgeMsMin = 60'000;
 
 // How long after its own timestamp a record is deleted; INT64_MAX if that does not apply.
 std::int64_t retention_by_timestamp(const std::vector<TopicSetting>& settings) {
-  std::int64_t retention_ms = -1;
-  for (const TopicSetting& setting : settings) {
-    const std::string& value = setting.value;
-    if ((setting.name == "cleanup.policy" && value.find("delete") == std::string::npos) ||
-        (setting.name == "message.timestamp.type" && value != "CreateTime")) {
-      return INT64_MAX;
-    }
-    if (setting.name == "retention.ms") {
-      std::from_chars(value.data(), value.data() + value.size(), retention_ms);
-    }
-  }
-  return retention_ms < 0 ? INT64_MAX : retention_ms;
+  const TopicSettingValues values(settings);
+  const bool applies =
+      (!values.find("cleanup.policy").has_value() || values.has_policy("delete")) &&
+      values.find("message.timestamp.type").value_or("CreateTime") == "CreateTime";
+  return applies ? values.limit("retention.ms") : INT64_MAX;
 }
 
 }  // namespace

@@ -1,11 +1,12 @@
 #include "operators/commit/internal_topic_settings.h"
 
+#include "operators/commit/topic_setting_values.h"
+
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <charconv>
 
 namespace weir::internal {
 namespace {
@@ -27,32 +28,19 @@ class SettingsReview {
       return review;
     }
     WEIR_TRY(settings.status());
-    for (const TopicSetting& setting : *settings) {
-      review.actual_.emplace(setting.name, setting.value);
-    }
+    review.actual_ = TopicSettingValues(*settings);
     return review;
   }
 
-  bool has_policy(std::string_view policy) const {
-    const auto found = actual_.find("cleanup.policy");
-    return found != actual_.end() && found->second.find(policy) != std::string::npos;
-  }
-  // Negative values, which mean no limit, and unknown ones become INT64_MAX.
-  std::int64_t limit(const std::string& name) const {
-    std::int64_t value = -1;
-    if (const auto found = actual_.find(name); found != actual_.end()) {
-      std::from_chars(found->second.data(), found->second.data() + found->second.size(), value);
-    }
-    return value < 0 ? INT64_MAX : value;
-  }
+  const TopicSettingValues& actual() const { return actual_; }
   bool retains_for(std::int64_t duration_ms) const {
-    return !has_policy("delete") ||
-           (limit("retention.ms") >= duration_ms && limit("retention.bytes") == INT64_MAX);
+    return !actual_.has_policy("delete") || (actual_.limit("retention.ms") >= duration_ms &&
+                                             actual_.limit("retention.bytes") == INT64_MAX);
   }
 
   void require(const std::string& name, const std::string& value) {
-    if (const auto found = actual_.find(name); found != actual_.end() && found->second != value) {
-      wrong_.insert(*found);
+    if (const auto found = actual_.find(name); found.has_value() && *found != value) {
+      wrong_.emplace(name, *found);
       required_.emplace(name, value);
     }
   }
@@ -76,7 +64,7 @@ class SettingsReview {
   }
 
  private:
-  TopicConfig actual_;
+  TopicSettingValues actual_;
   TopicConfig wrong_;
   TopicConfig required_;
 };
@@ -136,11 +124,11 @@ Status correct_changelog_settings(Admin& admin, const std::string& topic,
   if (deletes_state) {
     WEIR_TRY(check_nothing_deleted(admin, topic));
   }
-  if (deletes_state || !review.has_policy("compact")) {
+  if (deletes_state || !review.actual().has_policy("compact")) {
     review.require("cleanup.policy", "compact");
   }
   for (const auto& [name, value] : history_settings(schema)) {
-    if (review.limit(name) < schema.retention_ms) {
+    if (review.actual().limit(name) < schema.retention_ms) {
       review.require(name, value);
     }
   }
@@ -150,11 +138,11 @@ Status correct_changelog_settings(Admin& admin, const std::string& topic,
 
 Status correct_repartition_settings(Admin& admin, const std::string& topic) {
   WEIR_TRY_ASSIGN(SettingsReview review, SettingsReview::read(admin, topic));
-  if (review.has_policy("compact")) {
+  if (review.actual().has_policy("compact")) {
     review.require("cleanup.policy", "delete");
   }
   for (const char* name : {"retention.ms", "retention.bytes"}) {
-    if (review.limit(name) != INT64_MAX) {
+    if (review.actual().limit(name) != INT64_MAX) {
       review.require(name, "-1");
     }
   }
