@@ -269,7 +269,10 @@ TEST_P(ShareFetching, OffsetsOfAGroupWithMembersCannotChange) {
 
 TEST_P(ShareFetching, NeedsReadOnTheGroupAndTheTopic) {
   begin_with_backlog();
-  restart({.authorizes = true, .super_users = {"User:admin"}});
+  BrokerOptions options;
+  options.authorizes = true;
+  options.super_users = {"User:admin"};
+  restart(options);
   const auto allow_reading = [this](std::int8_t type, const std::string& name) {
     const wire::CreateAclsRequest request{{{type, name, 3, "User:eve", "*", 3, 3}}};
     ASSERT_EQ(client.call(request).results.at(0).error_code, 0);
