@@ -10,7 +10,6 @@ template <class Options, class Visit>
 void for_each_setting_table(Options& options, const Visit& visit) {
   // One line for each table.
   visit(modern_group_properties(), options.groups.groups.modern);
-  visit(modern_group_properties(), options.groups.groups.modern);
 }
 
 template <class Struct>
