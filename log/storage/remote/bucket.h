@@ -1,0 +1,35 @@
+#pragma once
+
+#include <weir/runtime/object_store.h>
+#include <weir/runtime/rng.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+// The root of a bucket: its format version and its owner (docs/formats/bucket.md).
+
+namespace weir::log {
+
+inline constexpr int kBucketFormatVersion = 1;
+inline constexpr std::string_view kClusterKey = "cluster.json";
+inline constexpr std::string_view kTopicsPrefix = "topics/";
+inline constexpr std::string_view kProbesPrefix = "probes/";
+
+std::string encode_cluster_object(const std::string& owner);
+// Returns the owner. Errors: kCorrupt, kUnsupported (a later version).
+Result<std::string> parse_cluster_object(std::string_view text);
+
+// The cluster id in cluster.json; nullopt if there is no such object. Only reads.
+Result<std::optional<std::string>> read_bucket_owner(ObjectStore& store);
+
+// Proves with a temporary object that the store enforces both conditions of a write.
+// Errors: kUnsupported if it does not; those of the store.
+Status check_conditional_writes(ObjectStore& store, Rng& rng);
+
+// What a writer does before its first write: refuses the prefix of another cluster, runs
+// check_conditional_writes() and creates cluster.json. Can be repeated, also by several nodes at
+// once. Errors: kInvalidConfig (another owner), kUnsupported, kCorrupt; those of the store.
+Status claim_bucket(ObjectStore& store, const std::string& cluster_id, Rng& rng);
+
+}  // namespace weir::log
