@@ -3,6 +3,8 @@
 #include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/pending_reply.h"
 
+#include <fmt/core.h>
+
 #include <algorithm>
 #include <cctype>
 
@@ -63,16 +65,52 @@ std::string lower_case(std::string text) {
   return text;
 }
 
-// In the order of the request. Each repetition of a group would copy all its members.
-std::vector<std::string> distinct_groups(const std::vector<std::string>& named) {
-  std::vector<std::string> groups;
-  std::set<std::string_view> seen;
-  for (const std::string& group : named) {
-    if (seen.insert(group).second) {
-      groups.push_back(group);
-    }
+// Empty: all.
+std::set<std::string> group_filter(const std::vector<std::string>& values) {
+  std::set<std::string> filter;
+  for (const std::string& value : values) {
+    filter.insert(lower_case(value));
   }
-  return groups;
+  return filter;
+}
+
+// A share group is NON_EMPTY_GROUP until its state is deleted.
+void remove_group(GroupApi& groups, const ShareGroupService& shares, const std::string& group,
+                  const Done<>& done) {
+  const auto on_state_deleted = [&groups, group, done](ErrorCode code,
+                                                       const std::vector<Uuid>& /*topics*/) {
+    if (code == error::kNone) {
+      groups.remove(group, done);
+    } else {
+      done(code == error::kGroupIdNotFound ? error::kNonEmptyGroup : code);
+    }
+  };
+  groups.remove(group, [shares, group, done, on_state_deleted](ErrorCode code) {
+    if (code == error::kNonEmptyGroup) {
+      shares.delete_offsets(group, std::nullopt, on_state_deleted);
+    } else {
+      done(code);
+    }
+  });
+}
+
+// As in Kafka, the other types are not found. Weir's own tools see them through an attached
+// connection, whichever version of librdkafka they use.
+bool is_described_as_dead(const GroupSnapshot& snapshot, const ClientInfo& client) {
+  return snapshot.state == GroupState::kDead ||
+         (snapshot.type != GroupType::kClassic && !client.is_attached);
+}
+
+void describe_dead_group(const GroupSnapshot& snapshot, std::int16_t version,
+                         protocol::DescribeGroupsResponse::Group& result) {
+  result.group_state = group_state_name(GroupState::kDead);
+  if (version >= 6) {
+    result.error_code = error::kGroupIdNotFound;
+    result.error_message = snapshot.state == GroupState::kDead
+                               ? fmt::format("group {:.200} does not exist", result.group_id)
+                               : fmt::format("group {:.200} is a {} group, not a classic group",
+                                             result.group_id, group_type_name(snapshot.type));
+  }
 }
 
 void describe_group(const GroupSnapshot& snapshot,
@@ -93,8 +131,20 @@ void describe_group(const GroupSnapshot& snapshot,
 
 }  // namespace
 
+std::vector<std::string> distinct_groups(const std::vector<std::string>& named) {
+  std::vector<std::string> groups;
+  std::set<std::string_view> seen;
+  for (const std::string& group : named) {
+    if (seen.insert(group).second) {
+      groups.push_back(group);
+    }
+  }
+  return groups;
+}
+
 GroupHandler::GroupHandler(LogDirectory& directory, const BrokerOptions& options)
-    : groups_(group_api(directory, options)) {}
+    : groups_(group_api(directory, options)),
+      shares_(*groups_, coordinator_apis(directory, options).share_state) {}
 
 void GroupHandler::join(const protocol::JoinGroupRequest& request, Call& call) const {
   const auto refuse = [&](std::int16_t code) {
@@ -216,7 +266,8 @@ void GroupHandler::remove_members(const Session& session) const {
 
 void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call& call) const {
   const std::vector<std::string> groups = distinct_groups(request.groups);
-  const auto respond = [&access = call.access, groups,
+  const auto respond = [&access = call.access, &client = call.session.client, groups,
+                        version = call.version,
                         with_operations = request.include_authorized_operations](
                            const Answers<GroupSnapshot>& answers) {
     protocol::DescribeGroupsResponse response;
@@ -225,10 +276,12 @@ void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call
       auto& result = response.groups.emplace_back();
       result.group_id = groups[i];
       result.error_code = code;
-      if (code == error::kNone) {
+      if (code == error::kNone && is_described_as_dead(snapshot, client)) {
+        describe_dead_group(snapshot, version, result);
+      } else if (code == error::kNone) {
         describe_group(snapshot, result);
       }
-      if (code == error::kNone && with_operations) {
+      if (result.error_code == error::kNone && with_operations) {
         result.authorized_operations = access.allowed_operations(ResourceType::kGroup, groups[i]);
       }
     }
@@ -245,20 +298,19 @@ void GroupHandler::describe(const protocol::DescribeGroupsRequest& request, Call
 }
 
 void GroupHandler::list(const protocol::ListGroupsRequest& request, Call& call) const {
-  std::set<std::string> filter;
-  for (const std::string& state : request.states_filter) {
-    filter.insert(lower_case(state));
-  }
-  const auto respond = [&access = call.access, filter](ErrorCode code,
-                                                       const std::vector<ListedGroup>& groups) {
+  const auto respond = [&access = call.access, states = group_filter(request.states_filter),
+                        types = group_filter(request.types_filter)](
+                           ErrorCode code, const std::vector<ListedGroup>& groups) {
     protocol::ListGroupsResponse response{.error_code = code};
     const bool sees_all =
         access.permits(Operation::kDescribe, ResourceType::kCluster, kClusterName);
     for (const ListedGroup& listed : groups) {
       const std::string state(group_state_name(listed.state));
-      if ((filter.empty() || filter.contains(lower_case(state))) &&
+      const std::string type(group_type_name(listed.type));
+      if ((states.empty() || states.contains(lower_case(state))) &&
+          (types.empty() || types.contains(type)) &&
           (sees_all || access.permits(Operation::kDescribe, ResourceType::kGroup, listed.group))) {
-        response.groups.push_back({listed.group, listed.protocol_type, state});
+        response.groups.push_back({listed.group, listed.protocol_type, state, type});
       }
     }
     return response;
@@ -277,7 +329,7 @@ void GroupHandler::remove(const protocol::DeleteGroupsRequest& request, Call& ca
   });
   for (std::size_t i = 0; i < groups.size(); ++i) {
     if (call.access.allows_group(Operation::kDelete, groups[i])) {
-      groups_->remove(groups[i], reply.part(i));
+      remove_group(*groups_, shares_, groups[i], reply.part(i));
     } else {
       reply.part(i)(error::kGroupAuthorizationFailed);
     }

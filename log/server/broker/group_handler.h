@@ -1,11 +1,15 @@
 #pragma once
 
 #include "log/coordinator/api/group_api.h"
+#include "log/coordinator/group/share_group_service.h"
 #include "log/server/broker/call.h"
 
 namespace weir::log::broker {
 
-// Membership in classic groups, and their administration.
+// In the order of the request. Each repetition of a group would copy all its members.
+std::vector<std::string> distinct_groups(const std::vector<std::string>& named);
+
+// The classic group protocol, and the listing and deletion of all types of group.
 class GroupHandler {
  public:
   GroupHandler(LogDirectory& directory, const BrokerOptions& options);
@@ -23,6 +27,7 @@ class GroupHandler {
 
  private:
   const std::shared_ptr<GroupApi> groups_;
+  const ShareGroupService shares_;
 };
 
 }  // namespace weir::log::broker
