@@ -43,7 +43,7 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
       cluster_(directory, mode),
       reassignments_(mode),
       groups_(directory, options),
-      modern_groups_(directory, options, mode),
+      members_(directory, options, mode),
       commits_(directory, options),
       transactions_(directory, options),
       shares_(directory, options, mode),
@@ -79,10 +79,10 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, groups_, &GroupHandler::describe);
   add(kCoordination, groups_, &GroupHandler::list);
   add(kCoordination, groups_, &GroupHandler::remove);
-  add(kCoordination, modern_groups_, &ModernGroupHandler::consumer_heartbeat);
-  add(kCoordination, modern_groups_, &ModernGroupHandler::consumer_describe);
-  add(kCoordination, modern_groups_, &ModernGroupHandler::share_heartbeat);
-  add(kCoordination, modern_groups_, &ModernGroupHandler::share_describe);
+  add(kCoordination, members_, &GroupMemberHandler::consumer_heartbeat);
+  add(kCoordination, members_, &GroupMemberHandler::consumer_describe);
+  add(kCoordination, members_, &GroupMemberHandler::share_heartbeat);
+  add(kCoordination, members_, &GroupMemberHandler::share_describe);
   add(kCoordination, commits_, &CommitHandler::commit);
   add(kCoordination, commits_, &CommitHandler::fetch);
   add(kCoordination, commits_, &CommitHandler::remove);

@@ -8,8 +8,8 @@
 #include "log/server/broker/feature_handler.h"
 #include "log/server/broker/fetch_handler.h"
 #include "log/server/broker/group_handler.h"
+#include "log/server/broker/group_member_handler.h"
 #include "log/server/broker/metadata_handler.h"
-#include "log/server/broker/modern_group_handler.h"
 #include "log/server/broker/offset_handler.h"
 #include "log/server/broker/produce_handler.h"
 #include "log/server/broker/producer_state_handler.h"
@@ -66,7 +66,7 @@ class Router {
   const ClusterHandler cluster_;
   const ReassignmentHandler reassignments_;
   const GroupHandler groups_;
-  const ModernGroupHandler modern_groups_;
+  const GroupMemberHandler members_;
   const CommitHandler commits_;
   const TransactionHandler transactions_;
   const ShareHandler shares_;
