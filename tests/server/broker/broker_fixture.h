@@ -53,7 +53,21 @@ inline wire::ProduceRequest produce_request(const std::string& topic, const std:
 inline wire::FetchRequest fetch_request(const std::string& topic, std::int64_t offset) {
   return {.min_bytes = 1,
           .max_bytes = 1 << 20,
-          .topics = {{topic, {{.fetch_offset = offset, .partition_max_bytes = 1 << 20}}}}};
+          .topics = {{topic, {}, {{.fetch_offset = offset, .partition_max_bytes = 1 << 20}}}}};
+}
+
+// The highest version that names its topics and does not mean transaction version 2.
+template <class Request>
+constexpr std::int16_t usual_version() {
+  if (std::is_same_v<Request, wire::ProduceRequest>) {
+    return 9;
+  }
+  if (std::is_same_v<Request, wire::FetchRequest>) {
+    return 12;
+  }
+  const bool is_transactional = std::is_same_v<Request, wire::EndTxnRequest> ||
+                                std::is_same_v<Request, wire::TxnOffsetCommitRequest>;
+  return is_transactional ? std::int16_t{3} : Request::kInfo.version_max;
 }
 
 // A reply that may not have arrived yet.
@@ -88,15 +102,15 @@ struct Client {
     return reply;
   }
   template <class Request>
-  Pending<typename Request::Response> send(
-      const Request& request, std::int16_t version = Request::kInfo.version_max) const {
+  Pending<typename Request::Response> send(const Request& request,
+                                           std::int16_t version = usual_version<Request>()) const {
     const std::string tags(Request::kInfo.is_flexible(version) ? 1 : 0, '\0');
     return {send_frame(Request::kInfo.key, version, tags + wire::encode(request, version)),
             version};
   }
   template <class Request>
   typename Request::Response call(const Request& request,
-                                  std::int16_t version = Request::kInfo.version_max) const {
+                                  std::int16_t version = usual_version<Request>()) const {
     return send(request, version).get();
   }
   // Returns when the earlier requests have started.
