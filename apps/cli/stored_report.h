@@ -17,6 +17,10 @@ struct StoredLosses {
   std::uint64_t offsets = 0;  // in them
 };
 
+// Counts the range and names it on stderr.
+void report_lost(const char* program, const TopicPartition& name, const log::LostOffsets& lost,
+                 StoredLosses& losses);
+
 // Says on stderr what is odd about the folder and, a line each, what these partitions of it lost.
 // Reads them through if that was not done yet. `quiet`: losses only.
 Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,

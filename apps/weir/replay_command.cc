@@ -22,6 +22,7 @@ namespace weir::cli {
 namespace {
 
 constexpr std::size_t kBatchBytes = 256U << 10U;
+constexpr std::chrono::milliseconds kOutagePollTimeout{100};  // a poll waits only for the bucket
 
 // Where records go.
 class Target {
@@ -161,12 +162,16 @@ class Replay {
     if (options_.from_time) {
       WEIR_TRY_ASSIGN(time_, parse_time(*options_.from_time));
     }
+    const auto on_loss = [this](const TopicPartition& name, const log::LostOffsets& lost) {
+      report_lost(kProgram, name, lost, losses_);
+    };
     WEIR_TRY_ASSIGN(stored_,
                     log::StoredLog::open(
                         options_.from_dir,
                         {.files = nullptr,
                          .isolation = options_.uncommitted ? log::IsolationLevel::kReadUncommitted
-                                                           : log::IsolationLevel::kReadCommitted}));
+                                                           : log::IsolationLevel::kReadCommitted,
+                         .on_loss = on_loss}));
     WEIR_TRY(choose_topic());
     WEIR_TRY(choose_partitions());
     WEIR_TRY_ASSIGN(losses_, report_stored(kProgram, *stored_, partitions_, common_.quiet));
@@ -195,10 +200,10 @@ class Replay {
     if (!options_.to.empty() && common_.format == Format::kJson) {
       Output out;
       out.line(fmt::format(R"({{"topic":{},"to":{},"records":{},"partitions":{},)"
-                           R"("damagedRanges":{},"lostOffsets":{},"complete":{}}})",
+                           R"("damagedRanges":{},"lostOffsets":{},"complete":{}{}}})",
                            json_string(topic_.name), json_string(options_.to), records,
                            with_records, losses_.ranges, losses_.offsets,
-                           !stop_ && losses_.offsets == 0));
+                           !stop_ && losses_.offsets == 0, end_offsets_json()));
     } else if (!common_.quiet) {
       say("{} of {} of {} {}{}; {}, {} lost{}\n", quantity(records, "record"),
           quantity(static_cast<std::uint64_t>(with_records), "partition"), topic_.name,
@@ -213,6 +218,16 @@ class Replay {
   }
 
  private:
+  // For a bucket, which ends before its topic does.
+  std::string end_offsets_json() const {
+    std::string json;
+    for (std::size_t i = 0; i < ends_.size(); ++i) {
+      json += fmt::format(R"({}"{}":{})", i == 0 ? "" : ",", partitions_[i].partition.value(),
+                          ends_[i].value());
+    }
+    return stored_->is_bucket() ? fmt::format(R"(,"endOffsets":{{{}}})", json) : "";
+  }
+
   Status choose_topic() {
     std::vector<std::string> names;
     WEIR_TRY_ASSIGN(const std::vector<TopicDescription> topics, stored_->admin().list_topics());
@@ -280,7 +295,7 @@ class Replay {
 
   Status copy(Target& target) {
     while (!stop_ && !at_end()) {
-      WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(Duration::zero()));
+      WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kOutagePollTimeout));
       for (const RecordBlock& block : blocks) {
         WEIR_TRY(block.status);
         for (const RecordView& record : block.records) {

@@ -5,7 +5,8 @@
 namespace weir::log {
 
 struct StoredLog::State {
-  State(FileSystem& files, IsolationLevel isolation) : topics(files, isolation), admin(topics) {}
+  State(FileSystem& files, StoredLogOptions options)
+      : topics(files, std::move(options)), admin(topics) {}
   StoredTopics topics;
   StoredAdmin admin;
 };
@@ -16,7 +17,7 @@ StoredLog::~StoredLog() = default;
 Result<std::unique_ptr<StoredLog>> StoredLog::open(const std::string& folder,
                                                    StoredLogOptions options) {
   FileSystem& files = options.files != nullptr ? *options.files : posix_file_system();
-  auto state = std::make_unique<State>(files, options.isolation);
+  auto state = std::make_unique<State>(files, std::move(options));
   WEIR_TRY(state->topics.open(folder));
   return std::unique_ptr<StoredLog>(new StoredLog(std::move(state)));
 }
@@ -52,6 +53,10 @@ const std::vector<std::string>& StoredLog::notes() const {
 
 bool StoredLog::may_be_in_use() const {
   return state_->topics.folder().may_be_in_use;
+}
+
+bool StoredLog::is_bucket() const {
+  return state_->topics.is_bucket();
 }
 
 }  // namespace weir::log

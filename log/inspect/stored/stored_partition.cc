@@ -117,6 +117,19 @@ Result<std::shared_ptr<StoredPartition>> StoredPartition::open(FileSystem& files
   return opened;
 }
 
+void StoredPartition::prepend(StoredHistory history) {
+  const StoredHistory::Options& tiered = history_.emplace(std::move(history)).options();
+  report_.bucket = tiered.url;
+  report_.local_start = tiered.end;
+  report_.offsets.log_start = tiered.start;
+  report_.bytes += tiered.manifest->size_bytes();
+  std::erase_if(report_.lost, [&](const LostOffsets& lost) {
+    return lost.from < tiered.end && lost.to <= tiered.end;
+  });
+  const std::vector<LostOffsets> gaps = history_->gaps();
+  report_.lost.insert(report_.lost.begin(), gaps.begin(), gaps.end());
+}
+
 Result<std::shared_ptr<File>> StoredPartition::file_of(const BatchRun& run) {
   {
     const MutexLock lock(mutex_);
@@ -166,6 +179,9 @@ Result<StoredPartition::Fetched> StoredPartition::read(Offset from, std::size_t 
   if (from < start || from > end) {
     return offset_out_of_range_error(report_.name, from, start, end);
   }
+  if (history_ && from < history_->options().end) {
+    return history_->read(from, bytes_max);
+  }
   const auto run =
       std::upper_bound(survey_.runs.begin(), survey_.runs.end(), from,
                        [](Offset value, const BatchRun& one) { return value < one.next; });
@@ -188,8 +204,14 @@ Result<StoredPartition::Fetched> StoredPartition::read(Offset from, std::size_t 
 }
 
 Result<std::optional<Offset>> StoredPartition::offset_for_time(Timestamp time) {
+  if (history_) {
+    WEIR_TRY_ASSIGN(const std::optional<Offset> tiered, history_->offset_for_time(time));
+    if (tiered) {
+      return tiered;
+    }
+  }
   for (const BatchRun& run : survey_.runs) {
-    Offset from = std::max(run.first, report_.offsets.log_start);
+    Offset from = std::max({run.first, report_.offsets.log_start, report_.local_start});
     while (run.max_timestamp >= time && from < run.next) {
       WEIR_TRY_ASSIGN(const Fetched fetched, read(from, kSearchBytes));
       for (const FetchedBatch& batch : fetched.batches) {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/inspect/stored/segment_survey.h"
+#include "log/inspect/stored/stored_history.h"
 #include "log/storage/partition/leader_epoch_cache.h"
 #include "log/storage/partition/log_checkpoints.h"
 #include "log/storage/partition/partition.h"
@@ -32,14 +33,15 @@ class StoredPartition {
     bool compacted = false;                       // holes between segments are no loss
     const LogCheckpoints* checkpoints = nullptr;  // used only by open(); may be null
   };
-  struct Fetched {
-    std::vector<FetchedBatch> batches;
-    Offset next_offset;  // behind the last batch, and behind what is lost at the end of the log
-  };
+  using Fetched = StoredBatches;
 
   // `files` writes nothing and outlives the partition.
   // Errors: kUnsupported (magic 0 and 1; names the file), kIo.
   static Result<std::shared_ptr<StoredPartition>> open(FileSystem& files, Options options);
+
+  // Before the partition is shared. Requires: `history` ends at the log start.
+  void prepend(StoredHistory history);
+  void add_warning(std::string warning) { report_.warnings.push_back(std::move(warning)); }
 
   // Whole batches at or behind `from` that are intact, at least one if there is any, then up to
   // `bytes_max`. Whoever reads them checks the CRC again: the files may have changed since.
@@ -68,6 +70,7 @@ class StoredPartition {
   void remember(Offset next, std::uint64_t position);
 
   FileSystem& files_;
+  std::optional<StoredHistory> history_;
   Survey survey_;
   LeaderEpochCache epochs_;
   StoredPartitionReport report_;

@@ -2,6 +2,8 @@
 
 #include "log/storage/partition/record_block.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -61,11 +63,13 @@ Offset StoredSource::end_of(const Assigned& assigned) const {
   return committed_only_ ? offsets.last_stable : offsets.log_end;
 }
 
-Result<RecordBlock> StoredSource::block_of(const Assigned& assigned, FetchedBatch& batch) const {
-  if (options_.check_crcs) {
+Result<RecordBlock> StoredSource::block_of(const Assigned& assigned, const StoredBatches& fetched,
+                                           FetchedBatch& batch) const {
+  if (options_.check_crcs && !batch.verified) {
     WEIR_TRY(verify_batch(batch.bytes.bytes).status());
   }
-  if (!committed_only_ || !assigned.log->transactions().is_withheld(batch.header)) {
+  if (!committed_only_ || !(assigned.log->transactions().is_withheld(batch.header) ||
+                            fetched.is_aborted(batch.header))) {
     return decode_block(batch, assigned.position);
   }
   RecordBlock block;
@@ -102,7 +106,7 @@ Status StoredSource::read(std::uint32_t index, std::size_t bytes_max,
       break;
     }
     *bytes += batch.bytes.bytes.size();
-    Result<RecordBlock> block = block_of(assigned, batch);
+    Result<RecordBlock> block = block_of(assigned, fetched, batch);
     if (!block.ok()) {
       return std::move(block).error().with_context(
           fmt::format("{} offset {}", assigned.name.to_string(), batch.header.base_offset.value()));
@@ -128,6 +132,22 @@ bool StoredSource::at_end(std::uint32_t assignment) const {
   return assigned.failed || (assigned.log != nullptr && assigned.position >= end_of(assigned));
 }
 
+bool StoredSource::will_retry(Assigned& assigned, const Error& error) const {
+  constexpr std::chrono::milliseconds kPause(500);
+  const MonotonicTime now = system_clock().monotonic();
+  if ((error.code() != Errc::kUnavailable && error.code() != Errc::kTimedOut) ||
+      now - assigned.failing_since.value_or(now) >= topics_.outage_max()) {
+    return false;
+  }
+  if (!assigned.failing_since) {
+    assigned.failing_since = now;
+    WEIR_WARN("waiting for the bucket partition={} error=\"{}\"", assigned.name.to_string(),
+              error.message());
+  }
+  assigned.retry_at = now + kPause;
+  return true;
+}
+
 void StoredSource::collect(std::vector<RecordBlock>& blocks) {
   std::size_t bytes = 0;
   for (std::size_t tried = 0; tried < assigned_.size() && bytes < options_.poll_bytes_max;
@@ -135,12 +155,18 @@ void StoredSource::collect(std::vector<RecordBlock>& blocks) {
     const auto index = static_cast<std::uint32_t>(next_);
     next_ = (next_ + 1) % assigned_.size();
     Assigned& assigned = assigned_[index];
-    if (assigned.paused || assigned.failed || assigned.position < Offset(0)) {
+    if (assigned.paused || assigned.failed || assigned.position < Offset(0) ||
+        (assigned.failing_since && system_clock().monotonic() < assigned.retry_at)) {
       continue;
     }
     const std::size_t bytes_max =
         std::min(options_.partition_bytes_max, options_.poll_bytes_max - bytes);
-    if (Status done = read(index, bytes_max, blocks, &bytes); !done.ok()) {
+    Status done = read(index, bytes_max, blocks, &bytes);
+    if (!done.ok() && will_retry(assigned, done.error())) {
+      return;  // the other partitions would wait for the same bucket
+    }
+    assigned.failing_since.reset();
+    if (!done.ok()) {
       assigned.failed = true;
       RecordBlock block;
       block.assignment = index;

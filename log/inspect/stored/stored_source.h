@@ -10,7 +10,8 @@ namespace weir::log {
 
 // RecordSource over a folder. Aborted records, control batches and lost offsets give blocks without
 // records that move the position. Nothing is ever added to a folder: a poll at the end waits out
-// its timeout. Threading: confined to one thread at a time, except wakeup().
+// its timeout. A poll waits for the download of tiered batches.
+// Threading: confined to one thread at a time, except wakeup().
 class StoredSource final : public RecordSource {
  public:
   StoredSource(StoredTopics& topics, const SourceOptions& options);
@@ -31,13 +32,17 @@ class StoredSource final : public RecordSource {
     std::shared_ptr<StoredPartition> log;  // null until the first poll
     Offset position = kNoOffset;           // unset
     bool paused = false;
-    bool failed = false;  // reported; idle until seek()
+    bool failed = false;                         // reported; idle until seek()
+    std::optional<MonotonicTime> failing_since;  // the bucket is unreachable
+    MonotonicTime retry_at{};
   };
 
   void collect(std::vector<RecordBlock>& blocks);
   Status read(std::uint32_t index, std::size_t bytes_max, std::vector<RecordBlock>& blocks,
               std::size_t* bytes);
-  Result<RecordBlock> block_of(const Assigned& assigned, FetchedBatch& batch) const;
+  Result<RecordBlock> block_of(const Assigned& assigned, const StoredBatches& fetched,
+                               FetchedBatch& batch) const;
+  bool will_retry(Assigned& assigned, const Error& error) const;
   Offset end_of(const Assigned& assigned) const;
 
   StoredTopics& topics_;

@@ -1,13 +1,27 @@
 #include "log/inspect/stored/stored_topics.h"
 
 #include "log/directory/log_directory.h"
+#include "log/storage/remote/bucket.h"
+#include "log/storage/remote/remote_offsets.h"
+
+#include <weir/log/object_stores.h>
 
 #include <fmt/core.h>
+
+#include <algorithm>
+#include <filesystem>
 
 namespace weir::log {
 
 Status StoredTopics::open(const std::string& folder) {
-  WEIR_TRY_ASSIGN(folder_, read_stored_folder(files_, folder));
+  const bool is_url = is_object_store_url(folder);
+  is_bucket_ = is_url || (path_exists(files_, join_path(folder, kClusterKey)) &&
+                          path_exists(files_, join_path(folder, kTopicsPrefix)));
+  if (is_bucket_) {
+    WEIR_TRY_ASSIGN(bucket_, StoredBucket::open(files_, is_url ? folder : "file://" + folder));
+  }
+  WEIR_TRY_ASSIGN(folder_,
+                  is_bucket_ ? bucket_->read_topics() : read_stored_folder(files_, folder));
   return {};
 }
 
@@ -39,7 +53,7 @@ Result<TopicDescription> StoredTopics::describe(const std::string& name) const {
 
 PartitionOffsets StoredTopics::visible_offsets(const StoredPartition& partition) const {
   PartitionOffsets offsets = partition.offsets();
-  if (isolation_ == IsolationLevel::kReadCommitted) {
+  if (isolation() == IsolationLevel::kReadCommitted) {
     offsets.high_watermark = offsets.last_stable;
   }
   return offsets;
@@ -57,8 +71,9 @@ Result<std::shared_ptr<StoredPartition>> StoredTopics::partition(const TopicPart
   if (known != opened_.end()) {
     return known->second;
   }
-  Result<std::shared_ptr<StoredPartition>> opened = open_partition(name, *topic);
-  if (!opened.ok() && opened.error().code() == Errc::kIo) {
+  Result<std::shared_ptr<StoredPartition>> opened =
+      is_bucket_ ? open_tiered_partition(name, *topic) : open_partition(name, *topic);
+  if (!opened.ok() && (opened.error().code() == Errc::kIo || is_retriable(opened.error().code()))) {
     return opened;  // the next call may do better
   }
   return opened_.emplace(name, std::move(opened)).first->second;
@@ -88,10 +103,75 @@ Result<std::shared_ptr<StoredPartition>> StoredTopics::open_partition(const Topi
       (policy != config.end() && policy->second.find("compact") != std::string::npos);
   Result<std::shared_ptr<StoredPartition>> opened =
       StoredPartition::open(files_, std::move(options));
-  if (!opened.ok()) {
-    return std::move(opened).error().with_context(name.to_string());
+  if (Status whole = opened.ok() ? add_history(**opened, topic) : opened.status(); !whole.ok()) {
+    return std::move(whole).error().with_context(name.to_string());
   }
   return opened;
+}
+
+Result<std::shared_ptr<StoredPartition>> StoredTopics::open_tiered_partition(
+    const TopicPartition& name, const StoredTopic& topic) {
+  WEIR_TRY_ASSIGN(std::shared_ptr<const Manifest> manifest,
+                  bucket_->manifest(topic, name.partition));
+  if (manifest == nullptr) {
+    manifest = std::make_shared<const Manifest>();
+  }
+  const Offset end = manifest->tiered_end();
+  WEIR_TRY_ASSIGN(
+      std::shared_ptr<StoredPartition> opened,
+      StoredPartition::open(
+          files_,
+          {.name = name, .path = {}, .log_start = end, .leader_epoch = manifest->leader_epoch}));
+  opened->prepend({bucket_->reader(),
+                   {name, bucket_->url(), manifest, manifest->log_start, end, options_.on_loss}});
+  return opened;
+}
+
+// Runs after the local segments were listed: a running node deletes one only after both the
+// checkpoint and the manifest cover it.
+Status StoredTopics::add_history(StoredPartition& partition, const StoredTopic& topic) {
+  const TopicPartition name = partition.report().name;
+  const Offset local_start = partition.offsets().log_start;
+  if (local_start == Offset(0)) {
+    return {};
+  }
+  RemoteCheckpoint checkpoint;
+  if (const std::filesystem::path log = folder_.checkpoints.directory; !log.empty()) {
+    const std::filesystem::path file = log / ".." / "wal" / kRemoteOffsetsName;
+    WEIR_TRY_ASSIGN(checkpoint, read_remote_checkpoint(files_, file.lexically_normal().string()));
+  }
+  const auto found = checkpoint.partitions.find({topic.id, name.partition});
+  if (found == checkpoint.partitions.end()) {
+    if (const auto tiered = topic.config.find("remote.storage.enable");
+        checkpoint.url.empty() && tiered != topic.config.end() && tiered->second == "true") {
+      partition.add_warning(fmt::format(
+          "starts at offset {}, but the topic is tiered, and the folder does not name its bucket; "
+          "earlier records may be there, so replay the bucket too",
+          local_start.value()));
+    }
+    return {};
+  }
+  if (found->second.log_start >= local_start) {
+    return {};
+  }
+  const auto read = [&]() -> Result<std::shared_ptr<const Manifest>> {
+    if (bucket_ == nullptr) {
+      WEIR_TRY_ASSIGN(bucket_, StoredBucket::open(files_, checkpoint.url));
+    }
+    return bucket_->current_manifest(name, topic.id);
+  };
+  Result<std::shared_ptr<const Manifest>> stored = read();
+  if (!stored.ok()) {
+    return std::move(stored).error().with_context(
+        fmt::format("offsets {} to {} are only in the bucket", found->second.log_start.value(),
+                    local_start.value() - 1));
+  }
+  const auto manifest = *stored != nullptr ? *stored : std::make_shared<const Manifest>();
+  const Offset start =
+      std::min(std::max(found->second.log_start, manifest->log_start), local_start);
+  partition.prepend(
+      {bucket_->reader(), {name, bucket_->url(), manifest, start, local_start, options_.on_loss}});
+  return {};
 }
 
 }  // namespace weir::log

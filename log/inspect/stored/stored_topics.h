@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/inspect/stored/read_only_files.h"
+#include "log/inspect/stored/stored_bucket.h"
 #include "log/inspect/stored/stored_folder.h"
 #include "log/inspect/stored/stored_partition.h"
 
@@ -17,12 +18,14 @@ namespace weir::log {
 // its result.
 class StoredTopics {
  public:
-  StoredTopics(FileSystem& files, IsolationLevel isolation)
-      : files_(files), isolation_(isolation) {}
+  StoredTopics(FileSystem& files, StoredLogOptions options)
+      : files_(files), options_(std::move(options)) {}
 
   Status open(const std::string& folder);
   const StoredFolder& folder() const { return folder_; }
-  IsolationLevel isolation() const { return isolation_; }
+  IsolationLevel isolation() const { return options_.isolation; }
+  Duration outage_max() const { return options_.outage_max; }
+  bool is_bucket() const { return is_bucket_; }
 
   // Errors: kUnknownTopic (names the topics that there are).
   Result<const StoredTopic*> find(const std::string& name) const;
@@ -34,9 +37,14 @@ class StoredTopics {
  private:
   Result<std::shared_ptr<StoredPartition>> open_partition(const TopicPartition& name,
                                                           const StoredTopic& topic);
+  Result<std::shared_ptr<StoredPartition>> open_tiered_partition(const TopicPartition& name,
+                                                                 const StoredTopic& topic);
+  Status add_history(StoredPartition& partition, const StoredTopic& topic);
 
   ReadOnlyFiles files_;
-  const IsolationLevel isolation_;
+  const StoredLogOptions options_;
+  bool is_bucket_ = false;
+  std::unique_ptr<StoredBucket> bucket_;  // of a folder: opened when a partition needs it
   StoredFolder folder_;
   Mutex mutex_;
   std::map<TopicPartition, Result<std::shared_ptr<StoredPartition>>> opened_

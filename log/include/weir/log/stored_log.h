@@ -4,22 +4,30 @@
 #include <weir/runtime/backend.h>
 #include <weir/runtime/file_system.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
 
 namespace weir::log {
 
-struct StoredLogOptions {
-  FileSystem* files = nullptr;  // null: the machine's disk
-  IsolationLevel isolation = IsolationLevel::kReadCommitted;
-};
-
 // Offsets [from, to) that a folder should hold and does not give.
 struct LostOffsets {
   Offset from;
   Offset to;
   std::string what;  // file, position, cause
+};
+
+struct StoredLogOptions {
+  using LossHandler = std::function<void(const TopicPartition&, const LostOffsets&)>;
+
+  FileSystem* files = nullptr;  // null: the machine's disk
+  IsolationLevel isolation = IsolationLevel::kReadCommitted;
+  // Damage in a bucket is found only when a source reaches it. If this is set, the source calls it
+  // and steps over the damage; otherwise the partition answers kCorrupt.
+  LossHandler on_loss = {};
+  // How long a source repeats a read while the bucket is unreachable, before it returns the error.
+  Duration outage_max = std::chrono::minutes(2);
 };
 
 // What was found when a partition of a folder was read through.
@@ -31,6 +39,10 @@ struct StoredPartitionReport {
   std::vector<LostOffsets> lost;          // in offset order
   std::string tail;                       // what stands behind the last whole batch; empty: nothing
   std::vector<std::string> transactions;  // those whose end is unknown, and what was made of them
+  std::string bucket = {};                // the URL from which offsets are read, if any
+  Offset local_start = kNoOffset;  // with `bucket`: the first offset that is read from `folder`
+  std::vector<std::string> warnings =
+      {};  // why records may be missing, although none is known lost
 };
 
 // A folder that a one-node Apache Kafka, Kafka's tools or Weir left behind, as a Backend that only
@@ -46,6 +58,10 @@ struct StoredPartitionReport {
 // A topic without an id gets one that is made from its name and its first batches: the same for
 // every copy. Nothing but the .log files is needed; indexes, snapshots and checkpoint files may be
 // missing, empty or wrong. What a crash left of a compaction (.swap) counts as Kafka counts it.
+//
+// Buckets. In place of a folder, the URL of a bucket (<weir/log/object_stores.h>) gives its tiered
+// topics. Each partition ends with its last uploaded segment. The tiered offsets of a log directory
+// are read from its bucket too. Tiered bytes are verified while they are read, not beforehand.
 //
 // What is served. At the first use of a partition all its bytes are read and checked, by their CRC
 // too. Every intact record is served at its offset. Damage and missing segments are stepped over
@@ -73,7 +89,8 @@ struct StoredPartitionReport {
 // Errors:     whatever would change something answers kReadOnly, groups do too.
 class StoredLog : public Backend {
  public:
-  // Errors: kNotFound, kInvalidArgument (no partition folder is there; says what to name), kIo.
+  // Errors: kNotFound, kInvalidArgument (no partition folder is there; says what to name), kIo;
+  // for a URL, those of the object store.
   static Result<std::unique_ptr<StoredLog>> open(const std::string& folder,
                                                  StoredLogOptions options = {});
   ~StoredLog() override;
@@ -91,6 +108,8 @@ class StoredLog : public Backend {
   const std::vector<std::string>& notes() const;
   // A data directory without the marker of a clean end: a process uses it, or died.
   bool may_be_in_use() const;
+  // Whether a bucket was opened, not a folder.
+  bool is_bucket() const;
 
  private:
   struct State;
