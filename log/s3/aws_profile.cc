@@ -1,0 +1,158 @@
+#include "log/s3/aws_profile.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <cstdlib>
+
+namespace weir::log::s3 {
+namespace {
+
+using Sections = std::map<std::string, Fields>;
+
+std::string trimmed(std::string_view text) {
+  const std::size_t first = text.find_first_not_of(" \t\r");
+  return first == std::string_view::npos
+             ? std::string()
+             : std::string(text.substr(first, text.find_last_not_of(" \t\r") - first + 1));
+}
+
+Sections parse_sections(std::string_view text) {
+  Sections sections;
+  std::string section;
+  std::string parent;  // the last key without a value, to which deeper lines belong
+  std::size_t parent_indent = 0;
+  while (!text.empty()) {
+    const std::string_view raw = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(text.size(), raw.size() + 1));
+    const std::string line = trimmed(raw);
+    const std::size_t equals = line.find('=');
+    if (line.starts_with('[')) {
+      section = trimmed(line.substr(1, line.find(']') - 1));
+      sections.try_emplace(section);
+      parent.clear();
+    } else if (equals != std::string::npos && line[0] != '#' && line[0] != ';') {
+      const std::string key = trimmed(line.substr(0, equals));
+      const std::string value = trimmed(line.substr(equals + 1));
+      const std::size_t indent = raw.find_first_not_of(" \t");
+      if (!parent.empty() && indent > parent_indent) {
+        sections[section][fmt::format("{}.{}", parent, key)] = value;
+      } else {
+        sections[section][key] = value;
+        parent = value.empty() ? key : "";
+        parent_indent = indent;
+      }
+    }
+  }
+  return sections;
+}
+
+Result<Sections> read_sections(const ObjectStoreOptions& options, const std::string& path_variable,
+                               std::string_view name) {
+  const std::string home = variable(options, "HOME");
+  std::string path = variable(options, path_variable);
+  if (path.empty() && !home.empty()) {
+    path = fmt::format("{}/.aws/{}", home, name);
+  } else if (path.starts_with("~/")) {
+    path = home + path.substr(1);
+  }
+  if (path.empty() || !path_exists(*options.files, path)) {
+    return Sections();
+  }
+  const Result<std::string> text = read_file(*options.files, path);
+  if (!text.ok()) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("{}; correct it, or set {}", text.error().message(), path_variable));
+  }
+  return parse_sections(*text);
+}
+
+// The keys go into HTTP headers.
+Result<Credentials> checked(Credentials credentials, std::string_view source) {
+  if (credentials.access_key.empty() || credentials.secret_key.empty()) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("{} has only one of the access key id and the secret access key; set "
+                             "both",
+                             source));
+  }
+  const auto is_visible = [](char c) { return c > ' ' && c < 0x7f; };
+  if (!std::ranges::all_of(credentials.access_key + credentials.session_token, is_visible)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("the access key id or the session token in {} contains a space or a "
+                             "line break; remove it",
+                             source));
+  }
+  return credentials;
+}
+
+}  // namespace
+
+std::string variable(const ObjectStoreOptions& options, const std::string& name) {
+  if (options.environment) {
+    return options.environment(name).value_or("");
+  }
+  const char* value = std::getenv(name.c_str());  // NOLINT(concurrency-mt-unsafe): never changed
+  return value != nullptr ? value : "";
+}
+
+Result<AwsProfile> AwsProfile::read(const ObjectStoreOptions& options,
+                                    const std::string& requested) {
+  AwsProfile profile{.name = requested.empty() ? variable(options, "AWS_PROFILE") : requested,
+                     .was_requested = !requested.empty()};
+  if (profile.name.empty()) {
+    profile.name = "default";
+  }
+  WEIR_TRY_ASSIGN(Sections keys,
+                  read_sections(options, "AWS_SHARED_CREDENTIALS_FILE", "credentials"));
+  WEIR_TRY_ASSIGN(Sections config, read_sections(options, "AWS_CONFIG_FILE", "config"));
+  const std::string section = "profile " + profile.name;
+  if (profile.name != "default" && !keys.contains(profile.name) && !config.contains(section)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("the AWS profile \"{}\" is in neither the credentials file nor the "
+                             "config file; check its name",
+                             profile.name));
+  }
+  // merge() keeps the keys that are already there.
+  profile.values = std::move(keys[profile.name]);
+  profile.values.merge(config[section]);
+  if (profile.name == "default") {
+    profile.values.merge(config["default"]);
+  }
+  profile.values.merge(config["services " + profile.value("services")]);
+  return profile;
+}
+
+std::string AwsProfile::value(const std::string& key) const {
+  const auto found = values.find(key);
+  return found == values.end() ? std::string() : found->second;
+}
+
+Result<Credentials> find_credentials(const ObjectStoreOptions& options, const AwsProfile& profile) {
+  Credentials found{variable(options, "AWS_ACCESS_KEY_ID"),
+                    variable(options, "AWS_SECRET_ACCESS_KEY"),
+                    variable(options, "AWS_SESSION_TOKEN")};
+  if (!profile.was_requested && !(found.access_key.empty() && found.secret_key.empty())) {
+    return checked(std::move(found), "the environment");
+  }
+  const std::string source = fmt::format("the AWS profile \"{}\"", profile.name);
+  found = {profile.value("aws_access_key_id"), profile.value("aws_secret_access_key"),
+           profile.value("aws_session_token")};
+  const bool has_keys = !(found.access_key.empty() && found.secret_key.empty());
+  if (has_keys && profile.value("role_arn").empty()) {
+    return checked(std::move(found), source);
+  }
+  for (const char* key : {"role_arn", "sso_session", "sso_start_url", "credential_process"}) {
+    if (!profile.value(key).empty()) {
+      return Error(Errc::kInvalidConfig,
+                   fmt::format("{} uses {}, which Weir does not support; get its keys with `aws "
+                               "configure export-credentials --format env`",
+                               source, key));
+    }
+  }
+  return Error(Errc::kInvalidConfig,
+               fmt::format("no credentials were found; set AWS_ACCESS_KEY_ID and "
+                           "AWS_SECRET_ACCESS_KEY, or add keys to {} in ~/.aws/credentials",
+                           source));
+}
+
+}  // namespace weir::log::s3

@@ -1,0 +1,29 @@
+#pragma once
+
+#include "log/s3/signature_v4.h"
+
+#include <weir/log/object_stores.h>
+
+#include <string>
+
+namespace weir::log::s3 {
+
+// The value of an environment variable; empty if it is not set.
+std::string variable(const ObjectStoreOptions& options, const std::string& name);
+
+// One profile of the shared `config` and `credentials` files of the AWS tools.
+struct AwsProfile {
+  std::string name;
+  bool was_requested = false;  // by the URL; its keys then take precedence over the environment's
+  Fields values = {};          // a nested key has the form "s3.addressing_style"
+
+  // `requested` is empty for AWS_PROFILE or "default".
+  // Errors: kInvalidConfig if a file is unreadable or a profile other than "default" is missing.
+  static Result<AwsProfile> read(const ObjectStoreOptions& options, const std::string& requested);
+  std::string value(const std::string& key) const;
+};
+
+// From the environment or the profile. Errors: kInvalidConfig.
+Result<Credentials> find_credentials(const ObjectStoreOptions& options, const AwsProfile& profile);
+
+}  // namespace weir::log::s3
