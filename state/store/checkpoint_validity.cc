@@ -50,6 +50,10 @@ CheckpointDecision judge_checkpoint(const std::optional<StorePosition>& position
     return {.verdict = CheckpointVerdict::kNoCheckpoint, .reason = "there is no checkpoint"};
   }
   const Offset next = position->next_offset;
+  // The checkpoint may hold changes that the backup lacks, under offsets that are used again.
+  if (changelog.restored != kNoTimestamp && position->time <= changelog.restored) {
+    return rebuild("the log was restored from a backup after the checkpoint was written");
+  }
   if (!changelog.exists) {
     return lost("the changelog is gone");
   }
@@ -111,13 +115,16 @@ Result<ChangelogFacts> changelog_facts(Admin& admin, const TopicPartition& chang
   }
   WEIR_TRY_ASSIGN(facts.tombstone_horizon, admin.tombstone_horizon(changelog));
   std::string retention = topic->config["delete.retention.ms"];
-  if (retention.empty() && position.has_value() && !facts.tombstone_horizon.has_value()) {
-    // The broker's default may be shorter than Kafka's.
+  if (position.has_value()) {
+    // These may come from the broker's defaults.
     WEIR_TRY_ASSIGN(const std::vector<TopicSetting> settings,
                     admin.topic_settings(changelog.topic));
     for (const TopicSetting& setting : settings) {
       if (setting.name == "delete.retention.ms") {
         retention = setting.value;
+      } else if (setting.name == "weir.restored.ms") {
+        std::from_chars(setting.value.data(), setting.value.data() + setting.value.size(),
+                        facts.restored);
       }
     }
   }

@@ -37,6 +37,7 @@ constexpr TopicSynonym kTopicSynonyms[] = {
     {"segment.jitter.ms", "log.roll.jitter.ms"},
     {"segment.ms", "log.roll.ms"},
     {"unclean.leader.election.enable", "unclean.leader.election.enable"},
+    {"weir.restored.ms", "weir.restored.ms"},
 };
 
 // Every metadata log starts with Kafka's min.insync.replicas=1, which is not the default here.

@@ -151,6 +151,10 @@ const std::array kProperties{
     P{.name = "weir.ordered",
       .member = &S::weir_ordered,
       .doc = "Keys must stay in their partitions: the topic does not grow unless it is forced."},
+    P{.name = "weir.restored.ms",
+      .member = &S::weir_restored_ms,
+      .min = -1,
+      .doc = "When the log was restored from a backup; older store checkpoints are not used."},
 };
 
 constexpr std::string_view kPolicies[] = {"delete", "compact", "compact,delete"};

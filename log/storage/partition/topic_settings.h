@@ -42,6 +42,7 @@ struct TopicSettings {
   bool unclean_leader_election_enable = false;
   std::string weir_durability = "fsync";
   bool weir_ordered = false;
+  std::int64_t weir_restored_ms = -1;
   std::int64_t local_retention_bytes = -2;
   std::int64_t local_retention_ms = -2;
   bool remote_log_copy_disable = false;

@@ -23,6 +23,8 @@ struct ChangelogFacts {
   std::int64_t delete_retention_ms = 86'400'000;
   // Wall clock.
   Timestamp now = kNoTimestamp;
+  // weir.restored.ms of the changelog: when its log was restored from a backup.
+  Timestamp restored = kNoTimestamp;
 };
 
 // The next offset of a checkpoint that is being written into a recreated changelog.
