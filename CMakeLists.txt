@@ -56,6 +56,7 @@ file(GLOB_RECURSE server_sources CONFIGURE_DEPENDS log/cluster/*.cc log/server/*
 weir_library(server DEPENDS log kafka SOURCES ${server_sources}
   HEADERS log/include/weir/log/server.h log/include/weir/log/shared_log.h
           log/include/weir/log/cluster_admin.h log/include/weir/log/cluster_options.h
+          log/include/weir/log/group_admin.h
   BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto PkgConfig::weir_re2)
 foreach(part raft controller replica shard)
   weir_messages(server log/format/protocol/${part}_messages.schema)

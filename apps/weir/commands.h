@@ -138,6 +138,7 @@ struct GroupResetOptions {
   std::vector<std::int32_t> partitions;  // empty: all
   OffsetTargetOptions target;
   bool execute = false;
+  bool share = false;  // a missing group is created as a share group
 };
 int group_reset(const CommonOptions& common, const GroupResetOptions& options);
 

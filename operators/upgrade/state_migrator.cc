@@ -217,6 +217,9 @@ Result<std::optional<std::string>> StateMigrator::find_other_instance() const {
       continue;
     }
     WEIR_TRY(group.status());
+    if (group->state == "Unknown") {  // it has members, which the backend cannot list
+      return std::optional<std::string>("a member with group.protocol=consumer");
+    }
     for (const GroupMemberDescription& member : group->members) {
       if (!member.client_id.starts_with(own) &&
           (log_.is_shared() || member.client_id.starts_with(application))) {

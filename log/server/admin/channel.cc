@@ -1,5 +1,7 @@
 #include "log/server/admin/channel.h"
 
+#include "log/client/kafka/unix_socket.h"
+
 #include <csignal>
 #include <netdb.h>
 #include <poll.h>
@@ -117,6 +119,16 @@ Result<std::size_t> Channel::retry(const Deadline& deadline, const Attempt& atte
 
 Result<std::unique_ptr<Channel>> Channel::connect(const std::string& address, const TlsContext* tls,
                                                   const Deadline& deadline) {
+  if (address.starts_with(kUnixPrefix)) {
+    Descriptor local(kafka::open_unix_socket());
+    const int failure = local.is_open() ? kafka::connect_unix_socket(
+                                              local.get(), address.substr(kUnixPrefix.size()))
+                                        : errno;
+    if (failure != 0) {
+      return socket_error(failure);
+    }
+    return std::unique_ptr<Channel>(new Channel(std::move(local)));
+  }
   const std::size_t colon = address.rfind(':');
   std::string host = address.substr(0, colon);
   std::erase_if(host, [](char c) { return c == '[' || c == ']'; });

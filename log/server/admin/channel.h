@@ -17,7 +17,9 @@ using kafka::Deadline;
 // Errors: kUnavailable, kTimedOut; kUnauthorized if the TLS handshake fails.
 class Channel {
  public:
-  // `address` is "HOST:PORT". `tls` may be null; otherwise it outlives the channel.
+  static constexpr std::string_view kUnixPrefix = "unix:/";
+  // `address` is "HOST:PORT", or kUnixPrefix and the path of a socket, which never has TLS. `tls`
+  // may be null; otherwise it outlives the channel.
   static Result<std::unique_ptr<Channel>> connect(const std::string& address, const TlsContext* tls,
                                                   const Deadline& deadline);
   Channel(const Channel&) = delete;

@@ -199,6 +199,7 @@ class EmbeddedLog : public Backend {
 
  private:
   struct State;
+  friend class GroupAdmin;
   friend class Producer;
   friend class Server;
   explicit EmbeddedLog(std::unique_ptr<State> state);
