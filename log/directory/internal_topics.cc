@@ -24,12 +24,10 @@ Status InternalTopics::ensure_topic(std::string_view name, std::int32_t partitio
   return {};
 }
 
-std::int32_t InternalTopics::partition_count() {
-  return partitions_of(kOffsetsTopic);
-}
-
-Status InternalTopics::ensure_exists() {
-  return ensure_topic(kOffsetsTopic, context_.options.offsets_partitions);
+Status InternalTopics::ensure(std::string_view name) {
+  const LogDirectoryOptions& options = context_.options;
+  return ensure_topic(name, name == kTransactionTopic ? options.transaction_partitions
+                                                      : options.offsets_partitions);
 }
 
 std::int32_t InternalTopics::state_partitions() {
@@ -37,28 +35,20 @@ std::int32_t InternalTopics::state_partitions() {
 }
 
 Status InternalTopics::ensure_state_topic() {
-  return ensure_topic(kTransactionTopic, context_.options.transaction_partitions);
+  return ensure(kTransactionTopic);
 }
 
 Result<std::shared_ptr<Partition>> InternalTopics::open_to_append(const TopicPartition& name) {
   return controller_.partition_for_append(name);
 }
 
-Result<std::shared_ptr<Partition>> InternalTopics::open(PartitionId index) {
-  const TopicPartition name{std::string(kOffsetsTopic), index};
-  if (!context_.options.read_only) {
+Result<std::shared_ptr<Partition>> InternalTopics::open(const TopicPartition& name) {
+  if (!context_.options.read_only && is_internal_topic(name.topic)) {
     return controller_.partition_for_append(name);
   }
   WEIR_TRY_ASSIGN(std::shared_ptr<Partition> log, logs_.partition(name));
   WEIR_TRY(logs_.refresh(*log));  // to see the writer's latest commits
   return log;
-}
-
-Uuid InternalTopics::topic_id(const std::string& topic) {
-  return cache_.read([&topic](const MetadataImage& image) {
-    const TopicImage* found = image.find(topic);
-    return found == nullptr ? Uuid{} : found->id;
-  });
 }
 
 }  // namespace weir::log

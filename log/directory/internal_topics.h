@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offsets_codec.h"
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/local_controller.h"
 
@@ -9,21 +9,20 @@
 
 namespace weir::log {
 
-// Gives the coordinators their topics, `__consumer_offsets` and `__transaction_state`, which are
-// created on first use.
+// Gives the coordinators their topics, which are created on first use.
 //
 // Threading: thread-safe; it has no state of its own.
-class InternalTopics final : public OffsetsTopic, public TransactionTopics {
+class InternalTopics final : public TransactionTopics {
  public:
   InternalTopics(const DirectoryContext& context, const MetadataCache& cache, LogManager& logs,
                  LocalController& controller)
       : context_(context), cache_(cache), logs_(logs), controller_(controller) {}
 
-  // OffsetsTopic
-  std::int32_t partition_count() override;
-  Status ensure_exists() override;
-  Result<std::shared_ptr<Partition>> open(PartitionId index) override;
-  Uuid topic_id(const std::string& topic) override;
+  // Creates the internal topic if it is missing.
+  Status ensure(std::string_view name);
+  // Any partition. One of an internal topic is ready for appends. In a read-only directory it has
+  // caught up with the writer.
+  Result<std::shared_ptr<Partition>> open(const TopicPartition& name);
   // TransactionTopics
   std::int32_t state_partitions() override;
   Status ensure_state_topic() override;

@@ -1,10 +1,9 @@
 #include "log/client/embedded/embedded_admin.h"
 
 #include "log/coordinator/group/consumer_protocol.h"
+#include "log/directory/directory_share_groups.h"
 
 #include <fmt/core.h>
-
-#include <algorithm>
 
 namespace weir::log {
 
@@ -78,56 +77,33 @@ Result<std::vector<TopicSetting>> EmbeddedAdmin::topic_settings(const std::strin
   return directory_.topic_settings(name);
 }
 
-// A read-only process sees what the holder committed since.
-Status EmbeddedAdmin::refresh_offsets() {
-  if (directory_.read_only()) {
-    WEIR_TRY(directory_.refresh());
-    directory_.offsets().invalidate();
-    directory_.groups().invalidate();
-  }
-  return {};
-}
-
 Result<std::vector<std::string>> EmbeddedAdmin::list_groups() {
-  WEIR_TRY(refresh_offsets());
-  WEIR_TRY_ASSIGN(std::vector<std::string> found, directory_.offsets().groups());
-  WEIR_TRY_ASSIGN(const std::vector<std::string> known, directory_.groups().groups());
-  for (const std::string& group : known) {
-    WEIR_TRY_ASSIGN(const GroupSnapshot at, directory_.groups().describe(group));
-    if (!at.members.empty()) {
-      found.push_back(group);
+  WEIR_TRY(directory_.refresh());
+  WEIR_TRY_ASSIGN(const std::vector<ListedGroup> all, directory_.groups().list());
+  std::vector<std::string> found;
+  for (const ListedGroup& listed : all) {
+    if (listed.has_offsets || listed.state != GroupState::kEmpty ||
+        listed.type == GroupType::kShare) {
+      found.push_back(listed.group);
     }
   }
-  std::ranges::sort(found);
-  found.erase(std::ranges::unique(found).begin(), found.end());
   return found;
 }
 
-Result<GroupDescription> EmbeddedAdmin::describe_group(const std::string& group) {
-  WEIR_TRY(refresh_offsets());
-  WEIR_TRY_ASSIGN(const GroupSnapshot at, directory_.groups().describe(group));
-  GroupDescription description;
-  description.group_id = group;
-  description.state = group_state_name(at.state);
-  if (at.state == GroupState::kDead) {
-    // Offsets that were committed by a version which wrote no record of the group.
-    WEIR_TRY_ASSIGN(const auto offsets, directory_.offsets().all_committed(group));
-    if (offsets.empty()) {
-      return Error(Errc::kNotFound, fmt::format("there is no group {}", group));
-    }
-    description.state = group_state_name(GroupState::kEmpty);
-    return description;
-  }
-  description.protocol_type = at.protocol_type;
-  description.assignor = at.protocol;
-  description.generation = at.generation;
-  for (const GroupMemberValue& member : at.members) {
+GroupDescription description_of(const std::string& group, const GroupSnapshot& snapshot) {
+  GroupDescription description{group,
+                               std::string(group_state_name(snapshot.state)),
+                               snapshot.protocol_type,
+                               snapshot.protocol,
+                               snapshot.generation,
+                               {}};
+  for (const GroupMemberValue& member : snapshot.members) {
     GroupMemberDescription one{member.member_id,
                                member.instance_id.value_or(""),
                                member.client_id,
                                member.client_host,
                                {}};
-    if (at.protocol_type == kConsumerProtocolType) {
+    if (snapshot.protocol_type == kConsumerProtocolType || snapshot.type == GroupType::kShare) {
       if (Result<ConsumerAssignment> assigned = decode_assignment(member.assignment);
           assigned.ok()) {
         one.partitions = std::move(assigned->partitions);
@@ -138,11 +114,24 @@ Result<GroupDescription> EmbeddedAdmin::describe_group(const std::string& group)
   return description;
 }
 
+Result<GroupDescription> EmbeddedAdmin::describe_group(const std::string& group) {
+  WEIR_TRY(directory_.refresh());
+  WEIR_TRY_ASSIGN(const GroupSnapshot snapshot, directory_.groups().describe(group));
+  if (snapshot.state == GroupState::kDead) {
+    return Error(Errc::kNotFound, fmt::format("there is no group {}", group));
+  }
+  return description_of(group, snapshot);
+}
+
 Status EmbeddedAdmin::delete_group(const std::string& group) {
   if (directory_.read_only()) {
     return Error(
         Errc::kReadOnly,
         fmt::format("group {} cannot be deleted through a log that was opened for reading", group));
+  }
+  WEIR_TRY_ASSIGN(const GroupSnapshot snapshot, directory_.groups().describe(group));
+  if (snapshot.type == GroupType::kShare) {
+    WEIR_TRY(DirectoryShareGroups(directory_.coordinators()).delete_state(group));
   }
   return directory_.groups().delete_group(group);
 }
@@ -160,8 +149,8 @@ Result<std::vector<TransactionListing>> EmbeddedAdmin::list_transactions() {
 }
 
 Result<std::vector<PartitionOffset>> EmbeddedAdmin::group_offsets(const std::string& group) {
-  WEIR_TRY(refresh_offsets());
-  return directory_.offsets().all_committed(group);
+  WEIR_TRY(directory_.refresh());
+  return directory_.groups().all_committed(group);
 }
 
 Status EmbeddedAdmin::delete_group_offsets(const std::string& group,

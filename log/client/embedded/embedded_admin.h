@@ -34,9 +34,10 @@ class EmbeddedAdmin : public Admin {
   Result<std::vector<TransactionListing>> list_transactions() override;
 
  private:
-  Status refresh_offsets();
   Result<std::shared_ptr<Partition>> open(const TopicPartition& partition);
   LogDirectory& directory_;
 };
+
+GroupDescription description_of(const std::string& group, const GroupSnapshot& snapshot);
 
 }  // namespace weir::log

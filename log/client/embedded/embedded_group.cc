@@ -67,8 +67,8 @@ Result<std::unique_ptr<Group>> EmbeddedGroup::make(LogDirectory& directory, std:
 EmbeddedGroup::EmbeddedGroup(LogDirectory& directory, std::string group_id, GroupOptions options)
     : directory_(directory), group_id_(std::move(group_id)), options_(std::move(options)) {
   if (!directory_.read_only()) {
-    local_ = groups().add_local(group_id_, options_.max_poll_interval,
-                                [mailbox = mailbox_] { mailbox->wake(); });
+    local_ = groups().add_member(group_id_, options_.max_poll_interval,
+                                 [mailbox = mailbox_] { mailbox->wake(); });
   }
 }
 
@@ -76,7 +76,7 @@ EmbeddedGroup::~EmbeddedGroup() {
   set_waker({});
   leave().ignore("its session ends without it");
   if (local_ != 0) {
-    groups().remove_local(local_);
+    groups().remove_member(local_);
   }
 }
 
@@ -164,11 +164,10 @@ Status EmbeddedGroup::leave() {
   if (local_ != 0 && listener_ != nullptr) {
     GroupIdentity nobody;
     nobody.group = group_id_;
-    groups().set_local(local_, nobody);
+    groups().set_identity(local_, nobody);
     new_ticket();
     if (!member_id_.empty() && options_.instance_id.empty()) {
-      const LeavingMember one{member_id_, std::nullopt};
-      WEIR_TRY(groups().leave(group_id_, {&one, 1}));
+      WEIR_TRY(groups().leave(group_id_, {member_id_, std::nullopt}));
     }
   }
   member_id_.clear();
@@ -198,26 +197,19 @@ Status EmbeddedGroup::commit(std::span<const std::pair<TopicPartition, Committed
   const bool kept = cooperative_ && std::ranges::all_of(offsets, [this](const auto& offset) {
                       return owned_.contains(offset.first);
                     });
-  return groups().commit(who, offsets,
-                         kept ? GroupService::CommitKind::kKept : GroupService::CommitKind::kPlain);
+  return groups().commit(who, offsets, kept ? CommitKind::kKept : CommitKind::kPlain);
 }
 
 Result<std::vector<std::optional<CommittedOffset>>> EmbeddedGroup::committed(
     std::span<const TopicPartition> partitions) {
-  if (directory_.read_only()) {
-    WEIR_TRY(directory_.refresh());
-    directory_.offsets().invalidate();
-  }
-  return directory_.offsets().committed(group_id_, partitions);
+  WEIR_TRY(directory_.refresh());
+  return groups().committed(group_id_, partitions);
 }
 
 Result<std::vector<std::optional<CommittedOffset>>> EmbeddedGroup::committed_stable(
     std::span<const TopicPartition> partitions) {
-  if (directory_.read_only()) {
-    WEIR_TRY(directory_.refresh());
-    directory_.offsets().invalidate();
-  }
-  return directory_.offsets().committed(group_id_, partitions, true);
+  WEIR_TRY(directory_.refresh());
+  return groups().committed(group_id_, partitions, true);
 }
 
 GroupMetadata EmbeddedGroup::metadata() const {
@@ -246,7 +238,7 @@ Status EmbeddedGroup::check_alive() {
     return {};
   }
   heard_at_ = now;
-  WEIR_TRY_ASSIGN(const GroupError heard, groups().poll_local(local_));
+  WEIR_TRY_ASSIGN(const GroupError heard, groups().poll_member(local_));
   const bool has_joined = phase_ == Phase::kJoining || phase_ == Phase::kSyncing;
   if (heard == GroupError::kNone || (heard == GroupError::kRebalanceInProgress && has_joined)) {
     confirmed_at_ = now;
@@ -352,7 +344,7 @@ Result<bool> EmbeddedGroup::take_join() {
   generation_ = answer->generation;
   has_switched_ = false;
   is_leader_ = answer->leader == member_id_;
-  groups().set_local(local_, identity());
+  groups().set_identity(local_, identity());
   WEIR_TRY(ask_to_sync(*answer));
   return true;
 }
@@ -435,7 +427,7 @@ Status EmbeddedGroup::refused(GroupError error) {
       lose_everything();
       return {};
     case GroupError::kCoordinatorNotAvailable: {
-      WEIR_TRY(groups().last_append(group_id_));
+      WEIR_TRY(groups().last_write_error(group_id_));
       return {};
     }
     case GroupError::kInvalidSessionTimeout:

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/client/common/assignors.h"
+#include "log/coordinator/group/assignors.h"
 #include "log/coordinator/group/consumer_protocol.h"
 #include "log/directory/log_directory.h"
 
@@ -74,7 +74,7 @@ class EmbeddedGroup final : public Group {
   };
 
   EmbeddedGroup(LogDirectory& directory, std::string group_id, GroupOptions options);
-  GroupService& groups() { return directory_.groups(); }
+  DirectoryGroups& groups() { return directory_.groups(); }
   GroupIdentity identity() const;
   GroupIdentity newest_identity() const;
   Status check_alive();
@@ -113,7 +113,7 @@ class EmbeddedGroup final : public Group {
   bool cooperative_ = false;
   bool has_switched_ = false;  // the assignor, since the last successful join
   std::shared_ptr<Mailbox> mailbox_ = std::make_shared<Mailbox>();
-  GroupService::LocalId local_ = 0;  // 0: read only
+  DirectoryGroups::MemberId local_ = 0;  // 0: read only
 
   std::set<std::string> topics_;
   std::string user_data_;

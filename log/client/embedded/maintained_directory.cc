@@ -1,6 +1,6 @@
 #include "log/client/embedded/maintained_directory.h"
 
-#include "log/coordinator/group/offset_expiry.h"
+#include "log/directory/directory_coordinators.h"
 #include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
 
@@ -16,8 +16,8 @@ namespace {
 // Bounds what a start after a crash has to read again.
 constexpr auto kCheckpointInterval = std::chrono::seconds(10);
 
-GroupServiceOptions group_options(const EmbeddedLogOptions& options, std::uint64_t seed) {
-  GroupServiceOptions result;
+GroupShardOptions group_options(const EmbeddedLogOptions& options, std::uint64_t seed) {
+  GroupShardOptions result;
   result.groups.initial_delay_ms =
       static_cast<std::int32_t>(options.group_initial_rebalance_delay_ms);
   result.groups.members_max = static_cast<std::int32_t>(options.group_max_size);
@@ -116,7 +116,6 @@ Status MaintainedDirectory::close() {
 
 void MaintainedDirectory::start(bool has_coordinators) {
   if (has_coordinators) {
-    directory_->groups().set_timer([this] { group_timers_.wake(); });
     // What was decided before a crash is ended before anybody reads. Whoever needs transactions
     // tries again and learns why.
     if (Status started = directory_->transactions().start(); !started.ok()) {
@@ -138,6 +137,9 @@ void MaintainedDirectory::start(bool has_coordinators) {
     transaction_timers_.start(executor, milliseconds(options_.transaction_abort_interval_ms));
     offset_expiry_.start(executor, milliseconds(options_.offsets_check_interval_ms));
     group_timers_.start(executor, std::chrono::hours(1));  // woken by the first deadline
+    LocalExecutor& shards = directory_->coordinators().executor();
+    shards.set_timer_owner([this] { group_timers_.wake(); });
+    shards.add_helper([this] { group_timers_.wake(); });
   }
 }
 
@@ -161,11 +163,11 @@ Duration MaintainedDirectory::check_transactions() {
 }
 
 Result<std::size_t> MaintainedDirectory::expire_offsets() const {
-  const std::vector<TopicDescription> topics = directory_->list_topics();
-  return directory_->groups().expire_offsets([&](const std::string& group) {
-    return std::ranges::any_of(
-        topics, [&](const TopicDescription& topic) { return is_changelog_of(group, topic.name); });
-  });
+  return directory_->groups().expire_offsets();
+}
+
+Duration MaintainedDirectory::run_coordinators() {
+  return directory_->coordinators().tick();
 }
 
 Duration MaintainedDirectory::check_offsets() {

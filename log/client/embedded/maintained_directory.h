@@ -44,6 +44,7 @@ class MaintainedDirectory {
   Duration clean();
   Duration check_transactions();
   Duration check_offsets();
+  Duration run_coordinators();
   void stop_background();
 
   const EmbeddedLogOptions options_;
@@ -56,7 +57,7 @@ class MaintainedDirectory {
   PeriodicTask scrubber_{[this] { return directory_->scrub_step(); }};
   PeriodicTask cleaner_{[this] { return clean(); }};
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
-  PeriodicTask group_timers_{[this] { return directory_->groups().tick(); }};
+  PeriodicTask group_timers_{[this] { return run_coordinators(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};
 
   // Destroyed first: until it is gone it may ask for a checkpoint.

@@ -1,6 +1,7 @@
 #include "log/cluster/node/coordinators.h"
 
 #include "log/cluster/node/shards.h"
+#include "log/coordinator/transaction/transactions.h"
 
 #include <weir/runtime/logger.h>
 
@@ -13,14 +14,26 @@ std::string_view internal_topic_of(Coordinators::Kind kind) {
   return kind == Coordinators::Kind::kGroup ? kOffsetsTopic : kTransactionTopic;
 }
 
-ShardContext shard_context_of(NodeContext& node, ReplicaManager& replicas) {
+ShardContext::Parts shard_parts_of(NodeContext& node, ReplicaManager& replicas,
+                                   std::function<void(std::string_view)> request_topic) {
+  const auto trim = [&node, &replicas](const TopicPartition& name, Offset before) {
+    node.maintenance.post([&replicas, name, before] {
+      const Status trimmed = replicas.delete_records(name, before);
+      if (!trimmed.ok() && trimmed.error().code() != Errc::kClosed) {
+        WEIR_WARN("cannot delete a coordinator's old records partition={} error=\"{}\"",
+                  name.to_string(), trimmed.error().to_string());
+      }
+    });
+  };
   return {.queue = node.coordination,
           .clock = node.clock,
           .messenger = node.messenger,
           .metadata = node.directory.metadata(),
           .options = node.directory.options(),
           .seed = node.seed,
-          .view = [&replicas](const TopicPartition& name) { return replicas.view(name); }};
+          .view = [&replicas](const TopicPartition& name) { return replicas.view(name); },
+          .request_topic = std::move(request_topic),
+          .trim = trim};
 }
 
 ProducerIdPool::Allocate block_allocator(ControllerClient& controller) {
@@ -38,9 +51,9 @@ ProducerIdPool::Allocate block_allocator(ControllerClient& controller) {
 Coordinators::Coordinators(NodeContext& context, ControllerClient& controller,
                            ReplicaManager& replicas)
     : controller_(controller),
-      shards_(std::make_shared<Shards>(shard_context_of(context, replicas),
-                                       block_allocator(controller),
-                                       [this] { request_topic(Kind::kGroup); })) {}
+      shards_(std::make_shared<Shards>(
+          shard_parts_of(context, replicas, [this](std::string_view name) { request_topic(name); }),
+          block_allocator(controller))) {}
 
 void Coordinators::start() {
   shards_->start();
@@ -55,36 +68,27 @@ NodeId Coordinators::find(Kind kind, const std::string& key) {
   if (const auto partition = context.partition_for(internal_topic_of(kind), key)) {
     return context.leader_of(*partition).node;
   }
-  request_topic(kind);
+  request_topic(internal_topic_of(kind));
   return kNoNode;
 }
 
-void Coordinators::request_topic(Kind kind) {
-  std::atomic<bool>& is_requested = is_requested_.at(static_cast<std::size_t>(kind));
-  if (is_requested.exchange(true)) {
-    return;
+void Coordinators::request_topic(std::string_view name) {
+  const std::string topic(name);
+  {
+    const MutexLock lock(mutex_);
+    if (!requested_.insert(topic).second) {
+      return;
+    }
   }
-  const std::string topic(internal_topic_of(kind));
-  controller_.create_internal_topic(
-      topic, {}, [this, topic, &is_requested](const ControllerResult& result) {
-        if (!result.ok()) {
-          WEIR_WARN("cannot create an internal topic yet topic={} error=\"{}\"", topic,
-                    result.message);
-        }
-        shards_->context().queue.post_after(std::chrono::seconds(1),
-                                            [&is_requested] { is_requested = false; });
-      });
-}
-
-void Coordinators::verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                          std::vector<TopicPartition> partitions,
-                          std::function<void(std::int16_t)> done) {
-  shards_->verify(
-      transactional_id, producer, std::move(partitions), [reply = std::move(done)](ErrorCode code) {
-        const bool is_retriable = code == protocol::error::kConcurrentTransactions ||
-                                  code == protocol::error::kCoordinatorNotAvailable;
-        reply(is_retriable ? protocol::error::kNotEnoughReplicas : client_code(code, false));
-      });
+  controller_.create_internal_topic(topic, {}, [this, topic](const ControllerResult& result) {
+    if (!result.ok()) {
+      WEIR_WARN("cannot create an internal topic yet topic={} error=\"{}\"", topic, result.message);
+    }
+    shards_->context().queue.post_after(std::chrono::seconds(1), [this, topic] {
+      const MutexLock lock(mutex_);
+      requested_.erase(topic);
+    });
+  });
 }
 
 std::shared_ptr<GroupApi> Coordinators::groups() const {
@@ -92,7 +96,11 @@ std::shared_ptr<GroupApi> Coordinators::groups() const {
 }
 
 std::shared_ptr<TransactionApi> Coordinators::transactions() const {
-  return shards_;
+  return {shards_, &shards_->transactions()};
+}
+
+ShareStateApi& Coordinators::share_state() const {
+  return shards_->share_state();
 }
 
 }  // namespace weir::log

@@ -2,20 +2,21 @@
 
 #include "log/cluster/controller/controller_client.h"
 #include "log/cluster/replica/replica_manager.h"
-#include "log/coordinator/api/coordinator_api.h"
+#include "log/coordinator/api/group_api.h"
+#include "log/coordinator/api/transaction_api.h"
+#include "log/coordinator/share/share_state_api.h"
 
-#include <array>
-#include <atomic>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 
 namespace weir::log {
 
 class Shards;  // log/cluster/node/shards.h
 
-// The group and transaction coordinators of a cluster node: one for each partition of
-// `__consumer_offsets` and `__transaction_state` that it leads.
+// The group, transaction and share coordinators of a cluster node: one for each partition of their
+// internal topics that it leads.
 //
 // Threading: thread-safe, except as noted. No call waits for replication or for a sync.
 class Coordinators {
@@ -29,21 +30,17 @@ class Coordinators {
   // kNoNode while the partition has no leader. A missing internal topic is requested.
   NodeId find(Kind kind, const std::string& key);
 
-  // Asks the transaction's coordinator whether `partitions` are in the producer's open transaction.
-  // `done` runs once, on any thread, within a few seconds, with an error code of the Kafka protocol
-  // that suits a Produce response: if the coordinator cannot tell yet, NOT_ENOUGH_REPLICAS.
-  void verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-              std::vector<TopicPartition> partitions, std::function<void(std::int16_t)> done);
-
   // For the request handlers, which must not outlive the node.
   std::shared_ptr<GroupApi> groups() const;
   std::shared_ptr<TransactionApi> transactions() const;
+  ShareStateApi& share_state() const;
 
  private:
-  void request_topic(Kind kind);
+  void request_topic(std::string_view name);
 
   ControllerClient& controller_;
-  std::array<std::atomic<bool>, 2> is_requested_ = {};  // by Kind
+  Mutex mutex_;
+  std::set<std::string> requested_ WEIR_GUARDED_BY(mutex_);  // topics, during the last second
   const std::shared_ptr<Shards> shards_;
 };
 

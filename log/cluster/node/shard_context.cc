@@ -1,46 +1,46 @@
 #include "log/cluster/node/shard_context.h"
 
-#include "log/coordinator/group/offsets_codec.h"
+#include <utility>
 
 namespace weir::log {
 
-ShardContext::Leader ShardContext::leader_of(const TopicPartition& name) const {
-  return metadata.read([&name](const MetadataImage& image) {
-    const PartitionImage* state = image.partition(name);
-    return state == nullptr
-               ? Leader()
-               : Leader{image.find(name.topic)->id, state->leader, state->leader_epoch};
-  });
-}
-
-std::optional<TopicPartition> ShardContext::partition_for(std::string_view topic,
-                                                          const std::string& key) const {
-  std::string name(topic);
-  const std::int32_t count = metadata.read([&name](const MetadataImage& image) {
-    const TopicImage* found = image.find(name);
-    return found == nullptr ? 0 : found->partitions;
-  });
-  if (count == 0) {
-    return std::nullopt;
-  }
-  return TopicPartition{std::move(name), partition_for_group(key, count)};
-}
-
-Uuid ShardContext::topic_id(const std::string& topic) const {
-  return metadata.read([&topic](const MetadataImage& image) {
-    const TopicImage* found = image.find(topic);
-    return found == nullptr ? Uuid{} : found->id;
-  });
-}
-
 std::shared_ptr<ReplicaView> ShardContext::led_view(const TopicPartition& name) const {
-  const Result<std::shared_ptr<ReplicaView>> found = view(name);
+  const Result<std::shared_ptr<ReplicaView>> found = parts_.view(name);
   return found.ok() && (*found)->is_leader() && !has_ended(**found) ? *found : nullptr;
 }
 
-bool has_ended(const ReplicaView& view) {
-  const Status health = view.health();
-  return !health.ok() && health.error().code() == Errc::kClosed;
+Status ShardContext::request_topic(std::string_view topic) const {
+  if (partition_count(topic) == 0) {
+    parts_.request_topic(topic);
+  }
+  return {};
+}
+
+Result<std::shared_ptr<PartitionView>> ShardContext::open_led(const TopicPartition& name) const {
+  if (std::shared_ptr<PartitionView> view = led_view(name)) {
+    return view;
+  }
+  return Error(Errc::kClosed, "this node does not lead " + name.to_string());
+}
+
+bool ShardContext::has_current_high_watermark(const PartitionView& view) const {
+  return static_cast<const ReplicaView&>(view).has_current_high_watermark();
+}
+
+bool ShardContext::is_cut_off(const PartitionView& view) const {
+  return static_cast<const ReplicaView&>(view).is_cut_off();
+}
+
+void ShardContext::send_bytes(NodeId to, std::int16_t type,
+                              const protocol::WireWriter& body) const {
+  messenger.send(to, type, body.slices());
+}
+
+void ShardContext::on_bytes(std::int16_t type, BytesHandler handler) const {
+  messenger.add_route(type, queue,
+                      [handle = std::move(handler)](const Peer& from, SharedSlice body) {
+                        handle(from.id, std::move(body));
+                      });
 }
 
 }  // namespace weir::log

@@ -7,20 +7,20 @@
 namespace weir::log {
 
 std::vector<TopicPartition> expired_offsets(const GroupSnapshot& group,
-                                            const std::vector<GroupOffsets::Stored>& offsets,
+                                            const std::vector<OffsetTable::Stored>& offsets,
                                             Timestamp used_at, std::int64_t retention_ms,
                                             Timestamp now) {
   std::vector<TopicPartition> expired;
-  const auto expire = [&](const GroupOffsets::Stored& offset, Timestamp since) {
+  const auto expire = [&](const OffsetTable::Stored& offset, Timestamp since) {
     if (now - since >= retention_ms) {
       expired.push_back(offset.partition);
     }
   };
   Timestamp last_commit = kNoTimestamp;
-  for (const GroupOffsets::Stored& offset : offsets) {
+  for (const OffsetTable::Stored& offset : offsets) {
     last_commit = std::max(last_commit, offset.commit_timestamp);
   }
-  for (const GroupOffsets::Stored& offset : offsets) {
+  for (const OffsetTable::Stored& offset : offsets) {
     if (offset.is_pending) {
       continue;
     }

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "log/coordinator/group/group_coordinator.h"
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/offset_table.h"
 
 #include <vector>
 
@@ -20,7 +20,7 @@ namespace weir::log {
 //
 // An offset that an open transaction sets never does.
 std::vector<TopicPartition> expired_offsets(const GroupSnapshot& group,
-                                            const std::vector<GroupOffsets::Stored>& offsets,
+                                            const std::vector<OffsetTable::Stored>& offsets,
                                             Timestamp used_at, std::int64_t retention_ms,
                                             Timestamp now);
 

@@ -30,15 +30,19 @@ Status OffsetTable::replay_plain(const RecordView& record) {
     return {};
   }
   Group& group = groups[key->group];
-  known_groups.insert(key->group);
   if (record.value.is_null()) {
     group.erase(key->partition);
     if (group.empty()) {
       groups.erase(key->group);
     }
-    drop_pending(key->group, key->partition, record.offset);
+    for (auto& [producer, open] : pending) {
+      std::erase_if(open, [&key](const PendingOffset& one) {
+        return one.partition == key->partition && one.group == key->group;
+      });
+    }
     return {};
   }
+  known_groups.insert(key->group);
   WEIR_TRY_ASSIGN(OffsetValue value, decode_offset_value(record.value.view()));
   Entry& entry = group[key->partition];
   if (entry.written_at <= record.offset) {
@@ -47,54 +51,12 @@ Status OffsetTable::replay_plain(const RecordView& record) {
   return {};
 }
 
-// What durable markers decide is decided. Markers stay as long as an append has no answer: it may
-// be theirs.
-void OffsetTable::settle(ProducerId producer) {
-  const auto found = pending.find(producer);
-  if (found == pending.end()) {
-    return;
-  }
-  auto& [offsets, markers] = found->second;
-  std::vector<PendingOffset> left;
-  bool is_open = false;
-  for (PendingOffset& one : offsets) {
-    const Offset written_at = one.entry.written_at;
-    const auto marker = std::ranges::find_if(
-        markers, [&](const Marker& candidate) { return candidate.end > written_at; });
-    if (marker == markers.end() || !marker->is_durable) {
-      is_open = is_open || written_at == kOffsetMax;
-      left.push_back(std::move(one));
-    } else if (marker->commit) {
-      // What was committed outside of the transaction since stands behind it in the log and wins.
-      Entry& entry = groups[one.group][one.partition];
-      if (entry.written_at <= written_at) {
-        entry = std::move(one.entry);
-      }
-    }
-  }
-  offsets = std::move(left);
-  if (offsets.empty()) {
-    pending.erase(found);
-  } else if (!is_open) {
-    std::erase_if(markers, [](const Marker& marker) { return marker.is_durable; });
-  }
-}
-
 bool OffsetTable::is_pending(const std::string& group, const TopicPartition& partition) const {
   return std::ranges::any_of(pending, [&](const auto& producer) {
-    return std::ranges::any_of(producer.second.offsets, [&](const PendingOffset& one) {
+    return std::ranges::any_of(producer.second, [&](const PendingOffset& one) {
       return one.partition == partition && one.group == group;
     });
   });
-}
-
-void OffsetTable::drop_pending(const std::string& group, const TopicPartition& partition,
-                               Offset before) {
-  for (auto& [producer, open] : pending) {
-    std::erase_if(open.offsets, [&](const PendingOffset& one) {
-      return one.entry.written_at < before && one.partition == partition && one.group == group;
-    });
-  }
 }
 
 Status OffsetTable::replay_pending(ProducerId producer, const RecordView& record) {
@@ -106,17 +68,24 @@ Status OffsetTable::replay_pending(ProducerId producer, const RecordView& record
     return replay_plain(record);
   }
   WEIR_TRY_ASSIGN(OffsetValue value, decode_offset_value(record.value.view()));
-  pending[producer].offsets.push_back(
-      {key->group, key->partition, Entry{std::move(value), record.offset}, 0});
+  pending[producer].push_back({key->group, key->partition, Entry{std::move(value), record.offset}});
   return {};
 }
 
 Status OffsetTable::replay_marker(ProducerId producer, const RecordView& record) {
   WEIR_TRY_ASSIGN(const ControlRecord control, parse_control_record(record));
-  if (control.type == ControlType::kCommit || control.type == ControlType::kAbort) {
-    if (const auto found = pending.find(producer); found != pending.end()) {
-      found->second.markers.push_back({record.offset, control.type == ControlType::kCommit, true});
-      settle(producer);
+  if (control.type != ControlType::kCommit && control.type != ControlType::kAbort) {
+    return {};
+  }
+  auto ended = pending.extract(producer);
+  if (ended.empty() || control.type == ControlType::kAbort) {
+    return {};
+  }
+  for (PendingOffset& one : ended.mapped()) {
+    // A plain commit that follows it in the log wins.
+    Entry& entry = groups[one.group][one.partition];
+    if (entry.written_at <= one.entry.written_at) {
+      entry = std::move(one.entry);
     }
   }
   return {};
@@ -131,7 +100,7 @@ std::vector<OffsetTable::Stored> OffsetTable::stored(const std::string& group) c
     }
   }
   for (const auto& [producer, open] : pending) {
-    for (const PendingOffset& one : open.offsets) {
+    for (const PendingOffset& one : open) {
       if (one.group == group &&
           std::ranges::find(found, one.partition, &Stored::partition) == found.end()) {
         const OffsetValue& value = one.entry.value;

@@ -23,19 +23,7 @@ struct OffsetTable {
   struct PendingOffset {
     std::string group;
     TopicPartition partition;
-    Entry entry;  // written_at is kOffsetMax until its append is answered
-    std::uint64_t append = 0;
-  };
-  struct Marker {
-    Offset end;
-    bool commit = false;
-    bool is_durable = false;
-  };
-  // Transactions of one producer that are not over: the next may have begun before the marker of
-  // the last is durable.
-  struct Pending {
-    std::vector<PendingOffset> offsets;
-    std::vector<Marker> markers;  // in the order of the log; an offset is of the first behind it
+    Entry entry;
   };
   // One offset as it is stored, whether it counts or not.
   struct Stored {
@@ -47,16 +35,12 @@ struct OffsetTable {
 
   // Errors: kCorrupt, kUnsupported.
   Status replay(const BatchHeader& batch, const RecordView& record);
-  // Applies the producer's durable markers.
-  void settle(ProducerId producer);
-  // Drops the transactional offsets that were written below `before`.
-  void drop_pending(const std::string& group, const TopicPartition& partition, Offset before);
   bool is_pending(const std::string& group, const TopicPartition& partition) const;
   std::vector<Stored> stored(const std::string& group) const;
 
   std::map<std::string, Group> groups;
-  std::map<ProducerId, Pending> pending;
-  std::set<std::string> known_groups;  // a group record exists, or is being written
+  std::map<ProducerId, std::vector<PendingOffset>> pending;  // of open transactions
+  std::set<std::string> known_groups;  // those with a classic record or a plain offset
 
  private:
   Status replay_plain(const RecordView& record);

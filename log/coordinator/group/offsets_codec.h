@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/coordinator/group/group_codec.h"
+#include "log/coordinator/runtime/key_partition.h"
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/bytes.h>
@@ -9,12 +10,15 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 namespace weir::log {
 
 // Records of `__consumer_offsets` as Apache Kafka 4.3.1 writes them
 // (docs/formats/offsets_topic.md): key = int16 record type, then fields; value = int16 version,
 // then fields. Those of the groups themselves are in group_codec.h.
+
+inline constexpr std::string_view kOffsetsTopic = "__consumer_offsets";
 
 struct OffsetKey {
   std::string group;
@@ -33,8 +37,5 @@ std::string encode_offset_value(const OffsetValue& value);  // version 4
 Result<std::optional<OffsetKey>> decode_offset_key(ByteView key);
 // Versions 0 to 4. Errors: kCorrupt, kUnsupported.
 Result<OffsetValue> decode_offset_value(ByteView value);
-
-// Partition of `__consumer_offsets` that holds a group: abs(Java String.hashCode) mod partitions.
-PartitionId partition_for_group(std::string_view group_utf8, std::int32_t partitions);
 
 }  // namespace weir::log

@@ -1,7 +1,7 @@
 #include "log/server/broker/commit_handler.h"
 
 #include "log/coordinator/group/consumer_protocol.h"
-#include "log/server/broker/local_groups.h"
+#include "log/server/broker/coordinator_apis.h"
 #include "log/server/broker/offset_commit.h"
 
 namespace weir::log::broker {
@@ -13,6 +13,8 @@ using PartitionsByTopic = std::map<std::string, std::set<std::int32_t>>;
 struct AskedGroup {
   std::string group;
   std::optional<PartitionsByTopic> topics;  // nullopt: all
+  std::string member_id = {};
+  std::int32_t member_epoch = -1;
 };
 
 template <class Request>
@@ -29,7 +31,7 @@ AskedGroup asked_group(const Request& request) {
 }
 
 OffsetQuery query_of(const AskedGroup& asked, bool require_stable, const Call& call) {
-  OffsetQuery query{asked.group, std::nullopt, require_stable};
+  OffsetQuery query{asked.group, std::nullopt, require_stable, asked.member_id, asked.member_epoch};
   if (!asked.topics) {
     return query;
   }
@@ -96,7 +98,7 @@ void fill_group(const AskedGroup& asked, const std::tuple<ErrorCode, FetchedOffs
 }
 
 ErrorCode check_offset_deletion(const GroupSnapshot& group) {
-  if (group.state == GroupState::kDead) {
+  if (group.state == GroupState::kDead || group.type == GroupType::kShare) {
     return error::kGroupIdNotFound;
   }
   return !group.members.empty() && group.protocol_type != kConsumerProtocolType
@@ -133,7 +135,7 @@ CommitHandler::CommitHandler(LogDirectory& directory, const BrokerOptions& optio
 void CommitHandler::commit(const protocol::OffsetCommitRequest& request, Call& call) const {
   const auto store = [&](std::vector<PartitionOffset> offsets, Done<> done) {
     groups_->commit({request.group_id, request.generation_id_or_member_epoch, request.member_id,
-                     request.group_instance_id},
+                     request.group_instance_id, call.version >= 9},
                     std::move(offsets), std::move(done));
   };
   const bool is_allowed = call.access.allows_group(Operation::kRead, request.group_id);
@@ -151,6 +153,8 @@ void CommitHandler::fetch(const protocol::OffsetFetchRequest& request, Call& cal
   for (const auto& group : request.groups) {
     if (seen.insert(group.group_id).second) {
       asked.push_back(asked_group(group));
+      asked.back().member_id = group.member_id.value_or("");
+      asked.back().member_epoch = group.member_epoch;
     }
   }
   const auto respond = [&access = call.access, asked,

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/api/coordinator_api.h"
+#include "log/coordinator/api/group_api.h"
 #include "log/server/broker/call.h"
 
 namespace weir::log::broker {

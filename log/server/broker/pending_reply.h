@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/api/coordinator_api.h"
+#include "log/coordinator/runtime/done.h"
 #include "log/server/broker/call.h"
 
 #include <atomic>

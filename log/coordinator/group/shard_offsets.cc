@@ -1,43 +1,50 @@
-#include "log/cluster/node/shard_offsets.h"
+#include "log/coordinator/group/shard_offsets.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace weir::log {
-namespace {
-
-constexpr std::size_t kOffsetsBatchBytesMax = 64U << 20U;
-
-}  // namespace
 
 void ShardOffsets::commit(const std::string& group, const std::vector<PartitionOffset>& offsets,
-                          const BatchBuilder::Producer& producer, Done<> done) {
+                          const CommitOptions& options, Done<> done) {
+  if (offsets.empty()) {
+    done(protocol::error::kNone);
+    return;
+  }
+  const Timestamp committed_at = log_.now();
+  const Timestamp written_at = host_.is_replicated() ? host_.clock.now() : committed_at;
   BatchBuilder builder(kOffsetsBatchBytesMax);
+  if (options.adds_group_record) {
+    const std::string key = encode_group_key(group);
+    const std::string value = encode_empty_group_value(committed_at);
+    builder.append({ByteView(key), ByteView(value), written_at, {}});  // the first always fits
+  }
   std::vector<TopicPartition> partitions;
   for (const auto& [partition, committed] : offsets) {
-    const Uuid topic_id = context_.topic_id(partition.topic);
+    const Uuid topic_id = host_.topic_id(partition.topic);
     if (topic_id.is_zero()) {
       done(protocol::error::kUnknownTopicOrPartition);
       return;
     }
     const std::string key = encode_offset_key({group, partition});
-    const std::string value = encode_offset_value({committed, log_.now(), topic_id});
-    if (!builder.append({ByteView(key), ByteView(value), context_.clock.now(), {}})) {
+    const std::string value = encode_offset_value({committed, committed_at, topic_id});
+    if (!builder.append({ByteView(key), ByteView(value), written_at, {}})) {
       done(protocol::error::kInvalidCommitOffsetSize);
       return;
     }
     partitions.push_back(partition);
   }
-  if (builder.empty()) {
-    done(protocol::error::kNone);
-    return;
-  }
   while (!appended_.empty() && appended_.front().end <= log_.position()) {
     appended_.pop_front();
   }
-  const Offset end = log_.append(builder.seal(producer), kShardWriteTimeout, std::move(done));
-  if (end != kNoOffset) {
-    appended_.push_back({end, group, std::move(partitions)});
+  const Offset end =
+      log_.append(builder.seal(options.producer), kShardWriteTimeout, std::move(done));
+  if (end == kNoOffset) {
+    return;
+  }
+  appended_.push_back({end, group, std::move(partitions), options.producer.id != kNoProducerId});
+  if (options.adds_group_record) {
+    table_.known_groups.insert(group);
   }
 }
 
@@ -46,7 +53,7 @@ void ShardOffsets::forget(const std::string& group, const std::vector<TopicParti
   BatchBuilder builder(kOffsetsBatchBytesMax);
   for (const TopicPartition& partition : partitions) {
     const std::string key = encode_offset_key({group, partition});
-    if (!builder.append({ByteView(key), {}, context_.clock.now(), {}})) {
+    if (!builder.append({ByteView(key), {}, host_.clock.now(), {}})) {
       done(protocol::error::kInvalidCommitOffsetSize);
       return;
     }
@@ -80,7 +87,7 @@ void ShardOffsets::forget_deleted_topics(const std::vector<MetadataDelta::Remove
 
 bool ShardOffsets::counts(const TopicPartition& partition, const OffsetTable::Entry& entry) const {
   const Uuid& committed_under = entry.value.topic_id;
-  return committed_under.is_zero() || committed_under == context_.topic_id(partition.topic);
+  return committed_under.is_zero() || committed_under == host_.topic_id(partition.topic);
 }
 
 FetchedOffsets ShardOffsets::fetch(const OffsetQuery& query) const {
@@ -97,8 +104,21 @@ FetchedOffsets ShardOffsets::fetch(const OffsetQuery& query) const {
       }
     }
   }
+  if (!query.require_stable) {
+    return fetched;
+  }
   for (auto& [partition, offset] : fetched) {
-    offset.is_unstable = query.require_stable && table_.is_pending(query.group, partition);
+    offset.is_unstable = table_.is_pending(query.group, partition);
+  }
+  for (const Appended& batch : appended_) {
+    if (!batch.is_transactional || batch.end <= log_.position() || batch.group != query.group) {
+      continue;
+    }
+    for (const TopicPartition& partition : batch.partitions) {
+      if (const auto found = fetched.find(partition); found != fetched.end()) {
+        found->second.is_unstable = true;
+      }
+    }
   }
   return fetched;
 }
@@ -126,6 +146,14 @@ std::set<TopicPartition> ShardOffsets::in_flight(const std::string& group) const
     if (batch.end > log_.position() && batch.group == group) {
       partitions.insert(batch.partitions.begin(), batch.partitions.end());
     }
+  }
+  return partitions;
+}
+
+std::set<TopicPartition> ShardOffsets::written_partitions(const std::string& group) const {
+  std::set<TopicPartition> partitions = in_flight(group);
+  for (const OffsetTable::Stored& offset : table_.stored(group)) {
+    partitions.insert(offset.partition);
   }
   return partitions;
 }

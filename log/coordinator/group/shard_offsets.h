@@ -1,7 +1,8 @@
 #pragma once
 
-#include "log/cluster/node/shard_log.h"
+#include "log/coordinator/group/offset_requests.h"
 #include "log/coordinator/group/offset_table.h"
+#include "log/coordinator/runtime/shard_log.h"
 #include "log/format/metadata/metadata_delta.h"
 #include "log/format/record/batch_builder.h"
 
@@ -10,17 +11,22 @@
 
 namespace weir::log {
 
+inline constexpr std::size_t kOffsetsBatchBytesMax = 64U << 20U;
+
 // The committed offsets of one shard. They change only when a committed record is replayed.
 class ShardOffsets {
  public:
-  ShardOffsets(const ShardContext& context, ShardLog& log) : context_(context), log_(log) {}
+  ShardOffsets(const ShardHost& host, ShardLog& log) : host_(host), log_(log) {}
 
   Status replay(const BatchHeader& batch, const RecordView& record) {
     return table_.replay(batch, record);
   }
-  // `producer` is the default outside a transaction.
+  struct CommitOptions {
+    BatchBuilder::Producer producer = {};  // the default outside a transaction
+    bool adds_group_record = false;        // of an empty group, before the offsets
+  };
   void commit(const std::string& group, const std::vector<PartitionOffset>& offsets,
-              const BatchBuilder::Producer& producer, Done<> done);
+              const CommitOptions& options, Done<> done);
   // Writes tombstones. `done` runs when all that was appended before is committed, too.
   void forget(const std::string& group, const std::vector<TopicPartition>& partitions, Done<> done);
   // Forgets the offsets of topics that no longer exist. `removed` matters for old records, which
@@ -29,6 +35,8 @@ class ShardOffsets {
 
   FetchedOffsets fetch(const OffsetQuery& query) const;
   bool has_offsets(const std::string& group) const;
+  // Whether the log has a classic record or a plain offset of the group, perhaps still in flight.
+  bool has_records(const std::string& group) const { return table_.known_groups.contains(group); }
   // Those with anything stored.
   std::vector<std::string> groups() const;
   std::vector<OffsetTable::Stored> stored(const std::string& group) const {
@@ -36,17 +44,20 @@ class ShardOffsets {
   }
   // The partitions of the group's commits that are appended, but not replayed yet.
   std::set<TopicPartition> in_flight(const std::string& group) const;
+  // Those together with the stored and the pending ones.
+  std::set<TopicPartition> written_partitions(const std::string& group) const;
 
  private:
   struct Appended {
     Offset end;
     std::string group;
     std::vector<TopicPartition> partitions;
+    bool is_transactional = false;
   };
   // Whether it was committed under the topic's current id.
   bool counts(const TopicPartition& partition, const OffsetTable::Entry& entry) const;
 
-  const ShardContext& context_;
+  const ShardHost& host_;
   ShardLog& log_;
   OffsetTable table_;
   std::deque<Appended> appended_;

@@ -1,7 +1,7 @@
 #pragma once
 
-#include "log/cluster/net/task_queue.h"
-#include "log/cluster/replica/replica_view.h"
+#include "log/coordinator/runtime/task_queue.h"
+#include "log/storage/partition/partition_view.h"
 
 #include <atomic>
 #include <functional>
@@ -14,7 +14,7 @@ namespace weir::log {
 // never runs after the watch is destroyed, and may itself destroy it.
 class ViewWatch {
  public:
-  ViewWatch(const TaskQueue& queue, std::shared_ptr<ReplicaView> view, std::function<void()> task)
+  ViewWatch(const TaskQueue& queue, std::shared_ptr<PartitionView> view, std::function<void()> task)
       : view_(std::move(view)),
         task_(std::make_shared<const std::function<void()>>(std::move(task))),
         notifier_(std::make_shared<Notifier>(poster(queue, task_))) {
@@ -25,7 +25,7 @@ class ViewWatch {
   ViewWatch(const ViewWatch&) = delete;
   ViewWatch& operator=(const ViewWatch&) = delete;
 
-  ReplicaView& view() const { return *view_; }
+  PartitionView& view() const { return *view_; }
   void wake() const { notifier_->notify(); }
 
  private:
@@ -44,7 +44,7 @@ class ViewWatch {
     };
   }
 
-  const std::shared_ptr<ReplicaView> view_;
+  const std::shared_ptr<PartitionView> view_;
   const std::shared_ptr<const std::function<void()>> task_;
   const std::shared_ptr<Notifier> notifier_;
 };

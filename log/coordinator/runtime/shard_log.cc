@@ -1,4 +1,4 @@
-#include "log/cluster/node/shard_log.h"
+#include "log/coordinator/runtime/shard_log.h"
 
 #include "log/format/record/batch_builder.h"
 #include "log/storage/partition/replay.h"
@@ -28,21 +28,24 @@ ErrorCode refused_append_code(const Error& failure) {
 
 }  // namespace
 
-ShardLog::ShardLog(const ShardContext& context, std::shared_ptr<ReplicaView> view, Owner owner)
-    : context_(context),
+ShardLog::ShardLog(const ShardHost& host, std::shared_ptr<PartitionView> view, Owner owner)
+    : host_(host),
       owner_(std::move(owner)),
-      name_(view->options().name),
-      epoch_(view->offsets().leader_epoch),
-      load_end_(view->offsets().log_end),
-      elected_wall_(context.clock.now()),
-      elected_at_(context.clock.monotonic()),
-      position_(view->offsets().log_start),
-      watch_(context.queue, std::move(view), [this] { advance(); }) {
-  WEIR_ASSERT(watch_.view().is_leader());
+      elected_wall_(host.clock.now()),
+      elected_at_(host.clock.monotonic()) {
+  if (view == nullptr) {
+    return;
+  }
+  const PartitionOffsets offsets = view->offsets();
+  name_ = view->options().name;
+  epoch_ = offsets.leader_epoch;
+  load_end_ = offsets.log_end;
+  position_ = offsets.log_start;
+  watch_.emplace(host.queue, std::move(view), [this] { advance(); });
 }
 
 ErrorCode ShardLog::status() const {
-  if (is_closed_ || has_ended(view())) {
+  if (is_closed_ || (host_.is_replicated() && has_ended(view()))) {
     return protocol::error::kNotCoordinator;
   }
   return is_loaded_ && !retry_at_ ? protocol::error::kNone
@@ -50,13 +53,21 @@ ErrorCode ShardLog::status() const {
 }
 
 Timestamp ShardLog::now() const {
-  const Duration elapsed = context_.clock.monotonic() - elected_at_;
+  if (!host_.is_replicated()) {
+    return host_.clock.now();
+  }
+  const Duration elapsed = host_.clock.monotonic() - elected_at_;
   return elected_wall_ + std::chrono::duration_cast<std::chrono::milliseconds>(elapsed).count();
+}
+
+// The disk of a standalone directory works in real time, whichever clock stamps the records.
+MonotonicTime ShardLog::timeout_time() const {
+  return (host_.is_replicated() ? host_.clock : system_clock()).monotonic();
 }
 
 SharedBytes ShardLog::batch_of(const std::string& key,
                                const std::optional<std::string>& value) const {
-  RecordRef record{ByteView(key), {}, context_.clock.now(), {}};
+  RecordRef record{ByteView(key), {}, host_.clock.now(), {}};
   if (value) {
     record.value = ByteView(*value);
   }
@@ -66,7 +77,7 @@ SharedBytes ShardLog::batch_of(const std::string& key,
 }
 
 Offset ShardLog::append(SharedBytes batch, std::optional<Duration> timeout, Done<> done) {
-  if (is_closed_) {
+  if (is_closed_ || !watch_) {
     done(protocol::error::kNotCoordinator);
     return kNoOffset;
   }
@@ -74,7 +85,11 @@ Offset ShardLog::append(SharedBytes batch, std::optional<Duration> timeout, Done
   if (!appended.ok()) {
     WEIR_DEBUG("coordinator cannot append partition={} error=\"{}\"", name_.to_string(),
                appended.error().to_string());
-    done(refused_append_code(appended.error()));
+    last_error_ = appended.error();
+    const ErrorCode code = refused_append_code(appended.error());
+    done(code == protocol::error::kNotCoordinator && !host_.is_replicated()
+             ? protocol::error::kCoordinatorNotAvailable
+             : code);
     return kNoOffset;
   }
   wait_for(appended->next_offset, timeout, std::move(done));
@@ -82,7 +97,7 @@ Offset ShardLog::append(SharedBytes batch, std::optional<Duration> timeout, Done
 }
 
 void ShardLog::catch_up(Done<> done) {
-  const Offset end = view().offsets().log_end;
+  const Offset end = watch_ ? view().offsets().log_end : position_;
   if (is_closed_ || end <= position_) {
     done(status());
   } else {
@@ -92,8 +107,14 @@ void ShardLog::catch_up(Done<> done) {
 
 void ShardLog::wait_for(Offset end, std::optional<Duration> timeout, Done<> done) {
   WEIR_ASSERT(waiters_.empty() || waiters_.back().end <= end);
-  waiters_.push_back({end, timeout ? context_.clock.monotonic() + *timeout : MonotonicTime::max(),
-                      std::move(done)});
+  if (!host_.is_replicated()) {
+    timeout = timeout ? std::optional(std::max(*timeout, kLocalWriteTimeout)) : std::nullopt;
+    if (!view().health().ok()) {
+      watch_->wake();  // the partition has notified its waiters for the last time
+    }
+  }
+  waiters_.push_back(
+      {end, timeout ? timeout_time() + *timeout : MonotonicTime::max(), std::move(done)});
 }
 
 void ShardLog::confirm_leadership(Done<> done) {
@@ -101,8 +122,12 @@ void ShardLog::confirm_leadership(Done<> done) {
     done(protocol::error::kNotCoordinator);
     return;
   }
+  if (!host_.is_replicated()) {
+    catch_up(std::move(done));
+    return;
+  }
   confirming_.push_back(std::move(done));
-  watch_.wake();  // the requests that are already queued share the record
+  watch_->wake();  // the requests that are already queued share the record
 }
 
 void ShardLog::write_confirmation() {
@@ -117,15 +142,43 @@ void ShardLog::write_confirmation() {
          });
 }
 
+Status ShardLog::replay_now() {
+  Status health;
+  if (watch_) {
+    health = view().health();  // first: the high watermark of a failed partition is final
+    const Offset high_watermark = view().offsets().high_watermark;
+    while (position_ < high_watermark) {
+      if (Status replayed = replay_up_to(high_watermark); !replayed.ok()) {
+        last_error_ = Error(replayed.error()).with_context("read " + name_.to_string());
+        fail_waiters(protocol::error::kCoordinatorNotAvailable);
+        return *last_error_;
+      }
+    }
+  }
+  if (!std::exchange(is_loaded_, true)) {
+    owner_.on_loaded();
+  }
+  complete_waiters();
+  if (!health.ok() && !waiters_.empty()) {
+    last_error_ = health.error();
+    fail_waiters(protocol::error::kCoordinatorNotAvailable);
+  }
+  return {};
+}
+
 void ShardLog::advance() {
+  if (!host_.is_replicated()) {
+    replay_now().ignore("the waiters have been told, and the next request tries again");
+    return;
+  }
   write_confirmation();
   if (is_closed_ || retry_at_) {
     return;
   }
-  const bool is_current = view().has_current_high_watermark();
+  const bool is_current = host_.has_current_high_watermark(view());
   const Offset high_watermark = view().offsets().high_watermark;
   if (const Status replayed = replay_up_to(high_watermark); !replayed.ok()) {
-    retry_at_ = context_.clock.monotonic() + std::chrono::seconds(5);
+    retry_at_ = host_.clock.monotonic() + std::chrono::seconds(5);
     if (!has_ended(view())) {
       WEIR_WARN(
           "coordinator cannot read its partition and tries again; if this lasts, elect another "
@@ -135,16 +188,26 @@ void ShardLog::advance() {
     return;
   }
   if (position_ < high_watermark) {
-    watch_.wake();
+    watch_->wake();
   }
   if (!is_loaded_ && is_current && position_ >= load_end_) {
     is_loaded_ = true;
     owner_.on_loaded();
   }
+  complete_waiters();
+}
+
+void ShardLog::complete_waiters() {
   while (!waiters_.empty() && waiters_.front().end <= position_) {
     const Done<> done = std::move(waiters_.front().done);
     waiters_.pop_front();
     done(protocol::error::kNone);
+  }
+}
+
+void ShardLog::fail_waiters(ErrorCode code) {
+  for (const Waiter& waiter : std::exchange(waiters_, {})) {
+    waiter.done(code);
   }
 }
 
@@ -165,12 +228,12 @@ Status ShardLog::replay_up_to(Offset high_watermark) {
 }
 
 void ShardLog::tick() {
-  const MonotonicTime time = context_.clock.monotonic();
+  const MonotonicTime time = timeout_time();
   if (retry_at_ && *retry_at_ <= time) {
     retry_at_.reset();
-    watch_.wake();
+    watch_->wake();
   } else if (!is_loaded_ && !is_closed_) {
-    watch_.wake();
+    watch_->wake();
   }
   std::vector<Done<>> expired;
   for (Waiter& waiter : waiters_) {
@@ -180,6 +243,8 @@ void ShardLog::tick() {
   }
   std::erase_if(waiters_, [](const Waiter& waiter) { return waiter.done == nullptr; });
   for (const Done<>& done : expired) {
+    last_error_ = Error(Errc::kTimedOut, "a write to " + name_.to_string() +
+                                             " was not durable in time; its outcome is unknown");
     done(protocol::error::kCoordinatorNotAvailable);
   }
 }
@@ -187,9 +252,7 @@ void ShardLog::tick() {
 void ShardLog::close() {
   is_closed_ = true;
   write_confirmation();
-  for (const Waiter& waiter : std::exchange(waiters_, {})) {
-    waiter.done(protocol::error::kNotCoordinator);
-  }
+  fail_waiters(protocol::error::kNotCoordinator);
 }
 
 }  // namespace weir::log
