@@ -42,12 +42,13 @@ endif()
 
 weir_library(runtime LINK_PUBLIC fmt::fmt Threads::Threads LINK_PRIVATE Boost::headers)
 weir_library(log DEPENDS runtime
-  EXCLUDE "/log/(s3|client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|cluster_admin|cluster_options|s3[a-z_]*)\\.h$"
+  EXCLUDE "/log/(s3|client/kafka|(cluster|server)/[a-z]+)/[^/]*$|/(kafka_backend|server|shared_log|backup_client|cluster_admin|cluster_options|s3[a-z_]*)\\.h$"
   LINK_PRIVATE TBB::tbb ZLIB::ZLIB Snappy::snappy zstd::libzstd_shared PkgConfig::weir_lz4
   $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>)
 target_compile_definitions(weir_log PRIVATE ZLIB_CONST)  # for whichever file of a group includes zlib.h first
 weir_messages(log log/format/protocol/requests.schema)
 weir_messages(log log/format/protocol/records.schema)
+weir_messages(log log/format/protocol/backup_messages.schema)
 weir_messages(log log/format/protocol/share_messages.schema)
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/client/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
@@ -56,6 +57,7 @@ file(GLOB_RECURSE server_sources CONFIGURE_DEPENDS log/cluster/*.cc log/server/*
 weir_library(server DEPENDS log kafka SOURCES ${server_sources}
   HEADERS log/include/weir/log/server.h log/include/weir/log/shared_log.h
           log/include/weir/log/cluster_admin.h log/include/weir/log/cluster_options.h
+          log/include/weir/log/backup_client.h
           log/include/weir/log/group_admin.h
   BASE_DIR log/include LINK_PRIVATE Boost::headers OpenSSL::SSL OpenSSL::Crypto PkgConfig::weir_re2)
 foreach(part raft controller replica shard)

@@ -22,6 +22,9 @@ struct DirectoryLayout {
   std::string truncation_file(const Uuid& topic_id, PartitionId partition) const;
 };
 
+// The folder in which a restore builds the log.
+inline constexpr std::string_view kUnfinishedRestore = "unfinished-restore";
+
 inline constexpr std::string_view kMetadataTopic = "__cluster_metadata";
 inline TopicPartition metadata_partition() {
   return {std::string(kMetadataTopic), PartitionId(0)};

@@ -165,6 +165,12 @@ Status check_owner(FileSystem& files, const DirectoryLayout& layout, bool read_o
   if (path_exists(files, layout.meta_properties)) {
     return check_properties(files, layout);
   }
+  if (path_exists(files, join_path(layout.root, kUnfinishedRestore))) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the restore of {} has not finished; wait for `weir restore`, or run "
+                             "it again",
+                             layout.root));
+  }
   if (read_only) {
     return Error(Errc::kNotFound,
                  fmt::format("{} is not a Weir data directory (it has no log/meta.properties); "

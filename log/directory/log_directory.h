@@ -165,6 +165,12 @@ class LogDirectory {
   std::optional<Offset> tombstone_horizon(const Partition& partition) const {
     return cleaning_.tombstone_horizon(partition);
   }
+  // Requires: not read-only.
+  CompactionState compaction_state(const PartitionKey& key) {
+    return cleaning_.cleaner().state_of(key);
+  }
+  // See Partition::Environment::append_gate. It has no effect in a cluster.
+  ReaderGate& append_gate() { return logs_.append_gate(); }
   // Syncs, writes checkpoints and the clean-shutdown marker, and releases the lock. Idempotent.
   Status close();
 

@@ -27,6 +27,10 @@ class Messenger {
   void redirect(NodeId node, const std::string& former, const std::string& current);
   // Only the quorum gets messages from nodes of another formation, or of none.
   void set_formation(const Uuid& formation);
+  Uuid formation() const {
+    const MutexLock lock(mutex_);
+    return formation_;
+  }
 
   template <class Message>
   void send(NodeId to, const Message& message) {

@@ -7,7 +7,7 @@
 namespace weir::log {
 
 void IsrUpdater::review(Replica& replica, MonotonicTime now) {
-  std::optional<IsrChange> change = replica.review(replicas_.peers(), now);
+  std::optional<IsrChange> change = replica.review(replicas_.peers(), now, watermark_);
   if (!change) {
     return;
   }

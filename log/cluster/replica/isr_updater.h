@@ -18,6 +18,8 @@ class IsrUpdater {
 
   // Requires: a leader.
   void review(Replica& replica, MonotonicTime now);
+  // For all later reviews.
+  void set_watermark(Replica::Watermark watermark) { watermark_ = watermark; }
 
  private:
   void send_unsent();
@@ -28,6 +30,7 @@ class IsrUpdater {
   ControllerClient& controller_;
   ReplicaSet& replicas_;
   std::vector<IsrChange> unsent_;
+  Replica::Watermark watermark_ = Replica::Watermark::kAdvance;
 };
 
 }  // namespace weir::log

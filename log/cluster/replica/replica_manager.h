@@ -22,6 +22,9 @@ class ReplicaManager {
   ~ReplicaManager();
   void start();
   void apply(const MetadataDelta& delta);
+  // Until the release, no leader on this node advances its high watermark. Returns their views.
+  std::vector<std::shared_ptr<ReplicaView>> hold_high_watermarks();
+  void release_high_watermarks();
   // Ends all views. Called after the queues have stopped.
   void close();
 

@@ -1,5 +1,6 @@
 #include "log/format/protocol/frame.h"
 
+#include "log/format/protocol/backup_messages.h"
 #include "log/format/protocol/requests.h"
 
 #include <algorithm>
@@ -31,7 +32,9 @@ Result<RequestFrame> parse_request(const SharedSlice& frame) {
   WEIR_TRY(header.status());
   request.client_id = std::move(client_id).value_or("");
 
-  const auto* api = std::ranges::find(kApis, request.api_key, &MessageInfo::key);
+  const MessageInfo* api = request.api_key == BackupRequest::kInfo.key
+                               ? &BackupRequest::kInfo
+                               : std::ranges::find(kApis, request.api_key, &MessageInfo::key);
   if (api == kApis.end() || !api->has(request.version)) {
     return request;
   }

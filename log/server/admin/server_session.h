@@ -43,10 +43,14 @@ class ServerSession {
   // Errors: as Channel; kUnsupported.
   template <class Request>
   Result<typename Request::Response> call(const Request& request) {
-    const std::int16_t version = version_of(Request::kInfo);
+    return call_version<typename Request::Response>(request, version_of(Request::kInfo));
+  }
+  // Also for a request that ApiVersions does not list.
+  template <class Response, class Request>
+  Result<Response> call_version(const Request& request, std::int16_t version) {
     WEIR_TRY_ASSIGN(SharedSlice body,
                     exchange(Request::kInfo, version, protocol::encode(request, version)));
-    auto response = protocol::decode<typename Request::Response>(std::move(body), version);
+    auto response = protocol::decode<Response>(std::move(body), version);
     if (!response.ok()) {
       return malformed();
     }

@@ -15,6 +15,10 @@
 
 // What a request handler works with.
 
+namespace weir::log::backup {
+class PinnedCut;
+}
+
 namespace weir::log::broker {
 
 class FetchSession;
@@ -32,7 +36,8 @@ struct Session {
   const Authorizer access;
   const ConnectionNumber number = next_connection_number();
   PartitionCache partitions;
-  std::shared_ptr<FetchSession> fetch_session;  // may be null
+  std::shared_ptr<FetchSession> fetch_session;    // may be null
+  std::shared_ptr<backup::PinnedCut> backup_cut;  // may be null
   // Group and member ID of the members that leave when the connection closes.
   std::set<std::pair<std::string, std::string>> members;
   WaitList waits;

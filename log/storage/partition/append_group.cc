@@ -25,6 +25,9 @@ class GroupAppender {
     std::vector<Durability::Entry> entries;
     std::set<LocalPartition*> moved;
     Durability* durability = nullptr;
+    std::optional<ReaderGate::Reading> passing(
+        std::in_place,
+        partitions.empty() ? nullptr : (*partitions.begin())->environment_.append_gate);
     for (LocalPartition* const partition : partitions) {
       partition->append_mutex_.lock();
     }
@@ -52,6 +55,7 @@ class GroupAppender {
     for (LocalPartition* const partition : partitions) {
       partition->append_mutex_.unlock();
     }
+    passing.reset();
     for (LocalPartition* const partition : moved) {
       partition->notify_waiters();
     }

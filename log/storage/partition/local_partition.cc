@@ -106,6 +106,7 @@ Result<Partition::Appended> LocalPartition::append(SharedBytes batch, AppendOpti
   Pending pending;
   WEIR_TRY(admit());
   Result<Appended> appended = [&]() -> Result<Appended> {
+    const ReaderGate::Reading passing(environment_.append_gate);
     const MutexLock lock(append_mutex_);
     return append_or_use_reserve(batch, options, pending);
   }();

@@ -15,6 +15,7 @@ namespace weir::log {
 
 struct CleanedSegment;   // log/storage/partition/segment_swap.h
 class DiskReserve;       // log/storage/partition/disk_reserve.h
+class ReaderGate;        // log/storage/partition/reader_gate.h
 class SegmentResources;  // log/storage/segment/segment_resources.h
 
 // What a start found in one partition folder, for the line that reports it.
@@ -55,6 +56,8 @@ class Partition : public PartitionView,
     std::shared_ptr<SegmentResources> resources = nullptr;  // null: no bounds beyond this partition
     DiskReserve* reserve = nullptr;
     ProducerState::Limits producers = {};
+    // Appends pass it as readers, so a writer sees all partitions at one instant. May be null.
+    ReaderGate* append_gate = nullptr;
   };
 
   // Opens or makes the log. An unclean start scans from the recovery point, cuts the tail behind
