@@ -23,6 +23,11 @@ Status Checkpointer::checkpoint() {
 
 Status Checkpointer::write_offsets(const std::string& path, const OffsetCheckpoint& at_start,
                                    Offset (*select)(const Partition&)) {
+  return write_if_changed(path, collect_offsets(at_start, select));
+}
+
+OffsetCheckpoint Checkpointer::collect_offsets(const OffsetCheckpoint& at_start,
+                                               Offset (*select)(const Partition&)) const {
   OffsetCheckpoint offsets = at_start;
   const std::set<PartitionKey> forgotten = logs_.forgotten();
   logs_.inspect([&](const MetadataImage& image, const LogManager::OpenedMap& all) {
@@ -41,7 +46,7 @@ Status Checkpointer::write_offsets(const std::string& path, const OffsetCheckpoi
   if (const std::shared_ptr<Partition>& metadata = logs_.metadata()) {
     offsets[metadata->options().name] = select(*metadata);
   }
-  return write_if_changed(path, std::move(offsets));
+  return offsets;
 }
 
 Status Checkpointer::write_if_changed(const std::string& path, OffsetCheckpoint offsets) {
@@ -92,8 +97,12 @@ Status Checkpointer::write_lowered(const Partition& partition, Offset end) {
 }
 
 Status Checkpointer::write_log_starts() {
-  return write_offsets(context_.layout.log_starts, context_.start.log_starts,
-                       [](const Partition& partition) { return partition.offsets().log_start; });
+  OffsetCheckpoint starts =
+      collect_offsets(context_.start.log_starts,
+                      [](const Partition& partition) { return partition.offsets().log_start; });
+  // In between, so that no local start is durable before the true log start (KAFKA-15351).
+  WEIR_TRY(logs_.remote_offsets().save());
+  return write_if_changed(context_.layout.log_starts, std::move(starts));
 }
 
 Status Checkpointer::write_cleaner_offsets(const Cleaner& cleaner) {
@@ -161,6 +170,23 @@ Status Checkpointer::write_shutdown_files(std::int64_t broker_epoch) {
 }
 
 Status Checkpointer::delete_records(Partition& partition, Offset before) {
+  const PartitionOffsets at = partition.offsets();
+  const std::shared_ptr<RemoteExtent> extent = logs_.remote_offsets().extent(partition);
+  if (before >= Offset(0) && before <= at.high_watermark && partition.health().ok() &&
+      !context_.options.read_only) {
+    if (partition.settings().cleanup.is_tiered) {
+      extent->initialize({at.log_start, at.log_start});
+    }
+    if (extent->raise_log_start(before)) {
+      partition.wake_waiters();
+    }
+  }
+  WEIR_TRY(partition.advance_log_start(before));
+  extent->raise_log_start(before);  // tiering may have begun meanwhile
+  return save_log_starts(std::array{&partition});
+}
+
+Status Checkpointer::delete_local(Partition& partition, Offset before) {
   WEIR_TRY(partition.advance_log_start(before));
   return save_log_starts(std::array{&partition});
 }

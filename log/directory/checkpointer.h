@@ -33,7 +33,9 @@ class Checkpointer {
   Status write_shutdown_files(std::int64_t broker_epoch);
   // Advances the log start offset durably, then removes the segments below it.
   Status delete_records(Partition& partition, Offset before);
-  // The same for partitions whose log start offsets were advanced. Each file is written once.
+  // The same for the local log alone: tiered records stay readable.
+  Status delete_local(Partition& partition, Offset before);
+  // The same for partitions whose local starts were advanced. Each file is written once.
   Status save_log_starts(std::span<Partition* const> partitions);
 
   // Adds the batches that earlier starts saved with save_unserved().
@@ -44,7 +46,9 @@ class Checkpointer {
                        const WalContents& unclaimed) WEIR_EXCLUDES(mutex_);
 
  private:
-  // Writes `select(partition)` for open partitions, and the value in `at_start` for the others.
+  // `select(partition)` for open partitions, and the value in `at_start` for the others.
+  OffsetCheckpoint collect_offsets(const OffsetCheckpoint& at_start,
+                                   Offset (*select)(const Partition&)) const;
   Status write_offsets(const std::string& path, const OffsetCheckpoint& at_start,
                        Offset (*select)(const Partition&)) WEIR_REQUIRES(mutex_);
   Status write_if_changed(const std::string& path, OffsetCheckpoint offsets) WEIR_REQUIRES(mutex_);

@@ -2,7 +2,7 @@
 
 #include "log/format/record/segment_names.h"
 #include "log/storage/compaction/log_survey.h"
-#include "log/storage/partition/retention.h"
+#include "log/storage/partition/retention_survey.h"
 
 #include <weir/runtime/logger.h>
 
@@ -259,34 +259,22 @@ void Cleaner::begin_retention() {
   todo_ = host_.targets();
   std::erase_if(todo_, [](const CleanupTarget& target) {
     const CleanupSettings& settings = target.settings;
-    return !settings.deletes || (settings.retention_ms < 0 && settings.retention_bytes < 0);
+    // TieringService applies the retention of tiered topics.
+    return !settings.deletes || settings.is_tiered ||
+           (settings.retention_ms < 0 && settings.retention_bytes < 0);
   });
   std::reverse(todo_.begin(), todo_.end());
 }
 
 Status Cleaner::retain(const CleanupTarget& target) {
   const std::shared_ptr<Partition> partition = host_.open(target.name);
-  if (partition == nullptr) {
+  if (partition == nullptr || partition->settings().cleanup.is_tiered) {
     return Status();
   }
   const Timestamp now = clock_.now();
   const PartitionOffsets at = partition->offsets();
-  std::vector<RetainedSegment> segments;
-  bool asks_for_age = target.settings.retention_ms >= 0;
-  for (const std::shared_ptr<Segment>& segment : partition->segments()) {
-    const auto [size, end] = segment->published_end();
-    RetainedSegment facts{segment->base_offset(), end, size, std::nullopt};
-    if (asks_for_age && size > 0) {
-      WEIR_TRY_ASSIGN(Timestamp largest, segment->largest_timestamp());
-      if (largest < 0) {
-        WEIR_TRY_ASSIGN(const FileInfo info, files_.info(segment->path(kLogSuffix)));
-        largest = info.modified;
-      }
-      facts.largest_timestamp = largest;
-      asks_for_age = is_expired(largest, target.settings, now);
-    }
-    segments.push_back(facts);
-  }
+  WEIR_TRY_ASSIGN(const std::vector<RetainedSegment> segments,
+                  survey_segments(files_, *partition, target.settings, now));
   // A replica that starts after the first batch of a transaction would not know that it is open.
   const Offset limit = partition->options().replicated ? at.last_stable : at.high_watermark;
   const RetentionDecision decision =

@@ -45,7 +45,7 @@ CleanerProgress CleanerService::progress() const {
 
 std::optional<Offset> CleanerService::tombstone_horizon(const Partition& partition) const {
   const PartitionKey key{partition.options().topic_id, partition.options().name.partition};
-  const Offset log_start = partition.offsets().log_start;
+  const Offset log_start = logs_.remote_offsets().log_start(partition);
   if (cleaner_) {
     return std::max(log_start, cleaner_->tombstone_horizon(key));
   }

@@ -59,7 +59,8 @@ LogManager::LogManager(const DirectoryContext& context, const MetadataCache& cac
       resources_(std::make_shared<SegmentResources>(
           limits_of(context.options, context.files, context.layout))),
       reserve_(context.files, context.layout.reserve,
-               context.options.read_only ? 0 : context.options.disk_reserve_bytes) {}
+               context.options.read_only ? 0 : context.options.disk_reserve_bytes),
+      remote_offsets_(context.files, join_path(context.layout.wal, kRemoteOffsetsName)) {}
 
 void LogManager::start_reader() {
   published_ = std::make_unique<PublishedOffsets>(
@@ -137,6 +138,7 @@ Partition::Environment LogManager::environment() {
                                 context_.options.tail_cache_bytes};
   result.resources = resources_;
   result.reserve = &reserve_;
+  result.append_gate = context_.is_clustered() ? nullptr : &append_gate_;
   result.producers = context_.options.producers;
   return result;
 }

@@ -7,7 +7,9 @@
 #include "log/directory/recover_partitions.h"
 #include "log/storage/partition/disk_reserve.h"
 #include "log/storage/partition/partition.h"
+#include "log/storage/partition/reader_gate.h"
 #include "log/storage/partition/watermarks.h"
+#include "log/storage/tiering/remote_offset_table.h"
 #include "log/storage/wal/write_ahead_log.h"
 
 #include <map>
@@ -95,6 +97,8 @@ class LogManager {
   WriteAheadLog& wal() const { return *wal_; }
   Watermarks& watermarks() { return *watermarks_; }
   DiskReserve& reserve() { return reserve_; }
+  ReaderGate& append_gate() { return append_gate_; }
+  RemoteOffsetTable& remote_offsets() { return remote_offsets_; }
 
  private:
   Result<std::shared_ptr<Partition>> open_partition(const TopicPartition& name);
@@ -107,6 +111,8 @@ class LogManager {
   const MetadataCache& cache_;
   std::shared_ptr<SegmentResources> resources_;
   DiskReserve reserve_;
+  ReaderGate append_gate_;
+  RemoteOffsetTable remote_offsets_;
   std::unique_ptr<WriteAheadLog> wal_;           // null if read-only
   std::unique_ptr<Watermarks> watermarks_;       // null if read-only
   std::unique_ptr<PublishedOffsets> published_;  // null unless read-only

@@ -134,12 +134,17 @@ Status ReplicaStore::truncate_to(ReplicaLog& log, Offset end) {
   });
 }
 
-Status ReplicaStore::restart_at(ReplicaLog& log, Offset start) {
+Status ReplicaStore::restart_at(ReplicaLog& log, Offset start, History history) {
+  if (history.remote) {
+    remote_extent(log)->assign(history.remote);
+  }
+  WEIR_TRY(logs_.remote_offsets().save());
   // Recovery takes the new start from the truncation file.
   return while_paused(log, [&, this] {
-    return LogEditor(local_partition_of(log)).restart_at(start, [&, this](Offset cut) {
-      return forget_tail(log, cut, Offset(0));
-    });
+    return LogEditor(local_partition_of(log))
+        .restart_at(
+            start, [&, this](Offset cut) { return forget_tail(log, cut, Offset(0)); },
+            std::move(history.producers));
   });
 }
 
@@ -183,9 +188,26 @@ Status ReplicaStore::forget_damage(const std::vector<PartitionKey>& logs) {
 }
 
 Status ReplicaStore::advance_log_start(ReplicaLog& log, Offset start) {
+  start = std::min(start, log.offsets().high_watermark);
+  return start <= logs_.remote_offsets().log_start(log) ? Status()
+                                                        : checkpointer_.delete_records(log, start);
+}
+
+Status ReplicaStore::advance_local_start(ReplicaLog& log, Offset start) {
   const PartitionOffsets at = log.offsets();
   start = std::min(start, at.high_watermark);
-  return start <= at.log_start ? Status() : checkpointer_.delete_records(log, start);
+  return start <= at.log_start ? Status() : checkpointer_.delete_local(log, start);
+}
+
+void ReplicaStore::follow_remote(const ReplicaLog& log, const std::optional<RemoteOffsets>& peer,
+                                 Offset peer_local_start) {
+  const std::shared_ptr<RemoteExtent> extent = remote_extent(log);
+  if (peer) {
+    extent->follow(*peer, peer_local_start, log.offsets().log_start);
+  } else if (!log.settings().cleanup.is_tiered) {
+    // Of a tiered topic, the peer may not have read the manifest yet.
+    extent->raise_log_start(peer_local_start);
+  }
 }
 
 Status ReplicaStore::save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs) {

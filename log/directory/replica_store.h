@@ -30,15 +30,29 @@ class ReplicaStore {
   // there and nothing appended since is, or none of them is. Requires: not the leader.
   // Errors: kNoSpace (try again), kClosed, kIo.
   Status truncate_to(ReplicaLog& log, Offset end);
+  // What precedes the start of a restarted log.
+  struct History {
+    std::optional<RemoteOffsets> remote = {};
+    std::string producers = {};  // a producer snapshot; empty: none
+  };
   // Empties the log. Its start, end and high watermark become `start`. Otherwise as truncate_to().
-  Status restart_at(ReplicaLog& log, Offset start);
+  Status restart_at(ReplicaLog& log, Offset start, History history);
+  Status restart_at(ReplicaLog& log, Offset start) { return restart_at(log, start, History()); }
   // Durably raises the log start offset, at most to the high watermark, and deletes old segments.
   Status advance_log_start(ReplicaLog& log, Offset start);
+  // The same for the local log alone. Call follow_remote() first.
+  Status advance_local_start(ReplicaLog& log, Offset start);
   // Completes Partition::advance_log_start() for many logs at once, and skips closed ones. It may
   // overlap a truncation.
   Status save_log_starts(const std::vector<std::shared_ptr<ReplicaLog>>& logs);
 
-  // These two do no I/O, and may overlap other calls.
+  // These four do no I/O, and may overlap other calls.
+  std::shared_ptr<RemoteExtent> remote_extent(const ReplicaLog& log) {
+    return logs_.remote_offsets().extent(log);
+  }
+  // Adopts what another replica knows about the tiered records, before its local start is adopted.
+  void follow_remote(const ReplicaLog& log, const std::optional<RemoteOffsets>& peer,
+                     Offset peer_local_start);
   std::shared_ptr<DeletionGuard> deletion_guard(const ReplicaLog& log);
   CompactionState compaction_state(const ReplicaLog& log) const;
   // Call it before appending batches from a log that lacks deletions below `horizon`. It may overlap

@@ -12,6 +12,7 @@ namespace {
 
 // How often a read-only process looks at what the holder published: no wake-up crosses processes.
 constexpr auto kReadOnlyInterval = std::chrono::milliseconds(10);
+constexpr auto kBucketOutageInterval = std::chrono::milliseconds(100);
 
 }  // namespace
 
@@ -50,6 +51,7 @@ Status EmbeddedSource::seek(std::uint32_t assignment, Offset offset) {
     assigned.failed = false;
     assigned.waiter.reset();
     assigned.log.reset();
+    assigned.view.reset();
     topics_seen_ = 0;
   }
   return {};
@@ -107,6 +109,7 @@ void EmbeddedSource::resolve(Assigned& assigned, std::vector<RecordBlock>& block
          blocks);
     assigned.waiter.reset();
     assigned.log.reset();
+    assigned.view.reset();
     return;
   }
   if (assigned.log || missing) {
@@ -117,6 +120,7 @@ void EmbeddedSource::resolve(Assigned& assigned, std::vector<RecordBlock>& block
     return;
   }
   assigned.log = *now;
+  assigned.view = directory_.tiering().view(*now);
   assigned.waiter = std::make_unique<WatermarkWaiter>(assigned.log, notifier_);
 }
 
@@ -151,7 +155,7 @@ Error EmbeddedSource::unreadable(const Assigned& assigned, const BatchHeader& ba
   const std::string place =
       fmt::format("{} offset {}", assigned.name.to_string(), batch.base_offset.value());
   const Result<FetchResult> behind =
-      assigned.log->read(batch.base_offset.next(), 1, assigned.isolation());
+      assigned.view->read(batch.base_offset.next(), 1, assigned.isolation());
   if (!behind.ok()) {
     return Error(why.code(),
                  fmt::format("{}: {}; {}", place, why.message(), behind.error().message()));
@@ -169,7 +173,7 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
                             std::vector<RecordBlock>& blocks, std::size_t* bytes) {
   Assigned& assigned = assigned_[index];
   WEIR_TRY_ASSIGN(FetchResult fetched,
-                  assigned.log->read(assigned.position, bytes_max, assigned.isolation()));
+                  assigned.view->read(assigned.position, bytes_max, assigned.isolation()));
   const auto hand_out = [&](RecordBlock block) {
     block.assignment = index;
     block.topic_id = assigned.log->options().topic_id;
@@ -200,11 +204,18 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
 Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
                                          std::vector<RecordBlock>& blocks) {
   Assigned& assigned = assigned_[index];
+  const bool is_outage =
+      error.code() == Errc::kUnavailable && directory_.tiering().store_status().ok();
+  if (is_outage || is_download_pending(error)) {
+    awaits_bucket_ |= is_outage;
+    assigned.at_end = false;
+    return {};
+  }
   if (directory_.read_only() && error.code() != Errc::kOffsetOutOfRange) {
     WEIR_TRY(directory_.refresh());
     WEIR_TRY(directory_.refresh_partition(*assigned.log));
     if (directory_.topic_generation() != topics_seen_ ||
-        assigned.position < assigned.log->offsets().log_start) {
+        assigned.position < assigned.view->offsets().log_start) {
       assigned.at_end = false;
       return {};
     }
@@ -216,6 +227,7 @@ Status EmbeddedSource::handle_read_error(std::uint32_t index, Error error,
 Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
   std::size_t bytes = 0;
   std::size_t tried = 0;
+  awaits_bucket_ = false;
   for (; tried < assigned_.size() && bytes < options_.poll_bytes_max; ++tried) {
     const auto index = static_cast<std::uint32_t>(next_);
     next_ = (next_ + 1) % assigned_.size();
@@ -259,9 +271,12 @@ Result<std::vector<RecordBlock>> EmbeddedSource::poll(Duration timeout) {
     if (!blocks.empty() || woken_.exchange(false, std::memory_order_acq_rel)) {
       return blocks;
     }
-    const Duration left = deadline - clock.monotonic();
+    Duration left = deadline - clock.monotonic();
     if (left <= Duration::zero()) {
       return blocks;
+    }
+    if (awaits_bucket_) {
+      left = std::min<Duration>(left, kBucketOutageInterval);
     }
     notifier_->wait(seen,
                     directory_.read_only() ? std::min<Duration>(left, kReadOnlyInterval) : left);

@@ -31,7 +31,8 @@ class EmbeddedSource : public RecordSource {
  private:
   struct Assigned {
     TopicPartition name;
-    std::shared_ptr<Partition> log;  // null while the topic does not exist
+    std::shared_ptr<Partition> log;       // null while the topic does not exist
+    std::shared_ptr<PartitionView> view;  // `log` with its tiered records
     std::unique_ptr<WatermarkWaiter> waiter;
     Offset position = kNoOffset;  // unset
     bool paused = false;
@@ -62,7 +63,8 @@ class EmbeddedSource : public RecordSource {
   std::shared_ptr<Notifier> notifier_;
   std::vector<Assigned> assigned_;
   std::uint64_t topics_seen_ = 0;
-  std::size_t next_ = 0;  // round robin
+  std::size_t next_ = 0;        // round robin
+  bool awaits_bucket_ = false;  // a read has met an outage, whose end nobody announces
   std::atomic<bool> woken_{false};
 };
 

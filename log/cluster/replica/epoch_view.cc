@@ -48,6 +48,7 @@ EpochView::EpochView(Node node, ReplicaKey key, std::shared_ptr<ReplicaLog> log,
     : node_(std::move(node)),
       key_(key),
       log_(std::move(log)),
+      whole_(node_.with_tiered ? node_.with_tiered(log_) : log_),
       epoch_(epoch),
       role_(role),
       refused_(std::move(refused)),
@@ -225,7 +226,7 @@ Result<std::optional<std::uint64_t>> EpochView::start_verification(ProducerId id
 }
 
 Result<FetchResult> EpochView::read(Offset from, std::size_t bytes_max, FetchIsolation isolation) {
-  Result<FetchResult> result = log_->read(from, bytes_max, isolation);
+  Result<FetchResult> result = whole_->read(from, bytes_max, isolation);
   if (has_ended_) {
     return ended();
   }
@@ -237,14 +238,14 @@ Result<FetchResult> EpochView::read(Offset from, std::size_t bytes_max, FetchIso
   }
   if (result.ok()) {
     result->leader_epoch = epoch_;
-  } else if (result.error().code() == Errc::kCorrupt) {
+  } else if (result.error().code() == Errc::kCorrupt && from >= log_->offsets().log_start) {
     report_damage(from);
   }
   return result;
 }
 
 Result<std::optional<Offset>> EpochView::offset_for_time(Timestamp time) {
-  Result<std::optional<Offset>> found = log_->offset_for_time(time);
+  Result<std::optional<Offset>> found = whole_->offset_for_time(time);
   if (has_ended_) {
     return ended();
   }
@@ -257,7 +258,7 @@ std::optional<Offset> EpochView::epoch_end_offset(LeaderEpoch epoch) const {
 }
 
 PartitionOffsets EpochView::offsets() const {
-  PartitionOffsets current = log_->offsets();
+  PartitionOffsets current = whole_->offsets();
   current.leader_epoch = epoch_;
   return has_ended_ ? final_offsets_ : current;
 }

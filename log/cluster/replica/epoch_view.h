@@ -28,6 +28,8 @@ class EpochView final : public ReplicaView {
     std::shared_ptr<const PeerTable> peers;
     std::shared_ptr<ChangeQueue> changes;
     std::shared_ptr<const QuorumLease> lease;
+    // Adds the tiered records to a log. Empty: there are none.
+    std::function<std::shared_ptr<PartitionView>(std::shared_ptr<Partition>)> with_tiered = {};
   };
   enum class Role { kLeader, kFollower };
 
@@ -65,6 +67,7 @@ class EpochView final : public ReplicaView {
   Result<std::optional<Offset>> offset_for_time(Timestamp time) override;
   std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const override;
   PartitionOffsets offsets() const override;
+  TierOffsets tier_offsets() const override { return whole_->tier_offsets(); }
   Offset durable_end() const override;
   void add_waiter(std::shared_ptr<Notifier> waiter) override;
   void remove_waiter(const std::shared_ptr<Notifier>& waiter) override;
@@ -97,6 +100,7 @@ class EpochView final : public ReplicaView {
   const Node node_;
   const ReplicaKey key_;
   const std::shared_ptr<ReplicaLog> log_;
+  const std::shared_ptr<PartitionView> whole_;  // log_ with its tiered records
   const LeaderEpoch epoch_;
   const Role role_;
   const std::shared_ptr<RefusedBatches> refused_;

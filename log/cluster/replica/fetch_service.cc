@@ -2,6 +2,7 @@
 
 #include "log/cluster/replica/batch_source.h"
 #include "log/cluster/replica/fetch_timing.h"
+#include "log/cluster/replica/remote_fields.h"
 
 #include <algorithm>
 #include <utility>
@@ -17,9 +18,21 @@ constexpr std::size_t kShareBytesMin = 256U << 10U;
 
 using FetchData = protocol::ReplicaFetchResponse::ReplicaFetchData;
 
-bool is_news(const PartitionOffsets& offsets, const FetchPosition& position) {
+bool is_news(const Replica& leader, const PartitionOffsets& offsets,
+             const FetchPosition& position) {
   return !position.is_validated || offsets.high_watermark.value() > position.high_watermark ||
-         offsets.log_start.value() > position.log_start;
+         offsets.log_start.value() > position.log_start ||
+         leader.remote_offsets() != remote_fields_of(position);
+}
+
+// A follower that restarts at `start` learns of the other producers from the batches that it copies.
+std::string producers_below(const ReplicaLog& log, Offset start) {
+  std::vector<ProducerEntry> entries = log.producers().entries();
+  std::erase_if(entries, [start](const ProducerEntry& entry) {
+    return entry.last_offset == kNoOffset || entry.last_offset >= start ||
+           entry.transaction_first_offset != kNoOffset;
+  });
+  return entries.empty() ? std::string() : encode_producer_snapshot(entries);
 }
 
 // A follower of version 0.2 ignores `must_recopy`, and truncates its log to the same effect.
@@ -146,7 +159,7 @@ void FetchService::examine(NodeId node, FetchSession& session, const ReplicaKey&
   const PartitionOffsets offsets = replica->log().offsets();
   if (offsets.log_end.value() > position.log_end) {
     session.queue_data(*entry);
-  } else if (is_news(offsets, position)) {
+  } else if (is_news(*replica, offsets, position)) {
     session.queue_news(*entry);
   }
 }
@@ -199,7 +212,7 @@ void FetchService::respond(NodeId node, FetchSession& session, Reply reply) {
     const std::size_t share = std::max(left / (session.data_count() + 1), kShareBytesMin);
     if (std::optional<Data> data =
             answer(node, entry->position, std::clamp<std::size_t>(left, 1, share))) {
-      bytes += data->records.size_bytes();
+      bytes += data->records.size_bytes() + data->producers.data.size();
       partitions.push_back(*std::move(data));
     }
     entry->has_news = false;
@@ -237,8 +250,13 @@ std::optional<FetchService::Data> FetchService::answer(NodeId node, FetchPositio
             .log_start = offsets.log_start.value(),
             .high_watermark = offsets.high_watermark.value(),
             .log_end = offsets.log_end.value()};
+  const std::optional<RemoteOffsets> remote = replica->remote_offsets();
+  set_remote_fields(data, remote);
   if (match.kind != LogMatch::Kind::kPrefix) {
     const bool is_behind = match.kind == LogMatch::Kind::kBehindStart;
+    if (is_behind && remote && !replica->log().is_installing_repair()) {
+      data.producers.data = producers_below(replica->log(), offsets.log_start);
+    }
     data.error_code = is_behind ? protocol::error::kOffsetOutOfRange : protocol::error::kNone;
     return data;
   }
@@ -247,12 +265,13 @@ std::optional<FetchService::Data> FetchService::answer(NodeId node, FetchPositio
       (reads && !add_records(*replica, node, position, bytes_max, data))) {
     return recopy_verdict(std::move(data), *replica);
   }
-  if (!reads && !is_news(offsets, position)) {
+  if (!reads && !is_news(*replica, offsets, position)) {
     return std::nullopt;
   }
   position.is_validated = true;
   position.high_watermark = std::max(position.high_watermark, data.high_watermark);
   position.log_start = std::max(position.log_start, data.log_start);
+  set_remote_fields(position, remote);
   return data;
 }
 

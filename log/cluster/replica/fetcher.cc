@@ -1,6 +1,7 @@
 #include "log/cluster/replica/fetcher.h"
 
 #include "log/cluster/replica/fetch_timing.h"
+#include "log/cluster/replica/remote_fields.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
@@ -103,15 +104,18 @@ FetchPosition Fetcher::position_of(const ReplicaKey& key) {
   const PartitionOffsets offsets = replica.log().offsets();
   state.reported_durable_end = replica.log().durable_end();
   state.reported_log_start = std::max(offsets.log_start, state.leader_log_start);
-  return {.topic_id = key.topic_id,
-          .partition = key.partition,
-          .leader_epoch = replica.epoch().value(),
-          .is_validated = state.is_validated,
-          .last_epoch = EpochHistory::of(replica.log()).epoch_of_last_batch().value(),
-          .log_start = state.reported_log_start.value(),
-          .high_watermark = offsets.high_watermark.value(),
-          .durable_end = state.reported_durable_end.value(),
-          .log_end = offsets.log_end.value()};
+  FetchPosition position{
+      .topic_id = key.topic_id,
+      .partition = key.partition,
+      .leader_epoch = replica.epoch().value(),
+      .is_validated = state.is_validated,
+      .last_epoch = EpochHistory::of(replica.log()).epoch_of_last_batch().value(),
+      .log_start = state.reported_log_start.value(),
+      .high_watermark = offsets.high_watermark.value(),
+      .durable_end = state.reported_durable_end.value(),
+      .log_end = offsets.log_end.value()};
+  set_remote_fields(position, state.leader_remote);
+  return position;
 }
 
 void Fetcher::on_response(const Peer& from, const protocol::ReplicaFetchResponse& response) {
@@ -183,6 +187,11 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
     return {};
   }
   state.leader_log_end = Offset(data.log_end);
+  state.leader_remote = remote_fields_of(data);
+  if (state.leader_remote || replica.remote_offsets()) {
+    context_.directory.replica_store().follow_remote(log, state.leader_remote,
+                                                     Offset(data.log_start));
+  }
   // The high watermark of these two responses is not that of this log (KAFKA-14704).
   if (data.diverging_end >= 0) {
     state.is_validated = false;
@@ -197,7 +206,8 @@ Status Fetcher::apply(Replica& replica, const Data& data) {
   if (data.error_code == protocol::error::kOffsetOutOfRange &&
       data.log_start >= data.fetch_offset) {
     client.mark_changed(replica.key());
-    return replicas_.restart_at(replica, Offset(data.log_start));
+    return replicas_.restart_at(replica, Offset(data.log_start),
+                                {state.leader_remote, data.producers.data});
   }
   if (data.error_code != protocol::error::kNone &&
       data.error_code != protocol::error::kKafkaStorageError) {

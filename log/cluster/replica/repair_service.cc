@@ -3,6 +3,7 @@
 #include "log/cluster/replica/batch_source.h"
 #include "log/cluster/replica/fetch_timing.h"
 #include "log/cluster/replica/log_matching.h"
+#include "log/cluster/replica/remote_fields.h"
 
 #include <weir/runtime/logger.h>
 
@@ -155,6 +156,7 @@ void RepairService::on_request(const Peer& from, const protocol::ReplicaRepairRe
       has_node(replica->state().replicas, from.id) && request.from_offset < request.to_offset) {
     response.validated_epoch = replica->is_validated() ? replica->epoch().value() : -1;
     response.log_start = replica->log().offsets().log_start.value();
+    set_remote_fields(response, replica->remote_offsets());
     // The cleaner may run meanwhile. These two values are safe in this order.
     const ReplicaStore& store = context_.directory.replica_store();
     response.clean_end = store.compaction_state(replica->log()).clean_end.value();
@@ -191,6 +193,8 @@ void RepairService::on_response(const Peer& from, const protocol::ReplicaRepairR
     if (response.log_start > piece.request.from_offset && replica->is_validated() &&
         response.validated_epoch == replica->epoch().value()) {
       job.deleted_below = Offset(response.log_start);
+      context_.directory.replica_store().follow_remote(replica->log(), remote_fields_of(response),
+                                                       job.deleted_below);
       enqueue(found->first, job);
     }
   } else if (!fits(*replica, piece)) {
@@ -291,7 +295,7 @@ void RepairService::DiskWork::run(ReplicaStore& store) {
     status = store.repair(*log, *repairs, std::exchange(batches, {}), source);
   }
   if (status.ok()) {
-    status = store.advance_log_start(*log, deleted_below);
+    status = store.advance_local_start(*log, deleted_below);
   }
   if (suspect && status.ok()) {
     status = store.inspect(*log, *suspect);

@@ -17,7 +17,8 @@ void Replica::set_metadata(const MetadataDelta::Changed& metadata, MonotonicTime
 }
 
 Status Replica::take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<DeletionGuard> guard,
-                          const EpochView::Node& node, const LeaderState::Settings& settings) {
+                          std::shared_ptr<const RemoteExtent> remote, const EpochView::Node& node,
+                          const LeaderState::Settings& settings) {
   WEIR_ASSERT(view_ == nullptr);
   const bool leads = state().leader == node.id;
   if (leads) {
@@ -25,6 +26,7 @@ Status Replica::take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<Delet
   }
   log_ = std::move(log);
   guard_ = std::move(guard);
+  remote_ = std::move(remote);
   if (refused_ == nullptr) {
     refused_ = std::make_shared<RefusedBatches>(node.clock);
   }
@@ -49,12 +51,14 @@ void Replica::end_role() {
   }
   view_.reset();
   guard_.reset();
+  remote_.reset();
   log_.reset();
   leader_.reset();
   follower_.reset();
 }
 
-std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime now) {
+std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime now,
+                                         Watermark watermark) {
   const PartitionOffsets offsets = log_->offsets();
   WEIR_ASSERT(offsets.log_start <= offsets.high_watermark &&
               offsets.high_watermark <= offsets.log_end);
@@ -65,7 +69,7 @@ std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime n
       {offsets.log_start, offsets.high_watermark, log_->durable_end(), offsets.log_end}, peers,
       now);
   view_->set_in_sync(*leader_);
-  if (decision.high_watermark > offsets.high_watermark) {
+  if (decision.high_watermark > offsets.high_watermark && watermark == Watermark::kAdvance) {
     WEIR_ASSERT(decision.high_watermark <= log_->durable_end());
     WEIR_ASSERT(leader_->committed().isr.size() >= leader_->min_isr());
     log_->advance_high_watermark(decision.high_watermark);

@@ -5,6 +5,7 @@
 #include "log/cluster/replica/log_matching.h"
 #include "log/format/metadata/metadata_delta.h"
 #include "log/storage/compaction/deletion_guard.h"
+#include "log/storage/tiering/remote_extent.h"
 
 #include <functional>
 #include <memory>
@@ -18,6 +19,7 @@ struct FollowerState {
   bool is_validated = false;
   Offset leader_log_start = Offset(0);
   Offset leader_log_end = Offset(0);
+  std::optional<RemoteOffsets> leader_remote;
   // The values that it last sent to the leader.
   Offset reported_durable_end = kNoOffset;
   Offset reported_log_start = kNoOffset;
@@ -43,7 +45,8 @@ class Replica {
   void set_metadata(const MetadataDelta::Changed& metadata, MonotonicTime now);
   // Leads or follows, as the metadata says. Requires: no role. Errors: as set_leader_epoch().
   Status take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<DeletionGuard> guard,
-                   const EpochView::Node& node, const LeaderState::Settings& settings);
+                   std::shared_ptr<const RemoteExtent> remote, const EpochView::Node& node,
+                   const LeaderState::Settings& settings);
   void end_role();
 
   // Each is null without that role.
@@ -54,10 +57,14 @@ class Replica {
   // The rest requires a role.
   ReplicaLog& log() const { return *log_; }
   const std::shared_ptr<ReplicaLog>& shared_log() const { return log_; }
+  // Read it after the log's offsets.
+  std::optional<RemoteOffsets> remote_offsets() const { return remote_->get(); }
   // Whether the log is known to be a prefix of the log of this epoch's leader.
   bool is_validated() const { return leader_ || follower_->is_validated; }
   // On a leader: advances the high watermark. Returns the ISR change to send, if one is due.
-  std::optional<IsrChange> review(const PeerTable& peers, MonotonicTime now);
+  enum class Watermark { kAdvance, kHold };
+  std::optional<IsrChange> review(const PeerTable& peers, MonotonicTime now,
+                                  Watermark watermark = Watermark::kAdvance);
   // On a leader: DeletionGuard::admit() for a follower whose log is a prefix of this one.
   bool admit_follower(NodeId node, const FetchPosition& position, Duration patience);
   // On a leader: its log may lack tombstones and transaction markers below this offset.
@@ -71,6 +78,7 @@ class Replica {
   std::shared_ptr<ReplicaLog> log_;
   std::shared_ptr<EpochView> view_;  // shared with requests, which may outlive the epoch
   std::shared_ptr<DeletionGuard> guard_;
+  std::shared_ptr<const RemoteExtent> remote_;
   std::shared_ptr<RefusedBatches> refused_;  // outlasts the roles
   std::optional<LeaderState> leader_;
   Offset reviewed_high_watermark_;  // in this leader epoch

@@ -6,6 +6,7 @@
 #include "log/cluster/replica/full_disk_service.h"
 #include "log/cluster/replica/repair_service.h"
 #include "log/cluster/replica/replica_metrics.h"
+#include "log/cluster/replica/unclean_leaders.h"
 #include "log/directory/topic_rules.h"
 
 #include <weir/runtime/logger.h>
@@ -30,12 +31,15 @@ class ReplicaManager::Parts {
         fetch_service_(context, replicas_, isr_),
         fetcher_(context, replicas_),
         repairs_(context, replicas_),
-        full_disk_(context, replicas_) {}
+        full_disk_(context, replicas_),
+        unclean_(context, replicas_, [this](const ReplicaKey& key) { retry_role(key); }) {}
 
   void start();
   void apply(const MetadataDelta& delta);
   void end_roles();
 
+  // Returns the leaders' views.
+  std::vector<std::shared_ptr<ReplicaView>> set_watermarks(Replica::Watermark watermark);
   ReplicaSet& replicas() { return replicas_; }
   const MetadataCache& metadata() const { return context_.directory.metadata(); }
   NodeId id() const { return context_.id(); }
@@ -49,6 +53,7 @@ class ReplicaManager::Parts {
   void update(const MetadataDelta::Changed& changed, MonotonicTime now);
   void count_isr_change(const NodeIds& before, const NodeIds& after);
   void take_role(Replica& replica, MonotonicTime now);
+  void retry_role(const ReplicaKey& key);
   void end_role(Replica& replica);
   void review(Replica& replica, MonotonicTime now);
   void on_changes(const std::vector<ReplicaKey>& keys);
@@ -64,6 +69,7 @@ class ReplicaManager::Parts {
   Fetcher fetcher_;
   RepairService repairs_;
   FullDiskService full_disk_;
+  UncleanLeaders unclean_;
   std::set<ReplicaKey> unopened_;
   std::vector<TopicPartition> unfit_;
   ReplicaMetrics::Totals totals_;
@@ -123,6 +129,7 @@ void ReplicaManager::Parts::remove_topic(const Uuid& topic_id) {
        item != all.end() && item->first.topic_id == topic_id; item = all.erase(item)) {
     end_role(item->second);
     unopened_.erase(item->first);
+    unclean_.remove(item->first);
   }
 }
 
@@ -132,6 +139,7 @@ void ReplicaManager::Parts::update(const MetadataDelta::Changed& changed, Monoto
     if (Replica* const replica = replicas_.find(key)) {
       end_role(*replica);
       unopened_.erase(key);
+      unclean_.remove(key);
       replicas_.all().erase(key);
     }
     return;
@@ -145,6 +153,7 @@ void ReplicaManager::Parts::update(const MetadataDelta::Changed& changed, Monoto
       replica.state().leader != changed.state.leader) {
     end_role(replica);
   }
+  unclean_.on_metadata(replica, changed.state);
   replica.set_metadata(changed, now);
   if (replica.view() == nullptr) {
     take_role(replica, now);
@@ -162,7 +171,7 @@ void ReplicaManager::Parts::count_isr_change(const NodeIds& before, const NodeId
 }
 
 void ReplicaManager::Parts::take_role(Replica& replica, MonotonicTime now) {
-  if (replicas_.broker_epoch() < 0) {
+  if (replicas_.broker_epoch() < 0 || !unclean_.admit(replica)) {
     return;
   }
   if (const Status taken = replicas_.take_role(replica); !taken.ok()) {
@@ -181,6 +190,15 @@ void ReplicaManager::Parts::take_role(Replica& replica, MonotonicTime now) {
     fetcher_.add(replica);
   }
   review(replica, now);
+}
+
+void ReplicaManager::Parts::retry_role(const ReplicaKey& key) {
+  if (Replica* const replica = replicas_.find(key);
+      replica != nullptr && replica->view() == nullptr) {
+    take_role(*replica, context_.clock.monotonic());
+    fetch_service_.flush();
+    fetcher_.flush();
+  }
 }
 
 void ReplicaManager::Parts::end_role(Replica& replica) {
@@ -224,6 +242,20 @@ void ReplicaManager::Parts::on_changes(const std::vector<ReplicaKey>& keys) {
   }
   fetch_service_.flush();
   fetcher_.flush();
+}
+
+std::vector<std::shared_ptr<ReplicaView>> ReplicaManager::Parts::set_watermarks(
+    Replica::Watermark watermark) {
+  isr_.set_watermark(watermark);
+  const MonotonicTime now = context_.clock.monotonic();
+  std::vector<std::shared_ptr<ReplicaView>> views;
+  for (auto& [key, replica] : replicas_.all()) {
+    if (replica.leader() != nullptr) {
+      isr_.review(replica, now);
+      views.push_back(replica.view());
+    }
+  }
+  return views;
 }
 
 void ReplicaManager::Parts::tick() {
@@ -290,6 +322,14 @@ void ReplicaManager::start() {
 
 void ReplicaManager::apply(const MetadataDelta& delta) {
   parts_->apply(delta);
+}
+
+std::vector<std::shared_ptr<ReplicaView>> ReplicaManager::hold_high_watermarks() {
+  return parts_->set_watermarks(Replica::Watermark::kHold);
+}
+
+void ReplicaManager::release_high_watermarks() {
+  parts_->set_watermarks(Replica::Watermark::kAdvance);
 }
 
 void ReplicaManager::close() {

@@ -17,11 +17,14 @@ ReplicaSet::ReplicaSet(NodeContext& context, ChangeQueue::Handler on_changes)
             .session_timeout = context.config.session_timeout,
             .peers = peers_,
             .changes = std::make_shared<ChangeQueue>(context.replication, std::move(on_changes)),
-            .lease = context.lease} {}
+            .lease = context.lease,
+            .with_tiered = std::bind_front(&TieringService::view, &context.directory.tiering())} {}
 
 void ReplicaSet::set_brokers(const std::map<NodeId, BrokerImage>& brokers) {
   peers_->set_brokers(brokers);
   broker_epoch_ = peers_->epoch_of(context_.messenger.self());
+  context_.directory.tiering().set_formation(
+      broker_epoch_ >= 0 ? std::optional(context_.messenger.formation()) : std::nullopt);
 }
 
 Replica* ReplicaSet::find(const ReplicaKey& key) {
@@ -42,7 +45,7 @@ Status ReplicaSet::take_role(Replica& replica) {
   WEIR_TRY_ASSIGN(const std::shared_ptr<ReplicaLog> log,
                   store.open(replica.name(), replica.key().topic_id));
   const NodeConfig& config = context_.config;
-  WEIR_TRY(replica.take_role(log, store.deletion_guard(*log), node_,
+  WEIR_TRY(replica.take_role(log, store.deletion_guard(*log), store.remote_extent(*log), node_,
                              {.self = context_.id(),
                               .lag_max = config.replica_lag_max,
                               .session_timeout = config.session_timeout,
@@ -95,12 +98,14 @@ Status ReplicaSet::truncate_to(Replica& replica, Offset end) {
   return with_store(truncate);
 }
 
-Status ReplicaSet::restart_at(Replica& replica, Offset start) {
+Status ReplicaSet::restart_at(Replica& replica, Offset start,
+                              const ReplicaStore::History& history) {
   WEIR_TRY(check_unreserved(replica.log()));
   WEIR_INFO("restarting with an empty log partition={} offset={} log_end={}",
             replica.name().to_string(), start.value(), replica.log().offsets().log_end.value());
-  return renew_view(replica,
-                    [&](ReplicaStore& store) { return store.restart_at(replica.log(), start); });
+  return renew_view(replica, [&](ReplicaStore& store) {
+    return store.restart_at(replica.log(), start, history);
+  });
 }
 
 // A reader may be inside the records that `change` removes, so its view must end first.

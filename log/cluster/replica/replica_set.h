@@ -33,7 +33,7 @@ class ReplicaSet {
 
   // As ReplicaStore's. These two require a follower. Also: as check_unreserved().
   Status truncate_to(Replica& replica, Offset end);
-  Status restart_at(Replica& replica, Offset start);
+  Status restart_at(Replica& replica, Offset start, const ReplicaStore::History& history = {});
   // Gives one log to a task on NodeContext::maintenance, which calls the store directly, or takes it
   // back. Meanwhile the log can be read and appended to, but nothing can be removed from it.
   void set_reserved(std::optional<ReplicaKey> key);

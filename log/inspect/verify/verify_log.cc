@@ -4,6 +4,7 @@
 #include "log/storage/partition/log_checkpoints.h"
 #include "log/storage/partition/partition_folder.h"
 #include "log/storage/partition/partition_metadata.h"
+#include "log/storage/remote/remote_offsets.h"
 #include "log/storage/wal/wal_reader.h"
 
 #include <weir/log/log_verify.h>
@@ -83,6 +84,13 @@ class DirectoryCheck {
     const Result<WalContents> wal =
         read_wal_files(files_, join_path(parent_path(path_), kWalFolder));
     has_write_ahead_log_ = wal.ok() && !wal->files.empty();
+    const std::string remote =
+        join_path(join_path(parent_path(path_), kWalFolder), kRemoteOffsetsName);
+    if (Result<RemoteCheckpoint> read = read_remote_checkpoint(files_, remote); read.ok()) {
+      remote_ = *std::move(read);
+    } else {
+      own.damage(remote, read.error().message());
+    }
   }
 
   PartitionCheckOptions options_for(const TopicPartition& name, const std::string& folder) const {
@@ -97,12 +105,32 @@ class DirectoryCheck {
     return options;
   }
 
+  Result<Uuid> topic_id_of(const std::string& folder) const {
+    WEIR_TRY_ASSIGN(const std::string metadata,
+                    read_file(files_, join_path(folder, kPartitionMetadataName)));
+    return parse_partition_metadata(metadata);
+  }
+
+  void note_tiered(const TopicPartition& name, const std::string& folder, Offset local_start,
+                   Findings& own) const {
+    const Result<Uuid> id = topic_id_of(folder);
+    const auto found =
+        id.ok() ? remote_.partitions.find({*id, name.partition}) : remote_.partitions.end();
+    if (found != remote_.partitions.end() && found->second.log_start < local_start) {
+      own.add({.severity = VerifySeverity::kNote,
+               .file = folder,
+               .first_offset = found->second.log_start,
+               .next_offset = local_start,
+               .what = fmt::format("not checked: they are only in {}; `weir replay` verifies them "
+                                   "as it reads them",
+                                   remote_.url)});
+    }
+  }
+
   // In a data directory of ours: wal/checksums beside log/.
   std::string checksum_folder(const TopicPartition& name, const std::string& folder) const {
     const std::string all = join_path(parent_path(path_), "wal/checksums");
-    const Result<std::string> metadata =
-        read_file(files_, join_path(folder, kPartitionMetadataName));
-    const Result<Uuid> id = metadata.ok() ? parse_partition_metadata(*metadata) : metadata.error();
+    const Result<Uuid> id = topic_id_of(folder);
     return id.ok() ? join_path(all, fmt::format("{}-{}", id->to_string(), name.partition.value()))
                    : std::string();
   }
@@ -153,6 +181,7 @@ class DirectoryCheck {
                Findings& own) {
     const std::optional<Offset> start = checkpointed(facts_.log_starts, name);
     const Offset end = std::max(check.log_end, start.value_or(check.log_end));
+    note_tiered(name, folder, start.value_or(Offset(0)), own);
     if (start && *start > check.log_end && check.log_end > check.log_start) {
       own.add({.severity = VerifySeverity::kNote,
                .file = join_path(path_, kLogStarts),
@@ -192,6 +221,7 @@ class DirectoryCheck {
   const std::string path_;
   const std::function<void(const VerifyFinding&)>& report_;
   LogCheckpoints facts_;
+  RemoteCheckpoint remote_;
   bool has_write_ahead_log_ = false;
   std::set<TopicPartition> folders_;
   VerifyTotals totals_;

@@ -4,7 +4,7 @@
 
 namespace weir::log {
 
-WatermarkWaiter::WatermarkWaiter(std::shared_ptr<Partition> partition,
+WatermarkWaiter::WatermarkWaiter(std::shared_ptr<PartitionView> partition,
                                  std::shared_ptr<Notifier> notifier)
     : partition_(std::move(partition)), notifier_(std::move(notifier)) {
   partition_->add_waiter(notifier_);
@@ -35,6 +35,22 @@ Status await_high_watermark(const std::shared_ptr<Partition>& partition, Offset 
           Errc::kTimedOut,
           fmt::format("{} was not durable up to offset {} in time; whether it will be is unknown",
                       partition->options().name.to_string(), end.value()));
+    }
+    notifier->wait(seen, left);
+  }
+}
+
+Result<std::optional<Offset>> await_offset_for_time(const std::shared_ptr<PartitionView>& partition,
+                                                    Timestamp time, Duration timeout) {
+  const auto notifier = std::make_shared<Notifier>();
+  const WatermarkWaiter waiter(partition, notifier);
+  const MonotonicTime deadline = system_clock().monotonic() + timeout;
+  for (;;) {
+    const std::uint64_t seen = notifier->generation();
+    Result<std::optional<Offset>> found = partition->offset_for_time(time);
+    const Duration left = deadline - system_clock().monotonic();
+    if (found.ok() || !is_download_pending(found.error()) || left <= Duration::zero()) {
+      return found;
     }
     notifier->wait(seen, left);
   }

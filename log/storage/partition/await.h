@@ -10,13 +10,13 @@ namespace weir::log {
 // Threading: confined to its owner.
 class WatermarkWaiter {
  public:
-  WatermarkWaiter(std::shared_ptr<Partition> partition, std::shared_ptr<Notifier> notifier);
+  WatermarkWaiter(std::shared_ptr<PartitionView> partition, std::shared_ptr<Notifier> notifier);
   ~WatermarkWaiter();
   WatermarkWaiter(const WatermarkWaiter&) = delete;
   WatermarkWaiter& operator=(const WatermarkWaiter&) = delete;
 
  private:
-  std::shared_ptr<Partition> partition_;
+  std::shared_ptr<PartitionView> partition_;
   std::shared_ptr<Notifier> notifier_;
 };
 
@@ -25,5 +25,9 @@ class WatermarkWaiter {
 // unknown.
 Status await_high_watermark(const std::shared_ptr<Partition>& partition, Offset end,
                             Duration timeout);
+
+// PartitionView::offset_for_time(), but it waits for downloads. Errors: the same; kTimedOut.
+Result<std::optional<Offset>> await_offset_for_time(const std::shared_ptr<PartitionView>& partition,
+                                                    Timestamp time, Duration timeout);
 
 }  // namespace weir::log

@@ -15,11 +15,11 @@ struct CleanupSettings {
   std::int64_t min_compaction_lag_ms = 0;
   std::int64_t max_compaction_lag_ms = INT64_MAX;
   double min_cleanable_dirty_ratio = 0.5;
-  bool is_tiered = false;                   // remote.storage.enable
-  bool copies_to_remote = true;             // not remote.log.copy.disable
-  bool deletes_remote = false;              // not tiered, and remote.log.delete.on.disable
-  std::int64_t local_retention_ms = -1;     // -1: no limit
-  std::int64_t local_retention_bytes = -1;  // -1: no limit
+  bool is_tiered = false;                          // remote.storage.enable
+  bool copies_to_remote = true;                    // not remote.log.copy.disable
+  bool deletes_remote = false;                     // not tiered, and remote.log.delete.on.disable
+  std::int64_t local_retention_ms = retention_ms;  // -1: no limit
+  std::int64_t local_retention_bytes = -1;         // -1: no limit
   friend bool operator==(const CleanupSettings&, const CleanupSettings&) = default;
 };
 

@@ -93,7 +93,8 @@ Status LogEditor::truncate_to(Offset end, const ForgetTail& forget_tail) {
   return run(truncation, forget_tail);
 }
 
-Status LogEditor::restart_at(Offset start, const ForgetTail& forget_tail) {
+Status LogEditor::restart_at(Offset start, const ForgetTail& forget_tail, std::string producers) {
+  first_snapshot_ = std::move(producers);
   return run(restart_of(start), forget_tail);
 }
 
@@ -192,9 +193,27 @@ Status LogEditor::cut(Truncation truncation) {
   }
   Status done = finish_truncation(files, options, truncation);
   if (done.ok()) {
+    write_first_snapshot(truncation.end);
     done = reload(options);
   }
   return done.ok() ? Status() : Status(log_.poison(done.error()));
+}
+
+// Without it, a retry of a batch below the start would be taken for a new one.
+void LogEditor::write_first_snapshot(Offset start) const {
+  if (first_snapshot_.empty()) {
+    return;
+  }
+  FileSystem& files = log_.environment_.files;
+  const std::string path = snapshot_path(log_.options_.path, start);
+  Status written = create_directories_durably(files, log_.options_.path);
+  if (written.ok()) {
+    written = replace_file(files, path, first_snapshot_);
+  }
+  if (!written.ok()) {
+    WEIR_WARN("producer snapshot not written file={} error=\"{}\"", path,
+              written.error().message());
+  }
 }
 
 // --- Repair

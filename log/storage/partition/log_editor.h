@@ -25,7 +25,7 @@ class LogEditor {
   using ForgetTail = std::function<Status(Offset end)>;
   // See ReplicaStore::truncate_to() and restart_at().
   Status truncate_to(Offset end, const ForgetTail& forget_tail);
-  Status restart_at(Offset start, const ForgetTail& forget_tail);
+  Status restart_at(Offset start, const ForgetTail& forget_tail, std::string producers = {});
 
   struct Repaired {
     Offset segment;              // of the ".cleaned" files; kNoOffset: only rebuild the producers
@@ -48,7 +48,10 @@ class LogEditor {
   void retire_segments();
   Status reload(const Partition::OpenOptions& options) WEIR_REQUIRES(log_.append_mutex_);
 
+  void write_first_snapshot(Offset start) const;
+
   LocalPartition& log_;
+  std::string first_snapshot_;  // the producers before the start of a restarted log
 };
 
 }  // namespace weir::log

@@ -184,8 +184,6 @@ class PartitionView {
   // First offset at or after `time` by record timestamps; nullopt when there is none.
   // Errors: as read().
   virtual Result<std::optional<Offset>> offset_for_time(Timestamp time) = 0;
-  // The largest timestamp of the records that are only in the bucket. Errors: as read().
-  virtual Result<Timestamp> tiered_max_timestamp() { return kNoTimestamp; }
   virtual std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const = 0;
   virtual PartitionOffsets offsets() const = 0;
   virtual TierOffsets tier_offsets() const { return {offsets().log_start}; }

@@ -65,11 +65,11 @@ const std::array kProperties{
     P{.name = "local.retention.bytes",
       .member = &S::local_retention_bytes,
       .min = -2,
-      .doc = "No effect: there is no tiered storage."},
+      .doc = "Size of a tiered partition that stays on disk; -2 for retention.bytes."},
     P{.name = "local.retention.ms",
       .member = &S::local_retention_ms,
       .min = -2,
-      .doc = "No effect: there is no tiered storage."},
+      .doc = "Age above which uploaded segments leave the disk; -2 for retention.ms."},
     P{.name = "max.compaction.lag.ms",
       .member = &S::max_compaction_lag_ms,
       .min = 1,
@@ -108,13 +108,13 @@ const std::array kProperties{
       .doc = "Kafka's preallocation; segments are always reserved in growing steps here."},
     P{.name = "remote.log.copy.disable",
       .member = &S::remote_log_copy_disable,
-      .doc = "No effect: there is no tiered storage."},
+      .doc = "Stops the uploads of a tiered topic; what is in the bucket stays readable."},
     P{.name = "remote.log.delete.on.disable",
       .member = &S::remote_log_delete_on_disable,
-      .doc = "No effect: there is no tiered storage."},
+      .doc = "Confirms that turning remote.storage.enable off deletes the tiered records."},
     P{.name = "remote.storage.enable",
       .member = &S::remote_storage_enable,
-      .doc = "Must be false: there is no tiered storage."},
+      .doc = "Uploads closed segments to the bucket of weir.remote.url."},
     P{.name = "retention.bytes",
       .member = &S::retention_bytes,
       .min = -1,
@@ -241,9 +241,6 @@ Result<TopicSettings> parse_topic_settings(const std::string& topic, const Topic
       ratio != config.end() && !is_ratio(ratio->second)) {
     problems.push_back(ratio_problem(ratio->first, ratio->second));
   }
-  if (is_enabled(config, "remote.storage.enable", &S::remote_storage_enable)) {
-    problems.emplace_back("remote.storage.enable must be false: there is no tiered storage");
-  }
   Result<TopicSettings> settings = parse_settings<TopicSettings>(
       fmt::format("topic {}", topic), kProperties, judged, {}, std::move(problems));
   if (settings.ok() && policy) {
@@ -284,9 +281,22 @@ std::optional<Compression> stored_compression(const TopicSettings& settings) {
   return named.compression();
 }
 
+// A changed broker default can leave the local retention above the total.
+std::int64_t local_retention(std::int64_t local, std::int64_t total) {
+  const bool exceeds = total >= 0 && (local < 0 || local > total);
+  return local == kSameAsTotalRetention || exceeds ? total : local;
+}
+
 CleanupSettings cleanup_settings(const TopicSettings& settings) {
   CleanupSettings result;
-  result.compacts = settings.cleanup_policy.starts_with("compact");
+  result.is_tiered = settings.remote_storage_enable;
+  result.copies_to_remote = !settings.remote_log_copy_disable;
+  result.deletes_remote = !result.is_tiered && settings.remote_log_delete_on_disable;
+  result.local_retention_ms = local_retention(settings.local_retention_ms, settings.retention_ms);
+  result.local_retention_bytes =
+      local_retention(settings.local_retention_bytes, settings.retention_bytes);
+  // The broker's default policy can change after tiering was enabled.
+  result.compacts = settings.cleanup_policy.starts_with("compact") && !result.is_tiered;
   result.deletes = settings.cleanup_policy.ends_with("delete");
   result.retention_ms = settings.retention_ms;
   result.retention_bytes = settings.retention_bytes;
@@ -327,6 +337,10 @@ PartitionSettings partition_settings(const TopicSettings& settings) {
 
 bool is_ordered_topic(const TopicConfig& config) {
   return is_enabled(config, "weir.ordered", &S::weir_ordered);
+}
+
+bool is_tiered_topic(const TopicConfig& config) {
+  return is_enabled(config, "remote.storage.enable", &S::remote_storage_enable);
 }
 
 bool allows_unclean_election(const TopicConfig& config) {

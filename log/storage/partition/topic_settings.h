@@ -11,6 +11,9 @@
 
 namespace weir::log {
 
+// As the value of local.retention.ms or local.retention.bytes.
+inline constexpr std::int64_t kSameAsTotalRetention = -2;
+
 // Settings of a topic: Kafka's names, defaults and ranges (TopicConfig, LogConfig of 4.3), and
 // ours, which start with `weir.`. Numbers are bytes or milliseconds as the name says.
 struct TopicSettings {
@@ -43,8 +46,8 @@ struct TopicSettings {
   std::string weir_durability = "fsync";
   bool weir_ordered = false;
   std::int64_t weir_restored_ms = -1;
-  std::int64_t local_retention_bytes = -2;
-  std::int64_t local_retention_ms = -2;
+  std::int64_t local_retention_bytes = kSameAsTotalRetention;
+  std::int64_t local_retention_ms = kSameAsTotalRetention;
   bool remote_log_copy_disable = false;
   bool remote_log_delete_on_disable = false;
   bool remote_storage_enable = false;
@@ -67,6 +70,8 @@ void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& c
                                   bool in_cluster = false);
 // Whether weir.ordered is true.
 bool is_ordered_topic(const TopicConfig& config);
+// Whether remote.storage.enable is true.
+bool is_tiered_topic(const TopicConfig& config);
 // Whether unclean.leader.election.enable is true.
 bool allows_unclean_election(const TopicConfig& config);
 // Whether weir.durability is memory.

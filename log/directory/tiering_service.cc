@@ -1,0 +1,394 @@
+#include "log/directory/tiering_service.h"
+
+#include "log/storage/partition/topic_settings.h"
+#include "log/storage/tiering/object_removal.h"
+#include "log/storage/tiering/tiered_view.h"
+#include "log/storage/tiering/tiering_rules.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <utility>
+
+namespace weir::log {
+namespace {
+
+constexpr Duration kTopicChangeDelay = std::chrono::milliseconds(500);
+constexpr Duration kBucketRetryInterval = std::chrono::seconds(5);
+// A request of an earlier leader may still create objects, so a deleted topic is looked at again.
+constexpr Duration kPurgeRecheckInterval = std::chrono::minutes(10);
+constexpr std::uint64_t kTieringSalt = 0x746965726564;
+
+// The partition was closed, or records were deleted during its turn.
+bool is_overtaken(const Status& status) {
+  if (status.ok()) {
+    return false;
+  }
+  const Errc code = status.error().code();
+  return code == Errc::kClosed || code == Errc::kOffsetOutOfRange || code == Errc::kNotFound;
+}
+
+}  // namespace
+
+TieringService::TieringService(const DirectoryContext& context, const MetadataCache& cache,
+                               LogManager& logs, Checkpointer& checkpointer,
+                               CleanerService& cleaning, ReplicaStore& replicas)
+    : context_(context),
+      cache_(cache),
+      logs_(logs),
+      checkpointer_(checkpointer),
+      cleaning_(cleaning),
+      replicas_(replicas),
+      bucket_(context, logs.remote_offsets()) {}
+
+TieringService::~TieringService() {
+  stop();
+}
+
+Status TieringService::open() {
+  WEIR_TRY(bucket_.open());
+  const TieringOptions& options = context_.options.tiering;
+  reader_ = std::make_shared<TieredReader>(
+      bucket_.store(), context_.clock,
+      TieredReader::Options{static_cast<std::size_t>(options.cache_bytes), options.downloads});
+  if (!bucket_.store().ok()) {
+    return {};
+  }
+  // With the time, so that a fixed seed does not repeat the keys of an earlier start.
+  const std::uint64_t seed =
+      context_.options.seed ^ kTieringSalt ^ static_cast<std::uint64_t>(context_.clock.now());
+  shared_ = std::make_unique<PartitionTiering::Context>(PartitionTiering::Context{
+      **bucket_.store(), context_.files, context_.clock, logs_.remote_offsets(), status_.counts(),
+      Rng(seed), std::chrono::milliseconds(options.sweep_interval_ms),
+      std::bind_front(&TieringService::delete_below, this)});
+  return {};
+}
+
+void TieringService::stop() {
+  is_stopped_ = true;
+  if (bucket_.store().ok()) {
+    (*bucket_.store())->cancel();
+  }
+  if (reader_ != nullptr) {
+    reader_->stop();
+  }
+  const MutexLock one(step_mutex_);
+  led_.clear();
+  todo_.clear();
+  again_.clear();
+}
+
+Status TieringService::check_may_enable(const std::string& topic, const TopicConfig& set) const {
+  const bool has_bucket = bucket_.store().ok() || !logs_.remote_offsets().snapshot().url.empty();
+  return has_bucket ? Status() : check_needs_no_bucket(topic, set);
+}
+
+// --- Readers
+
+std::shared_ptr<PartitionView> TieringService::view(std::shared_ptr<Partition> log) {
+  if (context_.options.read_only) {
+    logs_.remote_offsets().load().ignore("refresh() reports it");
+  }
+  std::shared_ptr<RemoteExtent> extent = logs_.remote_offsets().extent(*log);
+  return std::make_shared<TieredView>(std::move(log), std::move(extent), reader_);
+}
+
+Status TieringService::refresh(Partition& log) {
+  const Offset former_local_start = log.offsets().log_start;
+  WEIR_TRY(logs_.refresh(log));
+  {
+    const MonotonicTime now = context_.clock.monotonic();
+    const MutexLock lock(mutex_);
+    if (now < next_reload_ && log.offsets().log_start == former_local_start) {
+      return {};
+    }
+    next_reload_ = now + std::chrono::seconds(1);
+  }
+  reader_->drop_unused();
+  return logs_.remote_offsets().load();
+}
+
+Result<std::optional<Manifest>> TieringService::try_read_manifest(const Partition& log,
+                                                                  bool is_first,
+                                                                  const RemoteWaiter& waiter) {
+  const PartitionView::OpenOptions& options = log.options();
+  if (is_first) {
+    reader_->forget_manifest({options.topic_id, options.name.partition});
+  }
+  WEIR_TRY(status_.bucket());  // it may be another cluster's
+  const std::shared_ptr<RemoteExtent> extent = logs_.remote_offsets().extent(log);
+  const auto loaded =
+      reader_->manifest({options.name, options.topic_id, Offset(0), *extent, waiter});
+  if (loaded.ok()) {
+    return std::optional((*loaded)->manifest);
+  }
+  if (is_download_pending(loaded.error())) {
+    return std::optional<Manifest>();
+  }
+  return loaded.error();
+}
+
+// --- Rounds
+
+void TieringService::set_formation(std::optional<Uuid> formation) {
+  const MutexLock lock(mutex_);
+  formation_ = formation;
+}
+
+// A restored cluster often has the id of the lost one, but never its formation. The first ten
+// characters of a formation also survive a recovery.
+std::optional<std::string> TieringService::owner() const {
+  const std::string& cluster_id = context_.start.cluster_id;
+  if (!context_.is_clustered()) {
+    return cluster_id;
+  }
+  const MutexLock lock(mutex_);
+  if (!formation_) {
+    return std::nullopt;
+  }
+  return fmt::format("{}/{}", cluster_id, formation_->to_string().substr(0, 10));
+}
+
+Duration TieringService::round_interval() const {
+  const Duration interval = std::chrono::milliseconds(context_.options.tiering.task_interval_ms);
+  return status_.bucket().ok() ? interval : std::min(interval, kBucketRetryInterval);
+}
+
+Duration TieringService::step() {
+  const MutexLock one(step_mutex_);
+  if (is_stopped_ || context_.options.read_only) {
+    return std::chrono::hours(1);
+  }
+  if (todo_.empty()) {
+    const MonotonicTime now = context_.clock.monotonic();
+    if (!owner()) {
+      return kTopicChangeDelay;
+    }
+    const Duration interval = topics_seen_ == cache_.generation()
+                                  ? round_interval()
+                                  : std::min(round_interval(), kTopicChangeDelay);
+    if (!round_began_ || *round_began_ + interval <= now) {
+      begin_round();
+      return Duration::zero();
+    }
+    if (again_.empty()) {
+      return *round_began_ + interval - now;
+    }
+    todo_ = std::exchange(again_, {});
+  }
+  take_turn();
+  return Duration::zero();
+}
+
+Status TieringService::run_now() {
+  const MutexLock one(step_mutex_);
+  if (is_stopped_ || !owner()) {
+    return {};
+  }
+  begin_round();
+  while (!is_stopped_ && !(todo_.empty() && again_.empty())) {
+    if (todo_.empty()) {
+      todo_ = std::exchange(again_, {});
+    }
+    take_turn();
+  }
+  return first_error_;
+}
+
+std::vector<TieringService::Target> TieringService::targets(const RemoteCheckpoint& known) const {
+  std::vector<Target> all;
+  cache_.read([&](const MetadataImage& image) {
+    for (const auto& [name, topic] : image.topics()) {
+      const bool is_tiered = is_tiered_topic(topic.config);
+      const auto first = known.partitions.lower_bound({topic.id, PartitionId(0)});
+      if (!is_tiered && (first == known.partitions.end() || first->first.first != topic.id)) {
+        continue;
+      }
+      const auto facts = std::make_shared<TieredTopic>(TieredTopic{topic.partitions, topic.config});
+      for (const TopicPartition& partition : context_.hosted_partitions(image, topic)) {
+        if (is_tiered || known.partitions.contains({topic.id, partition.partition})) {
+          all.push_back({partition, topic.id, facts});
+        }
+      }
+    }
+  });
+  return all;
+}
+
+void TieringService::begin_round() {
+  topics_seen_ = cache_.generation();
+  todo_.clear();
+  again_.clear();
+  first_error_ = Status();
+  reader_->drop_unused();
+  const RemoteCheckpoint known = logs_.remote_offsets().snapshot();
+  const std::vector<Target> all = targets(known);
+  if (bucket_.is_configured() || !all.empty() || !known.partitions.empty()) {
+    check_bucket();
+  } else {
+    status_.set_bucket({});  // nothing needs it
+  }
+  if (shared_ != nullptr) {
+    find_led(all);
+    find_deleted(known);
+  }
+  round_began_ = context_.clock.monotonic();
+}
+
+void TieringService::check_bucket() {
+  const std::optional<std::string> name = owner();
+  bool is_new = false;
+  Status status = store_status();
+  if (status.ok()) {
+    status = name ? bucket_.check(*name, shared_->rng, &is_new)
+                  : Error(Errc::kUnavailable, "this node is not registered with the controller");
+  }
+  if (is_new) {
+    // The bucket may have been emptied, so what is known of its manifests no longer counts.
+    for (auto& [key, led] : led_) {
+      led.tiering->forget_manifest();
+    }
+  }
+  if (!is_stopped_) {
+    status_.set_bucket(status);
+  }
+  first_error_ = first_error_.ok() ? status : first_error_;
+}
+
+void TieringService::find_led(const std::vector<Target>& all) {
+  std::map<PartitionKey, Led> former = std::exchange(led_, {});
+  for (const Target& target : all) {
+    const PartitionKey key{target.topic_id, target.name.partition};
+    if (auto kept = former.find(key); kept != former.end() && kept->second.tiering->is_leader()) {
+      led_[key] = {std::move(kept->second.tiering), target.topic};
+      former.erase(kept);
+      continue;
+    }
+    if (!logs_.remote_offsets().extent(key)->get() &&
+        !path_exists(context_.files, context_.partition_folder(target.name))) {
+      continue;  // it has never had a record
+    }
+    const Result<std::shared_ptr<Partition>> log = logs_.partition(target.name);
+    const std::optional<LeaderEpoch> epoch = log.ok() ? (*log)->leading_epoch() : std::nullopt;
+    if (epoch && (*log)->options().topic_id == target.topic_id) {
+      led_[key] = {std::make_unique<PartitionTiering>(*shared_, *log, *epoch), target.topic};
+    }
+  }
+  for (const auto& [key, led] : former) {
+    status_.remove(key);
+  }
+  for (const auto& [key, led] : led_) {
+    led.tiering->roll_if_due().ignore("its turn meets the same error, or the next round rolls it");
+    todo_.push_back(key);
+  }
+}
+
+// `known` is older than the image, so a topic that the image lacks was deleted.
+void TieringService::find_deleted(const RemoteCheckpoint& known) {
+  for (const auto& item : known.partitions) {
+    const PartitionKey& key = item.first;
+    const bool is_deleted = cache_.read([&](const MetadataImage& image) {
+      const TopicImage* const topic = image.find(key.first);
+      const PartitionImage* const state =
+          topic == nullptr ? nullptr : image.partition({topic->name, key.second});
+      if (state != nullptr && !context_.hosts(*state)) {
+        logs_.remote_offsets().extent(key)->assign(std::nullopt);  // its replicas take over
+      }
+      return topic == nullptr;
+    });
+    if (is_deleted && deleted_.try_emplace(key, MonotonicTime::min()).first->second <=
+                          context_.clock.monotonic()) {
+      todo_.push_back(key);
+    }
+  }
+}
+
+// --- Turns
+
+void TieringService::take_turn() {
+  const PartitionKey key = todo_.front();
+  todo_.pop_front();
+  if (const auto led = led_.find(key); led != led_.end() && led->second.tiering->is_leader()) {
+    const TopicPartition& name = led->second.tiering->log().options().name;
+    const Status status = tier(key, led->second);
+    status_.set_progress(key, name, led->second.tiering->progress());
+    report(key, name, led->second.tiering->is_leader() ? status : Status());
+  } else if (deleted_.contains(key) && status_.bucket().ok()) {
+    report(key, {"deleted topic " + key.first.to_string(), key.second}, purge(key));
+    if (!deleted_.contains(key)) {
+      status_.remove(key);
+    }
+  }
+}
+
+Status TieringService::tier(const PartitionKey& key, Led& led) {
+  const Result<bool> more =
+      status_.bucket().ok() ? led.tiering->synchronize(*led.topic) : Result<bool>(false);
+  if (more.ok() && *more) {
+    again_.push_back(key);
+  }
+  const Status trimmed = led.tiering->trim_local();
+  return more.ok() ? trimmed : more.status();
+}
+
+Status TieringService::purge(const PartitionKey& key) {
+  WEIR_TRY_ASSIGN(
+      const bool had_objects,
+      remove_partition_objects(shared_->store, key.first, key.second, context_.clock.now()));
+  if (had_objects) {
+    deleted_[key] =
+        context_.clock.monotonic() + std::min(kPurgeRecheckInterval, shared_->sweep_interval);
+    return {};
+  }
+  deleted_.erase(key);
+  logs_.remote_offsets().extent(key)->assign(std::nullopt);
+  return {};
+}
+
+void TieringService::report(const PartitionKey& key, const TopicPartition& name,
+                            const Status& status) {
+  if (is_stopped_ || is_overtaken(status)) {
+    return;
+  }
+  if (!status.ok()) {
+    first_error_ = first_error_.ok() ? status : first_error_;
+    if (status_.bucket().ok()) {
+      check_bucket();  // an outage is reported once, and spares the other partitions their timeouts
+    }
+  }
+  if (status_.bucket().ok()) {
+    status_.set_partition(key, name, status);
+  }
+}
+
+// A truncation pauses the cleaner too, and follows the end of the leadership.
+Status TieringService::delete_below(Partition& log, LeaderEpoch epoch, Offset end,
+                                    PartitionTiering::Scope scope) {
+  const PartitionView::OpenOptions& options = log.options();
+  const ReaderGate::Reading admitted = replicas_.admit_background_step();
+  return cleaning_.cleaner().while_paused(
+      {options.topic_id, options.name.partition}, [&]() -> Status {
+        if (log.leading_epoch() != epoch) {
+          return Error(Errc::kClosed, fmt::format("leader epoch {} of {} has ended", epoch.value(),
+                                                  options.name.to_string()));
+        }
+        return scope == PartitionTiering::Scope::kAllCopies ? checkpointer_.delete_records(log, end)
+                                                            : checkpointer_.delete_local(log, end);
+      });
+}
+
+// --- Status
+
+std::string TieringService::problems() const {
+  return status_.problems(reader_->stats());
+}
+
+void TieringService::collect(std::vector<MetricSample>& samples) const {
+  if (bucket_.store().ok() || !problems().empty()) {
+    status_.collect(reader_->stats(), samples);
+  }
+}
+
+}  // namespace weir::log

@@ -1,0 +1,55 @@
+#include "log/storage/tiering/object_removal.h"
+
+#include "log/storage/remote/bucket.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+
+namespace weir::log {
+namespace {
+
+bool is_segment_object(const ObjectInfo& object) {
+  return object.key.ends_with(".log") || object.key.ends_with(".meta");
+}
+
+}  // namespace
+
+Status remove_unreferenced(ObjectStore& store, const Manifest& manifest,
+                           const std::vector<ObjectInfo>& listed) {
+  std::set<std::string> named;
+  for (const RemoteSegment& segment : manifest.segments) {
+    named.insert(segment_log_key(manifest, segment));
+    named.insert(segment_meta_key(manifest, segment));
+  }
+  for (const ObjectInfo& object : listed) {
+    if (is_segment_object(object) && !named.contains(object.key)) {
+      WEIR_TRY(store.remove(object.key));
+    }
+  }
+  return {};
+}
+
+Result<bool> remove_partition_objects(ObjectStore& store, const Uuid& topic_id,
+                                      PartitionId partition, Timestamp now) {
+  WEIR_TRY_ASSIGN(const std::vector<std::string> topics,
+                  store.list_folders(std::string(kTopicsPrefix)));
+  const auto topic = std::ranges::find_if(
+      topics,
+      [suffix = "-" + topic_id.to_string()](const auto& name) { return name.ends_with(suffix); });
+  if (topic == topics.end()) {
+    return false;
+  }
+  const std::string prefix = fmt::format("{}{}/{}/", kTopicsPrefix, *topic, partition.value());
+  WEIR_TRY(store.abort_uploads(prefix, now));
+  WEIR_TRY_ASSIGN(std::vector<ObjectInfo> objects, list_objects(store, prefix));
+  // The manifest first, so that it never names a missing object.
+  std::ranges::partition(objects, std::not_fn(is_segment_object));
+  for (const ObjectInfo& object : objects) {
+    WEIR_TRY(store.remove(object.key));
+  }
+  return !objects.empty();
+}
+
+}  // namespace weir::log

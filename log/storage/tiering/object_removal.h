@@ -1,0 +1,19 @@
+#pragma once
+
+#include "log/storage/remote/manifest.h"
+
+#include <vector>
+
+namespace weir::log {
+
+// Removes the segment objects in `listed` that `manifest` does not name.
+// Requires: the caller listed them first, and then wrote `manifest`. Every upload that was under
+// way has thereby lost its chance to commit.
+Status remove_unreferenced(ObjectStore& store, const Manifest& manifest,
+                           const std::vector<ObjectInfo>& listed);
+
+// Removes the objects of one partition of a deleted topic. Returns whether there were any.
+Result<bool> remove_partition_objects(ObjectStore& store, const Uuid& topic_id,
+                                      PartitionId partition, Timestamp now);
+
+}  // namespace weir::log
