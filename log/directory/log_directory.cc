@@ -26,6 +26,7 @@ LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& o
                                                             checkpointer_)) {}
 
 LogDirectory::~LogDirectory() {
+  tiering_.stop();
   scrubbing_.stop();
   cleaning_.stop();
   controller_.abandon();
@@ -44,6 +45,7 @@ Result<std::unique_ptr<LogDirectory>> LogDirectory::open(const std::string& path
 
 Status LogDirectory::start() {
   WEIR_TRY_ASSIGN(lock_, claim_directory(context_));
+  WEIR_TRY(tiering_.open());
   WEIR_TRY(DirectoryRecovery(context_, cache_, logs_, checkpointer_, folders_,
                              {controller_, metadata_store_})
                .run());
@@ -90,8 +92,10 @@ Status LogDirectory::delete_records(const TopicPartition& name, Offset before) {
 Status LogDirectory::clean_now() {
   WEIR_TRY(context_.check_writable("clean the log"));
   WEIR_TRY(checkpoint());
+  const Status tiered = tiering_.run_now();
   const ReaderGate::Reading admitted = replica_store_.admit_background_step();
-  return cleaning_.cleaner().clean_now();
+  WEIR_TRY(cleaning_.cleaner().clean_now());
+  return tiered;
 }
 
 Status LogDirectory::compact_topic(const std::string& name) {
@@ -119,6 +123,7 @@ Status LogDirectory::checkpoint() {
 }
 
 Status LogDirectory::close() {
+  tiering_.stop();
   scrubbing_.stop();
   cleaning_.stop();
   const MutexLock lock(checkpoint_or_close_mutex_);

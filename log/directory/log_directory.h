@@ -13,6 +13,7 @@
 #include "log/directory/metadata_store.h"
 #include "log/directory/replica_store.h"
 #include "log/directory/scrub_service.h"
+#include "log/directory/tiering_service.h"
 #include "log/directory/topic_folders.h"
 #include "log/format/metadata/acl.h"
 
@@ -48,6 +49,7 @@ class LogDirectory {
   ~LogDirectory();
 
   Result<TopicDescription> create_topic(const TopicSpec& spec) {
+    WEIR_TRY(tiering_.check_may_enable(spec.name, spec.config));
     return controller_.create_topic(spec);
   }
   std::vector<TopicDescription> list_topics() { return cache_.list_topics(); }
@@ -58,6 +60,7 @@ class LogDirectory {
   }
   Status alter_topic(const std::string& name, const TopicConfig& set,
                      const std::vector<std::string>& remove) {
+    WEIR_TRY(tiering_.check_may_enable(name, set));
     return controller_.alter_topic(name, set, remove);
   }
   // The values are not validated; see parse_default_settings().
@@ -80,7 +83,12 @@ class LogDirectory {
   // The cluster.id of meta.properties.
   std::string cluster_id() const { return context_.start.cluster_id; }
 
-  // Opens it on demand. Errors: kUnknownTopic, or the partition's recovery error.
+  // The partition as clients see it, with its tiered records. Errors: as partition().
+  Result<std::shared_ptr<PartitionView>> view(const TopicPartition& name) {
+    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> log, partition(name));
+    return tiering_.view(std::move(log));
+  }
+  // The local log, opened on demand. Errors: kUnknownTopic, or the partition's recovery error.
   Result<std::shared_ptr<Partition>> partition(const TopicPartition& name) {
     return logs_.partition(name);
   }
@@ -106,6 +114,8 @@ class LogDirectory {
   // metadata and only replicas write, so the corresponding methods of this class fail.
   MetadataStore& metadata_store() { return metadata_store_; }
   ReplicaStore& replica_store() { return replica_store_; }
+  TieringService& tiering() { return tiering_; }
+  const TieringService& tiering() const { return tiering_; }
 
   // What recovery found at startup.
   RecoveryResult recovery() const;
@@ -135,7 +145,9 @@ class LogDirectory {
   // In a read-only process, these catch up with the writer's metadata and with one partition. In a
   // writer they do nothing.
   Status refresh() { return read_only() ? controller_.catch_up() : Status(); }
-  Status refresh_partition(Partition& partition) { return logs_.refresh(partition); }
+  Status refresh_partition(Partition& partition) {
+    return read_only() ? tiering_.refresh(partition) : Status();
+  }
 
   // Flushes the segments that the write-ahead log covers and writes the checkpoint files, which
   // shortens recovery. Errors: kNoSpace (try again), kIo (the directory accepts no more appends).
@@ -193,6 +205,7 @@ class LogDirectory {
   LocalController controller_;
   ReplicaStore replica_store_;
   MetadataStore metadata_store_;
+  TieringService tiering_{context_, cache_, logs_, checkpointer_, cleaning_, replica_store_};
   InternalTopics internal_topics_;
   Transactions transactions_;
   const std::unique_ptr<DirectoryCoordinators> coordinators_;

@@ -4,6 +4,7 @@
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/cleaner.h"
 #include "log/directory/scrubber.h"
+#include "log/directory/tiering_options.h"
 #include "log/format/metadata/partition_image.h"
 #include "log/storage/partition/partition.h"
 #include "log/storage/wal/write_ahead_log.h"
@@ -37,6 +38,7 @@ struct LogDirectoryOptions {
   WalOptions wal;
   ScrubOptions scrub;
   CleanerOptions cleaner;
+  TieringOptions tiering = {};
   // How long a metadata change waits to become durable. After a timeout the outcome is unknown: the
   // change takes effect if it becomes durable later.
   Duration metadata_timeout = std::chrono::seconds(30);

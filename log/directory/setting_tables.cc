@@ -9,6 +9,7 @@ namespace {
 template <class Options, class Visit>
 void for_each_setting_table(Options& options, const Visit& visit) {
   // One line for each table.
+  visit(tiering_properties(), options.tiering);
   visit(modern_group_properties(), options.groups.groups.modern);
 }
 

@@ -4,7 +4,9 @@
 #include "log/coordinator/share/share_state.h"
 #include "log/directory/directory_layout.h"
 #include "log/format/metadata/config_records.h"
+#include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
+#include "log/storage/tiering/tiering_rules.h"
 
 #include <weir/runtime/logger.h>
 
@@ -224,6 +226,8 @@ PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& 
   WEIR_TRY(check_topic_spec(spec));
   WEIR_TRY(check_name_is_free(image, spec.name));
   WEIR_TRY(check_nodes_understand(image.features(), spec.name, spec.config));
+  WEIR_TRY(check_tiering_change(spec.name, {},
+                                with_defaults(spec.name, spec.config, image.topic_defaults())));
   WEIR_TRY_ASSIGN(const std::vector<PartitionImage> partitions, place(spec.partitions));
   std::vector<MetadataRecord> records{TopicMetadataRecord{spec.name, id}};
   for (const auto& [key, value] : spec.config) {
@@ -270,6 +274,9 @@ PlannedRecords plan_topic_change(const Features& features, const TopicImage& top
                                  const TopicConfig& set, const std::vector<std::string>& remove) {
   WEIR_TRY(check_config_change(topic, set, remove));
   WEIR_TRY(check_nodes_understand(features, topic.name, set));
+  TopicConfig after = changed_config(topic, set, remove);
+  after.merge(topic.inherited_config());
+  WEIR_TRY(check_tiering_change(topic.name, topic.config, after));
   std::vector<MetadataRecord> records;
   const auto add = [&](const std::string& key, const std::optional<std::string>& value) {
     const auto changes = config_records(topic.name, topic.config, key, value);

@@ -2,6 +2,7 @@
 
 #include "log/coordinator/group/consumer_protocol.h"
 #include "log/directory/directory_share_groups.h"
+#include "log/storage/partition/await.h"
 
 #include <fmt/core.h>
 
@@ -38,13 +39,13 @@ Result<std::shared_ptr<Partition>> EmbeddedAdmin::open(const TopicPartition& par
 
 Result<PartitionOffsets> EmbeddedAdmin::offsets(const TopicPartition& partition) {
   WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> log, open(partition));
-  return log->offsets();
+  return directory_.tiering().view(log)->offsets();
 }
 
 Result<std::optional<Offset>> EmbeddedAdmin::offset_for_time(const TopicPartition& partition,
                                                              Timestamp time) {
   WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> log, open(partition));
-  return log->offset_for_time(time);
+  return await_offset_for_time(directory_.tiering().view(log), time, std::chrono::minutes(1));
 }
 
 Result<std::optional<Offset>> EmbeddedAdmin::epoch_end_offset(const TopicPartition& partition,

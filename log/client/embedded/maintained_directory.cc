@@ -133,6 +133,7 @@ void MaintainedDirectory::start(bool has_coordinators) {
     scrubber_.start(executor, milliseconds(options_.initial_task_delay_ms));
   }
   cleaner_.start(executor, milliseconds(options_.initial_task_delay_ms));
+  tiering_.emplace(*directory_, executor, [this] { return awaits_defaults(); });
   if (has_coordinators) {
     transaction_timers_.start(executor, milliseconds(options_.transaction_abort_interval_ms));
     offset_expiry_.start(executor, milliseconds(options_.offsets_check_interval_ms));
@@ -179,6 +180,7 @@ Duration MaintainedDirectory::check_offsets() {
 
 // Checkpoints stop last: the others write to the log, and may need the room that one frees.
 void MaintainedDirectory::stop_background() {
+  tiering_.reset();
   for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,
                                    &group_timers_, &checkpoints_}) {
     task->stop();

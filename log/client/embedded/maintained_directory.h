@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/client/embedded/periodic_task.h"
+#include "log/client/embedded/tiering_task.h"
 #include "log/directory/log_directory.h"
 #include "log/format/metadata/topic_defaults.h"
 
@@ -59,6 +60,7 @@ class MaintainedDirectory {
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
   PeriodicTask group_timers_{[this] { return run_coordinators(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};
+  std::optional<TieringTask> tiering_;
 
   // Destroyed first: until it is gone it may ask for a checkpoint.
   std::unique_ptr<LogDirectory> directory_;

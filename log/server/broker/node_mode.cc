@@ -78,8 +78,6 @@ class NodeMode final : public Mode {
     return node_.replicas().delete_records(name, before);
   }
 
-
-
   NodeId node_id() const override { return node_.context().id(); }
   std::string cluster_id() const override { return node_.context().directory.cluster_id(); }
   const MetadataCache& metadata() const override { return metadata_; }
@@ -203,6 +201,12 @@ class NodeMode final : public Mode {
 
   void create_topic(const TopicSpec& spec, const std::vector<NodeIds>& assignment, Options options,
                     OutcomeCallback done) override {
+    const Status has_bucket =
+        node_.context().directory.tiering().check_may_enable(spec.name, spec.config);
+    if (!has_bucket.ok()) {
+      done(outcome_of(has_bucket));
+      return;
+    }
     node_.controller().create_topic(spec, assignment, options, forward_outcome(std::move(done)));
   }
   void grow_topic(const std::string& name, std::int32_t count,
@@ -217,6 +221,12 @@ class NodeMode final : public Mode {
   }
   void alter_topic(const std::string& name, const ConfigChanges& changes, Options options,
                    OutcomeCallback done) override {
+    const Status has_bucket =
+        node_.context().directory.tiering().check_may_enable(name, changes.set);
+    if (!has_bucket.ok()) {
+      done(outcome_of(has_bucket));
+      return;
+    }
     node_.controller().alter_topic(name, changes.set, changes.remove, options,
                                    forward_outcome(std::move(done)));
   }

@@ -15,10 +15,10 @@ class StandaloneMode final : public Mode {
   explicit StandaloneMode(LogDirectory& directory) : directory_(directory) {}
 
   Result<Replica> open(const TopicPartition& name, PartitionUse use) override {
-    WEIR_TRY_ASSIGN(std::shared_ptr<PartitionView> partition,
+    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> partition,
                     use == PartitionUse::kAppend ? directory_.partition_for_append(name)
                                                  : directory_.partition(name));
-    return Replica{std::move(partition)};
+    return Replica{directory_.tiering().view(std::move(partition))};
   }
 
   // The first append creates the folder.
@@ -34,8 +34,6 @@ class StandaloneMode final : public Mode {
   Status delete_records(const TopicPartition& name, Offset before) override {
     return directory_.delete_records(name, before);
   }
-
-
 
   NodeId node_id() const override { return kNodeId; }
   std::string cluster_id() const override { return directory_.cluster_id(); }

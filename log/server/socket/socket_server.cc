@@ -21,7 +21,7 @@ std::string directory_problems(const LogDirectory& directory) {
   for (const QuarantinedRange& range : directory.quarantined_ranges()) {
     problems += fmt::format("{} is damaged: {}\n", range.file, range.what);
   }
-  return problems;
+  return problems + directory.tiering().problems();
 }
 
 }  // namespace
@@ -73,6 +73,7 @@ Status SocketServer::serve(ClusterNode* cluster, std::function<std::string()> pr
   config_.broker.cluster = cluster;
   own_metrics_ = metrics_.add([this, cluster](std::vector<MetricSample>& samples) {
     connections_.collect(samples);
+    directory_.tiering().collect(samples);
     if (cluster != nullptr) {
       cluster->collect(samples);
     }
