@@ -1,3 +1,4 @@
+#include "log/format/metadata/features.h"
 #include "log/format/protocol/error_codes.h"
 #include "log/format/protocol/requests.h"
 #include "log/server/broker/broker.h"
@@ -19,9 +20,27 @@ bool is_software_label(std::string_view text) {
                              [&](char c) { return is_alphanumeric(c) || c == '.' || c == '-'; });
 }
 
+void add_features(const Features* finalized, std::int16_t version,
+                  protocol::ApiVersionsResponse& response) {
+  for (const AdvertisedFeature& feature :
+       advertised_features(finalized != nullptr ? *finalized : Features())) {
+    const std::string name(feature.name);
+    // Java clients before 3.9 refuse a minimum of 0 (KAFKA-17011).
+    if (feature.supported_min > 0 || version >= 4) {
+      response.supported_features.push_back({name, feature.supported_min, feature.supported_max});
+    }
+    if (finalized != nullptr && feature.level > 0) {
+      response.finalized_features.push_back({name, feature.level, feature.level});
+    }
+  }
+  if (finalized != nullptr) {
+    response.finalized_features_epoch = finalized->epoch;
+  }
+}
+
 }  // namespace
 
-Reply reply_api_versions(const protocol::RequestFrame& request) {
+Reply reply_api_versions(const protocol::RequestFrame& request, const Features* finalized) {
   constexpr protocol::MessageInfo kSelf = protocol::ApiVersionsRequest::kInfo;
   protocol::ApiVersionsResponse response;
   if (!kSelf.has(request.version)) {
@@ -43,6 +62,7 @@ Reply reply_api_versions(const protocol::RequestFrame& request) {
       response.api_keys.push_back(
           {api.key, is_produce ? std::int16_t{0} : api.version_min, api.version_max});
     }
+    add_features(finalized, request.version, response);
   }
   return {protocol::encode_response(response, request.version, request.correlation_id), {}};
 }

@@ -1,5 +1,7 @@
 #include "log/server/broker/consumer_read.h"
 
+#include "log/server/broker/wire_errors.h"
+
 #include <algorithm>
 #include <optional>
 #include <utility>
@@ -62,6 +64,10 @@ Result<FetchResult> read_for_consumer(PartitionView& log, Offset from, std::size
     }
     next = result.next_offset;
   }
+}
+
+std::int16_t read_failure_code(const Error& failure) {
+  return failure.code() == Errc::kUnavailable ? error::kKafkaStorageError : storage_code(failure);
 }
 
 }  // namespace weir::log::broker

@@ -11,4 +11,7 @@ namespace weir::log::broker {
 Result<FetchResult> read_for_consumer(PartitionView& log, Offset from, std::size_t bytes_max,
                                       FetchIsolation isolation);
 
+// The error code for a read or a time lookup that failed. An outage of the bucket is retriable.
+std::int16_t read_failure_code(const Error& failure);
+
 }  // namespace weir::log::broker

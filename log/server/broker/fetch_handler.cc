@@ -16,18 +16,27 @@ std::size_t byte_limit(std::int32_t value) {
   return static_cast<std::size_t>(std::max(value, 0));
 }
 
+constexpr std::int16_t kTopicIdsSince = 13;
+
 class FetchWait final : public Wait {
  public:
-  FetchWait(const FetchRequest& request, Call& call, std::size_t bytes_max, FetchMemory& memory)
+  // `session` may be null.
+  FetchWait(const FetchRequest& request, Call& call, std::shared_ptr<FetchSession> session,
+            std::size_t bytes_max, FetchMemory& memory)
       : responder_(std::move(call.responder)),
+        session_(std::move(session)),
+        is_incremental_(!FetchSession::is_full(request)),
         memory_(memory),
         bytes_min_(byte_limit(request.min_bytes)),
-        bytes_max_(std::min(bytes_max, byte_limit(request.max_bytes))),
+        bytes_max_(
+            std::min({bytes_max, byte_limit(request.max_bytes), call.frame.fetch_bytes_max})),
         is_committed_(request.isolation_level == 1),
         rack_(request.rack_id) {
-    response_.responses.reserve(request.topics.size());
+    const auto cached = is_incremental_ ? session_->topics() : std::vector<FetchRequest::Topic>();
+    const std::vector<FetchRequest::Topic>& topics = is_incremental_ ? cached : request.topics;
+    response_.responses.reserve(topics.size());
     std::set<const PartitionView*> seen;
-    for (const FetchRequest::Topic& topic : request.topics) {
+    for (const FetchRequest::Topic& topic : topics) {
       add_topic(topic, call, seen);
     }
   }
@@ -56,6 +65,9 @@ class FetchWait final : public Wait {
       }
       return false;
     }
+    if (session_ != nullptr) {
+      session_->finish(response_, is_incremental_);
+    }
     Reply reply = responder_.encode(response_);
     memory_.count(reply.frame.front().owner, bytes_);
     responder_.send(std::move(reply));
@@ -73,19 +85,31 @@ class FetchWait final : public Wait {
                  std::set<const PartitionView*>& seen) {
     FetchResponse::Entry& entry = response_.responses.emplace_back();
     entry.topic = topic.topic;
+    entry.topic_id = topic.topic_id;
     entry.partitions.reserve(topic.partitions.size());
-    const bool is_allowed = call.access.allows_topic(Operation::kRead, topic.topic);
+    const bool has_id = call.version >= kTopicIdsSince;
+    const Result<std::string> name =
+        has_id ? call.session.partitions.name_of(topic.topic_id) : Result<std::string>(topic.topic);
+    std::int16_t refusal = error::kNone;
+    if (!name.ok()) {
+      const bool is_unknown = name.error().code() == Errc::kUnknownTopic;
+      refusal = is_unknown ? error::kUnknownTopicId : storage_code(name.error());
+    } else if (!call.access.allows_topic(Operation::kRead, *name)) {
+      refusal = error::kTopicAuthorizationFailed;
+    }
     // KIP-392. Only a client with a rack is ever sent to a follower. Any other one that asks a
     // follower has outdated metadata.
     const PartitionUse use = rack_.empty() ? PartitionUse::kLeader : PartitionUse::kAnyReplica;
     for (const FetchRequest::Partition& asked : topic.partitions) {
       FetchResponse::Partition& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition;
-      if (!is_allowed) {
-        fail(result, error::kTopicAuthorizationFailed);
-      } else if (auto opened = call.session.partitions.open(topic.topic, asked.partition, use);
+      if (refusal != error::kNone) {
+        fail(result, refusal);
+      } else if (auto opened = call.session.partitions.open(*name, asked.partition, use);
                  !opened.ok()) {
         fail(result, storage_code(opened.error()));
+      } else if (has_id && opened->log->options().topic_id != topic.topic_id) {
+        fail(result, error::kInconsistentTopicId);
       } else if (seen.insert(opened->log.get()).second) {
         sources_.push_back({*std::move(opened), asked, &result});
       } else {
@@ -169,11 +193,8 @@ class FetchWait final : public Wait {
         *source.replica.log, Offset(source.asked.fetch_offset), limit,
         is_committed_ ? FetchIsolation::kCommitted : FetchIsolation::kHighWatermark);
     if (!fetched.ok()) {
-      // Consumers give up on CORRUPT_MESSAGE, but another replica can repair the damage.
-      const ReplicaView* const view = source.replica.view;
-      const bool is_repairable =
-          fetched.error().code() == Errc::kCorrupt && view != nullptr && view->has_other_replicas();
-      return is_repairable ? error::kKafkaStorageError : storage_code(fetched.error());
+      return is_download_pending(fetched.error()) ? error::kNone
+                                                  : failure_code(source, fetched.error());
     }
     // Only the first batch of a response may exceed the limits.
     if (bytes_ > 0 && !fetched->batches.empty() && fetched->batches[0].bytes.bytes.size() > limit) {
@@ -183,6 +204,14 @@ class FetchWait final : public Wait {
     }
     take(*fetched, *source.result);
     return error::kNone;
+  }
+
+  // Consumers give up on CORRUPT_MESSAGE, but another replica can repair the damage.
+  static std::int16_t failure_code(const Source& source, const Error& failure) {
+    const ReplicaView* const view = source.replica.view;
+    const bool is_repairable =
+        failure.code() == Errc::kCorrupt && view != nullptr && view->has_other_replicas();
+    return is_repairable ? error::kKafkaStorageError : read_failure_code(failure);
   }
 
   void take(FetchResult& fetched, FetchResponse::Partition& result) {
@@ -202,6 +231,8 @@ class FetchWait final : public Wait {
   }
 
   const Responder responder_;
+  const std::shared_ptr<FetchSession> session_;
+  const bool is_incremental_;
   FetchMemory& memory_;
   const std::size_t bytes_min_;
   const std::size_t bytes_max_;
@@ -220,12 +251,13 @@ class FetchWait final : public Wait {
 }  // namespace
 
 void FetchHandler::fetch(const FetchRequest& request, Call& call) const {
-  // Epochs 0 and -1 ask for a full fetch. Session ID 0 in the response declines a session.
-  if (request.session_epoch != 0 && request.session_epoch != -1) {
-    call.responder.send(FetchResponse{.error_code = error::kFetchSessionIdNotFound});
+  const auto [code, session] = FetchSession::enter(request, call.version >= kTopicIdsSince,
+                                                   sessions_, call.session.fetch_session);
+  if (code != error::kNone) {
+    call.responder.send(FetchResponse{.error_code = code});
     return;
   }
-  auto wait = std::make_unique<FetchWait>(request, call, bytes_max_, memory_);
+  auto wait = std::make_unique<FetchWait>(request, call, session, bytes_max_, memory_);
   std::vector<std::shared_ptr<PartitionView>> partitions = wait->partitions();
   call.session.waits.add(std::move(wait), std::move(partitions),
                          std::chrono::milliseconds(request.max_wait_ms));

@@ -2,11 +2,12 @@
 
 #include "log/server/broker/call.h"
 #include "log/server/broker/fetch_memory.h"
+#include "log/server/broker/fetch_session.h"
 
 namespace weir::log::broker {
 
-// Fetch, without fetch sessions. A response refers to the stored batches and does not copy them.
-// A waiting fetch holds no records.
+// Fetch. A response refers to the stored batches and does not copy them. A waiting fetch holds no
+// records.
 class FetchHandler {
  public:
   explicit FetchHandler(const BrokerOptions& options)
@@ -17,6 +18,7 @@ class FetchHandler {
  private:
   const std::size_t bytes_max_;
   mutable FetchMemory memory_;
+  const std::shared_ptr<FetchSessionBudget> sessions_ = std::make_shared<FetchSessionBudget>();
 };
 
 }  // namespace weir::log::broker

@@ -1,5 +1,6 @@
 #include "log/server/broker/metadata_handler.h"
 
+#include "log/directory/metadata_cache.h"
 #include "log/server/broker/broker_list.h"
 #include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
@@ -66,10 +67,14 @@ struct TopicDescriber {
   bool includes_operations = false;
 
   void describe(MetadataResponse::Topic& result) const {
-    const auto topic = visible_topic(topology, access, result.name, result.error_code);
+    const auto topic = result.name
+                           ? visible_topic(topology, access, *result.name, result.error_code)
+                           : visible_topic_by_id(result);
     if (!topic) {
       return;
     }
+    result.name = topic->name;
+    result.topic_id = topic->id;
     result.is_internal = topic->internal;
     std::int32_t index = 0;
     for (const PartitionImage& state : topology.partitions(*topic, 0, topic->partitions)) {
@@ -80,8 +85,28 @@ struct TopicDescriber {
       result.error_code = error::kLeaderNotAvailable;  // it was deleted meanwhile
     } else if (includes_operations) {
       result.topic_authorized_operations =
-          access.allowed_operations(ResourceType::kTopic, result.name);
+          access.allowed_operations(ResourceType::kTopic, topic->name);
     }
+  }
+
+  // An error does not reveal the topic's name.
+  std::optional<TopicDescription> visible_topic_by_id(MetadataResponse::Topic& result) const {
+    const bool has_caught_up = topology.has_caught_up();
+    const std::string name = topology.metadata().read([&result](const MetadataImage& image) {
+      const TopicImage* const found = image.find(result.topic_id);
+      return found == nullptr ? std::string() : found->name;
+    });
+    result.error_code = has_caught_up ? error::kUnknownTopicId : error::kLeaderNotAvailable;
+    if (name.empty()) {
+      return std::nullopt;
+    }
+    auto topic = visible_topic(topology, access, name, result.error_code);
+    if (topic ? topic->id != result.topic_id
+              : result.error_code == error::kUnknownTopicOrPartition) {
+      result.error_code = error::kUnknownTopicId;  // it was deleted meanwhile
+      return std::nullopt;
+    }
+    return topic;
   }
 
   // Another client may have created the topic first.
@@ -95,11 +120,17 @@ struct TopicDescriber {
   }
 };
 
+// Each result has a name or an ID. If the request gives both, the ID counts.
 std::vector<MetadataResponse::Topic> requested_topics(const protocol::MetadataRequest& request) {
   std::vector<MetadataResponse::Topic> topics;
-  std::set<std::string_view> seen;
+  std::set<std::string_view> names;
+  std::set<Uuid> ids;
   for (const auto& topic : *request.topics) {
-    if (seen.insert(topic.name).second) {
+    if (!topic.name || !topic.topic_id.is_zero()) {
+      if (ids.insert(topic.topic_id).second) {
+        topics.push_back({.topic_id = topic.topic_id});
+      }
+    } else if (names.insert(*topic.name).second) {
       topics.push_back({.name = topic.name});
     }
   }
@@ -140,10 +171,10 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
   for (MetadataResponse::Topic& topic : response.topics) {
     describer.describe(topic);
     if (!may_create || topic.error_code != error::kUnknownTopicOrPartition ||
-        is_internal_topic(topic.name)) {
+        is_internal_topic(*topic.name)) {
       continue;
     }
-    if (!call.access.allows_creating_topic(topic.name)) {
+    if (!call.access.allows_creating_topic(*topic.name)) {
       topic.error_code = error::kTopicAuthorizationFailed;
       continue;
     }
@@ -151,7 +182,7 @@ void MetadataHandler::metadata(const protocol::MetadataRequest& request, Call& c
       topic.error_code = error::kLeaderNotAvailable;
       continue;
     }
-    mode_.create_topic({.name = topic.name, .partitions = options_.default_partitions}, {},
+    mode_.create_topic({.name = *topic.name, .partitions = options_.default_partitions}, {},
                        {.timeout = std::chrono::seconds(1)},
                        reply.expect<Outcome>([describer, &topic](const Outcome& created) {
                          describer.describe_created(created, topic);

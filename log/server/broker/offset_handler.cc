@@ -1,72 +1,44 @@
 #include "log/server/broker/offset_handler.h"
 
 #include "log/directory/topic_rules.h"
-#include "log/format/record/batch_decoder.h"
 #include "log/server/broker/epoch_lookup.h"
+#include "log/server/broker/offset_lookup.h"
 
 #include <algorithm>
+#include <chrono>
+#include <set>
 
 namespace weir::log::broker {
 namespace {
 
-using protocol::ListOffsetsRequest;
-using protocol::ListOffsetsResponse;
+// Replies when no lookup waits for a download from the bucket.
+class ListOffsetsWait final : public Wait {
+ public:
+  struct Pending {
+    OffsetLookup lookup;
+    protocol::ListOffsetsResponse::Partition* result = nullptr;  // in `response`
+  };
 
-// Leaves `result` alone if no record below `end` is late enough.
-Status find_by_time(PartitionView& partition, Timestamp time, Offset end,
-                    ListOffsetsResponse::Partition& result) {
-  WEIR_TRY_ASSIGN(const std::optional<Offset> offset, partition.offset_for_time(time));
-  if (!offset || *offset >= end) {
-    return {};
-  }
-  WEIR_TRY_ASSIGN(const FetchResult fetched, partition.read(*offset, 1));
-  for (const FetchedBatch& batch : fetched.batches) {
-    RecordViews records;
-    SharedBytes decompressed;
-    WEIR_TRY(verify_batch(batch.bytes.bytes));
-    WEIR_TRY(decode_records(batch.header, batch.bytes.bytes, {}, records, decompressed));
-    const auto record = std::ranges::lower_bound(records, *offset, {}, &RecordView::offset);
-    // Compaction may have removed the record meanwhile.
-    result.timestamp = record == records.end() ? time : std::max(time, record->timestamp);
-    result.offset = offset->value();
-    result.leader_epoch = batch.header.leader_epoch.value();
-  }
-  return {};
-}
+  explicit ListOffsetsWait(Responder responder) : responder_(std::move(responder)) {}
 
-std::int16_t list_offset(const Replica& replica, const ListOffsetsRequest::Partition& asked,
-                         bool is_committed, std::int16_t version,
-                         ListOffsetsResponse::Partition& result) {
-  constexpr Timestamp kLatest = -1;
-  constexpr Timestamp kEarliest = -2;
-  // KIP-207: a new leader must not report an earlier end than its predecessor did.
-  const std::int16_t not_yet =
-      version >= 5 ? error::kOffsetNotAvailable : error::kLeaderNotAvailable;
-  const bool knows_end = replica.has_current_high_watermark();  // before the offsets are read
-  PartitionView& partition = *replica.log;
-  const PartitionOffsets offsets = partition.offsets();
-  if (const std::int16_t code =
-          check_leader_epoch(asked.current_leader_epoch, offsets.leader_epoch);
-      code != error::kNone) {
-    return code;
+  bool try_complete(bool is_expired) override {
+    std::erase_if(lookups, [is_expired](const Pending& pending) {
+      const std::optional<std::int16_t> code = look_up_offset(pending.lookup, *pending.result);
+      pending.result->error_code = code.value_or(error::kRequestTimedOut);
+      return code || is_expired;
+    });
+    if (lookups.empty()) {
+      responder_.send(response);
+    }
+    return lookups.empty();
   }
-  const Offset end = is_committed ? offsets.last_stable : offsets.high_watermark;
-  if (asked.timestamp >= 0) {
-    const std::int16_t code =
-        outcome_of(find_by_time(partition, asked.timestamp, end, result)).code;
-    return code == error::kNone && result.offset < 0 && !knows_end ? not_yet : code;
-  }
-  if (asked.timestamp < kEarliest) {
-    return error::kUnsupportedVersion;
-  }
-  if (asked.timestamp == kLatest && !knows_end) {
-    return not_yet;
-  }
-  const Offset offset = asked.timestamp == kLatest ? end : offsets.log_start;
-  result.offset = offset.value();
-  result.leader_epoch = epoch_at(partition, offset, offsets.leader_epoch).value();
-  return error::kNone;
-}
+
+  protocol::ListOffsetsResponse response;
+  std::vector<Pending> lookups;
+
+ private:
+  const Responder responder_;
+};
 
 std::int16_t describe_epoch(const PartitionView& partition,
                             const protocol::OffsetForLeaderEpochRequest::Partition& asked,
@@ -98,18 +70,20 @@ void with_partition(Call& call, bool is_allowed, const std::string& topic, std::
 
 }  // namespace
 
-ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& request,
-                                                Call& call) const {
-  ListOffsetsResponse response;
+void OffsetHandler::list_offsets(const protocol::ListOffsetsRequest& request, Call& call) const {
+  constexpr std::int32_t kTimeoutMsMax = 30'000;  // remote.list.offsets.request.timeout.ms
+  auto wait = std::make_unique<ListOffsetsWait>(call.responder);
   std::set<std::shared_ptr<PartitionView>> seen;
+  wait->response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
-    auto& entry = response.topics.emplace_back();
+    auto& entry = wait->response.topics.emplace_back();
     entry.name = topic.name;
+    entry.partitions.reserve(topic.partitions.size());
     const bool is_allowed = call.access.allows_topic(Operation::kDescribe, topic.name);
     for (const auto& asked : topic.partitions) {
       auto& result = entry.partitions.emplace_back();
       result.partition_index = asked.partition_index;
-      const auto find = [&](const Replica& leader) {
+      const auto admit = [&](const Replica& leader) {
         if (!seen.insert(leader.log).second) {
           return error::kInvalidRequest;  // each repetition could decode a batch
         }
@@ -117,12 +91,17 @@ ListOffsetsResponse OffsetHandler::list_offsets(const ListOffsetsRequest& reques
         if (leader.is_cut_off() && topic.name == kSchemasTopic) {
           return error::kLeaderNotAvailable;
         }
-        return list_offset(leader, asked, request.isolation_level == 1, call.version, result);
+        wait->lookups.push_back(
+            {{leader, asked, request.isolation_level == 1, call.version}, &result});
+        return error::kNone;
       };
-      with_partition(call, is_allowed, topic.name, asked.partition_index, result, find);
+      with_partition(call, is_allowed, topic.name, asked.partition_index, result, admit);
     }
   }
-  return response;
+  const std::int32_t timeout_ms =
+      request.timeout_ms > 0 ? std::min(request.timeout_ms, kTimeoutMsMax) : kTimeoutMsMax;
+  call.session.waits.add(std::move(wait), {seen.begin(), seen.end()},
+                         std::chrono::milliseconds(timeout_ms));
 }
 
 protocol::OffsetForLeaderEpochResponse OffsetHandler::offset_for_leader_epoch(

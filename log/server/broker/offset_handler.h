@@ -9,8 +9,7 @@ class OffsetHandler {
  public:
   explicit OffsetHandler(Replicas& replicas) : replicas_(replicas) {}
 
-  protocol::ListOffsetsResponse list_offsets(const protocol::ListOffsetsRequest& request,
-                                             Call& call) const;
+  void list_offsets(const protocol::ListOffsetsRequest& request, Call& call) const;
   protocol::OffsetForLeaderEpochResponse offset_for_leader_epoch(
       const protocol::OffsetForLeaderEpochRequest& request, Call& call) const;
   protocol::DeleteRecordsResponse delete_records(const protocol::DeleteRecordsRequest& request,

@@ -14,12 +14,36 @@ Result<Replica> PartitionCache::open(const std::string& topic, std::int32_t inde
   return replica;
 }
 
-Result<Replica> PartitionCache::find(const std::string& topic, std::int32_t index,
-                                     PartitionUse use) {
+void PartitionCache::forget_if_outdated() {
   if (const std::uint64_t generation = directory_.topic_generation(); generation != generation_) {
     generation_ = generation;
     topics_.clear();
+    names_.clear();
   }
+}
+
+Result<std::string> PartitionCache::name_of(const Uuid& topic_id) {
+  forget_if_outdated();
+  if (const auto known = names_.find(topic_id); known != names_.end()) {
+    return known->second;
+  }
+  if (!mode_.has_caught_up()) {
+    return Error(Errc::kClosed, "this node has not caught up with the cluster yet");
+  }
+  std::string name = directory_.metadata().read([&topic_id](const MetadataImage& image) {
+    const TopicImage* const found = image.find(topic_id);
+    return found == nullptr ? std::string() : found->name;
+  });
+  if (name.empty()) {
+    return Error(Errc::kUnknownTopic, "no topic has this ID");
+  }
+  names_.emplace(topic_id, name);
+  return name;
+}
+
+Result<Replica> PartitionCache::find(const std::string& topic, std::int32_t index,
+                                     PartitionUse use) {
+  forget_if_outdated();
   const bool appends = use == PartitionUse::kAppend;
   if (const auto slots = topics_.find(topic); slots != topics_.end()) {
     const auto slot = slots->second.find(index);

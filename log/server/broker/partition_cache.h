@@ -24,6 +24,9 @@ class PartitionCache {
   // On any node. It is true if this node cannot tell yet. A handler asks this before it copies
   // the name for each partition, because a request can have a long name and many partitions.
   bool exists(const std::string& topic, std::int32_t index) const;
+  // Errors: kUnknownTopic; kClosed if this node cannot tell yet. The name may belong to another
+  // topic by the time that it is opened, so compare the ID of the partition.
+  Result<std::string> name_of(const Uuid& topic_id);
 
  private:
   struct Slot {
@@ -32,11 +35,13 @@ class PartitionCache {
     bool can_append = false;
   };
   Result<Replica> find(const std::string& topic, std::int32_t index, PartitionUse use);
+  void forget_if_outdated();
 
   LogDirectory& directory_;
   Mode& mode_;
   std::uint64_t generation_ = 0;
   std::map<std::string, std::map<std::int32_t, Slot>> topics_;
+  std::map<Uuid, std::string> names_;
 };
 
 }  // namespace weir::log::broker

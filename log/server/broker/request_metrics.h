@@ -33,6 +33,14 @@ class RequestMetrics {
     if constexpr (requires { part.partition_error_code; }) {
       count_error(key, part.partition_error_code);
     }
+    if constexpr (requires { part.acknowledge_error_code; }) {
+      count_error(key, part.acknowledge_error_code);
+    }
+    if constexpr (requires { part.entries.begin(); }) {  // not the nullable ones
+      for (const auto& entry : part.entries) {
+        count_errors(key, entry);
+      }
+    }
 #define WEIR_COUNT_ERRORS_IN(field)         \
   if constexpr (requires { part.field; }) { \
     for (const auto& item : part.field) {   \
@@ -42,6 +50,7 @@ class RequestMetrics {
     WEIR_COUNT_ERRORS_IN(coordinators)
     WEIR_COUNT_ERRORS_IN(filter_results)
     WEIR_COUNT_ERRORS_IN(groups)
+    WEIR_COUNT_ERRORS_IN(markers)
     WEIR_COUNT_ERRORS_IN(members)
     WEIR_COUNT_ERRORS_IN(partition_responses)
     WEIR_COUNT_ERRORS_IN(partition_result)
@@ -52,6 +61,7 @@ class RequestMetrics {
     WEIR_COUNT_ERRORS_IN(results_by_partition)
     WEIR_COUNT_ERRORS_IN(results_by_topic_v3_and_below)
     WEIR_COUNT_ERRORS_IN(topics)
+    WEIR_COUNT_ERRORS_IN(transaction_states)
 #undef WEIR_COUNT_ERRORS_IN
   }
 

@@ -28,7 +28,7 @@ struct NodeBroker : ::testing::Test {
   }
   template <class Request>
   typename Request::Response call(NodeId node, const Request& request,
-                                  std::int16_t version = Request::kInfo.version_max) {
+                                  std::int16_t version = broker_test::usual_version<Request>()) {
     const Client client = connect(node);
     return await(client.send(request, version));
   }
@@ -52,7 +52,7 @@ struct NodeBroker : ::testing::Test {
   }
   wire::MetadataResponse metadata(NodeId node, const std::string& topic) {
     wire::MetadataRequest request;
-    request.topics.emplace().push_back({topic});
+    request.topics.emplace().push_back({.name = topic});
     return call(node, request);
   }
   void crash(NodeId node) { cluster.node(node).stop(sim::SimNode::Stop::kCrash); }

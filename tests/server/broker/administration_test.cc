@@ -7,7 +7,7 @@ class BrokerAdministration : public EachDeployment {
  protected:
   static wire::MetadataResponse::Topic topic_of(const Client& asking, const std::string& name) {
     wire::MetadataRequest request{.include_topic_authorized_operations = true};
-    request.topics.emplace().push_back({name});
+    request.topics.emplace().push_back({.name = name});
     return asking.call(request).topics.at(0);
   }
   int create(const wire::CreateTopicsRequest::Topic& topic, bool validate_only = false) const {

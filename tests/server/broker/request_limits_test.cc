@@ -83,7 +83,7 @@ TEST_P(RequestLimits, MetadataCreatesAtMost100Topics) {
   wire::MetadataRequest request;
   request.topics.emplace();
   for (int i = 0; i < 101; ++i) {
-    request.topics->push_back({fmt::format("t{}", i)});
+    request.topics->push_back({.name = fmt::format("t{}", i)});
   }
   EXPECT_EQ(client.call(request).topics.at(100).error_code, 5);
   EXPECT_FALSE(directory->describe_topic("t100").ok());
