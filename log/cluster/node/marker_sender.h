@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/cluster/node/shard_context.h"
+#include "log/coordinator/transaction/transaction_messages.h"
 #include "log/format/protocol/shard_messages.h"
 
 #include <map>
@@ -10,8 +11,8 @@ namespace weir::log {
 
 // Delivers the markers of this node's transaction coordinators to the partition leaders.
 //
-// The next transaction of a producer has the same epoch, so a delayed copy of a marker must never
-// be appended once the marker is acknowledged. Each marker therefore has a sequence number that is
+// The next transaction of a producer may have the same epoch, so a delayed copy of a marker must
+// never be appended once the marker is acknowledged. Each marker therefore has a sequence number that is
 // valid for one leader epoch of its partition, and only the acknowledgment of its latest number
 // counts. See MarkerWriter for the other half.
 class MarkerSender {

@@ -93,7 +93,7 @@ void MarkerWriter::append(const Peer& from, const Marker& marker, Coordinator& c
 
 void MarkerWriter::check(const Peer& from, Coordinator& coordinator, std::int64_t sequence) {
   Written& written = coordinator.written.at(sequence);
-  const ReplicaView& view = written.watch->view();
+  const PartitionView& view = written.watch->view();
   if (view.offsets().high_watermark >= written.end) {
     written.watch.reset();
     reply_to(from).committed.push_back(sequence);

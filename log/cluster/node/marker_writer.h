@@ -1,7 +1,7 @@
 #pragma once
 
 #include "log/cluster/node/shard_context.h"
-#include "log/cluster/node/view_watch.h"
+#include "log/coordinator/runtime/view_watch.h"
 #include "log/format/metadata/metadata_delta.h"
 #include "log/format/protocol/shard_messages.h"
 

@@ -28,7 +28,7 @@ bool may_park(const TransactionShard::Request& request) {
 
 }  // namespace
 
-TransactionShard::TransactionShard(const ShardContext& context, std::shared_ptr<ReplicaView> view,
+TransactionShard::TransactionShard(const ShardContext& context, std::shared_ptr<PartitionView> view,
                                    MarkerSender& markers, ProducerIdPool& producer_ids)
     : context_(context),
       markers_(markers),
@@ -39,7 +39,7 @@ TransactionShard::TransactionShard(const ShardContext& context, std::shared_ptr<
             .on_loaded = [this] { on_loaded(); },
             .replays_after_load = false,
             .unused_key = encode_transaction_key("")}),
-      core_(context.options.transactions),
+      core_(context.options.transactions, next_connection_number()),
       checked_at_(log_.now()) {}
 
 Status TransactionShard::replay(const BatchHeader& batch, const RecordView& record) {
@@ -98,7 +98,8 @@ void TransactionShard::on_answer(const TransactionAnswer& answer, bool is_confir
   } else if (is_busy && may_park(waiting.request)) {
     waiting.is_parked = true;
     parked_.emplace(transactional_id_of(waiting.request), id);
-  } else if (is_confirmed || is_busy || is_verified) {
+  } else if (is_confirmed || is_busy || is_verified ||
+             answer.code == TransactionCode::kStaleConnection) {
     finish(id, code, answer.producer);
   } else {
     log_.confirm_leadership([this, id, code, producer = answer.producer](ErrorCode confirmed) {

@@ -2,7 +2,8 @@
 
 #include "log/cluster/node/marker_sender.h"
 #include "log/cluster/node/producer_id_pool.h"
-#include "log/cluster/node/shard_log.h"
+#include "log/coordinator/api/transaction_api.h"
+#include "log/coordinator/runtime/shard_log.h"
 
 #include <map>
 #include <memory>
@@ -18,15 +19,18 @@ namespace weir::log {
 // of the last one that it saw, and acknowledge a commit that never happens.
 class TransactionShard : public std::enable_shared_from_this<TransactionShard> {
  public:
-  TransactionShard(const ShardContext& context, std::shared_ptr<ReplicaView> view,
+  TransactionShard(const ShardContext& context, std::shared_ptr<PartitionView> view,
                    MarkerSender& markers, ProducerIdPool& producer_ids);
 
   using Request = std::variant<InitProducerId, AddPartitions, EndTransaction>;
   // Requires: log().status() is NONE.
   void submit(Request request, Done<ProducerIdAndEpoch> done);
   std::vector<ListedTransaction> list() const { return core_.list(); }
+  std::optional<ListedTransaction> describe(const std::string& id) const {
+    return core_.describe(id);
+  }
 
-  const ShardLog& log() const { return log_; }
+  ShardLog& log() { return log_; }
   void tick();
   void close();
 

@@ -15,7 +15,8 @@ TransactionVerifier::TransactionVerifier(const ShardContext& context) : context_
 }
 
 void TransactionVerifier::verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                                 const std::vector<TopicPartition>& partitions, Done<> done) {
+                                 const std::vector<TopicPartition>& partitions, bool adds,
+                                 Done<> done) {
   constexpr std::size_t kQuestionsMax = 100'000;
   const auto coordinator = context_.partition_for(kTransactionTopic, transactional_id);
   if (!coordinator || questions_.size() >= kQuestionsMax) {
@@ -24,7 +25,7 @@ void TransactionVerifier::verify(const std::string& transactional_id, ProducerId
   }
   const std::int64_t id = next_id_++;
   Question& question = questions_[id];
-  question = {{id, transactional_id, producer.id.value(), producer.epoch.value(), {}},
+  question = {{id, transactional_id, producer.id.value(), producer.epoch.value(), {}, adds},
               *coordinator,
               context_.clock.monotonic(),
               std::move(done)};

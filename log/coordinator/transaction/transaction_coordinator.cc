@@ -44,6 +44,7 @@ Errc errc_of(TransactionCode code) {
     case TransactionCode::kTransactionAbortable:
       return Errc::kInvalidTxnState;
     case TransactionCode::kConcurrentTransactions:
+    case TransactionCode::kStaleConnection:
       return Errc::kConcurrentTransactions;
   }
   return Errc::kInternal;
@@ -80,6 +81,9 @@ Status TransactionCoordinator::load(const std::string& transactional_id,
   entry.value = *std::move(value);
   entry.value.partitions.reset();
   entry.last_epoch = last_epoch;
+  if (const auto known = ids_.find(transactional_id); known != ids_.end()) {
+    entry.connection = known->second.connection;
+  }
   if (is_decided(entry.value.status)) {
     entry.markers.left = entry.partitions;
   }
@@ -231,6 +235,9 @@ void TransactionCoordinator::apply(Ids::iterator id, Pending pending, Timestamp 
     return;
   }
   Entry& entry = id->second;
+  if (pending.value.producer_epoch != entry.value.producer_epoch) {
+    entry.connection = kNoConnection;  // the epoch fences the requests of earlier connections
+  }
   entry.value = std::move(pending.value);
   entry.partitions = std::move(pending.partitions);
   entry.last_epoch = pending.last_epoch;

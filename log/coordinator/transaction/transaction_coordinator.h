@@ -34,12 +34,20 @@ struct TransactionCoordinatorOptions {
 // An answer says what is in the log: it comes behind the report that its record is durable. The
 // decision of a transaction is in the log before its first marker.
 //
+// Below transaction version 2, a delayed copy of an EndTxn cannot be told from the end of the next
+// transaction (KAFKA-17754). But clients repeat a request only on a new connection, so such an EndTxn
+// is refused once its producer has used a later connection (docs/adr/0027-delayed-end-txn.md).
+//
 // Threading: confined to its owner.
 // Bounds:    Options; at most one record and one set of markers under way an id.
 class TransactionCoordinator {
  public:
   using Options = TransactionCoordinatorOptions;
-  explicit TransactionCoordinator(const Options& options) : options_(options) {}
+  // Connections below `first_connection` may hold requests that an earlier coordinator of the same
+  // ids has executed.
+  explicit TransactionCoordinator(const Options& options,
+                                  ConnectionNumber first_connection = kNoConnection)
+      : options_(options), first_connection_(first_connection) {}
 
   // --- Start: every record of `__transaction_state` in the order of the log, then once
   // finish_loading(): markers of decided transactions are written (again: a partition that has its
@@ -103,6 +111,8 @@ class TransactionCoordinator {
     ProducerEpoch last_epoch = kNoProducerEpoch;
     std::optional<Pending> pending;
     Markers markers;
+    // The latest one on which the producer has sent a request in its current epoch. Not in the log.
+    ConnectionNumber connection = kNoConnection;
   };
   using Ids = std::map<std::string, Entry>;
 
@@ -122,6 +132,9 @@ class TransactionCoordinator {
   std::optional<Refusal> check_init(const InitProducerId& request) const;
   std::optional<Refusal> check_partitions(const AddPartitions& request) const;
   std::optional<Refusal> verify(const AddPartitions& request, const Entry& entry) const;
+  bool is_from_stale_connection(const EndTransaction& request, const Entry& entry) const;
+  static void note_connection(ProducerIdAndEpoch producer, ConnectionNumber connection,
+                              Entry& entry);
   Verdict judge(const EndTransaction& request, const Entry& entry) const;
   Verdict judge_state(const EndTransaction& request, const Entry& entry, bool is_retry) const;
   void give_epoch(const InitProducerId& request, Ids::iterator id, Timestamp now,
@@ -141,6 +154,7 @@ class TransactionCoordinator {
   Ids::iterator take_token(std::uint64_t token, std::map<std::uint64_t, std::string>& tokens);
 
   Options options_;
+  ConnectionNumber first_connection_;
   Ids ids_;
   std::uint64_t next_token_ = 1;
   // Of what is under way: whose it is.

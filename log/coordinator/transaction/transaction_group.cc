@@ -37,13 +37,6 @@ class Transactions::EndGroup {
     for (std::size_t i = 0; i < count; ++i) {
       run.note(partitions_[i], result.appended[i].next_offset);
     }
-    for (const auto& [index, marker] : offsets_markers_) {
-      if (index < count) {
-        const Offset end = result.appended[index].next_offset;
-        owner_.offsets_.note_marker(marker.partition, marker.producer, marker.commit, end);
-        run.offsets_markers.push_back({marker.partition, marker.producer, end});
-      }
-    }
     if (!result.failure.ok()) {
       put_back(before, count, result.failure, run);
     }
@@ -80,12 +73,6 @@ class Transactions::EndGroup {
     }
   }
 
-  struct OffsetsMarkerAhead {
-    PartitionId partition;
-    ProducerId producer;
-    bool commit;
-  };
-
   void add(const std::shared_ptr<Partition>& partition, SharedBytes batch, AppendOptions options) {
     group_.push_back({partition, std::move(batch), options});
     partitions_.push_back(partition);
@@ -94,14 +81,10 @@ class Transactions::EndGroup {
   void add_markers(const WriteTransactionMarkers& markers, LeaderEpoch coordinator) {
     AppendOptions options(AppendOrigin::kCoordinator);
     options.transaction_version = markers.client_version;
-    for (const TopicPartition& name : markers.partitions) {
+    for (const TopicPartition& name : marker_order(markers)) {
       const auto partition = open_.find(name);
       if (partition == open_.end()) {
         continue;  // its topic was deleted
-      }
-      if (name.topic == kOffsetsTopic) {
-        offsets_markers_.emplace_back(
-            group_.size(), OffsetsMarkerAhead{name.partition, markers.producer.id, markers.commit});
       }
       add(partition->second, owner_.encode_marker(markers, coordinator), options);
     }
@@ -136,7 +119,6 @@ class Transactions::EndGroup {
   std::vector<std::shared_ptr<Partition>> partitions_;  // of group_
   // With the index in group_ of what they are, or (answers) of what comes behind them.
   std::vector<std::pair<std::size_t, TransactionValue>> states_;
-  std::vector<std::pair<std::size_t, OffsetsMarkerAhead>> offsets_markers_;
   std::vector<std::pair<std::size_t, TransactionAnswer>> answers_;
 };
 

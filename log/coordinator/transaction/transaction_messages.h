@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/coordinator/runtime/producer_id.h"
+#include "log/coordinator/transaction/connection_number.h"
 #include "log/coordinator/transaction/transaction_codec.h"
 
 #include <weir/runtime/result.h>
@@ -17,6 +19,9 @@ namespace weir::log {
 
 // Kafka's answers (org.apache.kafka.common.protocol.Errors); the numbers are the protocol's.
 enum class TransactionCode : std::int16_t {
+  // Not of the protocol: the request may be a delayed copy and was not executed. Its connection must
+  // be closed, so that a live client repeats it on a new one.
+  kStaleConnection = -2,
   kNone = 0,
   kInvalidRequest = 42,
   kPolicyViolation = 44,  // over a bound of ours
@@ -30,12 +35,6 @@ enum class TransactionCode : std::int16_t {
   kTransactionAbortable = 120,
 };
 Errc errc_of(TransactionCode code);
-
-struct ProducerIdAndEpoch {
-  ProducerId id = kNoProducerId;
-  ProducerEpoch epoch = kNoProducerEpoch;
-  friend auto operator<=>(const ProducerIdAndEpoch&, const ProducerIdAndEpoch&) = default;
-};
 
 using TransactionRequestId = std::uint64_t;  // the caller's; comes back in the answer
 
@@ -60,6 +59,7 @@ struct AddPartitions {
   std::int16_t client_version = 2;  // transaction.version that the client speaks
   // Only asks whether all of them are in the open transaction; writes nothing.
   bool verify_only = false;
+  ConnectionNumber connection = kNoConnection;
 };
 
 // EndTxn (26).
@@ -70,6 +70,7 @@ struct EndTransaction {
   bool commit = false;
   std::int16_t client_version = 2;
   std::optional<ProducerId> new_producer_id;  // as in InitProducerId
+  ConnectionNumber connection = kNoConnection;
 };
 
 // --- Effects, in the order in which they are to be carried out

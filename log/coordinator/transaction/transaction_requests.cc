@@ -74,6 +74,15 @@ bool is_commit(TransactionStatus status) {
          status == TransactionStatus::kPrepareCommit;
 }
 
+bool is_current(ProducerIdAndEpoch producer, const TransactionValue& value) {
+  return producer == ProducerIdAndEpoch{value.producer_id, value.producer_epoch};
+}
+
+// When its epochs run out, a producer is told its next id before the transaction is complete.
+bool awaits_producer_id(ProducerId id, const TransactionValue& value) {
+  return is_decided(value.status) && id != kNoProducerId && id == value.next_producer_id;
+}
+
 std::string invalid_state_message(const EndTransaction& request, const TransactionValue& value) {
   return fmt::format(
       "transactional id {} cannot {} in {} (producer {} epoch {}): {}", request.transactional_id,
@@ -112,10 +121,10 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::check_ini
     return std::nullopt;
   }
   const Entry& entry = found->second;
-  if (entry.pending) {
+  const std::optional<ProducerIdAndEpoch>& known = request.known;
+  if (entry.pending || (known && awaits_producer_id(known->id, entry.value))) {
     return Refusal{TransactionCode::kConcurrentTransactions, busy(found->first, entry.value)};
   }
-  const std::optional<ProducerIdAndEpoch>& known = request.known;
   if (known && known->id != entry.value.producer_id &&
       !(known->id == entry.value.previous_producer_id && is_exhausted(known->epoch))) {
     return Refusal{TransactionCode::kProducerFenced,
@@ -205,7 +214,8 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::check_par
                    unknown_id(request.transactional_id)};
   }
   const Entry& entry = found->second;
-  if (entry.pending && !request.verify_only) {
+  if ((entry.pending && !request.verify_only) ||
+      awaits_producer_id(request.producer.id, entry.value)) {
     return Refusal{TransactionCode::kConcurrentTransactions, busy(found->first, entry.value)};
   }
   if (entry.value.producer_id != request.producer.id) {
@@ -251,11 +261,14 @@ std::optional<TransactionCoordinator::Refusal> TransactionCoordinator::verify(
 
 void TransactionCoordinator::add_partitions(const AddPartitions& request, Timestamp now,
                                             TransactionEffects& effects) {
+  const auto id = ids_.find(request.transactional_id);
+  if (id != ids_.end()) {
+    note_connection(request.producer, request.connection, id->second);
+  }
   if (std::optional<Refusal> refusal = check_partitions(request)) {
     refuse(request.request, refusal->code, std::move(refusal->message), effects);
     return;
   }
-  const auto id = ids_.find(request.transactional_id);
   const Entry& entry = id->second;
   const bool open = entry.value.status == TransactionStatus::kOngoing;
   const auto is_added = [&entry](const TopicPartition& one) {
@@ -293,6 +306,21 @@ void TransactionCoordinator::add_partitions(const AddPartitions& request, Timest
 
 // --- EndTxn
 
+// A fenced producer does not count, so that it cannot disconnect its successor.
+void TransactionCoordinator::note_connection(ProducerIdAndEpoch producer,
+                                             ConnectionNumber connection, Entry& entry) {
+  if (is_current(producer, entry.value)) {
+    entry.connection = std::max(entry.connection, connection);
+  }
+}
+
+bool TransactionCoordinator::is_from_stale_connection(const EndTransaction& request,
+                                                      const Entry& entry) const {
+  return request.client_version < 2 && request.connection != kNoConnection &&
+         is_current(request.producer, entry.value) && request.connection != entry.connection &&
+         request.connection < std::max(entry.connection, first_connection_);
+}
+
 TransactionCoordinator::Verdict TransactionCoordinator::judge(const EndTransaction& request,
                                                               const Entry& entry) const {
   const TransactionValue& value = entry.value;
@@ -300,6 +328,13 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge(const EndTransacti
   const auto refused = [](TransactionCode code, std::string message) {
     return Verdict{Verdict::Kind::kRefused, {code, std::move(message)}};
   };
+  if (is_from_stale_connection(request, entry)) {
+    return refused(TransactionCode::kStaleConnection,
+                   fmt::format("transactional id {}: the request may be a delayed copy", id));
+  }
+  if (awaits_producer_id(request.producer.id, value)) {
+    return refused(TransactionCode::kConcurrentTransactions, busy(id, value));
+  }
   const bool raises_epoch = request.client_version >= 2;
   // A repeated request whose answer was lost (KIP-890): its epoch was raised, or used up.
   const bool retry_on_overflow = raises_epoch && is_complete(value.status) &&
@@ -391,6 +426,9 @@ void TransactionCoordinator::end_transaction(const EndTransaction& request, Time
   }
   const Entry& entry = id->second;
   Verdict verdict = judge(request, entry);
+  if (verdict.refusal.code != TransactionCode::kStaleConnection) {
+    note_connection(request.producer, request.connection, id->second);
+  }
   switch (verdict.kind) {
     case Verdict::Kind::kRefused:
       refuse(request.request, verdict.refusal.code, std::move(verdict.refusal.message), effects);
@@ -415,8 +453,9 @@ void TransactionCoordinator::end_transaction(const EndTransaction& request, Time
       entry, request.commit ? TransactionStatus::kPrepareCommit : TransactionStatus::kPrepareAbort,
       now);
   pending.last_epoch = entry.last_epoch;
+  // The end decides, whatever version added the partitions: it tells them whether the epoch rose.
+  pending.value.client_version = request.client_version >= 2 ? request.client_version : 0;
   if (request.client_version >= 2) {
-    pending.value.client_version = request.client_version;
     pending.last_epoch = entry.value.producer_epoch;
     if (is_exhausted(entry.value.producer_epoch)) {
       pending.value.next_producer_id = *request.new_producer_id;

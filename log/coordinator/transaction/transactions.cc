@@ -1,5 +1,7 @@
 #include "log/coordinator/transaction/transactions.h"
 
+#include "log/coordinator/group/offsets_codec.h"
+#include "log/coordinator/runtime/key_partition.h"
 #include "log/format/record/batch_builder.h"
 #include "log/format/record/control_record.h"
 #include "log/storage/partition/await.h"
@@ -203,15 +205,25 @@ std::optional<Transactions::Step> Transactions::append_state(const AppendTransac
   return std::nullopt;
 }
 
+// High watermarks move in the order of the write-ahead log. With the offsets last, whoever sees them
+// committed also sees the records of their transaction.
+std::vector<TopicPartition> Transactions::marker_order(const WriteTransactionMarkers& markers) {
+  const auto has_offsets = [](const TopicPartition& name) { return name.topic == kOffsetsTopic; };
+  std::vector<TopicPartition> names;
+  names.reserve(markers.partitions.size());
+  std::ranges::remove_copy_if(markers.partitions, std::back_inserter(names), has_offsets);
+  std::ranges::copy_if(markers.partitions, std::back_inserter(names), has_offsets);
+  return names;
+}
+
 // One by one: what fails does not hold up the others.
 Transactions::Step Transactions::append_markers(const WriteTransactionMarkers& markers, Run& run) {
   Step step;
   step.token = markers.token;
   step.is_markers = true;
-  step.producer = markers.producer.id;
   const Result<std::shared_ptr<Partition>> state = state_partition(markers.transactional_id);
   const LeaderEpoch coordinator = state.ok() ? (*state)->offsets().leader_epoch : kNoLeaderEpoch;
-  for (const TopicPartition& name : markers.partitions) {
+  for (const TopicPartition& name : marker_order(markers)) {
     const auto append = [&]() WEIR_NO_THREAD_SAFETY_ANALYSIS -> Result<Written> {
       WEIR_TRY(state.status());
       WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, topics_.open_to_append(name));
@@ -226,18 +238,11 @@ Transactions::Step Transactions::append_markers(const WriteTransactionMarkers& m
       run.note(written->partition, written->end);
       step.written.emplace_back(name, *std::move(written));
     } else if (is_marked_already(written.error())) {
-      const auto partition = topics_.open_to_append(name);
-      step.written.emplace_back(
-          name, Written{nullptr, partition.ok() ? (*partition)->offsets().log_end : Offset(0)});
+      step.written.emplace_back(name, Written());
     } else {
       step.has_failed = true;
       WEIR_WARN("transaction marker not written; retrying id={} partition={} error=\"{}\"",
                 markers.transactional_id, name.to_string(), written.error().message());
-      continue;
-    }
-    if (name.topic == kOffsetsTopic) {
-      offsets_.note_marker(name.partition, markers.producer.id, markers.commit,
-                           step.written.back().second.end);
     }
   }
   return step;
@@ -256,9 +261,6 @@ void Transactions::finish_step(const Step& step, Run& run) {
       continue;
     }
     done.push_back(name);
-    if (step.is_markers && name.topic == kOffsetsTopic) {
-      run.offsets_markers.push_back({name.partition, step.producer, written.end});
-    }
   }
   const MutexLock lock(mutex_);
   TransactionEffects more;
@@ -274,43 +276,10 @@ void Transactions::finish_step(const Step& step, Run& run) {
 }
 
 Status Transactions::finish(const Run& run) {
-  Status durable;
   for (const auto& [name, written] : run.written) {
-    if (durable.ok()) {
-      durable = await_high_watermark(written.partition, written.end, kWriteTimeout);
-    }
+    WEIR_TRY(await_high_watermark(written.partition, written.end, kWriteTimeout));
   }
-  if (!durable.ok()) {
-    const MutexLock lock(mutex_);
-    if (!run.offsets_markers.empty()) {
-      late_.push_back(run);
-    }
-    return durable;
-  }
-  for (const OffsetsMarker& marker : run.offsets_markers) {
-    offsets_.on_marker_durable(marker.partition, marker.producer, marker.end);
-  }
-  apply_late();
   return Status();
-}
-
-void Transactions::apply_late() {
-  std::vector<OffsetsMarker> due;
-  {
-    const MutexLock lock(mutex_);
-    std::erase_if(late_, [&due](const Run& run) {
-      const bool is_durable = std::ranges::all_of(run.written, [](const auto& one) {
-        return one.second.partition->offsets().high_watermark >= one.second.end;
-      });
-      if (is_durable) {
-        due.insert(due.end(), run.offsets_markers.begin(), run.offsets_markers.end());
-      }
-      return is_durable;
-    });
-  }
-  for (const OffsetsMarker& marker : due) {
-    offsets_.on_marker_durable(marker.partition, marker.producer, marker.end);
-  }
 }
 
 // --- Requests
@@ -370,8 +339,13 @@ Result<ProducerIdAndEpoch> Transactions::init(const std::string& transactional_i
 Status Transactions::add_partitions(const std::string& transactional_id,
                                     ProducerIdAndEpoch producer,
                                     std::vector<TopicPartition> partitions,
-                                    std::int16_t client_version, TransactionCode* code) {
-  for (const TopicPartition& name : partitions) {
+                                    std::int16_t client_version) {
+  return add_partitions({0, transactional_id, producer, std::move(partitions), client_version},
+                        nullptr);
+}
+
+Status Transactions::add_partitions(const AddPartitions& request, TransactionCode* code) {
+  for (const TopicPartition& name : request.partitions) {
     WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, topics_.open_to_append(name));
     if (partition->settings().durability == DurabilityMode::kMemory) {
       warn_of_memory(*partition);
@@ -379,10 +353,8 @@ Status Transactions::add_partitions(const std::string& transactional_id,
   }
   Run run;
   const auto add = [&](TransactionCoordinator& core, std::optional<ProducerId> /*new_id*/,
-                       Timestamp now, TransactionEffects& effects) {
-    core.add_partitions({0, transactional_id, producer, partitions, client_version, false}, now,
-                        effects);
-  };
+                       Timestamp now,
+                       TransactionEffects& effects) { core.add_partitions(request, now, effects); };
   WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(add, run, code));
   return answer.status();  // not awaited: what is written next stands behind it
 }
@@ -400,33 +372,26 @@ Status Transactions::verify(const std::string& transactional_id, ProducerIdAndEp
   return answer.status();
 }
 
-Status Transactions::send_offsets(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                                  const std::string& group,
-                                  std::span<const PartitionOffset> offsets,
-                                  std::int16_t client_version) {
-  if (offsets.empty()) {
-    return Status();
-  }
-  WEIR_TRY_ASSIGN(const TopicPartition name, offsets_.partition_of(group));
-  WEIR_TRY(add_partitions(transactional_id, producer, {name}, client_version));
-  return offsets_.commit_in_transaction(group, producer.id, producer.epoch, offsets);
-}
-
 Result<ProducerIdAndEpoch> Transactions::end(const std::string& transactional_id,
                                              ProducerIdAndEpoch producer, bool commit,
-                                             std::int16_t client_version, TransactionCode* code) {
+                                             std::int16_t client_version) {
+  return end({0, transactional_id, producer, commit, client_version, std::nullopt}, nullptr);
+}
+
+Result<ProducerIdAndEpoch> Transactions::end(EndTransaction request, TransactionCode* code) {
   Run run;
   const auto end = [&](TransactionCoordinator& core, std::optional<ProducerId> new_id,
                        Timestamp now, TransactionEffects& effects) {
-    core.end_transaction({0, transactional_id, producer, commit, client_version, new_id}, now,
-                         effects);
+    request.new_producer_id = new_id;
+    core.end_transaction(request, now, effects);
   };
   WEIR_TRY_ASSIGN(const TransactionAnswer answer, ask(end, run, code));
   WEIR_TRY(answer.status());
   if (run.written.empty()) {
     // It was ended by an earlier call, which may have gone before all of it was durable.
     const MutexLock lock(mutex_);
-    WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> state, state_partition(transactional_id));
+    WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> state,
+                    state_partition(request.transactional_id));
     run.note(state, state->offsets().log_end);
   }
   WEIR_TRY(finish(run));

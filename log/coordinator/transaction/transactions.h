@@ -1,10 +1,10 @@
 #pragma once
 
-#include "log/coordinator/group/group_offsets.h"
 #include "log/coordinator/transaction/transaction_coordinator.h"
 #include "log/storage/partition/append_group.h"
 
 #include <weir/runtime/clock.h>
+#include <weir/runtime/record.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <deque>
@@ -12,7 +12,6 @@
 #include <memory>
 #include <optional>
 #include <set>
-#include <span>
 #include <string>
 #include <vector>
 
@@ -49,9 +48,9 @@ class TransactionTopics {
 // Threading: thread-safe. Bounds: TransactionCoordinatorOptions.
 class Transactions {
  public:
-  Transactions(TransactionTopics& topics, GroupOffsets& offsets, const Clock& clock,
+  Transactions(TransactionTopics& topics, const Clock& clock,
                const TransactionCoordinatorOptions& options)
-      : topics_(topics), offsets_(offsets), clock_(clock), core_(options) {}
+      : topics_(topics), clock_(clock), core_(options) {}
 
   // Reads `__transaction_state`, if there is one, and ends what was decided before the start.
   // Idempotent; whatever needs it calls it. Errors: kCorrupt, kIo.
@@ -70,22 +69,18 @@ class Transactions {
   // not durable before this is. Errors: kFenced, kConcurrentTransactions, kInvalidTxnState,
   // kInvalidArgument (too many), kNoSpace, kIo.
   Status add_partitions(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                        std::vector<TopicPartition> partitions, std::int16_t client_version = 2,
-                        TransactionCode* code = nullptr);
+                        std::vector<TopicPartition> partitions, std::int16_t client_version = 2);
+  Status add_partitions(const AddPartitions& request, TransactionCode* code);
   // Whether they are in the open transaction (for older clients). Errors: as above.
   Status verify(const std::string& transactional_id, ProducerIdAndEpoch producer,
                 std::vector<TopicPartition> partitions, std::int16_t client_version,
                 TransactionCode* code = nullptr);
-  // Commits a group's offsets with the transaction. Errors: also those of GroupOffsets::commit().
-  Status send_offsets(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                      const std::string& group, std::span<const PartitionOffset> offsets,
-                      std::int16_t client_version = 2);
   // Durable when ok, as is whatever the transaction wrote; gives what the next transaction has.
   // Errors: kFenced, kConcurrentTransactions, kInvalidTxnState (it had ended otherwise), kNoSpace
   // (nothing was decided); kIo, kTimedOut: the outcome is unknown, ask again or restart.
   Result<ProducerIdAndEpoch> end(const std::string& transactional_id, ProducerIdAndEpoch producer,
-                                 bool commit, std::int16_t client_version = 2,
-                                 TransactionCode* code = nullptr);
+                                 bool commit, std::int16_t client_version = 2);
+  Result<ProducerIdAndEpoch> end(EndTransaction request, TransactionCode* code);
 
   // The id does not expire as long as what is returned lives: its producer is in this process, and
   // idle at most. Shared, so that a producer may outlive the directory.
@@ -103,17 +98,11 @@ class Transactions {
     std::shared_ptr<Partition> partition;  // null: there is nothing to wait for
     Offset end;
   };
-  struct OffsetsMarker {
-    PartitionId partition;
-    ProducerId producer;
-    Offset end;  // it stands below
-  };
   // One request, or one tick, on its way.
   struct Run {
     std::deque<TransactionEffect> effects;
     std::optional<TransactionAnswer> answer;
     std::map<TopicPartition, Written> written;  // to be durable at the end
-    std::vector<OffsetsMarker> offsets_markers;
     void go_on_with(TransactionEffects more);
     void note(const std::shared_ptr<Partition>& partition, Offset end);
   };
@@ -123,7 +112,6 @@ class Transactions {
     bool is_markers = false;
     std::vector<std::pair<TopicPartition, Written>> written;
     bool has_failed = false;
-    ProducerId producer;
   };
 
   template <class AskCore>
@@ -135,9 +123,10 @@ class Transactions {
   std::optional<Step> append_state(const AppendTransactionState& record, Run& run)
       WEIR_REQUIRES(mutex_);
   Step append_markers(const WriteTransactionMarkers& markers, Run& run) WEIR_REQUIRES(mutex_);
-  // Waits for what was written, then lets it count.
-  Status finish(const Run& run) WEIR_EXCLUDES(mutex_);
-  void apply_late() WEIR_EXCLUDES(mutex_);
+  // Waits until what was written is durable. Requires: `mutex_` is not held.
+  static Status finish(const Run& run);
+  // The partitions in the order in which their markers are appended.
+  static std::vector<TopicPartition> marker_order(const WriteTransactionMarkers& markers);
 
   // --- transaction_group.cc: the end of a transaction as one atomic group
   class EndGroup;
@@ -155,15 +144,12 @@ class Transactions {
   void warn_of_memory(const Partition& partition) WEIR_EXCLUDES(mutex_);
 
   TransactionTopics& topics_;
-  GroupOffsets& offsets_;
   const Clock& clock_;
   // Held while a group is appended, never while it becomes durable.
   mutable Mutex mutex_;
   TransactionCoordinator core_ WEIR_GUARDED_BY(mutex_);
   bool started_ WEIR_GUARDED_BY(mutex_) = false;
   std::map<PartitionId, std::shared_ptr<Partition>> state_ WEIR_GUARDED_BY(mutex_);
-  // Ends that were not durable in time: their offsets count when they are.
-  std::vector<Run> late_ WEIR_GUARDED_BY(mutex_);
   std::set<std::string> warned_ WEIR_GUARDED_BY(mutex_);  // topics of weir.durability=memory
   std::map<std::string, std::weak_ptr<const void>> held_ WEIR_GUARDED_BY(mutex_);  // by id
 };

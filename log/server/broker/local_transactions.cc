@@ -1,7 +1,8 @@
 #include "log/server/broker/local_transactions.h"
 
 #include "log/cluster/node/cluster_node.h"
-#include "log/server/broker/local_groups.h"
+#include "log/directory/directory_groups.h"
+#include "log/directory/log_directory.h"
 #include "log/server/broker/wire_errors.h"
 
 #include <array>
@@ -37,18 +38,19 @@ class LocalTransactions final : public TransactionApi {
          producer.ok() ? *producer : ProducerIdAndEpoch());
   }
 
-  void add_partitions(const std::string& id, ProducerIdAndEpoch producer,
-                      std::vector<TopicPartition> partitions, Done<> done) override {
-    TransactionCode code = TransactionCode::kNone;
-    const Status added = directory_.transactions().add_partitions(
-        id, producer, std::move(partitions), kClientTransactionVersion, &code);
-    done(transaction_code(added, code));
+  void add_partitions(const TransactionalClient& client, std::vector<TopicPartition> partitions,
+                      Done<> done) override {
+    done(add({.transactional_id = client.transactional_id,
+              .producer = client.producer,
+              .partitions = std::move(partitions),
+              .client_version = 0,
+              .connection = client.connection}));
   }
 
-  void add_offsets(const std::string& id, ProducerIdAndEpoch producer, const std::string& group,
+  void add_offsets(const TransactionalClient& client, const std::string& group,
                    Done<> done) override {
-    if (const auto partition = directory_.offsets().partition_of(group); partition.ok()) {
-      add_partitions(id, producer, {*partition}, std::move(done));
+    if (const auto partition = directory_.groups().partition_of(group); partition.ok()) {
+      add_partitions(client, {*partition}, std::move(done));
     } else {
       done(error::kCoordinatorNotAvailable);
     }
@@ -58,12 +60,25 @@ class LocalTransactions final : public TransactionApi {
     done(append_offsets(commit));
   }
 
-  void end(const std::string& id, ProducerIdAndEpoch producer, bool commit, Done<> done) override {
-    const MutexLock lock(mutex_of(id));
+  void end(const TransactionalClient& client, bool commit, std::int16_t client_version,
+           Done<ProducerIdAndEpoch> done) override {
+    const MutexLock lock(mutex_of(client.transactional_id));
     TransactionCode code = TransactionCode::kNone;
-    const auto ended =
-        directory_.transactions().end(id, producer, commit, kClientTransactionVersion, &code);
-    done(transaction_code(ended.status(), code));
+    const auto next =
+        directory_.transactions().end({0, client.transactional_id, client.producer, commit,
+                                       client_version, std::nullopt, client.connection},
+                                      &code);
+    done(transaction_code(next.status(), code), next.ok() ? *next : ProducerIdAndEpoch());
+  }
+
+  void describe(const std::string& id, Done<ListedTransaction> done) override {
+    if (!directory_.transactions().start().ok()) {
+      done(error::kCoordinatorNotAvailable, {});
+    } else if (std::optional<ListedTransaction> found = directory_.transactions().describe(id)) {
+      done(error::kNone, *std::move(found));
+    } else {
+      done(error::kTransactionalIdNotFound, {});
+    }
   }
 
   void list(Done<std::vector<ListedTransaction>> done) override {
@@ -74,24 +89,43 @@ class LocalTransactions final : public TransactionApi {
     }
   }
 
+  void verify(const std::string& id, ProducerIdAndEpoch producer,
+              std::vector<TopicPartition> partitions, std::int16_t client_version,
+              Done<> done) override {
+    done(verify_or_add(id, producer, std::move(partitions), client_version));
+  }
+
  private:
+  ErrorCode add(const AddPartitions& request) {
+    TransactionCode code = TransactionCode::kNone;
+    const Status added = directory_.transactions().add_partitions(request, &code);
+    return transaction_code(added, code);
+  }
+
+  ErrorCode verify_or_add(const std::string& id, ProducerIdAndEpoch producer,
+                          std::vector<TopicPartition> partitions, std::int16_t client_version) {
+    if (client_version >= 2) {
+      return add({0, id, producer, std::move(partitions), client_version});
+    }
+    TransactionCode code = TransactionCode::kNone;
+    const Status verified =
+        directory_.transactions().verify(id, producer, std::move(partitions), 0, &code);
+    return transaction_code(verified, code);
+  }
+
   ErrorCode append_offsets(const TransactionalCommit& commit) {
-    const Result<TopicPartition> partition = directory_.offsets().partition_of(commit.who.group);
+    const Result<TopicPartition> partition = directory_.groups().partition_of(commit.who.group);
     if (!partition.ok()) {
       return error::kCoordinatorNotAvailable;
     }
     const MutexLock lock(mutex_of(commit.transactional_id));
-    TransactionCode code = TransactionCode::kNone;
-    const Status verified = directory_.transactions().verify(
-        commit.transactional_id, commit.producer, {*partition}, kClientTransactionVersion, &code);
-    if (!verified.ok()) {
-      return transaction_code(verified, code);
+    ErrorCode code = verify_or_add(commit.transactional_id, commit.producer, {*partition},
+                                   commit.client_version);
+    if (code != error::kNone) {
+      return code;
     }
-    return commit_if_permitted(
-        directory_, commit.who, GroupService::CommitKind::kTransactional, [&] {
-          return directory_.offsets().commit_in_transaction(commit.who.group, commit.producer.id,
-                                                            commit.producer.epoch, commit.offsets);
-        });
+    const Status appended = directory_.groups().commit_in_transaction(commit, &code);
+    return appended.ok() || code != error::kNone ? code : error::kCoordinatorNotAvailable;
   }
 
   Mutex& mutex_of(const std::string& id) {

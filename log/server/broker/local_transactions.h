@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/coordinator/api/coordinator_api.h"
+#include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/broker.h"
 
 #include <memory>

@@ -3,12 +3,14 @@
 #include "log/format/record/batch_decoder.h"
 #include "log/format/record/compression.h"
 #include "log/server/broker/async_reply.h"
+#include "log/server/broker/local_transactions.h"
 #include "log/server/broker/request_limits.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <set>
 
 namespace weir::log::broker {
@@ -16,6 +18,8 @@ namespace {
 
 using protocol::ProduceRequest;
 using protocol::ProduceResponse;
+
+constexpr std::int16_t kTransactionVersion2Since = 12;
 
 // Collects the results of a request and replies when all its batches are acknowledged.
 class ProduceWait final : public Wait {
@@ -192,6 +196,7 @@ class BatchAppender {
  public:
   BatchAppender(const ProduceRequest& request, Call& call)
       : acks_(request.acks),
+        transaction_version_(call.version >= kTransactionVersion2Since ? 2 : 0),
         timeout_ms_(request.timeout_ms),
         request_bytes_(call.frame.body.bytes.size()),
         wait_(std::make_unique<ProduceWait>(std::move(call.responder), request.acks)) {}
@@ -201,6 +206,7 @@ class BatchAppender {
   Outcome append(const IncomingBatch& batch) {
     AppendOptions options;
     options.verification = batch.verification;
+    options.transaction_version = transaction_version_;
     options.requires_min_isr = acks_ == -1;
     const std::size_t granted = decompression_left(batch);
     DecompressionBudget budget{granted};
@@ -284,6 +290,7 @@ class BatchAppender {
   }
 
   std::int16_t acks_;
+  std::int16_t transaction_version_;
   std::int32_t timeout_ms_;
   std::size_t request_bytes_;
   std::unique_ptr<ProduceWait> wait_;
@@ -291,24 +298,109 @@ class BatchAppender {
   std::size_t record_errors_ = 0;
 };
 
-// The connection is held meanwhile, so that the producer's next batch cannot overtake these.
-void verify_and_append(Replicas& replicas, const std::string& transactional_id,
-                       const std::vector<IncomingBatch>& batches,
-                       const std::shared_ptr<BatchAppender>& appender, WaitList& waits) {
-  auto steps = std::make_unique<Continuations>(waits.waker(),
-                                               [appender, &waits] { appender->reply(waits); });
-  for (const IncomingBatch& batch : batches) {
-    replicas.verify(
-        transactional_id, {batch.header.producer_id, batch.header.producer_epoch},
-        batch.partition->options().name,
-        steps->expect<Outcome>([target = appender.get(), batch](Outcome verified) {
-          (verified.ok() ? target->append(batch) : std::move(verified)).store_in(*batch.result);
-        }));
+// The result of a batch that the transaction's coordinator did not confirm.
+Outcome unconfirmed_outcome(ErrorCode code, std::int16_t version) {
+  if (code == error::kCoordinatorNotAvailable ||
+      (code == error::kConcurrentTransactions && version < kTransactionVersion2Since)) {
+    // Every producer retries this code.
+    return {error::kNotEnoughReplicas, "the transaction coordinator cannot answer yet; try again"};
   }
-  waits.hold(std::move(steps));
+  Outcome outcome{client_code(code, false, version >= 11)};
+  if (code == error::kTransactionAbortable) {
+    outcome.message = "the partition is not in the producer's open transaction; abort it";
+  } else if (code == error::kProducerFenced) {
+    outcome.message =
+        "the producer's epoch is outdated: its transaction has ended or timed out, "
+        "or another producer has taken over its transactional ID";
+  }
+  return outcome;
 }
 
+// Appends the first batches of a transaction once its coordinator has confirmed their partitions.
+// The connection is held meanwhile, so that the producer's next batch cannot overtake these.
+class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
+ public:
+  ConfirmedAppends(TransactionApi& transactions, std::string id, std::int16_t version,
+                   BatchAppender appender)
+      : transactions_(transactions),
+        id_(std::move(id)),
+        version_(version),
+        appender_(std::move(appender)) {}
+
+  void start(std::vector<IncomingBatch> batches, WaitList& waits) {
+    auto steps = std::make_unique<Continuations>(
+        waits.waker(), [self = shared_from_this(), &waits] { self->appender_.reply(waits); });
+    steps_ = steps.get();
+    for (IncomingBatch& batch : batches) {
+      batches_[{batch.header.producer_id, batch.header.producer_epoch}].push_back(std::move(batch));
+    }
+    for (auto& [producer, own] : batches_) {
+      if (version_ >= kTransactionVersion2Since) {
+        add(producer, own);
+        continue;
+      }
+      for (IncomingBatch& batch : own) {
+        verify(batch, 0);
+      }
+    }
+    waits.hold(std::move(steps));
+  }
+
+ private:
+  void add(ProducerIdAndEpoch producer, std::vector<IncomingBatch>& batches) {
+    constexpr int kVerificationsMax = 3;
+    std::vector<TopicPartition> names;
+    names.reserve(batches.size());
+    for (const IncomingBatch& batch : batches) {
+      names.push_back(batch.partition->options().name);
+    }
+    transactions_.verify(id_, producer, std::move(names), 2,
+                         steps_->expect<ErrorCode>([this, &batches](ErrorCode code) {
+                           for (IncomingBatch& batch : batches) {
+                             on_answer(code, batch, kVerificationsMax);
+                           }
+                         }));
+  }
+
+  void verify(IncomingBatch& batch, int repeats) {
+    transactions_.verify(id_, {batch.header.producer_id, batch.header.producer_epoch},
+                         {batch.partition->options().name}, 0,
+                         steps_->expect<ErrorCode>([this, &batch, repeats](ErrorCode code) {
+                           on_answer(code, batch, repeats);
+                         }));
+  }
+
+  // A marker revokes the batch's guard. In version 2 that is usually the marker of the previous
+  // transaction, for which the addition has waited, so the batch is verified again.
+  void on_answer(ErrorCode code, IncomingBatch& batch, int repeats) {
+    if (code != error::kNone) {
+      unconfirmed_outcome(code, version_).store_in(*batch.result);
+      return;
+    }
+    if (repeats > 0) {
+      const auto guard = batch.partition->start_verification(
+          batch.header.producer_id, batch.header.producer_epoch, batch.header.base_sequence);
+      if (guard.ok() && guard->value_or(batch.verification) != batch.verification) {
+        batch.verification = guard->value_or(0);
+        verify(batch, repeats - 1);
+        return;
+      }
+    }
+    appender_.append(batch).store_in(*batch.result);
+  }
+
+  TransactionApi& transactions_;
+  const std::string id_;
+  const std::int16_t version_;
+  BatchAppender appender_;
+  std::map<ProducerIdAndEpoch, std::vector<IncomingBatch>> batches_;
+  Continuations* steps_ = nullptr;  // it owns this object
+};
+
 }  // namespace
+
+ProduceHandler::ProduceHandler(LogDirectory& directory, const BrokerOptions& options)
+    : transactions_(transaction_api(directory, options)) {}
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
@@ -343,8 +435,9 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (unverified.empty()) {
     appender.reply(call.session.waits);
   } else {
-    verify_and_append(replicas_, *request.transactional_id, unverified,
-                      std::make_shared<BatchAppender>(std::move(appender)), call.session.waits);
+    std::make_shared<ConfirmedAppends>(*transactions_, *request.transactional_id, call.version,
+                                       std::move(appender))
+        ->start(std::move(unverified), call.session.waits);
   }
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
 
 namespace weir::log::broker {
@@ -8,12 +9,12 @@ namespace weir::log::broker {
 // batches are durable on this node.
 class ProduceHandler {
  public:
-  explicit ProduceHandler(Replicas& replicas) : replicas_(replicas) {}
+  ProduceHandler(LogDirectory& directory, const BrokerOptions& options);
 
   void produce(const protocol::ProduceRequest& request, Call& call) const;
 
  private:
-  Replicas& replicas_;
+  const std::shared_ptr<TransactionApi> transactions_;
 };
 
 }  // namespace weir::log::broker

@@ -4,16 +4,10 @@
 #include "log/server/broker/offset_commit.h"
 
 #include <algorithm>
+#include <re2/re2.h>
 
 namespace weir::log::broker {
 namespace {
-
-template <class Response>
-Done<> reply_with_code(Call& call) {
-  return reply_with<>(call, [knows_fenced = call.version >= 2](ErrorCode code) {
-    return Response{.error_code = client_code(code, knows_fenced)};
-  });
-}
 
 template <class Request>
 ProducerIdAndEpoch producer_of(const Request& request) {
@@ -45,7 +39,51 @@ void set_remaining_results(protocol::AddPartitionsToTxnResponse& response, Error
   }
 }
 
+// EndTxn and TxnOffsetCommit mean transaction version 2 from their version 5 on.
+std::int16_t transaction_version_of(const Call& call) {
+  return call.version >= 5 ? 2 : 0;
+}
+
+protocol::DescribeTransactionsResponse::TransactionState describe_transaction(
+    const std::string& id, ErrorCode code, const TransactionValue& value,
+    const Authorizer& access) {
+  protocol::DescribeTransactionsResponse::TransactionState state{code, id};
+  if (code != error::kNone) {
+    return state;
+  }
+  state.transaction_state = transaction_status_name(value.status);
+  state.transaction_timeout_ms = value.timeout_ms;
+  state.transaction_start_time_ms = value.start;
+  state.producer_id = value.producer_id.value();
+  state.producer_epoch = value.producer_epoch.value();
+  for (const auto& [topic, partitions] :
+       value.partitions.value_or(std::vector<TransactionValue::TopicPartitions>())) {
+    if (access.permits(Operation::kDescribe, ResourceType::kTopic, topic)) {
+      auto& entry = state.topics.emplace_back();
+      entry.topic = topic;
+      for (const PartitionId index : partitions) {
+        entry.partitions.push_back(index.value());
+      }
+    }
+  }
+  return state;
+}
+
+// Null if it is invalid or too large.
+std::shared_ptr<const RE2> compile_id_pattern(const std::string& pattern) {
+  constexpr std::size_t kPatternBytesMax = 1000;
+  if (pattern.size() > kPatternBytesMax) {
+    return nullptr;
+  }
+  RE2::Options options(RE2::Quiet);
+  options.set_max_mem(1 << 20);
+  auto compiled = std::make_shared<const RE2>(pattern, options);
+  return compiled->ok() ? compiled : nullptr;
+}
+
+// `pattern` may be null.
 protocol::ListTransactionsResponse list_response(const protocol::ListTransactionsRequest& request,
+                                                 const RE2* pattern, Timestamp now,
                                                  const std::vector<ListedTransaction>& all,
                                                  const Authorizer& access) {
   protocol::ListTransactionsResponse response;
@@ -62,6 +100,8 @@ protocol::ListTransactionsResponse list_response(const protocol::ListTransaction
     const std::int64_t producer = known.value.producer_id.value();
     if ((states.empty() || states.contains(state)) &&
         (producers.empty() || producers.contains(producer)) &&
+        (request.duration_filter < 0 || now - known.value.start > request.duration_filter) &&
+        (pattern == nullptr || RE2::FullMatch(known.transactional_id, *pattern)) &&
         access.permits(Operation::kDescribe, ResourceType::kTransactionalId,
                        known.transactional_id)) {
       response.transaction_states.push_back({known.transactional_id, producer, state});
@@ -73,7 +113,7 @@ protocol::ListTransactionsResponse list_response(const protocol::ListTransaction
 }  // namespace
 
 TransactionHandler::TransactionHandler(LogDirectory& directory, const BrokerOptions& options)
-    : transactions_(transaction_api(directory, options)) {}
+    : clock_(directory.clock()), transactions_(transaction_api(directory, options)) {}
 
 void TransactionHandler::init_producer_id(const protocol::InitProducerIdRequest& request,
                                           Call& call) const {
@@ -139,22 +179,24 @@ void TransactionHandler::add_partitions(const protocol::AddPartitionsToTxnReques
     done(error::kOperationNotAttempted);
     return;
   }
-  transactions_->add_partitions(id,
-                                {ProducerId(request.v3_and_below_producer_id),
-                                 ProducerEpoch(request.v3_and_below_producer_epoch)},
-                                std::move(partitions), std::move(done));
+  const ProducerIdAndEpoch producer{ProducerId(request.v3_and_below_producer_id),
+                                    ProducerEpoch(request.v3_and_below_producer_epoch)};
+  transactions_->add_partitions({id, producer, call.session.number}, std::move(partitions),
+                                std::move(done));
 }
 
 void TransactionHandler::add_offsets(const protocol::AddOffsetsToTxnRequest& request,
                                      Call& call) const {
-  Done<> done = reply_with_code<protocol::AddOffsetsToTxnResponse>(call);
+  Done<> done = reply_with<>(call, [knows_fenced = call.version >= 2](ErrorCode code) {
+    return protocol::AddOffsetsToTxnResponse{.error_code = client_code(code, knows_fenced)};
+  });
   if (const std::int16_t refusal = check_offsets_access(request, call.access);
       refusal != error::kNone) {
     done(refusal);
     return;
   }
-  transactions_->add_offsets(request.transactional_id, producer_of(request), request.group_id,
-                             std::move(done));
+  transactions_->add_offsets({request.transactional_id, producer_of(request), call.session.number},
+                             request.group_id, std::move(done));
 }
 
 void TransactionHandler::commit_offsets(const protocol::TxnOffsetCommitRequest& request,
@@ -164,11 +206,12 @@ void TransactionHandler::commit_offsets(const protocol::TxnOffsetCommitRequest& 
         {request.transactional_id,
          producer_of(request),
          {request.group_id, request.generation_id, request.member_id, request.group_instance_id},
-         std::move(offsets)},
-        [reply = std::move(done)](ErrorCode code) {
+         std::move(offsets),
+         transaction_version_of(call)},
+        [reply = std::move(done), knows_abortable = call.version >= 4](ErrorCode code) {
           // Clients do not retry CONCURRENT_TRANSACTIONS in this response.
           reply(code == error::kConcurrentTransactions ? error::kCoordinatorNotAvailable
-                                                       : client_code(code, false));
+                                                       : client_code(code, false, knows_abortable));
         });
   };
   commit_valid_offsets<protocol::TxnOffsetCommitResponse>(
@@ -176,20 +219,69 @@ void TransactionHandler::commit_offsets(const protocol::TxnOffsetCommitRequest& 
 }
 
 void TransactionHandler::end(const protocol::EndTxnRequest& request, Call& call) const {
-  Done<> done = reply_with_code<protocol::EndTxnResponse>(call);
+  const auto respond = [responder = call.responder, knows_fenced = call.version >= 2](
+                           ErrorCode code, ProducerIdAndEpoch next) {
+    if (code == code_of(TransactionCode::kStaleConnection)) {
+      return Reply{{},
+                   "an EndTxn request may be a delayed copy, because its producer has used a newer "
+                   "connection or its coordinator has moved; the client should repeat it"};
+    }
+    return responder.encode(protocol::EndTxnResponse{.error_code = client_code(code, knows_fenced),
+                                                     .producer_id = next.id.value(),
+                                                     .producer_epoch = next.epoch.value()});
+  };
+  Done<ProducerIdAndEpoch> done = reply_with<ProducerIdAndEpoch>(call, respond);
   if (!call.access.allows_transaction(Operation::kWrite, request.transactional_id)) {
-    done(error::kTransactionalIdAuthorizationFailed);
+    done(error::kTransactionalIdAuthorizationFailed, {});
     return;
   }
-  transactions_->end(request.transactional_id, producer_of(request), request.committed,
-                     std::move(done));
+  transactions_->end({request.transactional_id, producer_of(request), call.session.number},
+                     request.committed, transaction_version_of(call), std::move(done));
+}
+
+void TransactionHandler::describe(const protocol::DescribeTransactionsRequest& request,
+                                  Call& call) const {
+  std::vector<std::string> ids;
+  std::set<std::string_view> seen;
+  for (const std::string& id : request.transactional_ids) {
+    if (seen.insert(id).second) {
+      ids.push_back(id);
+    }
+  }
+  const auto respond = [&access = call.access, ids](const Answers<ListedTransaction>& answers) {
+    protocol::DescribeTransactionsResponse response;
+    response.transaction_states.reserve(ids.size());
+    for (std::size_t i = 0; i < ids.size(); ++i) {
+      const auto& [code, known] = answers[i];
+      response.transaction_states.push_back(
+          describe_transaction(ids[i], code, known.value, access));
+    }
+    return response;
+  };
+  const PendingReply<ListedTransaction> reply(call, ids.size(), respond);
+  for (std::size_t i = 0; i < ids.size(); ++i) {
+    if (!call.access.allows_transaction(Operation::kDescribe, ids[i])) {
+      reply.part(i)(error::kTransactionalIdAuthorizationFailed, {});
+    } else if (ids[i].empty()) {
+      reply.part(i)(error::kInvalidRequest, {});
+    } else {
+      transactions_->describe(ids[i], reply.part(i));
+    }
+  }
 }
 
 void TransactionHandler::list(const protocol::ListTransactionsRequest& request, Call& call) const {
-  const auto respond = [&access = call.access, request](ErrorCode code,
-                                                        const std::vector<ListedTransaction>& all) {
-    return code == error::kNone ? list_response(request, all, access)
-                                : protocol::ListTransactionsResponse{.error_code = code};
+  using protocol::ListTransactionsResponse;
+  const std::string text = request.transactional_id_pattern.value_or("");
+  const std::shared_ptr<const RE2> pattern = text.empty() ? nullptr : compile_id_pattern(text);
+  if (!text.empty() && pattern == nullptr) {
+    call.responder.send(ListTransactionsResponse{.error_code = error::kInvalidRegularExpression});
+    return;
+  }
+  const auto respond = [&access = call.access, request, pattern, now = clock_.now()](
+                           ErrorCode code, const std::vector<ListedTransaction>& all) {
+    return code == error::kNone ? list_response(request, pattern.get(), now, all, access)
+                                : ListTransactionsResponse{.error_code = code};
   };
   transactions_->list(reply_with<std::vector<ListedTransaction>>(call, respond));
 }

@@ -1,11 +1,12 @@
 #pragma once
 
-#include "log/coordinator/api/coordinator_api.h"
+#include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
 
 namespace weir::log::broker {
 
-// Producer IDs and transactions, in transaction versions 0 and 1.
+// Producer IDs and transactions, in transaction versions 0 to 2. The version of a request says
+// which one its client uses.
 class TransactionHandler {
  public:
   TransactionHandler(LogDirectory& directory, const BrokerOptions& options);
@@ -15,9 +16,11 @@ class TransactionHandler {
   void add_offsets(const protocol::AddOffsetsToTxnRequest& request, Call& call) const;
   void commit_offsets(const protocol::TxnOffsetCommitRequest& request, Call& call) const;
   void end(const protocol::EndTxnRequest& request, Call& call) const;
+  void describe(const protocol::DescribeTransactionsRequest& request, Call& call) const;
   void list(const protocol::ListTransactionsRequest& request, Call& call) const;
 
  private:
+  const Clock& clock_;
   const std::shared_ptr<TransactionApi> transactions_;
 };
 

@@ -15,28 +15,35 @@ struct TransactionShardTest : ShardWorld {
   TransactionShardTest() : producer(init()->value) {}
 
   Later<ProducerIdAndEpoch> init() {
-    return ask<ProducerIdAndEpoch>([&](const auto& done) { at(0).init("t", 10'000, {}, done); });
+    return ask<ProducerIdAndEpoch>(
+        [&](const auto& done) { at(0).transactions().init("t", 10'000, {}, done); });
   }
   Later<> add(NodeId node = 0) {
-    return ask([&](const auto& done) { at(node).add_partitions("t", producer, {orders}, done); });
+    return ask([&](const auto& done) {
+      at(node).transactions().add_partitions({"t", producer}, {orders}, done);
+    });
   }
   Later<> add_offsets() {
-    return ask([&](const auto& done) { at(0).add_offsets("t", producer, "g", done); });
+    return ask(
+        [&](const auto& done) { at(0).transactions().add_offsets({"t", producer}, "g", done); });
   }
   Later<> send_offset(std::int64_t offset) {
     const TransactionalCommit request{
         "t", producer, {"g", -1, "", {}}, {{orders, {Offset(offset), kNoLeaderEpoch, ""}}}};
-    return ask([&](const auto& done) { at(1).commit_offsets(request, done); });
+    return ask([&](const auto& done) { at(1).transactions().commit_offsets(request, done); });
   }
-  Later<> end(bool commits, NodeId node = 0) {
-    return ask([&](const auto& done) { at(node).end("t", producer, commits, done); });
+  Later<ProducerIdAndEpoch> end(bool commits, NodeId node = 0, ConnectionNumber connection = 0) {
+    return ask<ProducerIdAndEpoch>([&](const auto& done) {
+      at(node).transactions().end({"t", producer, connection}, commits, 0, done);
+    });
   }
   Later<> verify() {
-    return ask([&](const auto& done) { at(1).verify("t", producer, {orders}, done); });
+    return ask(
+        [&](const auto& done) { at(1).transactions().verify("t", producer, {orders}, 0, done); });
   }
   TransactionStatus status(NodeId node = 0) {
-    const auto all =
-        ask<std::vector<ListedTransaction>>([&](const auto& done) { at(node).list(done); });
+    const auto all = ask<std::vector<ListedTransaction>>(
+        [&](const auto& done) { at(node).transactions().list(done); });
     return all->value.at(0).value.status;
   }
   // The committed markers of `orders`: C for a commit, A for an abort.
@@ -50,7 +57,7 @@ struct TransactionShardTest : ShardWorld {
     return found;
   }
   void repeat_all_messages() {
-    for (const Message& message : sent) {
+    for (const Message& message : std::vector(sent)) {
       deliver(message);
     }
     settle();
@@ -80,7 +87,7 @@ TEST_F(TransactionShardTest, ADecidedTransactionCompletesOnceMinIsrIsBack) {
 TEST_F(TransactionShardTest, EachStepIsCommittedBeforeTheNext) {
   ASSERT_EQ(add()->code, error::kNone);
   stalled = {state_topic, "orders"};
-  const Later<> ended = end(true);
+  const auto ended = end(true);
   EXPECT_EQ(ended->code, kWaiting);
   EXPECT_EQ(logs.at("orders")->offsets().log_end, Offset(0));
   stalled = {"orders"};
@@ -98,7 +105,7 @@ TEST_F(TransactionShardTest, EachStepIsCommittedBeforeTheNext) {
 TEST_F(TransactionShardTest, ADecisionThatTimedOutStillTakesEffect) {
   add();
   stalled = {state_topic};
-  const Later<> ended = end(true);
+  const auto ended = end(true);
   pass(std::chrono::seconds(20));  // longer than the transaction's timeout
   EXPECT_EQ(ended->code, error::kCoordinatorNotAvailable);
   stalled = {};
@@ -186,6 +193,35 @@ TEST_F(TransactionShardTest, ADeposedCoordinatorAcknowledgesNoCommit) {
   EXPECT_EQ(end(true, 0)->code, error::kNotCoordinator);
 }
 
+// KAFKA-17754.
+TEST_F(TransactionShardTest, ANewCoordinatorRefusesAnEndFromAnEarlierConnection) {
+  const ConnectionNumber earlier = next_connection_number();
+  add();
+  elect(state_topic, 1);
+  EXPECT_EQ(end(true, 1, earlier)->code, code_of(TransactionCode::kStaleConnection));
+  EXPECT_EQ(status(1), TransactionStatus::kOngoing);
+  EXPECT_EQ(end(true, 1, next_connection_number())->code, error::kNone);
+}
+
+TEST_F(TransactionShardTest, Version2AddsThePartitionsOfTheNextTransactionAfterTheMarkers) {
+  const auto enlist = [&](ProducerIdAndEpoch who) {
+    return ask([&](const auto& done) { at(1).transactions().verify("t", who, {orders}, 2, done); });
+  };
+  ASSERT_EQ(enlist(producer)->code, error::kNone);
+  lost_types = {kMarkers};
+  const auto next = ask<ProducerIdAndEpoch>(
+      [&](const auto& done) { at(0).transactions().end({"t", producer}, true, 2, done); });
+  ASSERT_EQ(next->value, (ProducerIdAndEpoch{producer.id, producer.epoch.next()}));
+  const Later<> added = enlist(next->value);
+  EXPECT_EQ(added->code, kWaiting);
+  lost_types = {};
+  pass(std::chrono::milliseconds(200));
+  EXPECT_EQ(added->code, error::kNone);
+  repeat_all_messages();
+  EXPECT_EQ(status(), TransactionStatus::kOngoing);
+  EXPECT_EQ(markers(), "C");
+}
+
 TEST_F(TransactionShardTest, EndsWithoutADeletedTopic) {
   add();
   lost_types = {kMarkers};
@@ -257,8 +293,9 @@ TEST_F(TransactionShardTest, AnOldVerificationAnswersNoNewQuestion) {
 TEST_F(TransactionShardTest, ProducerIdsAreUniqueAcrossBlocksAndNodes) {
   std::set<ProducerId> ids = {producer.id};
   for (const NodeId node : {0, 1, 0, 0, 1, 1, 0}) {
-    ids.insert(
-        ask<ProducerIdAndEpoch>([&](const auto& done) { at(node).new_producer(done); })->value.id);
+    ids.insert(ask<ProducerIdAndEpoch>([&](const auto& done) {
+                 at(node).transactions().new_producer(done);
+               })->value.id);
   }
   EXPECT_EQ(ids.size(), 8U);
 }

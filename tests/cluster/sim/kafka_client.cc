@@ -33,10 +33,27 @@ void KafkaClient::send(NodeId node, const protocol::MessageInfo& api, const std:
   header.write(std::string("sim"));
   const std::string tags(api.is_flexible(api.version_max) ? 1 : 0, '\0');
   const SharedBytes bytes = SharedBytes::copy_of(header.to_string() + tags + body);
+  if (link->accepted && delays_.keys.contains(api.key) && simulation().percent(delays_.percent)) {
+    link->is_stalled = true;
+    arrive_late(link, bytes, timeout + simulation().between(us(1), 10 * clients_.pause));
+    return;
+  }
   link->last_arrival =
       std::max(link->last_arrival, simulation().now() + simulation().between(us(50), us(500)));
   simulation().after(link->last_arrival - simulation().now(), [this, link, bytes] {
     arrive(link, protocol::parse_request({bytes, bytes.view()}).value());
+  });
+}
+
+void KafkaClient::arrive_late(const Link& link, const SharedBytes& frame, Duration delay) {
+  simulation().after(delay, [this, original = *link, frame] {
+    const Connection& used = delays_.shares_connections ? *links_.at(original.node) : original;
+    SimNode& node = clients_.cluster.node(used.node);
+    if (used.accepted && node.is_up() && used.life == node.life()) {
+      simulation().count("delayed requests");
+      used.accepted->submit(protocol::parse_request({frame, frame.view()}).value(),
+                            [](const Reply& /*nobody waits*/) {});
+    }
   });
 }
 
@@ -91,12 +108,13 @@ void KafkaClient::close(const Link& link) {
 void KafkaClient::refresh(const std::string& topic, Simulation::Action then) {
   simulation().after(backoff(), [this, topic, next = std::move(then)] {
     protocol::MetadataRequest request{.allow_auto_topic_creation = false};
-    request.topics.emplace().push_back({topic});
+    request.topics.emplace().push_back({.name = topic});
     call(any_node(), request, [this, topic, next](const protocol::MetadataResponse* response) {
       if (response != nullptr && !response->topics.empty()) {
         for (const auto& partition : response->topics[0].partitions) {
           routes_[{topic, PartitionId(partition.partition_index)}] = {
-              partition.leader_id, partition.leader_epoch, partition.replica_nodes};
+              partition.leader_id, partition.leader_epoch, partition.replica_nodes,
+              response->topics[0].topic_id};
         }
       }
       next();

@@ -3,6 +3,8 @@
 #include "log/format/protocol/requests.h"
 #include "tests/cluster/sim/sim_cluster.h"
 
+#include <set>
+
 namespace weir::log::sim {
 
 // What the clients of one run share.
@@ -26,22 +28,37 @@ class KafkaClient {
   // `node` may be kNoNode; the call then fails.
   template <class Request>
   void call(NodeId node, const Request& request, Done<Request> done, Duration timeout = ms(1200)) {
-    static constexpr std::int16_t kVersion = Request::kInfo.version_max;
-    send(node, Request::kInfo, protocol::encode(request, kVersion), timeout,
-         [then = std::move(done)](const SharedSlice* body) {
+    const auto capped = versions_.find(Request::kInfo.key);
+    protocol::MessageInfo api = Request::kInfo;
+    api.version_max = capped == versions_.end() ? api.version_max : capped->second;
+    send(node, api, protocol::encode(request, api.version_max), timeout,
+         [then = std::move(done), version = api.version_max](const SharedSlice* body) {
            if (body == nullptr) {
              then(nullptr);
            } else {
-             const auto response = protocol::decode<typename Request::Response>(*body, kVersion);
+             const auto response = protocol::decode<typename Request::Response>(*body, version);
              then(&response.value());
            }
          });
   }
 
+  // Requests use the highest version, unless it is set here.
+  void set_version(std::int16_t key, std::int16_t version) { versions_[key] = version; }
+
+  // Some requests are held up until the client has timed out and gone on, and then still arrive.
+  struct Delays {
+    std::uint32_t percent = 0;
+    std::set<std::int16_t> keys = {};
+    // As through a proxy that shares its connections: they arrive on the client's latest one.
+    bool shares_connections = false;
+  };
+  void set_delays(Delays delays) { delays_ = std::move(delays); }
+
   struct Route {
     NodeId leader = kNoNode;
     std::int32_t leader_epoch = -1;
     NodeIds replicas;
+    Uuid topic_id;
   };
   const Route& route(const TopicPartition& name) { return routes_[name]; }
   // Asks a random node for the topic's metadata after a backoff, then calls `then` in any case.
@@ -67,6 +84,7 @@ class KafkaClient {
   Simulation& simulation() { return clients_.cluster.simulation(); }
   void send(NodeId node, const protocol::MessageInfo& api, const std::string& body,
             Duration timeout, RawDone done);
+  void arrive_late(const Link& link, const SharedBytes& frame, Duration delay);
   void arrive(const Link& link, protocol::RequestFrame frame);
   void receive(const Link& link, std::int32_t id, bool has_tags, const Reply& reply);
   static void close(const Link& link);
@@ -75,6 +93,8 @@ class KafkaClient {
   Clients& clients_;
   std::map<NodeId, Link> links_;
   std::map<TopicPartition, Route> routes_;
+  std::map<std::int16_t, std::int16_t> versions_;
+  Delays delays_;
   std::int32_t last_id_ = 0;
 };
 

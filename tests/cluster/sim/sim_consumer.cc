@@ -28,6 +28,7 @@ void SimConsumer::fetch() {
                                  .isolation_level = static_cast<std::int8_t>(reads_committed_)};
   request.rack_id = tries_follower ? "reader" : "";  // only such clients are served by followers
   request.topics.push_back({name_.topic,
+                            route.topic_id,
                             {{.partition = name_.partition.value(),
                               .fetch_offset = position_.value(),
                               .partition_max_bytes = 2000}}});

@@ -10,7 +10,8 @@ constexpr std::int16_t kNoResponse = protocol::error::kRequestTimedOut;
 bool needs_new_epoch(std::int16_t code) {
   return code == protocol::error::kInvalidProducerEpoch ||
          code == protocol::error::kProducerFenced || code == protocol::error::kInvalidTxnState ||
-         code == protocol::error::kInvalidProducerIdMapping;
+         code == protocol::error::kInvalidProducerIdMapping ||
+         code == protocol::error::kTransactionAbortable;
 }
 
 }  // namespace
@@ -52,13 +53,27 @@ std::int64_t fetch_committed(Clients& clients, KafkaClient& client, const std::s
 }
 
 SimTransactor::SimTransactor(Clients& clients, std::string name,
-                             std::vector<TopicPartition> partitions)
+                             std::vector<TopicPartition> partitions, std::int16_t version)
     : clients_(clients),
       simulation_(clients.cluster.simulation()),
       name_(std::move(name)),
       partitions_(std::move(partitions)),
+      version_(version),
       client_(clients) {
+  if (version < 2) {
+    client_.set_version(protocol::ProduceRequest::kInfo.key, 9);
+    client_.set_version(protocol::TxnOffsetCommitRequest::kInfo.key, 3);
+    client_.set_version(protocol::EndTxnRequest::kInfo.key, 3);
+  }
   locate();
+}
+
+void SimTransactor::set_delay_percent(std::uint32_t percent, bool shares_connections) {
+  std::set<std::int16_t> keys{protocol::EndTxnRequest::kInfo.key};
+  if (version_ >= 2) {
+    keys.insert({protocol::ProduceRequest::kInfo.key, protocol::TxnOffsetCommitRequest::kInfo.key});
+  }
+  client_.set_delays({percent, std::move(keys), shares_connections});
 }
 
 void SimTransactor::locate() {
@@ -80,6 +95,9 @@ void SimTransactor::locate() {
 void SimTransactor::proceed(std::int16_t code, Step next) {
   if (code == 0) {
     step_ = next;
+    if (version_ >= 2 && (next == Step::kAddPartitions || next == Step::kAddOffsets)) {
+      step_ = next == Step::kAddPartitions ? Step::kProduce : Step::kCommitOffsets;
+    }
     simulation_.after(simulation_.between(us(1), clients_.pause / 2), [this] { step(); });
     return;
   }
@@ -200,6 +218,14 @@ void SimTransactor::end() {
                [this](const protocol::EndTxnResponse* got) {
                  if (got != nullptr && got->error_code == 0) {
                    transactions_.back().is_confirmed = true;
+                   if (version_ >= 2) {
+                     WEIR_SIM_CHECK(simulation_, got->producer_epoch == producer_.epoch.value() + 1,
+                                    "each transaction of version 2 has its own epoch",
+                                    "{} gets epoch {} after {}", name_, got->producer_epoch,
+                                    producer_.epoch.value());
+                     producer_.epoch = ProducerEpoch(got->producer_epoch);
+                     next_sequence_ = 0;
+                   }
                    begin();
                  }
                  proceed(got == nullptr ? kNoResponse : got->error_code, Step::kAddPartitions);

@@ -5,14 +5,18 @@
 namespace weir::log::sim {
 
 // A transactional producer. Each transaction writes to all `partitions` and commits its own number
-// as an offset of the group `name`. It sends one request at a time, because transaction version 0
-// cannot fence a request that is overtaken.
+// as an offset of the group `name`. It sends one request at a time, in transaction version 0 or 2.
 class SimTransactor {
  public:
-  SimTransactor(Clients& clients, std::string name, std::vector<TopicPartition> partitions);
+  SimTransactor(Clients& clients, std::string name, std::vector<TopicPartition> partitions,
+                std::int16_t version = 0);
 
   bool is_idle() const { return is_idle_; }
   void set_abort_percent(std::uint32_t percent) { abort_percent_ = percent; }
+  // Delays the requests that must be harmless when they are overtaken: EndTxn, and in version 2 also
+  // Produce and TxnOffsetCommit.
+  void set_delay_percent(std::uint32_t percent, bool shares_connections = false);
+  std::size_t transactions() const { return transactions_.size(); }
   // Requires: the cluster has been audited. It runs the simulation.
   void audit();
 
@@ -40,6 +44,7 @@ class SimTransactor {
   Simulation& simulation_;
   const std::string name_;
   const std::vector<TopicPartition> partitions_;
+  const std::int16_t version_;
   KafkaClient client_;
   NodeId coordinator_ = kNoNode;
   NodeId group_coordinator_ = kNoNode;

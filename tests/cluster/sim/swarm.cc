@@ -67,9 +67,13 @@ void add_clients(SimCluster& cluster, Workload& work) {
     cluster.create_topic(
         topic_spec("ledger", 2, simulation.percent(40) ? expiring_deletions(0) : TopicConfig()));
     const std::vector<TopicPartition> both{first_of("ledger"), {"ledger", PartitionId(1)}};
-    work.transactors.emplace_back(work.clients, "t0", both);
+    const auto add_transactor = [&](const std::string& name) {
+      const auto version = static_cast<std::int16_t>(simulation.percent(50) ? 2 : 0);
+      work.transactors.emplace_back(work.clients, name, both, version).set_delay_percent(3);
+    };
+    add_transactor("t0");
     if (simulation.percent(40)) {
-      work.transactors.emplace_back(work.clients, "t1", both);
+      add_transactor("t1");
     }
     work.consumers.emplace_back(work.clients, both[1], true);
   }
