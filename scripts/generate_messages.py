@@ -211,6 +211,8 @@ def main() -> None:
     for kind in dict.fromkeys(message.name for message in messages if message.name in ("request", "response")):
         names = ", ".join(message.type for message in messages if message.name == kind)
         header.append(f"using {kind.title()}s = MessageList<{names}>;")
+    if codecs := [message.type for message in messages if message.is_record and "codec" in message.rules]:
+        header.append(f"using RecordMessages = MessageList<{', '.join(codecs)}>;")
     source.append(end)
     if records := [message for message in messages if message.is_record]:
         source += dump_tables(records)

@@ -3,6 +3,7 @@
 #include "log/directory/meta_properties.h"
 #include "log/format/metadata/metadata_image.h"
 #include "log/format/metadata/metadata_records.h"
+#include "log/format/protocol/record_codec.h"
 #include "log/inspect/dump/partition_files.h"
 #include "log/inspect/dump/record_decoder.h"
 #include "log/storage/partition/checkpoint_file.h"
@@ -121,11 +122,30 @@ void fuzz_decoders(ByteView bytes) {
   record.key = bytes.substr(0, bytes.size() / 2);
   record.value = bytes.substr(bytes.size() / 2);
   for (const RecordDecoder decoder :
-       {RecordDecoder::kOffsets, RecordDecoder::kTransactionLog, RecordDecoder::kClusterMetadata}) {
+       {RecordDecoder::kOffsets, RecordDecoder::kTransactionLog, RecordDecoder::kClusterMetadata,
+        RecordDecoder::kShareGroupState}) {
     const std::string text = weir::log::decoded_text(decoder, record);
     WEIR_ASSERT(!text.empty());
     WEIR_ASSERT(text.size() <= 1000 * (bytes.size() + 1));
   }
+}
+
+template <class Message>
+void fuzz_record_codec(ByteView bytes) {
+  namespace protocol = weir::log::protocol;
+  constexpr std::int16_t kVersion = Message::kInfo.version_max;
+  if (const auto message = protocol::decode_record<Message>(bytes, kVersion)) {
+    const std::string again = protocol::encode_record(*message, kVersion);
+    const auto second = protocol::decode_record<Message>(again, kVersion);
+    WEIR_ASSERT(second.has_value() && protocol::encode_record(*second, kVersion) == again);
+  }
+}
+
+// The same bytes as the body of every record that has a codec.
+void fuzz_record_codecs(ByteView bytes) {
+  [bytes]<class... Messages>(weir::log::protocol::MessageList<Messages...> /*list*/) {
+    (fuzz_record_codec<Messages>(bytes), ...);
+  }(weir::log::protocol::RecordMessages());
 }
 
 // Records of one length behind each other: whatever they say, the image takes or refuses them.
@@ -249,7 +269,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                             fuzz_watermarks,
                                             fuzz_decoders,
                                             fuzz_wal,
-                                            fuzz_producers};
+                                            fuzz_producers,
+                                            fuzz_record_codecs};
   kParsers[data[0] % std::size(kParsers)](copy);
   return 0;
 }

@@ -82,6 +82,21 @@ void open_members(Json& group) {
   }
 }
 
+struct CoordinatorSchemas {
+  std::span<const MessageSchema> keys;
+  std::span<const MessageSchema> values;
+};
+
+CoordinatorSchemas schemas_of(RecordDecoder decoder) {
+  if (decoder == RecordDecoder::kOffsets) {
+    return {offsets_key_schemas(), offsets_value_schemas()};
+  }
+  if (decoder == RecordDecoder::kShareGroupState) {
+    return {share_key_schemas(), share_value_schemas()};
+  }
+  return {transaction_key_schemas(), transaction_value_schemas()};
+}
+
 Decoded decode_key(RecordDecoder decoder, ByteView all) {
   ByteView body = all;
   Decoded key;
@@ -90,9 +105,7 @@ Decoded decode_key(RecordDecoder decoder, ByteView all) {
     key.data = in_hex(all, "no key type");
     return key;
   }
-  key.schema = find_schema(
-      decoder == RecordDecoder::kOffsets ? offsets_key_schemas() : transaction_key_schemas(),
-      *key.type);
+  key.schema = find_schema(schemas_of(decoder).keys, *key.type);
   key.data = data_or_hex(key.schema, 0, body, all);
   return key;
 }
@@ -106,13 +119,11 @@ Decoded decode_value(RecordDecoder decoder, const Decoded& key, ByteView all) {
     value.data = in_hex(all, "no value version");
     return value;
   }
-  const bool is_offsets = decoder == RecordDecoder::kOffsets;
   if (key.type) {
-    value.schema =
-        find_schema(is_offsets ? offsets_value_schemas() : transaction_value_schemas(), *key.type);
+    value.schema = find_schema(schemas_of(decoder).values, *key.type);
   }
   value.data = data_or_hex(value.schema, *value.type, body, all);
-  if (is_offsets && key.type == protocol::GroupMetadataKey::kInfo.key) {
+  if (decoder == RecordDecoder::kOffsets && key.type == protocol::GroupMetadataKey::kInfo.key) {
     open_members(value.data);
   }
   return value;
@@ -172,6 +183,9 @@ RecordDecoder decoder_for(RecordDecoder wanted, std::string_view folder_name) {
   }
   if (topic == "__transaction_state") {
     return RecordDecoder::kTransactionLog;
+  }
+  if (topic == "__share_group_state") {
+    return RecordDecoder::kShareGroupState;
   }
   return topic == "__cluster_metadata" ? RecordDecoder::kClusterMetadata : RecordDecoder::kNone;
 }

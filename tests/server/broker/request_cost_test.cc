@@ -40,23 +40,34 @@ const std::map<std::string, ApiCoverage>& covered_apis() {
   static const std::map<std::string, ApiCoverage> apis{
       {"AddOffsetsToTxn", {}},
       {"AddPartitionsToTxn", {}},
+      {"AlterClientQuotas", {}},
       {"AlterConfigs", {}},
       {"AlterPartitionReassignments", {}},
+      {"AlterShareGroupOffsets", {}},
+      {"AlterUserScramCredentials", {}},
       {"ApiVersions", {}},
+      {"ConsumerGroupDescribe", {}},
+      {"ConsumerGroupHeartbeat", {}},
       {"CreateAcls", {}},
       {"CreatePartitions", {}},
       {"CreateTopics", {.bytes_per_element = 64 * kKiB}},
       {"DeleteAcls", {}},
       {"DeleteGroups", {.ordinary_error = 68}},
       {"DeleteRecords", {}},
+      {"DeleteShareGroupOffsets", {.ordinary_error = 68}},
       {"DeleteTopics", {}},
       {"DescribeAcls", {}},
+      {"DescribeClientQuotas", {}},
       {"DescribeCluster", {}},
       {"DescribeConfigs", {}},
       {"DescribeGroups", {}},
       {"DescribeLogDirs", {}},
+      {"DescribeProducers", {}},
       {"DescribeQuorum", {}},
+      {"DescribeShareGroupOffsets", {}},
       {"DescribeTopicPartitions", {}},
+      {"DescribeTransactions", {}},
+      {"DescribeUserScramCredentials", {.ordinary_error = 91}},
       {"ElectLeaders", {.ordinary_error = 84}},
       {"EndTxn", {}},
       {"Fetch", {.may_wait = true}},
@@ -66,6 +77,7 @@ const std::map<std::string, ApiCoverage>& covered_apis() {
       {"InitProducerId", {}},
       {"JoinGroup", {.may_wait = true}},
       {"LeaveGroup", {}},
+      {"ListConfigResources", {}},
       {"ListGroups", {}},
       {"ListOffsets", {}},
       {"ListPartitionReassignments", {}},
@@ -78,9 +90,15 @@ const std::map<std::string, ApiCoverage>& covered_apis() {
       {"Produce", {.fixed_bytes = 32 * kMiB, .bytes_per_byte = 200}},
       {"SaslAuthenticate", {.ordinary_error = 34}},
       {"SaslHandshake", {.ordinary_error = 34}},
+      {"ShareAcknowledge", {.ordinary_error = 122}},
+      {"ShareFetch", {.may_wait = true}},
+      {"ShareGroupDescribe", {}},
+      {"ShareGroupHeartbeat", {}},
       {"SyncGroup", {.may_wait = true}},
       {"TxnOffsetCommit", kWritesOffsets},
       {"UnregisterBroker", {.ordinary_error = 102}},
+      {"UpdateFeatures", {}},
+      {"WriteTxnMarkers", {.ordinary_error = 48}},
   };
   return apis;
 }
@@ -138,6 +156,44 @@ OrdinaryValues ordinary_values() {
   return ordinary;
 }
 
+constexpr const char* kModernMember = "AAAAAAAAAAAAAAAAAAAAAw";
+
+// For the requests of consumer and share groups, quotas, credentials and features.
+OrdinaryValues with_modern_values(OrdinaryValues ordinary) {
+  const auto set = [&](const std::string& api, std::map<std::string, std::string> values) {
+    for (auto& [field, value] : values) {
+      ordinary.values[fmt::format("{}Request.{}", api, field)] = std::move(value);
+    }
+  };
+  ordinary.values["subscribed_topic_names"] = long_topic();
+  set("ConsumerGroupHeartbeat",
+      {{"group_id", "c"}, {"member_id", kModernMember}, {"topic_partitions", "empty"}});
+  set("ConsumerGroupDescribe", {{"group_ids", "c"}});
+  for (const char* api :
+       {"ShareGroupHeartbeat", "ShareGroupDescribe", "ShareFetch", "ShareAcknowledge",
+        "DescribeShareGroupOffsets", "DeleteShareGroupOffsets"}) {
+    set(api, {{"group_id", "s"}, {"group_ids", "s"}, {"member_id", kModernMember}});
+  }
+  set("ShareFetch", {{"acknowledgement_batches", "0"},
+                     {"forgotten_topics_data", "0"},
+                     {"max_records", "500"},
+                     {"batch_size", "500"}});
+  set("ShareAcknowledge", {{"share_session_epoch", "1"}, {"acknowledge_types", "1"}});
+  set("AlterShareGroupOffsets", {{"group_id", "e"}});
+  set("AlterClientQuotas",
+      {{"entity_type", "user"}, {"key", "producer_byte_rate"}, {"value", "1000"}});
+  set("DescribeClientQuotas", {{"entity_type", "user"}, {"match_type", "2"}});
+  set("AlterUserScramCredentials", {{"deletions", "0"},
+                                    {"mechanism", "1"},
+                                    {"iterations", "4096"},
+                                    {"salt", "salt"},
+                                    {"salted_password", std::string(32, 'p')}});
+  set("UpdateFeatures", {{"feature", "share.version"}, {"max_version_level", "1"}});
+  set("ListConfigResources", {{"resource_types", "2"}});
+  set("DescribeTransactions", {{"transactional_ids", "t"}});
+  return ordinary;
+}
+
 // A broker with data for each API that is expensive to describe twice.
 class LoadedBroker : public BrokerHost {
  public:
@@ -160,6 +216,12 @@ class LoadedBroker : public BrokerHost {
     }
     if (!directory->describe_topic(long_topic()).ok()) {
       create_topic(long_topic(), {}, kPartitions);
+      const Uuid id = directory->describe_topic(long_topic())->id;
+      for (const char* api :
+           {"Fetch", "ShareFetch", "ShareAcknowledge", "ConsumerGroupHeartbeat"}) {
+        ordinary.values[fmt::format("{}Request.topic_id", api)].assign(id.bytes.begin(),
+                                                                       id.bytes.end());
+      }
     }
     if (directory->acls()->size() < kAcls) {
       restart({.authorizes = true, .super_users = {"User:admin"}, .metrics = &metrics});
@@ -172,7 +234,25 @@ class LoadedBroker : public BrokerHost {
     }
   }
 
-  OrdinaryValues ordinary = ordinary_values();
+  void join_consumer_group() const {
+    wire::ConsumerGroupHeartbeatRequest request{"c", kModernMember, 0, {}, {}, 600'000};
+    request.subscribed_topic_names = std::vector{long_topic()};
+    request.topic_partitions.emplace();
+    EXPECT_EQ(client.call(request).error_code, 0);
+  }
+
+  // Returns when the member has its partitions, so that their state exists.
+  void join_share_group() {
+    wire::ShareGroupHeartbeatRequest request{"s", kModernMember, 0, {}, std::vector{long_topic()}};
+    EXPECT_TRUE(net_testing::eventually([&] {
+      clock.advance(std::chrono::milliseconds(100));
+      const auto response = client.call(request);
+      request.member_epoch = response.member_epoch;
+      return response.assignment && !response.assignment->topic_partitions.empty();
+    }));
+  }
+
+  OrdinaryValues ordinary = with_modern_values(ordinary_values());
 
  private:
   void join_and_commit() {
@@ -254,6 +334,11 @@ TEST_P(RequestCost, IsInProportionToItsSize) {
   }
   if (api.key == wire::CreateTopicsRequest::kInfo.key) {
     broker.ordinary.values["name"] = "new";
+  }
+  if (api.name.starts_with("ConsumerGroup")) {
+    broker.join_consumer_group();
+  } else if (api.name.find("Share") != std::string_view::npos) {
+    broker.join_share_group();
   }
   for (const RequestShape& shape : shapes) {
     const GeneratedRequest request = generate_request(schema, shape, broker.ordinary);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <fstream>
 #include <sstream>
 #include <utility>
@@ -66,7 +67,7 @@ struct VersionFields {
       }
       if (is_byte_string(field)) {
         strings.push_back(&field);
-      } else if (number_bytes(field) > 0) {
+      } else if (number_bytes(field) > 0 || field.type == "float64") {
         numbers.push_back(&field);
       }
       collect(field, version);
@@ -192,8 +193,9 @@ class ShapeEncoder {
   }
 
   void put_array(const SchemaNode& field, const std::string* value) {
-    if (!field.fields.empty() && value != nullptr && *value == "0" && !is_shaped(field)) {
-      put_length(is_nullable(field) ? -1 : 0, 4);
+    if (!field.fields.empty() && value != nullptr && (*value == "0" || *value == "empty") &&
+        !is_shaped(field)) {
+      put_length(is_nullable(field) && *value == "0" ? -1 : 0, 4);
       return;
     }
     const bool is_wide = &field == shape_.wide;
@@ -211,8 +213,10 @@ class ShapeEncoder {
     if (const int bytes = number_bytes(field); bytes > 0) {
       const std::int64_t largest = INT64_MAX >> (64 - 8 * bytes);
       put_number(std::clamp(number_of(field, value), -largest - 1, largest), bytes);
+    } else if (field.type == "float64") {
+      put_number(std::bit_cast<std::int64_t>(static_cast<double>(number_of(field, value))), 8);
     } else if (field.type == "uuid") {
-      out_.bytes.append(16, '\0');
+      put_uuid(value);
     } else if (!is_byte_string(field)) {
       put_struct(field);
     } else if (value == nullptr && !field.is_array && is_nullable(field) && !is_long(field)) {
@@ -221,6 +225,15 @@ class ShapeEncoder {
       const std::string text = text_of(field, value);
       put_length(std::ssize(text), field.type == "string" ? 2 : 4);
       out_.bytes += text;
+    }
+  }
+
+  void put_uuid(const std::string* value) {
+    if (shape_.is_distinct && position_ > 0) {
+      put_number(1, 8);
+      put_number(static_cast<std::int64_t>(position_), 8);
+    } else {
+      out_.bytes += value == nullptr ? std::string(16, '\0') : *value;
     }
   }
 
@@ -309,15 +322,17 @@ std::string RequestShape::describe() const {
 std::vector<RequestShape> request_shapes(const SchemaNode& request, std::size_t count,
                                          int random_count, Rng& rng) {
   std::vector<RequestShape> shapes;
-  // The last version, and each earlier one that has an array which the next one lacks.
+  // The last version, and each earlier one that has an array or a string which the next one lacks.
   VersionFields later;
   for (int version = request.rule("until", 0); version >= request.rule("since", 0); --version) {
     VersionFields fields;
     fields.collect(request, version);
-    const auto is_removed = [&](const SchemaNode* array) {
-      return std::ranges::count(later.arrays, array) == 0;
+    const auto is_removed = [&](const SchemaNode* field) {
+      return std::ranges::count(later.arrays, field) + std::ranges::count(later.strings, field) ==
+             0;
     };
-    if (shapes.empty() || std::ranges::any_of(fields.arrays, is_removed)) {
+    if (shapes.empty() || std::ranges::any_of(fields.arrays, is_removed) ||
+        std::ranges::any_of(fields.strings, is_removed)) {
       add_systematic_shapes(fields, static_cast<std::int16_t>(version), count, shapes);
     }
     later = std::move(fields);

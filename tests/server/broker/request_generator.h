@@ -45,7 +45,7 @@ std::vector<RequestShape> request_shapes(const SchemaNode& request, std::size_t 
 
 // The values of an ordinary request. A key is "Request.field", "Struct.field" or "field", in this
 // order of precedence. Other fields are null if possible, or have the schema's default. An array of
-// structs whose value is "0" is null or empty.
+// structs whose value is "0" is null or empty, and "empty" is never null. A UUID's value is its 16 bytes.
 struct OrdinaryValues {
   std::map<std::string, std::string> values;
   std::string batch;
