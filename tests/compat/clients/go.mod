@@ -1,16 +1,16 @@
-// Pinned to a franz-go that the Go of Debian 12 compiles.
+// Share groups need franz-go 1.21, and with it Go 1.25. Go 1.21 and later download that toolchain.
 module franz
 
-go 1.19
+go 1.25.0
 
 require (
-	github.com/twmb/franz-go v1.16.1
-	github.com/twmb/franz-go/pkg/kadm v1.11.0
+	github.com/twmb/franz-go v1.21.7
+	github.com/twmb/franz-go/pkg/kadm v1.18.0
 )
 
 require (
-	github.com/klauspost/compress v1.17.4 // indirect
-	github.com/pierrec/lz4/v4 v4.1.19 // indirect
-	github.com/twmb/franz-go/pkg/kmsg v1.7.0 // indirect
-	golang.org/x/crypto v0.17.0 // indirect
+	github.com/klauspost/compress v1.19.2 // indirect
+	github.com/pierrec/lz4/v4 v4.1.26 // indirect
+	github.com/twmb/franz-go/pkg/kmsg v1.13.1 // indirect
+	golang.org/x/crypto v0.50.0 // indirect
 )
