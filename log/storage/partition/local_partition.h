@@ -137,6 +137,7 @@ class LocalPartition final : public ReplicaLog {
   Status write_checksums(Offset end) WEIR_EXCLUDES(mutex_);
   Status add_index_files(const Segments& segments, Unflushed& result) const;
   Status add_transaction_indexes(const Segments& segments, Unflushed& result) const;
+  Status add_side_files(Unflushed& result) WEIR_REQUIRES(append_mutex_);
   // Makes durable whatever was appended so far, in its files (kByDisk: as soon as the caller has
   // synced the disk).
   // --- Producers; local_partition_producers.cc

@@ -1,6 +1,7 @@
 #include "log/format/record/segment_names.h"
 #include "log/storage/partition/disk_reserve.h"
 #include "log/storage/partition/local_partition.h"
+#include "log/storage/partition/partition_metadata.h"
 
 #include <weir/runtime/logger.h>
 
@@ -86,17 +87,42 @@ Result<DurableLog::Unflushed> LocalPartition::prepare(FlushMode mode, bool with_
     WEIR_TRY(add_index_files(indexed, result));
     WEIR_TRY(add_transaction_indexes(segments, result));
   }
-  if (side && folder_exists_) {
-    WEIR_TRY(write_metadata(mode == FlushMode::kByFile));
-    WEIR_TRY(write_epochs(mode == FlushMode::kByFile));
-    if (mode == FlushMode::kByFile) {
-      result.folders = {parent_path(options_.path), options_.path};
-    }
+  if (side && folder_exists_ && mode == FlushMode::kByFile) {
+    WEIR_TRY(add_side_files(result));
+  } else if (side && folder_exists_) {
+    WEIR_TRY(write_metadata(false));
+    WEIR_TRY(write_epochs(false));
   }
   const MutexLock lock(mutex_);
   side_prepared_ = side_changes_;
   segments_.begin_index_flush();
   return result;
+}
+
+// Appends wait meanwhile, so the syncs are left to the caller. The exception is a change of the
+// epochs on disk, which a crash must not lose together with their replacement.
+Status LocalPartition::add_side_files(Unflushed& result) {
+  std::string epochs;
+  {
+    const MutexLock lock(mutex_);
+    epochs = epochs_.encode();
+  }
+  const std::string epochs_path = join_path(options_.path, LeaderEpochCache::kFileName);
+  const Result<std::string> stored = read_file(environment_.files, epochs_path);
+  if (!stored.ok() || *stored != epochs) {
+    WEIR_TRY(write_epochs(stored.ok() || stored.error().code() != Errc::kNotFound));
+  }
+  WEIR_TRY(write_metadata(false));
+  for (const std::string& path : {epochs_path, join_path(options_.path, kPartitionMetadataName)}) {
+    Result<std::shared_ptr<File>> file = environment_.files.open(path, OpenMode::kReadWrite);
+    if (file.ok()) {
+      result.files.push_back(*std::move(file));
+    } else if (file.error().code() != Errc::kNotFound) {  // a log without a topic id has none
+      return std::move(file).error();
+    }
+  }
+  result.folders = {parent_path(options_.path), options_.path};
+  return Status();
 }
 
 // A start after a crash trusts the index of a segment below the recovery point until a look-up
