@@ -1,3 +1,4 @@
+#include "log/coordinator/group/modern_group_codec.h"
 #include "log/coordinator/group/offsets_codec.h"
 #include "log/coordinator/share/share_state_table.h"
 #include "log/directory/meta_properties.h"
@@ -96,7 +97,22 @@ void fuzz_share_state(ByteView bytes) {
   table.apply(Offset(3), bytes, std::nullopt).ignore("a refusal is an answer");
 }
 
+// As the value of each type of record of consumer and share groups, and as a key.
+void fuzz_group_changes(ByteView bytes) {
+  weir::log::decode_group_change(bytes, std::nullopt).ignore("a refusal is an answer");
+  for (char type = 3; type <= 16; ++type) {
+    const std::string key{0, type, 0, 1, 'g', 0, 1, 'm'};
+    const auto first = weir::log::decode_group_change(key, bytes);
+    if (first.ok() && first.value()) {
+      const weir::log::StoredGroupChange& stored = *first.value();
+      const auto again = weir::log::encode_group_change(stored.group, stored.type, stored.change);
+      WEIR_ASSERT(weir::log::decode_group_change(again.key, again.value).ok());
+    }
+  }
+}
+
 void fuzz_offsets(ByteView bytes) {
+  fuzz_group_changes(bytes);
   fuzz_share_state(bytes);
   const auto key = weir::log::decode_offset_key(bytes);
   if (key.ok() && key.value().has_value()) {

@@ -31,6 +31,8 @@ LogDirectoryOptions directory_of(NodeId id, const ClusterShape& shape) {
   options.offsets_partitions = options.transaction_partitions = shape.internal_partitions;
   options.groups.groups.initial_delay_ms = 100;
   options.groups.groups.session_timeout_min_ms = 1000;
+  options.groups.groups.modern.consumer_session_timeout_ms = 2000;
+  options.groups.groups.modern.share_session_timeout_ms = 2000;
   options.wal = {
       .file_bytes_min = 64U << 10U, .file_bytes_max = 128U << 10U, .total_bytes_max = 512U << 10U};
   options.scrub.interval_ms = 6000;
