@@ -71,6 +71,8 @@ class PartitionHistory {
   Offset deleted_below;              // the highest that DeleteRecords has requested
   Offset high_watermark;             // the highest on any replica
   std::map<NodeId, Offset> durable;  // what each replica could acknowledge when it was last seen
+  // Of a `memory` partition. An acknowledgement can arrive after its sender has lost the records.
+  std::map<NodeId, Offset> end_before_restart = {};
 
  private:
   struct Producer {

@@ -155,6 +155,11 @@ void ReplicaChecker::watch(SimNode& node, const TopicPartition& name, const Uuid
   }
   if (watched->log.lock() != *log) {
     *watched = {.partition = partition, .log = *log, .durable = kNoOffset};
+    if (const auto before = partition->durable.find(node.id());
+        !partition->is_durable && before != partition->durable.end()) {
+      Offset& end = partition->end_before_restart[node.id()];
+      end = std::max(end, before->second);
+    }
   }
   watched->view = *view;
   if ((*view)->is_leader()) {
@@ -192,8 +197,11 @@ void ReplicaChecker::check(SimNode& node, Watched& watched, Partition& log) {
   kept = {node.directory().directory_id(), std::min(durable, offsets.high_watermark)};
   if (offsets.high_watermark > partition.high_watermark) {
     partition.high_watermark = offsets.high_watermark;
-    const auto holders = std::ranges::count_if(
-        partition.durable, [&](const auto& one) { return one.second >= offsets.high_watermark; });
+    const auto holders = std::ranges::count_if(partition.durable, [&](const auto& one) {
+      const auto lost = partition.end_before_restart.find(one.first);
+      return one.second >= offsets.high_watermark ||
+             (lost != partition.end_before_restart.end() && lost->second >= offsets.high_watermark);
+    });
     WEIR_SIM_CHECK(simulation_, static_cast<std::size_t>(holders) >= partition.lowest_min_isr,
                    "a record is committed only when min.insync.replicas replicas have it",
                    "{}: node {} commits up to {}, which {} replicas have",
