@@ -6,6 +6,7 @@
 #include <array>
 #include <curl/curl.h>
 #include <sys/socket.h>
+#include <utility>
 
 namespace weir::log::s3 {
 namespace {
@@ -62,6 +63,14 @@ curl_socket_t open_cloexec_socket(void* /*context*/, curlsocktype /*purpose*/,
   return ::socket(address->family, address->socktype | SOCK_CLOEXEC, address->protocol);
 }
 
+// libcurl repeats a request by itself if a reused connection closes without a response. A write may
+// have been applied by then, which the caller has to know.
+int refuse_resend(void* was_sent, char* /*remote*/, char* /*local*/, int /*remote_port*/,
+                  int /*local_port*/) {
+  return std::exchange(*static_cast<bool*>(was_sent), true) ? CURL_PREREQFUNC_ABORT
+                                                            : CURL_PREREQFUNC_OK;
+}
+
 HeaderList header_list(const Fields& headers) {
   curl_slist* list = curl_slist_append(nullptr, "Expect:");
   for (const auto& [name, value] : headers) {
@@ -110,6 +119,9 @@ class HttpPool::Connection {
     curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
     if (request.method == "PUT" || request.method == "POST") {
+      was_sent_ = false;
+      curl_easy_setopt(curl, CURLOPT_PREREQFUNCTION, refuse_resend);
+      curl_easy_setopt(curl, CURLOPT_PREREQDATA, &was_sent_);
       curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
                        static_cast<curl_off_t>(request.body.size()));
       curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
@@ -193,6 +205,9 @@ class HttpPool::Connection {
       case CURLE_SSL_CACERT_BADFILE:
         return {Errc::kInvalidConfig,
                 cause + "; name the server's CA with ca_file in the URL or with AWS_CA_BUNDLE"};
+      case CURLE_ABORTED_BY_CALLBACK:
+        return {Errc::kTimedOut, fmt::format("{}://{} closed the connection; try again",
+                                             config_.scheme, config_.host)};
       case CURLE_URL_MALFORMAT:
         return {Errc::kInvalidConfig, cause + "; check the endpoint"};
       case CURLE_SSL_CONNECT_ERROR:
@@ -208,6 +223,7 @@ class HttpPool::Connection {
 
   const S3Config& config_;
   std::array<char, CURL_ERROR_SIZE> details_{};
+  bool was_sent_ = false;
   std::unique_ptr<CURLM, decltype(&curl_multi_cleanup)> multi_{curl_multi_init(),
                                                                curl_multi_cleanup};
   std::unique_ptr<CURL, decltype(&curl_easy_cleanup)> easy_{curl_easy_init(), curl_easy_cleanup};
@@ -236,7 +252,9 @@ Result<HttpResponse> HttpPool::send(const HttpRequest& request) {
   }
   Result<HttpResponse> response = connection->send(request, cancelled_);
   const MutexLock lock(mutex_);
-  if (response.ok() && idle_.size() < kIdleConnectionsMax) {
+  if (!response.ok()) {
+    idle_.clear();  // they are probably dead too, and each would take a timeout to find out
+  } else if (idle_.size() < kIdleConnectionsMax) {
     idle_.push_back(std::move(connection));
   }
   return response;

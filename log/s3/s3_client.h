@@ -32,7 +32,8 @@ class S3Client {
   S3Client(S3Config config, ObjectStoreOptions options);
 
   const S3Config& config() const { return config_; }
-  // The response has a status of 2xx, or 416 for a range that starts after the object.
+  // The response has a status of 2xx, 416 for a range that starts after the object, or 404 for the
+  // removal of what does not exist.
   Result<S3Response> call(const S3Request& request);
   void cancel() { pool_.cancel(); }
 

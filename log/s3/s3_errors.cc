@@ -95,6 +95,9 @@ Status check_response(const S3Request& request, const HttpResponse& response,
   if (status == 412 || (code == "NoSuchKey" && request.headers.contains("if-match"))) {
     return Error(Errc::kFenced, "the object was changed by another writer");
   }
+  if (request.method == "DELETE" && (code == "NoSuchKey" || code == "NoSuchUpload")) {
+    return {};
+  }
   if (code == "NoSuchKey") {
     return Error(Errc::kNotFound, "the object does not exist");
   }

@@ -116,8 +116,7 @@ class S3Store final : public ObjectStore {
 
   Status remove(const std::string& key) override {
     WEIR_TRY(check_object_key(key));
-    const Status removed = client_.call({.method = "DELETE", .key = key}).status();
-    return !removed.ok() && removed.error().code() == Errc::kNotFound ? Status() : removed;
+    return client_.call({.method = "DELETE", .key = key}).status();
   }
 
   Status abort_uploads(const std::string& prefix, std::int64_t before_ms) override {
@@ -189,8 +188,12 @@ class S3Store final : public ObjectStore {
     if (http.status == 416 || (http.body.empty() && http.buffered_bytes == 0)) {
       return HttpResponse();
     }
-    if (http.status == 206 ? !http.content_range.starts_with(fmt::format("bytes {}-", first))
-                           : first > 0) {
+    const std::uint64_t end = first + http.body.size() + http.buffered_bytes;
+    const std::string range = fmt::format("bytes {}-{}/", first, end - 1);
+    // A shorter range must end with the object.
+    const bool is_requested = end > last ? http.content_range.starts_with(range)
+                                         : http.content_range == range + std::to_string(end);
+    if (http.status == 206 ? !is_requested : first > 0) {
       return unexpected(key, "returned another range than the requested one");
     }
     return std::move(response.http);
