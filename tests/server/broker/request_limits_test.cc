@@ -212,17 +212,16 @@ TEST_F(StandaloneLimits, ACommitThatDoesNotFitIntoABatchIsAnError) {
   for (std::int32_t index = 0; index < 2200; ++index) {
     offsets.emplace_back(TopicPartition{"wide", PartitionId(index)}, CommittedOffset{Offset(1)});
   }
-  GroupOffsets& stored = directory->offsets();
-  const std::string group(32'000, 'g');
-  EXPECT_EQ(stored.commit(group, offsets).error().code(), Errc::kRecordTooLarge);
-  EXPECT_EQ(
-      stored.commit_in_transaction(group, ProducerId(1), ProducerEpoch(0), offsets).error().code(),
-      Errc::kRecordTooLarge);
-  EXPECT_TRUE(stored.stored(group).value().empty());
+  DirectoryGroups& stored = directory->groups();
+  const GroupIdentity who{std::string(32'000, 'g'), -1, "", {}};
+  EXPECT_EQ(stored.commit(who, offsets).error().code(), Errc::kRecordTooLarge);
+  const TransactionalCommit request{"tx", {ProducerId(1), ProducerEpoch(0)}, who, offsets};
+  EXPECT_EQ(stored.commit_in_transaction(request).error().code(), Errc::kRecordTooLarge);
+  EXPECT_TRUE(stored.all_committed(who.group).value().empty());
   offsets.resize(1);
-  EXPECT_EQ(stored.commit(std::string(32'768, 'g'), offsets).error().code(),
+  EXPECT_EQ(stored.commit({std::string(32'768, 'g'), -1, "", {}}, offsets).error().code(),
             Errc::kInvalidArgument);
-  EXPECT_TRUE(stored.commit(group, offsets).ok());
+  EXPECT_TRUE(stored.commit(who, offsets).ok());
 }
 
 struct ThrowingClock : weir::testing::ManualClock {
