@@ -175,7 +175,8 @@ class ConsumerGroups(unittest.TestCase):
         tool(GROUPS, "--delete", "--group", "readers")
         self.assertNotIn("readers", tool(GROUPS, "--list"))
 
-        tool("kafka.admin.ConfigCommand", "--alter", "--group", "jobs", "--add-config", "share.auto.offset.reset=earliest")
+        tool("kafka.admin.ConfigCommand", "--alter", "--group", "jobs",
+             "--add-config", "share.auto.offset.reset=earliest")
         tool(f"{TOOLS}.consumer.group.ShareGroupCommand", "--reset-offsets", "--group", "jobs", "--topic", "orders",
              "--to-earliest", "--execute")
         segments = ",".join(map(str, server.data.glob("log/__consumer_offsets-*/*.log")))
