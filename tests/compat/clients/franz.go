@@ -181,6 +181,9 @@ func respond(fields []string) {
 }
 
 func main() {
+	if os.Args[1] == "group" {
+		groupMain(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
+	}
 	if os.Args[1] == "share" {
 		shareMain(os.Args[2], os.Args[3], os.Args[4], os.Args[5])
 	}
