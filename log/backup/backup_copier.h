@@ -1,0 +1,57 @@
+#pragma once
+
+#include "log/backup/backup_cut.h"
+#include "log/backup/backup_objects.h"
+#include "log/backup/backup_transfers.h"
+#include "log/directory/partition_key.h"
+
+#include <map>
+
+namespace weir::log::backup {
+
+inline constexpr std::size_t kChunkBytes = 8U << 20U;
+
+// Copies the partitions of a cut into chunks. It reads only what is in no chunk of the previous
+// backup or of an earlier cut.
+//
+// Threading: confined to its owner. The arguments outlive it.
+// Bounds:    holds `parallelism` chunks in memory. A chunk is larger than `chunk_bytes` only if it
+//            is one batch.
+class CutCopier {
+ public:
+  CutCopier(BackupSource& source, UsableObjects& objects, const BackupTransferOptions& options,
+            std::size_t chunk_bytes)
+      : source_(source), objects_(objects), options_(options), chunk_bytes_(chunk_bytes) {}
+
+  void reuse(const BackupManifest& previous);
+  // In the order of the cut. Errors: those of the source and the store.
+  Result<std::vector<BackedUpLog>> copy(const Cut& cut);
+
+ private:
+  using Chunks = std::vector<Chunk>;
+  struct Filled {
+    Chunk chunk;
+    std::string bytes;
+  };
+
+  Status copy_log(const CutLog& log, Transfers& transfers);
+  // The known chunks that continue the log at `from`, within `segment`.
+  Result<Chunks> reusable(const CutLog& log, const Chunks& known, Offset from,
+                          const CutSegment& segment);
+  Result<bool> still_ends_with(const CutLog& log, const Chunk& chunk);
+  // Empty if the segment has no further batch.
+  Result<Filled> fill_chunk(const CutLog& log, Offset from, const CutSegment& segment);
+  Result<protocol::Records> read(const CutLog& log, Offset from, std::size_t bytes_max);
+  Status upload(Filled filled, Chunks& chunks, Transfers& transfers);
+  void report_progress(Offset from, Offset to);
+
+  BackupSource& source_;
+  UsableObjects& objects_;
+  const BackupTransferOptions& options_;
+  const std::size_t chunk_bytes_;
+  std::map<PartitionKey, Chunks> chunks_;  // all are in the store; in any order
+  double offsets_done_ = 0;
+  double offsets_total_ = 0;
+};
+
+}  // namespace weir::log::backup

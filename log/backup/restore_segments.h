@@ -1,0 +1,44 @@
+#pragma once
+
+#include "log/backup/backup_manifest.h"
+#include "log/storage/partition/partition_view.h"
+
+#include <weir/runtime/file_system.h>
+
+#include <memory>
+#include <string>
+
+namespace weir::log::backup {
+
+// Writes the chunks of one partition into the segment files of a new folder. Recovery adds the
+// indexes and the other files.
+//
+// Threading: confined to its owner. `files` outlives it.
+class SegmentRestorer {
+ public:
+  SegmentRestorer(FileSystem& files, std::string folder, PartitionSettings settings)
+      : files_(files), folder_(std::move(folder)), settings_(std::move(settings)) {}
+
+  Status begin(const BackedUpLog& log);
+  // Requires: the chunks come in order.
+  Status append(ByteView batches);
+  // Makes everything durable.
+  Status finish();
+
+ private:
+  bool must_roll(const BatchHeader& header) const;
+  Status roll(Offset base);
+  Status write(ByteView bytes);
+
+  FileSystem& files_;
+  const std::string folder_;
+  const PartitionSettings settings_;
+  std::shared_ptr<File> file_;
+  Offset base_;
+  Offset next_;
+  std::uint64_t size_bytes_ = 0;  // including what is still to be written
+  std::uint64_t written_bytes_ = 0;
+  Timestamp first_timestamp_ = kNoTimestamp;
+};
+
+}  // namespace weir::log::backup

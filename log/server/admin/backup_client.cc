@@ -1,0 +1,36 @@
+#include "log/backup/backup_run.h"
+#include "log/server/admin/backup_source.h"
+#include "log/server/socket/attach_socket.h"
+
+#include <weir/log/backup_client.h>
+
+#include <algorithm>
+#include <sstream>
+
+namespace weir::log {
+
+Result<BackupResult> back_up_cluster(const std::string& bootstrap_servers,
+                                     const KafkaOptions& client, ObjectStore& store,
+                                     const BackupOptions& options) {
+  WEIR_TRY_ASSIGN(const auto config, kafka::ClientConfig::parse(bootstrap_servers, client));
+  WEIR_TRY_ASSIGN(auto security, admin::ClientSecurity::of(config));
+  std::string list = config.bootstrap_servers;
+  std::ranges::replace(list, ',', ' ');
+  std::istringstream in(list);
+  std::vector<std::string> addresses;
+  for (std::string address; in >> address;) {
+    addresses.push_back(address);
+  }
+  admin::RemoteBackupSource source(std::move(addresses), std::move(security), config.api_timeout);
+  return backup::run_backup(source, store, options);
+}
+
+Result<BackupResult> back_up_directory(const std::string& path, ObjectStore& store,
+                                       const BackupOptions& options) {
+  admin::RemoteBackupSource source(
+      {std::string(admin::kUnixScheme) + join_path(path, kAttachSocket)}, {},
+      std::chrono::seconds(60));
+  return backup::run_backup(source, store, options);
+}
+
+}  // namespace weir::log

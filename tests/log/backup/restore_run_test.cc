@@ -1,0 +1,218 @@
+#include "tests/log/backup/backup_rig.h"
+#include "tests/support/size_of_run.h"
+
+namespace weir::log::backup::test {
+namespace {
+
+class RestoreRun : public BackupRig {
+ public:
+  RestoreRun() {
+    append(kEvents, 15);
+    append(kTable, 8);
+  }
+  // Leaves it open if `commits` is nullopt.
+  void transact(const std::string& id, std::optional<bool> commits) {
+    const ProducerIdAndEpoch producer = log->transactions().init(id, 60'000).value();
+    EXPECT_TRUE(succeeds(log->transactions().add_partitions(id, producer, {kEvents})));
+    append(kEvents, 1, {producer.id, producer.epoch, 0, true});
+    if (commits) {
+      EXPECT_TRUE(succeeds(log->transactions().end(id, producer, *commits).status()));
+    }
+  }
+
+  MemoryFileSystem target;
+};
+
+TEST_F(RestoreRun, KeepsSettingsAclsAndTheTombstoneHorizon) {
+  const Acl acl{2, "events", 3, "User:alice", "*", 3, 3};
+  ASSERT_TRUE(succeeds(log->create_acls({acl})));
+  ASSERT_TRUE(succeeds(log->alter_topic_defaults({{"retention.ms", "12345678"}}, {})));
+  BatchBuilder tombstone(1024);
+  tombstone.append({ByteView("0"), {}, clock.now(), {}});
+  ASSERT_TRUE(log->partition_for_append(kTable).value()->append(tombstone.seal()).ok());
+  for (int pass = 0; pass < 2; ++pass) {
+    append(kTable, 8);
+    clock.advance(std::chrono::seconds(1));
+    ASSERT_TRUE(succeeds(log->compact_topic("table")));
+  }
+  const auto horizon = log->tombstone_horizon(*log->partition(kTable).value());
+  ASSERT_GT(horizon.value(), Offset(0));
+  ASSERT_TRUE(succeeds(back_up().status()));
+  ASSERT_TRUE(succeeds(restore(target).status()));
+
+  const auto copy = open(target, "new").value();
+  EXPECT_EQ(*copy->acls(), std::vector{acl});
+  EXPECT_EQ(copy->describe_topic("table")->config, log->describe_topic("table")->config);
+  EXPECT_EQ(copy->metadata().topic_defaults(),
+            (TopicConfig{{"retention.ms", "12345678"},
+                         {"weir.restored.ms", std::to_string(clock.now())}}));
+  EXPECT_EQ(copy->metadata().features().has_0_3(), log->metadata().features().has_0_3());
+  EXPECT_EQ(copy->tombstone_horizon(*copy->partition(kTable).value()), horizon);
+  EXPECT_NE(copy->cluster_id(), log->cluster_id());
+}
+
+TEST_F(RestoreRun, AbortsOpenTransactionsAndKeepsTheOthers) {
+  transact("committed", true);  // offsets 30 to 32
+  transact("aborted", false);   // 33 to 35
+  transact("open", {});         // 36 and 37
+  ASSERT_TRUE(succeeds(back_up().status()));
+  EXPECT_EQ(restore(target).value().aborted_transactions, 1U);
+
+  const auto copy = open(target, "new").value();
+  const FetchResult read = copy->partition(kEvents)
+                               .value()
+                               ->read(Offset(30), 1U << 20U, FetchIsolation::kCommitted)
+                               .value();
+  EXPECT_EQ(read.last_stable_offset, Offset(39));
+  ASSERT_EQ(read.aborted.size(), 2U);
+  EXPECT_EQ(read.aborted[0].first_offset, Offset(33));
+  EXPECT_EQ(read.aborted[1].first_offset, Offset(36));
+}
+
+// A checkpoint or a committed offset from after the cut must not pass for one of the new log.
+TEST_F(RestoreRun, SkipsTheEpochsAndProducerIdsThatWereUsedAfterTheCut) {
+  clock.set_now(1'790'000'000'000);
+  ASSERT_TRUE(succeeds(back_up().status()));
+  LeaderEpoch used = log->partition(kEvents).value()->offsets().leader_epoch.plus(5000);
+  ProducerId issued = log->next_producer_id().value().plus(5'000'000);
+  for (int again = 0; again < 2; ++again) {
+    clock.advance(std::chrono::minutes(1));
+    MemoryFileSystem files;
+    ASSERT_TRUE(succeeds(restore(files).status()));
+    pinned.reset();
+    log = open(files, "new").value();
+    append(kEvents, 10);
+    const std::shared_ptr<Partition> events = log->partition(kEvents).value();
+    EXPECT_EQ(events->epoch_end_offset(used), Offset(30));
+    EXPECT_GT(log->next_producer_id().value(), issued);
+    used = events->offsets().leader_epoch;
+    issued = log->next_producer_id().value();
+    log.reset();
+  }
+}
+
+TEST_F(RestoreRun, OnlyReadsTheStore) {
+  ASSERT_TRUE(succeeds(back_up().status()));
+  bucket.set_fault_hook([](MemoryBucket::Operation operation, const std::string& key) {
+    EXPECT_TRUE(operation == MemoryBucket::Operation::kGet ||
+                operation == MemoryBucket::Operation::kList)
+        << key;
+    return MemoryBucket::Fault::kNone;
+  });
+  EXPECT_EQ(restored(), at_cut);
+}
+
+TEST_F(RestoreRun, ReportsEveryMissingOrDamagedObject) {
+  EXPECT_TRUE(fails_with(restore(target), Errc::kNotFound, "has no complete backup"));
+  ASSERT_TRUE(succeeds(back_up().status()));
+  EXPECT_TRUE(fails_with(restore(target, 2), Errc::kNotFound, "has no backup 2"));
+  for (const auto& [key, bytes] : bucket.objects()) {
+    std::string flipped = bytes;
+    flipped[flipped.size() / 2] ^= 1;
+    bucket.set_object(key, flipped);
+    EXPECT_TRUE(fails_with(restore(target), Errc::kCorrupt, key));
+    if (key.starts_with(kDataPrefix)) {
+      EXPECT_THAT(verify_backup(*bucket.connect(), {}, transfer()).value().problems,
+                  ::testing::ElementsAre(HasSubstr(key)));
+      bucket.erase_object(key);
+      EXPECT_TRUE(fails_with(restore(target), Errc::kCorrupt, "it is missing"));
+      EXPECT_EQ(verify_backup(*bucket.connect(), {}, transfer()).value().damaged_objects, 1U);
+    }
+    EXPECT_TRUE(fails_with(open(target, "new"), Errc::kInvalidArgument, "has not finished"));
+    bucket.set_object(key, bytes);
+  }
+  EXPECT_TRUE(succeeds(restore(target).status()));
+}
+
+TEST_F(RestoreRun, OverwritesNoLogAndKeepsTheState) {
+  ASSERT_TRUE(succeeds(back_up().status()));
+  ASSERT_TRUE(succeeds(target.create_directories("new/state/app")));
+  ASSERT_TRUE(succeeds(restore(target).status()));
+  EXPECT_TRUE(path_exists(target, "new/state/app"));
+  EXPECT_TRUE(fails_with(restore(target), Errc::kInvalidArgument, "already holds 'log'"));
+
+  MemoryFileSystem small({.capacity_bytes = 2000});
+  EXPECT_TRUE(fails_with(restore(small), Errc::kNoSpace, "restore to a larger one"));
+}
+
+TEST_F(RestoreRun, LeavesAWholeLogOrNoneAfterACrashAtEveryStep) {
+  transact("open", {});
+  ASSERT_TRUE(succeeds(back_up().status()));
+  const Content whole = restored();
+  for (std::uint64_t step = 0;; step += weir::testing::apart<std::uint64_t>(1)) {
+    SCOPED_TRACE(fmt::format("operation {}", step));
+    MemoryFileSystem files({.seed = weir::testing::seed_of_run() + step});
+    files.cut_power_at(step);
+    const bool is_acknowledged = restore(files).ok();
+    const bool is_last = !files.power_is_off();
+    if (is_last || step % 2 == 0) {
+      files.power_cut();
+    } else {
+      files.process_crash();
+    }
+    if (!path_exists(files, "new/log")) {
+      EXPECT_FALSE(is_acknowledged);
+      if (const auto entries = files.list("new"); entries.ok() && !entries->empty()) {
+        EXPECT_TRUE(fails_with(open(files, "new"), Errc::kInvalidArgument, "has not finished"));
+      }
+      ASSERT_TRUE(succeeds(restore(files).status()));
+      files.power_cut();
+    }
+    ASSERT_EQ(content_of(*open(files, "new").value()), whole);
+    if (is_last) {
+      break;
+    }
+  }
+}
+
+TEST_F(RestoreRun, CanBeRepeatedAfterTheStoreFailsAtEveryStep) {
+  ASSERT_TRUE(succeeds(back_up().status()));
+  for (std::uint64_t step = 0;; ++step) {
+    bucket.crash_at(step, MemoryBucket::Fault::kLoseRequest);
+    const Result<RestoreResult> result = restore(target);
+    if (!bucket.has_failed()) {
+      ASSERT_TRUE(succeeds(result.status()));
+      break;
+    }
+    EXPECT_TRUE(fails_with(result, Errc::kUnavailable, ""));
+    EXPECT_FALSE(path_exists(target, "new/log"));
+  }
+  EXPECT_EQ(content_of(*open(target, "new").value()), at_cut);
+}
+
+// The example of docs/formats/backup.md, whose checksum was computed with another implementation.
+std::string example_manifest() {
+  return read_file(posix_file_system(), WEIR_TEST_DATA "/fuzz/log_files_fuzz/backup-manifest")
+      .value()
+      .substr(1);
+}
+
+TEST(BackupManifest, HasTheDocumentedFormat) {
+  const std::string text = example_manifest();
+  EXPECT_THAT(read_file(posix_file_system(), "docs/formats/backup.md").value(), HasSubstr(text));
+  const BackupManifest manifest = parse_backup_manifest(text).value();
+  EXPECT_EQ(encode_backup_manifest(manifest), text);
+  const Chunk& chunk = manifest.logs.at(0).chunks.at(1);
+  EXPECT_EQ(std::tuple(chunk.from, chunk.end, chunk.object.size),
+            std::tuple(Offset(90), Offset(93), 96U));
+  EXPECT_THAT(chunk.object.key(), ::testing::StartsWith("backups/data/0000000002-"));
+}
+
+TEST(BackupManifest, RefusesWhatWouldRestoreAnotherLog) {
+  const auto changed = [](std::string_view from, std::string_view to) {
+    std::string text = example_manifest();
+    text.replace(text.find(from), from.size(), to);
+    return parse_backup_manifest(with_manifest_checksum(text.substr(text.find(',') + 1)));
+  };
+  EXPECT_TRUE(
+      fails_with(changed(R"("version":1)", R"("version":2)"), Errc::kUnsupported, "version 2"));
+  EXPECT_TRUE(fails_with(changed("96,90,93", "96,91,93"), Errc::kCorrupt, "not adjacent"));
+  EXPECT_TRUE(
+      fails_with(changed(R"("endOffset":93)", R"("endOffset":94)"), Errc::kCorrupt, "its end"));
+  EXPECT_TRUE(fails_with(changed("orders", "../orders"), Errc::kCorrupt, "topic name"));
+  EXPECT_TRUE(fails_with(changed(R"("id":2)", R"("id":1)"), Errc::kCorrupt, "out of range"));
+  EXPECT_TRUE(fails_with(changed(R"("chunks")", R"("other")"), Errc::kCorrupt, "array"));
+}
+
+}  // namespace
+}  // namespace weir::log::backup::test
