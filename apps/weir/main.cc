@@ -1,5 +1,6 @@
 // The weir tool: topics, records, state and files of a data directory from the shell.
 #include "apps/cli/program.h"
+#include "apps/weir/backup_commands.h"
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"
 #include "apps/weir/export_command.h"
@@ -14,6 +15,7 @@ int run_tool(int argc, char** argv) {
   define_export_command(line);
   define_application_commands(line);
   define_log_commands(line);
+  define_backup_commands(line);
   define_server_commands(line);
   define_cluster_commands(line);
   define_reference_commands(line);

@@ -1,3 +1,4 @@
+#include "log/backup/backup_manifest.h"
 #include "log/coordinator/group/modern_group_codec.h"
 #include "log/coordinator/group/offsets_codec.h"
 #include "log/coordinator/share/share_state_table.h"
@@ -249,6 +250,18 @@ void fuzz_watermarks(ByteView bytes) {
   }
 }
 
+// With the right checksum, because otherwise no damage would reach the parser.
+void fuzz_backup_manifest(ByteView bytes) {
+  namespace backup = weir::log::backup;
+  backup::parse_backup_manifest(bytes).status().ignore("it must only return");
+  const auto manifest = backup::parse_backup_manifest(
+      backup::with_manifest_checksum(bytes.substr(bytes.find(',') + 1)));
+  if (manifest.ok()) {
+    WEIR_ASSERT(backup::parse_backup_manifest(backup::encode_backup_manifest(*manifest)).value() ==
+                *manifest);
+  }
+}
+
 void fuzz_wal(ByteView bytes) {
   weir::testing::MemoryFileSystem files;
   WEIR_ASSERT(files.create_directories("wal").ok());
@@ -286,6 +299,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                             fuzz_decoders,
                                             fuzz_wal,
                                             fuzz_producers,
+                                            fuzz_backup_manifest,
                                             fuzz_record_codecs};
   kParsers[data[0] % std::size(kParsers)](copy);
   return 0;

@@ -53,6 +53,7 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
       features_(mode),
       quotas_(mode),
       credentials_(options, mode),
+      backups_(directory, options),
       acls_(directory, options, mode) {
   using enum Pool;
   add(kStorage, produce_, &ProduceHandler::produce);
@@ -110,6 +111,7 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, quotas_, &QuotaHandler::alter);
   add(kCoordination, credentials_, &ScramHandler::describe);
   add(kCoordination, credentials_, &ScramHandler::alter);
+  add(kStorage, backups_, &BackupHandler::serve);
   add(kStorage, acls_, &AclHandler::describe);
   add(kCoordination, acls_, &AclHandler::create);
   add(kCoordination, acls_, &AclHandler::remove);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/server/broker/acl_handler.h"
+#include "log/server/broker/backup_handler.h"
 #include "log/server/broker/call.h"
 #include "log/server/broker/cluster_handler.h"
 #include "log/server/broker/commit_handler.h"
@@ -76,6 +77,7 @@ class Router {
   const FeatureHandler features_;
   const QuotaHandler quotas_;
   const ScramHandler credentials_;
+  const BackupHandler backups_;
   const AclHandler acls_;
   std::array<Route, kApiKeysMax> routes_;
 };
