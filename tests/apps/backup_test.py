@@ -74,8 +74,8 @@ class BackupCase(Case):
         self.assertGreater(restored, 0)
         self.run_program("chat_sessions", *CHAT, "--messages", str(restored + 500))
         sent = self.committed("chat")
-        self.assertEqual(self.committed("chat.answers"),
-                         {session: expected_answers([text for _, text in said], set()) for session, said in sent.items()})
+        expected = {session: expected_answers([text for _, text in said], set()) for session, said in sent.items()}
+        self.assertEqual(self.committed("chat.answers"), expected)
 
 
 class Directory(BackupCase):
@@ -126,7 +126,8 @@ class Directory(BackupCase):
         self.assert_fails(2, "backups of another log", arguments=("backup", "--to", self.url))
 
         shutil.rmtree(self.data)
-        damaged = min(pathlib.Path(self.folder, "backups/backups/data").glob("0*"), key=lambda path: path.stat().st_size)
+        objects = pathlib.Path(self.folder, "backups/backups/data").glob("0*")
+        damaged = next(path for path in objects if b"teapot" in path.read_bytes())
         damaged.write_bytes(damaged.read_bytes().replace(b"teapot", b"teacup"))
         self.assertEqual(self.rows("backup", "verify", "--from", self.url, code=6)[0]["damagedObjects"], 1)
         self.assert_fails(6, damaged.name, "orders-0", arguments=("restore", "--from", self.url))
@@ -144,7 +145,8 @@ class Cluster(BackupCase):
             chat.wait(TIMEOUT)
         for node in nodes.ids:
             shutil.rmtree(nodes.data(node))
-        subprocess.run([WEIR, "restore", "-q", "--from", self.url, "--data", nodes.data(1)], timeout=TIMEOUT, check=True)
+        subprocess.run([WEIR, "restore", "-q", "--from", self.url, "--data", nodes.data(1)], timeout=TIMEOUT,
+                       check=True)
         with nodes:
             nodes.weir("cluster", "rebalance", "--replication-factor", "3", "--execute")
             nodes.weir("cluster", "status", "--wait")
