@@ -56,6 +56,7 @@ void define_group(CommandLine& line) {
       group_reset);
   add_group_id(command, options.group);
   repeatable(command.add_option("--topic", options.topics, "Topic to reset"), "TOPIC")->required();
+  command.add_flag("--share", options.share, "Create the group as a share group if it is missing");
   repeatable(command.add_option("--partition", options.partitions, "Reset only this partition"),
              "INT");
   add_offset_target(command, options.target);

@@ -3,6 +3,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/json_text.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/group_lookup.h"
 #include "apps/weir/group_offsets.h"
 #include "apps/weir/offset_moves.h"
 
@@ -90,6 +91,8 @@ Result<std::optional<std::string>> remote_members(LogHandle& log, const std::str
     members = escaped(fmt::format("group {} has {}, one on {}", group,
                                   count_with_noun(found->members.size(), "member"),
                                   found->members.front().host));
+  } else if (found.ok() && found->state == "Unknown") {
+    members = escaped(fmt::format("group {} has members with group.protocol=consumer", group));
   }
   return members;
 }
@@ -153,11 +156,13 @@ std::string partition_list(const std::vector<TopicPartition>& partitions) {
   return fmt::format("{}", fmt::join(names, ","));
 }
 
-std::string group_json(const GroupDescription& group) {
+std::string group_json(const FoundGroup& found) {
+  const GroupDescription& group = found.description;
   return fmt::format(
-      R"({{"group":{},"state":{},"protocolType":{},"assignor":{},"generation":{},"members":{}}})",
+      R"({{"group":{},"state":{},"protocolType":{},"assignor":{},"generation":{},"members":{},)"
+      R"("type":"{}"}})",
       json_string(group.group_id), json_string(group.state), json_string(group.protocol_type),
-      json_string(group.assignor), group.generation, group.members.size());
+      json_string(group.assignor), group.generation, group.members.size(), found.type_name());
 }
 
 std::string member_json(const std::string& group, const GroupMemberDescription& member) {
@@ -174,10 +179,12 @@ std::string member_json(const std::string& group, const GroupMemberDescription& 
       json_string(member.client_id), json_string(member.host), fmt::join(partitions, ","));
 }
 
-void print_group(Output& out, const GroupDescription& group) {
-  Columns state({"GROUP", "STATE", "ASSIGNOR", "GENERATION", "MEMBERS"});
+void print_group(Output& out, const FoundGroup& found) {
+  const GroupDescription& group = found.description;
+  Columns state({"GROUP", "STATE", "ASSIGNOR", "GENERATION", "MEMBERS", "TYPE"});
   state.add({group.group_id, group.state, group.assignor.empty() ? "-" : group.assignor,
-             std::to_string(group.generation), std::to_string(group.members.size())});
+             std::to_string(group.generation), std::to_string(group.members.size()),
+             std::string(found.type_name())});
   state.print(out);
   if (group.members.empty()) {
     return;
@@ -192,41 +199,75 @@ void print_group(Output& out, const GroupDescription& group) {
   members.print(out);
 }
 
-Status list(Admin& admin, const CommonOptions& common) {
-  WEIR_TRY_ASSIGN(const std::vector<std::string> groups, admin.list_groups());
+Status list(LogHandle& log, const CommonOptions& common) {
+  WEIR_TRY_ASSIGN(GroupLookup groups, GroupLookup::open(log, common));
+  WEIR_TRY_ASSIGN(const std::vector<std::string> ids, groups.list());
   Output out;
-  for (const std::string& group : groups) {
+  for (const std::string& group : ids) {
     if (common.format == Format::kText) {
       out.line(escaped(group));
       continue;
     }
-    WEIR_TRY_ASSIGN(const GroupDescription description, admin.describe_group(group));
-    out.line(group_json(description));
+    WEIR_TRY_ASSIGN(const std::optional<FoundGroup> found, groups.find(group));
+    if (found) {
+      out.line(group_json(*found));
+    }
   }
   return {};
 }
 
-Status describe(Backend& backend, const CommonOptions& common, const std::string& group,
-                const GroupDescribeOptions& options) {
-  WEIR_TRY_ASSIGN(const std::vector<GroupLag> lags, group_lags(backend, group));
-  Admin& admin = backend.admin();
-  Result<GroupDescription> description = admin.describe_group(group);
-  const bool unknown = !description.ok() && description.error().code() == Errc::kNotFound;
-  if (lags.empty() && (unknown || (description.ok() && description->members.empty()))) {
-    return no_group(admin, group);
-  }
-  WEIR_TRY(description.status());
+void print_share_offsets(const CommonOptions& common, const std::string& group,
+                         const std::vector<log::ShareGroupOffset>& offsets) {
   Output out;
-  if (options.members) {
+  Columns columns({"GROUP", "TOPIC", "PARTITION", "START-OFFSET", "LAG"});
+  for (const log::ShareGroupOffset& one : offsets) {
+    const std::string lag = one.lag ? std::to_string(*one.lag) : "";
     if (common.format == Format::kText) {
-      print_group(out, *description);
+      columns.add({group, one.partition.topic, std::to_string(one.partition.partition.value()),
+                   one.start ? offset_text(one.start) : "-", one.lag ? lag : "-"});
     } else {
-      for (const GroupMemberDescription& member : description->members) {
-        out.line(member_json(group, member));
-      }
+      out.line(fmt::format(R"({{"group":{},"topic":{},"partition":{},"startOffset":{},"lag":{}}})",
+                           json_string(group), json_string(one.partition.topic),
+                           one.partition.partition.value(), offset_json(one.start),
+                           one.lag ? lag : "null"));
     }
+  }
+  columns.print(out);
+}
+
+void print_members(const CommonOptions& common, const FoundGroup& found) {
+  Output out;
+  if (common.format == Format::kText) {
+    print_group(out, found);
+    return;
+  }
+  for (const GroupMemberDescription& member : found.description.members) {
+    out.line(member_json(found.description.group_id, member));
+  }
+}
+
+Status describe(LogHandle& log, const CommonOptions& common, const GroupDescribeOptions& options) {
+  const std::string& group = options.group;
+  WEIR_TRY_ASSIGN(GroupLookup groups, GroupLookup::open(log, common));
+  WEIR_TRY_ASSIGN(const std::optional<FoundGroup> found, groups.find(group));
+  const bool is_share = found && found->is_share();
+  std::vector<GroupLag> lags;
+  if (!is_share) {
+    WEIR_TRY_ASSIGN(lags, group_lags(log.backend(), group));
+  }
+  if (!found || (!is_share && lags.empty() && found->description.members.empty())) {
+    return no_group(log.admin(), group);
+  }
+  if (options.members) {
+    print_members(common, *found);
     return {};
   }
+  if (is_share) {
+    WEIR_TRY_ASSIGN(const auto offsets, groups.share_offsets(group));
+    print_share_offsets(common, group, offsets);
+    return {};
+  }
+  Output out;
   if (common.format == Format::kText) {
     print_group_lags(out, group, lags);
     return {};
@@ -278,6 +319,45 @@ Status check_reset(LogHandle& log, const std::string& group,
   return replaces ? check_group_may_move(log, group) : Status();
 }
 
+// Plans the moves, and with --execute carries them out.
+Result<std::vector<OffsetMove>> move_offsets(LogHandle& log, const CommonOptions& common,
+                                             const GroupResetOptions& options,
+                                             const std::vector<TopicPartition>& partitions,
+                                             const OffsetTarget& target) {
+  const std::string& group = options.group;
+  WEIR_TRY_ASSIGN(GroupLookup groups, GroupLookup::open(log, common));
+  WEIR_TRY_ASSIGN(const std::optional<FoundGroup> found, groups.find(group));
+  if (found && options.share && !found->is_share()) {
+    return Error(
+        Errc::kInvalidArgument,
+        escaped(fmt::format("group {} is a {} group; leave out --share, or delete it first", group,
+                            found->type_name())));
+  }
+  // The members in a directory that this process holds are gone, but their sessions still count.
+  if (found && found->type && !found->description.members.empty()) {
+    return Error(
+        Errc::kLocked,
+        escaped(fmt::format("group {} has {}; stop its consumers before resetting their "
+                            "offsets",
+                            group, count_with_noun(found->description.members.size(), "member"))));
+  }
+  if (options.share || (found && found->is_share())) {
+    WEIR_TRY_ASSIGN(const auto current,
+                    found ? groups.share_offsets(group) : std::vector<log::ShareGroupOffset>());
+    WEIR_TRY_ASSIGN(std::vector<OffsetMove> moves,
+                    plan_share_moves(log.admin(), current, partitions, target));
+    WEIR_TRY(options.execute ? groups.move_share_offsets(group, moves) : Status());
+    return moves;
+  }
+  WEIR_TRY(check_reset(log, group, partitions));
+  WEIR_TRY_ASSIGN(std::vector<OffsetMove> moves,
+                  plan_offset_moves(log.admin(), group, partitions, target));
+  if (options.execute) {
+    WEIR_TRY(commit_offset_moves(log.backend(), group, moves));
+  }
+  return moves;
+}
+
 Status reset(LogHandle& log, const CommonOptions& common, const GroupResetOptions& options) {
   WEIR_TRY_ASSIGN(const std::optional<OffsetTarget> target, parse_offset_target(options.target));
   if (!target) {
@@ -295,12 +375,8 @@ Status reset(LogHandle& log, const CommonOptions& common, const GroupResetOption
                     partitions_of(log.admin(), topic, options.partitions));
     partitions.insert(partitions.end(), some.begin(), some.end());
   }
-  WEIR_TRY(check_reset(log, options.group, partitions));
   WEIR_TRY_ASSIGN(const std::vector<OffsetMove> moves,
-                  plan_offset_moves(log.admin(), options.group, partitions, *target));
-  if (options.execute) {
-    WEIR_TRY(commit_offset_moves(log.backend(), options.group, moves));
-  }
+                  move_offsets(log, common, options, partitions, *target));
   print_moves(common, options, moves);
   if (!options.execute && !common.quiet) {
     say("{}: nothing was changed; add --execute to set these offsets\n", kProgram);
@@ -311,12 +387,11 @@ Status reset(LogHandle& log, const CommonOptions& common, const GroupResetOption
 }  // namespace
 
 int group_list(const CommonOptions& common) {
-  return with_log(common, Access::kRead, [&](LogHandle& log) { return list(log.admin(), common); });
+  return with_log(common, Access::kRead, [&](LogHandle& log) { return list(log, common); });
 }
 int group_describe(const CommonOptions& common, const GroupDescribeOptions& options) {
-  return with_log(common, Access::kRead, [&](LogHandle& log) {
-    return describe(log.backend(), common, options.group, options);
-  });
+  return with_log(common, Access::kRead,
+                  [&](LogHandle& log) { return describe(log, common, options); });
 }
 int group_delete(const CommonOptions& common, const std::string& group) {
   return with_log(common, Access::kWrite, [&](LogHandle& log) -> Status {

@@ -4,6 +4,8 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
+
 namespace weir::cli {
 namespace {
 
@@ -90,6 +92,19 @@ Result<std::vector<OffsetMove>> plan_offset_moves(Admin& admin, const std::strin
     }
     WEIR_TRY_ASSIGN(move.next, resolve(admin, partition, target));
     moves.push_back(std::move(move));
+  }
+  return moves;
+}
+
+Result<std::vector<OffsetMove>> plan_share_moves(Admin& admin,
+                                                 const std::vector<log::ShareGroupOffset>& current,
+                                                 const std::vector<TopicPartition>& partitions,
+                                                 const OffsetTarget& target) {
+  std::vector<OffsetMove> moves;
+  for (const TopicPartition& partition : partitions) {
+    const auto found = std::ranges::find(current, partition, &log::ShareGroupOffset::partition);
+    WEIR_TRY_ASSIGN(const Offset next, resolve(admin, partition, target));
+    moves.push_back({partition, found == current.end() ? std::nullopt : found->start, next});
   }
   return moves;
 }

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/log/group_admin.h>
 #include <weir/runtime/backend.h>
 
 #include <cstdint>
@@ -42,6 +43,12 @@ struct OffsetMove {
 Result<std::vector<OffsetMove>> plan_offset_moves(Admin& admin, const std::string& group,
                                                   const std::vector<TopicPartition>& partitions,
                                                   const OffsetTarget& target);
+
+// The same for a share group whose start offsets are `current`.
+Result<std::vector<OffsetMove>> plan_share_moves(Admin& admin,
+                                                 const std::vector<log::ShareGroupOffset>& current,
+                                                 const std::vector<TopicPartition>& partitions,
+                                                 const OffsetTarget& target);
 
 // All or nothing; durable when ok.
 Status commit_offset_moves(Backend& log, const std::string& group,

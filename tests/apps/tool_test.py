@@ -502,10 +502,11 @@ class Groups(ToolCase):
         self.weir("consume", "t", "--group", "readers")
         lines = self.weir("group", "describe", "readers", "--members").decode().splitlines()
         self.assertEqual([line.split() for line in lines],
-                         [["GROUP", "STATE", "ASSIGNOR", "GENERATION", "MEMBERS"], ["readers", "Empty", "-", "0", "0"]])
+                         [["GROUP", "STATE", "ASSIGNOR", "GENERATION", "MEMBERS", "TYPE"],
+                          ["readers", "Empty", "-", "0", "0", "classic"]])
         self.assertEqual(json.loads(self.weir("group", "list", "-o", "json")),
                          {"group": "readers", "state": "Empty", "protocolType": "", "assignor": "", "generation": 0,
-                          "members": 0})
+                          "members": 0, "type": "classic"})
         self.assertEqual(self.weir("group", "describe", "readers", "--members", "-o", "json"), b"")
         self.weir("group", "delete", "readers")
         self.assertEqual(self.weir("group", "list"), b"")

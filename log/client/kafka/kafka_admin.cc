@@ -307,22 +307,33 @@ Status KafkaAdmin::delete_records(const TopicPartition& partition, Offset before
   });
 }
 
-Result<std::vector<std::string>> KafkaAdmin::list_groups() {
+Result<KafkaAdmin::GroupStates> KafkaAdmin::group_states() {
   const auto send = [&](auto* options, auto* queue) {
     rd_kafka_ListConsumerGroups(client_.get(), options, queue);
   };
-  return with_retries(api_timeout(), [&](Duration timeout) -> Result<std::vector<std::string>> {
+  return with_retries(api_timeout(), [&](Duration timeout) -> Result<GroupStates> {
     WEIR_TRY(client_.connect(timeout));  // updates the list of brokers to ask
     WEIR_TRY_ASSIGN(const EventPtr event, client_.request("list groups", timeout, send));
     for (const auto* error : array_of(rd_kafka_ListConsumerGroups_result_errors, event.get())) {
       WEIR_TRY(client_.check(error, "list groups"));
     }
-    std::set<std::string> names;
+    GroupStates states;
     for (const auto* group : array_of(rd_kafka_ListConsumerGroups_result_valid, event.get())) {
-      names.insert(rd_kafka_ConsumerGroupListing_group_id(group));
+      states.emplace(rd_kafka_ConsumerGroupListing_group_id(group),
+                     rd_kafka_ConsumerGroupListing_state(group));
     }
-    return std::vector<std::string>(names.begin(), names.end());
+    return states;
   });
+}
+
+Result<std::vector<std::string>> KafkaAdmin::list_groups() {
+  WEIR_TRY_ASSIGN(const GroupStates states, group_states());
+  std::vector<std::string> names;
+  names.reserve(states.size());
+  for (const auto& [name, state] : states) {
+    names.push_back(name);
+  }
+  return names;
 }
 
 // To a library that cannot describe them, Kafka reports groups of group.protocol=consumer as dead.
@@ -342,16 +353,17 @@ Result<GroupDescription> KafkaAdmin::describe_group(const std::string& group) {
   if (!is_missing(described)) {
     return described;
   }
-  WEIR_WARN(
-      "librdkafka {} cannot list the members of a group with group.protocol=consumer; upgrade it "
-      "to see them group={}",
-      rd_kafka_version_str(), group);
-  GroupDescription unknown;
-  unknown.group_id = group;
-  unknown.state = "Unknown";
-  unknown.protocol_type = "consumer";
-  unknown.generation = -1;
-  return unknown;
+  GroupDescription listed{group, "Empty", "consumer", "", -1, {}};
+  WEIR_TRY_ASSIGN(const GroupStates states, group_states());
+  const auto found = states.find(group);
+  if (found == states.end() || found->second != RD_KAFKA_CONSUMER_GROUP_STATE_EMPTY) {
+    WEIR_WARN(
+        "librdkafka {} cannot list the members of a group with group.protocol=consumer; upgrade it "
+        "to see them group={}",
+        rd_kafka_version_str(), group);
+    listed.state = "Unknown";  // it has members
+  }
+  return listed;
 }
 
 Result<std::vector<PartitionOffset>> KafkaAdmin::group_offsets(const std::string& group) {

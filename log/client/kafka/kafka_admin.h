@@ -45,6 +45,8 @@ class KafkaAdmin final : public Admin {
   Status delete_group(const std::string& group) override { return groups_.delete_group(group); }
 
  private:
+  using GroupStates = std::map<std::string, rd_kafka_consumer_group_state_t>;
+  Result<GroupStates> group_states();
   using TopicResults = const rd_kafka_topic_result_t** (*)(const rd_kafka_event_t*, std::size_t*);
   using OffsetMap = std::map<TopicPartition, Offset>;
 
