@@ -2,6 +2,8 @@
 
 Kafka has its default JVM options and threads. `memory` compares weir.durability=memory with Kafka's default, and
 `fsync` compares weir.durability=fsync with flush.messages=1. Each record is produced with acks=all and consumed once.
+`after_bulk` repeats the paced case directly after the batched one, and lasts long enough to include a checkpoint.
+`share` drains the `memory` topic with Kafka's ShareConsumerPerformance. Weir syncs its acknowledgements; Kafka does not.
 """
 import argparse
 import contextlib
@@ -28,10 +30,11 @@ PARTITIONS = 4
 VALUE = bytes(100)
 TIMEOUT = 120
 UNITS = {"start": "ms", "idle_rss": "MiB", "peak_rss": "MiB", "cpu": "ns", "ack_p99": "us", "end_to_end_p99": "us",
-         "throughput": "MB/s", "crash": "ms", "stop": "ms", "handover": "ms"}
-UNITS["rate"] = "records/s"
+         "throughput": "MB/s", "crash": "ms", "stop": "ms", "handover": "ms", "rate": "records/s"}
 WEIR_TOPICS = {"memory": {"weir.durability": "memory"}, "fsync": {"weir.durability": "fsync"}}
 KAFKA_TOPICS = {"memory": {}, "fsync": {"flush.messages": "1"}}
+# A member gets its partitions with its second heartbeat, and the tool counts the wait for it.
+SHARE_SETTINGS = {"group.share.min.heartbeat.interval.ms": 100, "group.share.heartbeat.interval.ms": 100}
 # Those of kafka-server-start.sh and kafka-run-class.sh.
 JVM_OPTIONS = ("-Xmx1G -Xms1G -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 "
                "-XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15").split()
@@ -49,6 +52,8 @@ def kafka_command(folder: Path, port: int, controller_port: int) -> list[str]:
         "listeners": f"PLAINTEXT://127.0.0.1:{port},CONTROLLER://127.0.0.1:{controller_port}",
         "controller.quorum.voters": f"1@127.0.0.1:{controller_port}", "controller.listener.names": "CONTROLLER",
         "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 1,
+        "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
+        "share.coordinator.state.topic.num.partitions": 1, **SHARE_SETTINGS,
     }
     config = folder / "kafka.properties"
     config.write_text("".join(f"{name}={value}\n" for name, value in settings.items()))
@@ -175,6 +180,26 @@ class Workload:
                 "ack_p99": p99_microseconds(acknowledged), "end_to_end_p99": p99_microseconds(received)}
 
 
+def drain_share_group(broker: Broker, topic: str, group: str, count: int) -> dict[str, float]:
+    connection = admin.AdminClient(broker.settings)
+    earliest = admin.ConfigEntry("share.auto.offset.reset", "earliest",
+                                 incremental_operation=admin.AlterConfigOpType.SET)
+    resource = admin.ConfigResource(admin.ResourceType.GROUP, group, incremental_configs=[earliest])
+    connection.incremental_alter_configs([resource])[resource].result()
+    cpu = broker.cpu_nanoseconds()
+    tool = subprocess.run(
+        [kafka.JAVA, "-Xmx512m", f"-Dlog4j2.configurationFile={ROOT}/bench/kafka_streams/log4j2.properties",
+         "-cp", f"{kafka.JARS}/*", "org.apache.kafka.tools.ShareConsumerPerformance",
+         "--bootstrap-server", str(broker.settings["bootstrap.servers"]), "--topic", topic, "--group", group,
+         "--num-records", str(count), "--timeout", str(TIMEOUT * 1000)],
+        capture_output=True, text=True, check=False)
+    rows = [line.split(", ") for line in tool.stdout.splitlines() if ", " in line]
+    result = dict(zip(rows[0], rows[-1], strict=False)) if len(rows) > 1 else {}
+    if int(result.get("data.consumed.in.nMsg", 0)) < count:
+        sys.exit(f"server: share group {group} did not get {count} records:\n{tool.stdout}{tool.stderr}")
+    return {"rate": float(result["nMsg.sec"]), "cpu": (broker.cpu_nanoseconds() - cpu) / count}
+
+
 def measure(command: list[str], port: int, topics: dict[str, dict[str, str]],
             options: argparse.Namespace) -> dict[str, float]:
     with started(command, port) as (broker, start):
@@ -183,14 +208,19 @@ def measure(command: list[str], port: int, topics: dict[str, dict[str, str]],
         with contextlib.closing(Workload(broker, "warm-up", topics["memory"], 0)) as workload:
             workload.paced(5 * options.rate, options.warm_up)
         for durability, config in topics.items():
-            with contextlib.closing(Workload(broker, f"{durability}-batched", config, 100)) as workload:
-                workload.batched(options.records // 2)
-                results = {"batched": workload.batched(options.records)}
-            with contextlib.closing(Workload(broker, f"{durability}-paced", config, 0)) as workload:
-                workload.paced(options.rate, options.seconds / 3)
-                results["paced"] = workload.paced(options.rate, options.seconds)
+            with contextlib.closing(Workload(broker, f"{durability}-paced", config, 0)) as single:
+                single.paced(options.rate, options.seconds / 3)
+                results = {"paced": single.paced(options.rate, options.seconds)}
+                with contextlib.closing(Workload(broker, f"{durability}-batched", config, 100)) as bulk:
+                    bulk.batched(options.records // 2)
+                    results["batched"] = bulk.batched(options.records)
+                results["after_bulk"] = single.paced(options.rate, options.after_bulk)
             for case, result in results.items():
                 figures |= {f"{durability}.{case}.{name}": value for name, value in result.items()}
+        backlog = options.records // 2 + options.records
+        drain_share_group(broker, "memory-batched", "warm-up-workers", backlog)
+        result = drain_share_group(broker, "memory-batched", "workers", backlog)
+        figures |= {f"share.{name}": value for name, value in result.items()}
         return figures | {"peak_rss": broker.mebibytes("VmHWM")}
 
 
@@ -207,13 +237,14 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--records", type=int, default=1_000_000, help="records of 100 bytes in the batched case")
     parser.add_argument("--rate", type=int, default=1000, help="records per second in the paced case")
     parser.add_argument("--seconds", type=float, default=5, help="duration of the paced case")
+    parser.add_argument("--after-bulk", type=float, default=12, help="seconds of paced load after the batched case")
     parser.add_argument("--warm-up", type=float, default=15, help="seconds of load before the measurements")
     parser.add_argument("--folder", help="put the data on this disk")
     parser.add_argument("--program", default=str(ROOT / "build/bin/weir"), help="the weir tool")
     parser.add_argument("-o", "--output", choices=("text", "json"), default="text")
     options = parser.parse_args()
-    if options.records < 2 or min(options.rate, options.seconds, options.warm_up) <= 0:
-        parser.error("--records must be at least 2; --rate, --seconds and --warm-up must be positive")
+    if options.records < 2 or min(options.rate, options.seconds, options.after_bulk, options.warm_up) <= 0:
+        parser.error("--records must be at least 2; --rate and the durations must be positive")
     return options
 
 
@@ -227,7 +258,8 @@ def main() -> None:
         for metric, value in baseline.items():
             report(options.output, "server", f"kafka.{metric}", value, None)
         (port,) = kafka.free_ports(1)
-        command = [options.program, "serve", "--data", f"{folder}/weir", "--listen", f"127.0.0.1:{port}"]
+        command = [options.program, "serve", "--data", f"{folder}/weir", "--listen", f"127.0.0.1:{port}",
+                   *(f"-X{name}={value}" for name, value in SHARE_SETTINGS.items())]
         for metric, value in measure(command, port, WEIR_TOPICS, options).items():
             report(options.output, "server", metric, value, baseline[metric])
 

@@ -200,7 +200,32 @@ class PosixFile final : public File {
     if (!writable_) {
       return internal::read_only_error("write", path_);
     }
+    if (position < written_from_.load(std::memory_order_relaxed)) {
+      written_from_.store(position, std::memory_order_relaxed);
+    }
     return write_all(descriptor_.get(), path_, position, bytes);
+  }
+
+  Status sync_in_background() override {
+    constexpr std::uint64_t kStepBytes = 512U << 10U;
+    constexpr unsigned kWriteAndWait =
+        SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+    const std::uint64_t from = written_from_.exchange(kPositionMax, std::memory_order_relaxed);
+    const Result<std::uint64_t> end = size();
+    for (std::uint64_t at = from; end.ok() && at + kStepBytes < *end; at += kStepBytes) {
+      if (retry_interrupted([&] {
+            return ::sync_file_range(descriptor_.get(), static_cast<off_t>(at), kStepBytes,
+                                     kWriteAndWait);
+          }) == 0) {
+        continue;
+      }
+      if (errno == ENOSYS || errno == EINVAL || errno == EOPNOTSUPP || errno == EPERM) {
+        break;  // the call is not available
+      }
+      // The kernel reports a failed write only once, so sync() would now succeed.
+      return sync_error("sync", path_, errno);
+    }
+    return sync();
   }
 
   Status sync() override {
@@ -247,6 +272,8 @@ class PosixFile final : public File {
   const Descriptor descriptor_;
   const std::string path_;
   const bool writable_;
+  // The lowest position written since sync_in_background(). It is only a hint.
+  std::atomic<std::uint64_t> written_from_ = kPositionMax;
 };
 
 class PosixMapping final : public SharedMapping {

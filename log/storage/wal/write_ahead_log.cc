@@ -504,7 +504,7 @@ Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>
     WEIR_TRY_ASSIGN(DurableLog::Unflushed part, log->prepare_flush(mode));
     // At once, so that thousands of partitions do not keep their files open together.
     for (const std::shared_ptr<File>& file : part.files) {
-      WEIR_TRY(file->sync());
+      WEIR_TRY(file->sync_in_background());
     }
     part.files.clear();
     parts.push_back(std::move(part));

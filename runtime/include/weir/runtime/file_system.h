@@ -59,6 +59,9 @@ class File {
   // As reserve(), but not a hint: where blocks cannot be reserved, the file is extended with zeros.
   // Requires: no concurrent writes to the file.
   virtual Status allocate(std::uint64_t size) { return reserve(size); }
+  // As sync(), but the bytes go to the device a little at a time, so that a durable write to another
+  // file does not queue behind all of them.
+  virtual Status sync_in_background() { return sync(); }
 };
 
 // A file mapped into memory, shared with other processes that map it.
