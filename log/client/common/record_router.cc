@@ -59,6 +59,16 @@ Result<RecordRouter::Route> RecordRouter::route(const ProducerRecord& record) {
   return Route{&found->first, *chosen};
 }
 
+void RecordRouter::observe(const Delays& delays) {
+  if (!options_.partitioner_adaptive) {
+    return;
+  }
+  const MutexLock lock(mutex_);
+  for (const auto& [route, delay] : delays) {
+    topics_.at(*route.topic).partitioner.delays().observe(route.partition, delay);
+  }
+}
+
 void RecordRouter::refresh() {
   const MutexLock lock(mutex_);
   const MonotonicTime now = system_clock().monotonic();

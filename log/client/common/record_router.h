@@ -4,6 +4,7 @@
 
 #include <weir/runtime/thread_annotations.h>
 
+#include <map>
 #include <unordered_map>
 
 namespace weir::log {
@@ -15,13 +16,17 @@ class RecordRouter {
   struct Route {
     const std::string* topic = nullptr;  // lives as long as the router
     PartitionId partition;
+    friend auto operator<=>(const Route&, const Route&) = default;
   };
+  // How long each partition of a write took to acknowledge.
+  using Delays = std::map<Route, Duration>;
 
   // Nothing is sent to `checker`. `options` outlives the router.
   RecordRouter(std::unique_ptr<RecordSink> checker, const ProducerOptions& options)
       : options_(options), checker_(std::move(checker)), rng_(entropy_seed()) {}
 
   Result<Route> route(const ProducerRecord& record);
+  void observe(const Delays& delays);
   // Looks for new partitions and changed settings, at most every five seconds.
   void refresh();
 

@@ -5,6 +5,8 @@
 namespace weir::log {
 namespace {
 
+constexpr std::uint64_t kRecordsPerClockRead = 64;
+
 // A record that the sink accepted may have been written, which kTimedOut says and the other
 // retriable codes deny.
 Status outcome_after_sending(const Status& status) {
@@ -90,6 +92,11 @@ void RoundWriter::on_delivery(const DeliveryReport& report) {
     entry.outcome = outcome_after_sending(report.status);
     entry.offset = report.offset;
     entry.record.timestamp = report.timestamp;
+    // The records of a batch are reported together, so the clock is read about once per batch.
+    if (entry.route != last_delivered_ || report.sequence % kRecordsPerClockRead == 0) {
+      last_delivered_ = entry.route;
+      delays_[entry.route] = system_clock().monotonic() - started_at_;
+    }
   }
 }
 
@@ -112,6 +119,8 @@ void RoundWriter::write(WriteRound& round) {
   const Duration timeout =
       std::chrono::milliseconds(options_.delivery_timeout_ms + options_.linger_ms);
   const MonotonicTime start = system_clock().monotonic();
+  started_at_ = start;
+  last_delivered_ = {};
   if (gives_up_()) {
     round.fail(Error(Errc::kClosed, "the record was not written before close() gave up"));
   } else if (start > round.opened_at + timeout) {
@@ -143,6 +152,7 @@ void RoundWriter::write(WriteRound& round) {
   }
   first_sequence_ += in_flight_.size();
   in_flight_.clear();
+  round.delays = std::exchange(delays_, {});
 }
 
 }  // namespace weir::log

@@ -26,6 +26,7 @@ struct WriteRound {
   std::vector<Entry> entries;
   std::size_t bytes = 0;
   MonotonicTime opened_at{};
+  RecordRouter::Delays delays;  // from the start of the write; only a remote backend reports them
 };
 
 // Writes rounds to a sink and determines the outcome of each record.
@@ -54,6 +55,9 @@ class RoundWriter {
   std::unordered_map<const std::string*, SinkTopicInfo> topics_;
   std::vector<WriteRound::Entry*> in_flight_;
   std::uint64_t first_sequence_ = 0;  // of in_flight_
+  RecordRouter::Delays delays_;
+  MonotonicTime started_at_{};
+  RecordRouter::Route last_delivered_;
   std::unique_ptr<RecordSink> sink_;
 };
 

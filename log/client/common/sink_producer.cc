@@ -216,6 +216,7 @@ Status SinkProducer::run_callbacks(const WriteRound& round) const {
 void SinkProducer::run() {
   while (const std::unique_ptr<WriteRound> round = next_round()) {
     with_writer([&](RoundWriter& writer) { writer.write(*round); });
+    router_.observe(round->delays);
     const Status outcome = run_callbacks(*round);
     if (outcome.ok()) {
       router_.refresh();  // only while the backend responds

@@ -23,7 +23,7 @@ PartitionId TopicPartitioner::choose(const NullableBytes& key, std::int32_t coun
     return partition_for_key(key.view(), count);
   }
   if (sticky_ < 0) {
-    sticky_ = static_cast<std::int32_t>(rng.below(static_cast<std::uint64_t>(count)));
+    sticky_ = delays_.draw(count, rng).value();
     sticky_bytes_ = 0;
   }
   return PartitionId(sticky_);

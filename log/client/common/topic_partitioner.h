@@ -1,5 +1,7 @@
 #pragma once
 
+#include "log/client/common/partition_delays.h"
+
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/types.h>
@@ -14,9 +16,9 @@ enum class OpenBatch { kTakesMore, kFull };
 // Chooses partitions of one topic for records that name none. A pure core.
 //
 // Without a key (or with partitioner.ignore.keys) it is sticky and uniform by bytes, Kafka's
-// KIP-794 with partitioner.adaptive.partitioning.enable=false: a partition is left once batch.size
+// KIP-794: a partition is left once batch.size
 // bytes went there and no half-filled batch would stay behind, at the latest after twice
-// batch.size; the next is drawn at random, with equal chances, and may be the same.
+// batch.size; the next is drawn at random, see PartitionDelays, and may be the same.
 //
 // Threading: confined to its owner.
 class TopicPartitioner {
@@ -37,11 +39,13 @@ class TopicPartitioner {
                 OpenBatch open);
   // The partition's open batch was sent without a record in the next one.
   void sent(PartitionId partition);
+  PartitionDelays& delays() { return delays_; }
 
  private:
   bool is_sticky(const NullableBytes& key) const;
 
   Options options_;
+  PartitionDelays delays_;
   std::uint32_t next_ = 0;    // round robin
   std::int32_t sticky_ = -1;  // -1: to be drawn
   std::int64_t sticky_bytes_ = 0;

@@ -21,6 +21,7 @@ struct ProducerSettings : CompressionSettings {
   std::int64_t delivery_timeout_ms = 120'000;
   std::string partitioner_class = "default";
   bool partitioner_ignore_keys = false;
+  bool partitioner_adaptive = true;
   bool enable_idempotence = true;
   std::int64_t max_in_flight = 5;
   std::string transactional_id;
@@ -78,6 +79,9 @@ const std::array kProperties{
     P{.name = "partitioner.ignore.keys",
       .member = &ProducerSettings::partitioner_ignore_keys,
       .doc = "Spread records with a key as those without one."},
+    P{.name = "partitioner.adaptive.partitioning.enable",
+      .member = &ProducerSettings::partitioner_adaptive,
+      .doc = "Send records without a key less often to partitions that are slow to acknowledge."},
     P{.name = "transactional.id",
       .member = &ProducerSettings::transactional_id,
       .doc = "Who this producer is to the log's transactions; needs enable.idempotence."},
@@ -162,6 +166,7 @@ Result<ProducerOptions> ProducerOptions::parse(const std::map<std::string, std::
   options.partitioner =
       read.partitioner_class == "default" ? Partitioner::kDefault : Partitioner::kRoundRobin;
   options.partitioner_ignore_keys = read.partitioner_ignore_keys;
+  options.partitioner_adaptive = read.partitioner_adaptive;
   options.compression = read.compression();
   return options;
 }

@@ -60,6 +60,9 @@ struct ProducerOptions {
   Compression compression;
   // For the serdes of typed records: a schema registry and its settings.
   std::shared_ptr<const SerdeEnvironment> serde_environment = {};
+  // partitioner.adaptive.partitioning.enable: on a remote log, records without a key go less often
+  // to partitions that are slow to acknowledge.
+  bool partitioner_adaptive = true;
 
   // By Kafka's names. Errors: kInvalidConfig with every mistake.
   static Result<ProducerOptions> parse(const std::map<std::string, std::string>& settings);
