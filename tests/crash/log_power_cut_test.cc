@@ -484,7 +484,7 @@ void LogMachine::commit() {
   const Offset offset(rng_.between(0, 1000));
   const std::pair<TopicPartition, CommittedOffset> one{*name, {offset, LeaderEpoch(0), ""}};
   ledger_.committing(commit, offset);
-  const Status done = log_->offsets().commit(commit.first, {&one, 1});
+  const Status done = log_->groups().commit({commit.first, -1, "", {}}, {&one, 1});
   expect_alive_or(done, "commit");
   if (done.ok()) {
     ledger_.committed(commit);

@@ -9,15 +9,15 @@ namespace weir::log::shard_test {
 ShardWorld::Node::Node(ShardWorld& owner, NodeId id)
     : world(owner),
       messenger(*this, {id, {}, Rng(static_cast<std::uint64_t>(id) + 100).uuid(), ""}),
-      shards(
-          {owner.queue, owner.clock, messenger, metadata, owner.options,
-           static_cast<std::uint64_t>(id),
-           [this](const TopicPartition& name) { return view(name); }},
-          [&owner](const std::function<void(ProducerId, std::int32_t)>& done) {
-            owner.producer_ids_given += 2;
-            done(ProducerId(owner.producer_ids_given - 2), 2);
-          },
-          [] {}) {
+      shards({owner.queue, owner.clock, messenger, metadata, owner.options,
+              static_cast<std::uint64_t>(id),
+              [this](const TopicPartition& name) { return view(name); },
+              [](std::string_view /*topic*/) {},
+              [](const TopicPartition& /*name*/, Offset /*before*/) {}},
+             [&owner](const std::function<void(ProducerId, std::int32_t)>& done) {
+               owner.producer_ids_given += 2;
+               done(ProducerId(owner.producer_ids_given - 2), 2);
+             }) {
   shards.start();
 }
 

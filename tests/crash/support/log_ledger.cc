@@ -401,7 +401,7 @@ void LogLedger::check_partition(log::LogDirectory& log, const TopicPartition& na
 void LogLedger::check_commits(log::LogDirectory& log) {
   for (auto& [commit, known] : commits_) {
     const auto& [group, partition] = commit;
-    const auto found = log.offsets().committed(group, {&partition, 1});
+    const auto found = log.groups().committed(group, {&partition, 1});
     ASSERT_TRUE(found.ok()) << found.error().to_string();
     std::optional<Offset> offset;
     if (found->front().has_value()) {
@@ -418,7 +418,7 @@ void LogLedger::check_commits(log::LogDirectory& log) {
       const TopicPartition partition{name, PartitionId(static_cast<std::int32_t>(i))};
       for (const std::string group : {"g0", "g1"}) {
         if (!commits_.contains({group, partition})) {
-          const auto found = log.offsets().committed(group, {&partition, 1});
+          const auto found = log.groups().committed(group, {&partition, 1});
           EXPECT_TRUE(found.ok() && !found->front().has_value())
               << group << " has an offset of " << partition.to_string();
         }

@@ -222,30 +222,32 @@ TEST_F(TransactionsTest, UnstableOffsetsAreRefusedWhenAsked) {
   const TopicPartition input{"input", PartitionId(0)};
   const PartitionOffset seven{input, {Offset(7), LeaderEpoch(0), "m"}};
   const ProducerIdAndEpoch producer = transactions().init("tx", 60'000).value();
-  ASSERT_TRUE(transactions().send_offsets("tx", producer, "group", {&seven, 1}).ok());
+  const TopicPartition offsets = log_->groups().partition_of("group").value();
+  ASSERT_TRUE(transactions().add_partitions("tx", producer, {offsets}).ok());
+  ASSERT_TRUE(
+      log_->groups().commit_in_transaction({"tx", producer, {"group", -1, "", {}}, {seven}}).ok());
   for (int life = 0; life < 2; ++life) {
-    const auto asked = log_->offsets().committed("group", {&input, 1}, true);
+    const auto asked = log_->groups().committed("group", {&input, 1}, true);
     ASSERT_FALSE(asked.ok());
     EXPECT_EQ(asked.error().code(), Errc::kUnstableOffset);
     EXPECT_TRUE(is_retriable(asked.error().code()));
     EXPECT_THAT(asked.error().message(), HasSubstr("group for input-0"));
-    EXPECT_FALSE(log_->offsets().committed("group", {&input, 1}).value()[0].has_value());
+    EXPECT_FALSE(log_->groups().committed("group", {&input, 1}).value()[0].has_value());
     if (life == 0) {
       crash();  // what is pending is found again
     }
   }
   ASSERT_TRUE(transactions().end("tx", producer, true).ok());
-  const auto now = log_->offsets().committed("group", {&input, 1}, true).value();
+  const auto now = log_->groups().committed("group", {&input, 1}, true).value();
   ASSERT_TRUE(now[0].has_value());
   EXPECT_EQ(*now[0], seven.second);
 }
 
-// The next transaction of a producer may begin before what waits for the marker of the last one is
-// told that it is durable.
-TEST_F(TransactionsTest, MarkersThatAreToldLateDecideTheirOwnTransactionAlone) {
+// The next transaction of a producer may begin before the marker of the last one is durable.
+TEST_F(TransactionsTest, MarkersThatAreDurableLateDecideTheirOwnTransactionAlone) {
   ASSERT_TRUE(log_->create_topic({"input", 3, {}}).ok());
   const ProducerId producer(7);
-  GroupOffsets& offsets = log_->offsets();
+  DirectoryGroups& offsets = log_->groups();
   const TopicPartition at = offsets.partition_of("group").value();
   const auto log = log_->partition_for_append(at).value();
   const auto input = [](std::int32_t partition) {
@@ -253,8 +255,10 @@ TEST_F(TransactionsTest, MarkersThatAreToldLateDecideTheirOwnTransactionAlone) {
   };
   const auto send = [&](std::int16_t epoch, std::int32_t partition, std::int64_t offset) {
     const PartitionOffset one{input(partition), {Offset(offset), LeaderEpoch(0), ""}};
-    ASSERT_TRUE(
-        offsets.commit_in_transaction("group", producer, ProducerEpoch(epoch), {&one, 1}).ok());
+    ASSERT_TRUE(offsets
+                    .commit_in_transaction(
+                        {"tx", {producer, ProducerEpoch(epoch)}, {"group", -1, "", {}}, {one}})
+                    .ok());
   };
   const auto mark = [&](std::int16_t epoch, bool commit) {
     const auto appended = log->append(
@@ -262,14 +266,13 @@ TEST_F(TransactionsTest, MarkersThatAreToldLateDecideTheirOwnTransactionAlone) {
                                      ProducerEpoch(epoch), 0, clock_.now()),
         AppendOrigin::kCoordinator);
     EXPECT_TRUE(appended.ok()) << appended.error().to_string();
-    offsets.note_marker(at.partition, producer, commit, appended->next_offset);
-    return appended->next_offset;
   };
   send(0, 0, 100);
-  const Offset aborted = mark(0, false);
+  files_.hold_submits(true);
+  mark(0, false);
   send(1, 0, 200);
   send(1, 1, 50);
-  const Offset committed = mark(1, true);
+  mark(1, true);
   send(2, 2, 10);
   const std::array all = {input(0), input(1), input(2)};
   const auto found = [&] {
@@ -281,18 +284,17 @@ TEST_F(TransactionsTest, MarkersThatAreToldLateDecideTheirOwnTransactionAlone) {
     return values;
   };
   EXPECT_THAT(found(), ElementsAre(-1, -1, -1));
-  offsets.on_marker_durable(at.partition, producer, committed);
-  EXPECT_THAT(found(), ElementsAre(200, 50, -1));
-  offsets.on_marker_durable(at.partition, producer, aborted);
+  files_.hold_submits(false);
+  files_.run_submitted();
   EXPECT_THAT(found(), ElementsAre(200, 50, -1));
   EXPECT_EQ(offsets.committed("group", {&all[2], 1}, true).error().code(), Errc::kUnstableOffset);
   EXPECT_TRUE(offsets.committed("group", {all.data(), 2}, true).ok());
-  offsets.on_marker_durable(at.partition, producer, mark(2, false));
+  mark(2, false);
   EXPECT_THAT(found(), ElementsAre(200, 50, -1));
   EXPECT_TRUE(offsets.committed("group", all, true).ok());
   // As it is read from the log.
   crash();
-  EXPECT_EQ(log_->offsets().committed("group", all).value()[0]->offset, Offset(200));
+  EXPECT_EQ(log_->groups().committed("group", all).value()[0]->offset, Offset(200));
 }
 
 // Markers that stand in their files, of a group that the write-ahead log does not have: no reader

@@ -1,11 +1,16 @@
 // Reads `__consumer_offsets` partitions that Apache Kafka 4.3.1 wrote
 // (tests/data/log/offsets-topic).
-#include "log/coordinator/group/group_offsets.h"
+#include "log/coordinator/group/group_shard.h"
+#include "log/coordinator/runtime/local_executor.h"
+#include "log/coordinator/runtime/shard_set.h"
+#include "log/storage/partition/partition.h"
 #include "tests/support/json_text.h"
 
 #include <weir/runtime/clock.h>
 #include <weir/runtime/file_system.h>
+#include <weir/runtime/rng.h>
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <nlohmann/json.hpp>
 
@@ -16,38 +21,88 @@ namespace {
 
 using Json = nlohmann::json;
 
-// The two recorded partitions; topics have no ids here, so every commit counts.
-class RecordedOffsets : public OffsetsTopic {
+// The shards of the two recorded partitions.
+class RecordedOffsets final : public ShardHost {
  public:
-  explicit RecordedOffsets(std::string folder = "offsets-topic") : folder_(std::move(folder)) {}
-  std::int32_t partition_count() override { return 2; }
-  Status ensure_exists() override { return {}; }
-  Result<std::shared_ptr<Partition>> open(PartitionId partition) override {
+  RecordedOffsets(LocalExecutor& executor, std::string folder,
+                  const std::map<std::string, Uuid>& ids = {})
+      : ShardHost(TaskQueue(executor), system_clock(), 1), folder_(std::move(folder)) {
+    const Uuid id = Rng(1).uuid();
+    std::vector<MetadataRecord> records{TopicMetadataRecord{std::string(kOffsetsTopic), id}};
+    for (const int index : {0, 1}) {
+      records.emplace_back(
+          PartitionMetadataRecord{PartitionId(index), id, {.replicas = {1}, .isr = {1}}});
+    }
+    for (const auto& [topic, topic_id] : ids) {
+      records.emplace_back(TopicMetadataRecord{topic, topic_id});
+    }
+    for (const MetadataRecord& record : records) {
+      EXPECT_TRUE(image_.apply(record).ok());
+    }
+  }
+
+  std::vector<PartitionOffset> all_committed(const std::string& group) {
+    std::vector<PartitionOffset> all;
+    const GroupShard& shard = *shards_.load(group, ShardUse::kRead).value();
+    for (const auto& [partition, offset] : shard.fetch_now({group, std::nullopt, true})) {
+      EXPECT_FALSE(offset.is_unstable);
+      all.emplace_back(partition, offset.committed.value());
+    }
+    return all;
+  }
+  std::set<std::string> groups_with_offsets() {
+    std::set<std::string> groups;
+    EXPECT_TRUE(shards_.load_all().ok());
+    shards_.for_each([&groups](GroupShard& shard) {
+      for (const ListedGroup& listed : shard.list()) {
+        if (listed.has_offsets) {
+          groups.insert(listed.group);
+        }
+      }
+    });
+    return groups;
+  }
+
+  Result<std::shared_ptr<PartitionView>> open_led(const TopicPartition& name) const override {
     Partition::OpenOptions options;
-    options.name = {"__consumer_offsets", partition};
-    options.path = std::string(WEIR_TEST_DATA) + "/log/" + folder_ + "/" + options.name.to_string();
+    options.name = name;
+    options.path = std::string(WEIR_TEST_DATA) + "/log/" + folder_ + "/" + name.to_string();
     options.read_only = true;
     const Partition::Environment environment{posix_file_system(), system_clock()};
-    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> log,
+    WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> log,
                     Partition::open(environment, std::move(options)));
     const PartitionOffsets at = log->offsets();
     WEIR_TRY(log->refresh(at.log_start, at.log_end));
-    return log;
+    return std::shared_ptr<PartitionView>(log);
   }
-  Uuid topic_id(const std::string& topic) override {
-    const auto found = ids.find(topic);
-    return found == ids.end() ? Uuid{} : found->second;
+  void visit_metadata(const std::function<void(const MetadataImage&)>& visit) const override {
+    visit(image_);
   }
-  std::map<std::string, Uuid> ids;
+  bool is_replicated() const override { return false; }
+  NodeId node_id() const override { return 1; }
+  std::uint64_t metadata_generation() const override { return 1; }
+  Status request_topic(std::string_view /*topic*/) const override { return {}; }
+  bool has_current_high_watermark(const PartitionView& /*view*/) const override { return true; }
+  bool is_cut_off(const PartitionView& /*view*/) const override { return false; }
+  void trim(const TopicPartition& /*name*/, Offset /*before*/) const override {}
+  void send_bytes(NodeId /*to*/, std::int16_t /*type*/,
+                  const protocol::WireWriter& /*body*/) const override {}
+  void on_bytes(std::int16_t /*type*/, BytesHandler /*handler*/) const override {}
 
  private:
   const std::string folder_;
+  const GroupShardOptions options_;
+  MetadataImage image_;
+  ShardSet<GroupShard> shards_{*this, kOffsetsTopic, [this](std::shared_ptr<PartitionView> view) {
+                                 return std::make_shared<GroupShard>(*this, std::move(view),
+                                                                     options_, nullptr);
+                               }};
 };
 
-TEST(GroupOffsets, ReadsWhatKafkaCommitted) {
+TEST(KafkaOffsets, ReadsWhatKafkaCommitted) {
   std::ifstream file(std::string(WEIR_TEST_DATA) + "/log/offsets-topic/expected.json");
   const Json expected = Json::parse(file);
-  RecordedOffsets topic;
+  std::map<std::string, Uuid> ids;
   // The ids that Kafka wrote beside the offsets.
   for (const char* name : {"decoded __consumer_offsets-0", "decoded __consumer_offsets-1"}) {
     for (const Json& record : expected[name]) {
@@ -61,61 +116,52 @@ TEST(GroupOffsets, ReadsWhatKafkaCommitted) {
         key = &(*key)["data"];
       }
       if (data != nullptr && data->contains("topicId") && key->contains("topic")) {
-        topic.ids[(*key)["topic"].get<std::string>()] =
+        ids[(*key)["topic"].get<std::string>()] =
             Uuid::parse((*data)["topicId"].get<std::string>()).value();
       }
     }
   }
-  GroupOffsets offsets(topic, system_clock());
+  LocalExecutor executor(system_clock());
+  RecordedOffsets offsets(executor, "offsets-topic", ids);
   std::size_t checked = 0;
+  std::set<std::string> with_offsets;
   for (const auto& [group, commits] : expected["committedOffsets"].items()) {
-    const auto all = offsets.all_committed(group);
-    ASSERT_TRUE(all.ok()) << all.error().to_string();
-    EXPECT_EQ(all->size(), commits.size()) << group;
+    std::vector<PartitionOffset> wanted;
     for (const Json& commit : commits) {
-      const TopicPartition one[] = {
-          {commit["topic"], PartitionId(commit["partition"].get<std::int32_t>())}};
-      const auto found = offsets.committed(group, one);
-      ASSERT_TRUE(found.ok()) << found.error().to_string();
-      ASSERT_TRUE((*found)[0].has_value()) << group << " " << commit.dump();
-      EXPECT_EQ((*found)[0]->offset.value(), commit["offset"]) << group;
-      EXPECT_EQ((*found)[0]->metadata, commit["metadata"]) << group;
       const std::int32_t epoch =
           commit["leaderEpoch"].is_null() ? -1 : commit["leaderEpoch"].get<std::int32_t>();
-      EXPECT_EQ((*found)[0]->leader_epoch.value(), epoch) << group;
-      ++checked;
+      wanted.emplace_back(
+          TopicPartition{commit["topic"], PartitionId(commit["partition"].get<std::int32_t>())},
+          CommittedOffset{Offset(commit["offset"].get<std::int64_t>()), LeaderEpoch(epoch),
+                          commit["metadata"]});
+      with_offsets.insert(group);
     }
+    EXPECT_THAT(offsets.all_committed(group), ::testing::UnorderedElementsAreArray(wanted))
+        << group;
+    checked += wanted.size();
   }
   EXPECT_GT(checked, 10U);
-  const TopicPartition nothing[] = {{"words", PartitionId(0)}};
-  EXPECT_FALSE(offsets.committed("g-deleted", nothing).value()[0].has_value());
-  std::vector<std::string> with_offsets;
-  for (const auto& [group, commits] : expected["committedOffsets"].items()) {
-    if (!commits.empty()) {
-      with_offsets.push_back(group);
-    }
-  }
-  EXPECT_EQ(offsets.groups().value(), with_offsets);
+  EXPECT_TRUE(offsets.all_committed("g-deleted").empty());
+  EXPECT_EQ(offsets.groups_with_offsets(), with_offsets);
 }
 
 // What Kafka's group tool said of each (`groupOffsets` of the recorded case): one transaction
 // committed offset 4, one aborted offset 9; the last has no record but its offsets.
-TEST(GroupOffsets, ReadsWhatKafkasTransactionsCommitted) {
+TEST(KafkaOffsets, ReadsWhatKafkasTransactionsCommitted) {
   const TopicPartition simple{"txn-simple", PartitionId(0)};
   for (const char* version : {"0", "1", "2"}) {
     SCOPED_TRACE(version);
-    RecordedOffsets topic(std::string("producers/transactions-tv") + version);
-    GroupOffsets offsets(topic, system_clock());
-    EXPECT_EQ(offsets.all_committed("txn-group").value(),
+    LocalExecutor executor(system_clock());
+    RecordedOffsets offsets(executor, std::string("producers/transactions-tv") + version);
+    EXPECT_EQ(offsets.all_committed("txn-group"),
               (std::vector<PartitionOffset>{
                   {simple, {Offset(4), LeaderEpoch(0), "committed with the transaction"}}}));
-    EXPECT_EQ(offsets.committed("txn-group-2", {&simple, 1}, true).value(),
-              (std::vector<std::optional<CommittedOffset>>{
-                  CommittedOffset{Offset(7), kNoLeaderEpoch, ""}}));
+    EXPECT_EQ(offsets.all_committed("txn-group-2"),
+              (std::vector<PartitionOffset>{{simple, {Offset(7), kNoLeaderEpoch, ""}}}));
   }
 }
 
-TEST(GroupOffsets, FindsEveryGroupInThePartitionWhereKafkaPutIt) {
+TEST(KafkaOffsets, FindsEveryGroupInThePartitionWhereKafkaPutIt) {
   std::ifstream file(std::string(WEIR_TEST_DATA) + "/log/offsets-topic/expected.json");
   const Json expected = Json::parse(file);
   for (const auto& [group, partition] : expected["groupPartition"].items()) {
