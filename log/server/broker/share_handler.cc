@@ -284,7 +284,11 @@ class ShareSessionUpdate {
     }
     Result<Replica> opened = call_.session.partitions.open(topic.name, partition.partition.value());
     if (!opened.ok()) {
-      return storage_code(opened.error());
+      // The Java client fails on most other codes.
+      const std::int16_t code = storage_code(opened.error());
+      return code == error::kUnknownTopicOrPartition || code == error::kNotLeaderOrFollower
+                 ? code
+                 : error::kKafkaStorageError;
     }
     replica = *std::move(opened);
     return replica.log->options().topic_id == topic.id ? error::kNone : error::kUnknownTopicId;
