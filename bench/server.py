@@ -3,7 +3,7 @@
 Kafka has its default JVM options and threads. `memory` compares weir.durability=memory with Kafka's default, and
 `fsync` compares weir.durability=fsync with flush.messages=1. Each record is produced with acks=all and consumed once.
 `after_bulk` repeats the paced case directly after the batched one, and lasts long enough to include a checkpoint.
-`share` drains the `memory` topic with Kafka's ShareConsumerPerformance. Weir syncs its acknowledgements; Kafka does not.
+`share` drains the `memory` topic with Kafka's ShareConsumerPerformance. Only Weir syncs the acknowledgements.
 """
 import argparse
 import contextlib

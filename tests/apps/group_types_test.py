@@ -10,7 +10,7 @@ from serve_test import ServeCase
 from support import TIMEOUT
 
 CONSUMER_HEARTBEAT, SHARE_HEARTBEAT = 68, 76
-NOT_FOUND, LOCKED = 3, 5
+LOCKED, USAGE, NOT_FOUND = 1, 2, 3
 
 
 def compact(text):
@@ -60,7 +60,7 @@ class GroupTypes(ServeCase):
         self.tool("group", "describe", "jobs", code=NOT_FOUND)
         self.reset("jobs", "--share", "--to-earliest", "--execute")
         self.assertEqual(self.starts("jobs"), [(0, 3)])
-        self.reset("plain", "--share", "--to-earliest", "--execute", code=2)
+        self.reset("plain", "--share", "--to-earliest", "--execute", code=USAGE)
         self.assertIn("is a classic group", self.stderr)
 
     def check_members(self, addresses):
