@@ -181,7 +181,11 @@ void ReplicaChecker::check(SimNode& node, Watched& watched, Partition& log) {
   }
   PartitionHistory& partition = *watched.partition;
   notice_recopy(node.id(), watched, offsets);
-  check_offsets(node.id(), watched, offsets);
+  PartitionOffsets served = offsets;
+  if (log.options().settings.cleanup.is_tiered) {
+    served.log_start = node.directory().tiering().view(log.shared_from_this())->offsets().log_start;
+  }
+  check_offsets(node.id(), watched, served);
   watched.offsets = offsets;
   watched.durable = partition.durable[node.id()] = durable;
   if (partition.may_have_lost || partition.is_deleted) {

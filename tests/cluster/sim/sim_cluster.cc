@@ -40,6 +40,7 @@ LogDirectoryOptions directory_of(NodeId id, const ClusterShape& shape) {
                      .backoff_ms = shape.cleaner_backoff_ms,
                      .dedupe_buffer_bytes = 16U << 10U};
   options.metadata_snapshot_bytes = shape.snapshot_bytes;
+  options.tiering = shape.tiering;
   return options;
 }
 

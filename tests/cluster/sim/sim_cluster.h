@@ -14,6 +14,7 @@ struct ClusterShape {
   std::size_t tail_cache_bytes = 4096;
   std::int32_t internal_partitions = 1;
   std::int64_t cleaner_backoff_ms = 2000;
+  TieringOptions tiering = {};  // `connect` gives the nodes a bucket
 };
 
 // Simulated nodes, their network, and the checkers that watch them.

@@ -13,6 +13,7 @@ LogDirectoryOptions SimNode::directory_options() {
   LogDirectoryOptions options = options_.directory;
   options.files = disk_.get();
   options.clock = &clock_;
+  options.tiering.downloads = [this]() -> Executor& { return *threads_[kBackground]; };
   options.seed = simulation_.rng().next();
   return options;
 }
@@ -75,6 +76,9 @@ void SimNode::start_threads() {
       simulation_.between(ms(10), ms(2000)));
   repeat([this] { return std::min(directory_->cleaner_step(), ms(1000)); }, ms(500));
   repeat([this] { return std::min(directory_->scrub_step(), ms(1000)); }, ms(700));
+  if (options_.directory.tiering.connect) {
+    repeat([this] { return directory_->tiering().step(); }, ms(0));
+  }
 }
 
 void SimNode::repeat(const std::function<Duration()>& step, Duration delay) {
