@@ -1,0 +1,115 @@
+"""Tiered storage of a standalone directory, as its users see it."""
+import json
+import os
+import pathlib
+import re
+import signal
+import subprocess
+import urllib.error
+import urllib.request
+from unittest import mock
+
+import minio
+import support
+
+TIERED = ["--config", "remote.storage.enable=true", "--config", "segment.bytes=8192",
+          "--config", "local.retention.bytes=8192", "--config", "retention.ms=-1"]
+
+
+class TieredCase(support.Case):
+    def setUp(self):
+        super().setUp()
+        self.text = b"".join(b"word%d and word%d\n" % (line % 97, line) for line in range(6000))
+        self.output = pathlib.Path(self.folder, "server.out")
+
+    def serve(self, url):
+        command = self.command("weir", "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "-v", "-X",
+                               f"weir.remote.url={url}", "-X", "remote.log.manager.task.interval.ms=50")
+        with open(self.output, "wb") as output:
+            server = self.enterContext(subprocess.Popen(command, stdout=output, stderr=output))
+        self.addCleanup(server.kill)
+        pattern = r"/health on (http://\S+)"
+        support.wait_until(lambda: server.poll() is not None or re.search(pattern, self.output.read_text()))
+        self.assertIsNone(server.poll(), self.output.read_text())
+        self.http = re.search(pattern, self.output.read_text()).group(1)
+        return server
+
+    def page(self, path):
+        try:
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(self.http + path) as response:
+                return response.read().decode()
+        except urllib.error.HTTPError as error:
+            return f"{error.code} {error.read().decode()}"
+
+    def fill(self):
+        self.weir("topic", "create", "lines", *TIERED)
+        self.weir("produce", "lines", "-X", "batch.size=2000", stdin=self.text)
+
+    def await_tiered(self):
+        support.wait_until(lambda: support.log_bytes(self.data, "lines") < len(self.text) / 4)
+
+
+class SecondDisk(TieredCase):
+    def test_other_programs_read_the_history_without_the_setting(self):
+        self.assert_fails(2, "weir.remote.url", arguments=["topic", "create", "lines", *TIERED])
+        archive = pathlib.Path(self.folder, "archive")
+        archive.mkdir()
+        server = self.serve(f"file://{archive}")
+        self.fill()
+        self.await_tiered()
+        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), self.text)
+        server.kill()
+        server.wait()
+
+        self.assertEqual(support.table(self.word_count()), support.expected_table(self.text))
+        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), self.text)
+        self.assertIn(b"not checked", self.weir("log", "verify", self.data))
+
+        self.weir("topic", "delete", "lines")
+        self.serve(f"file://{archive}")
+        support.wait_until(lambda: not list(archive.glob("topics/*/*/*")))
+
+
+class Bucket(TieredCase):
+    def setUp(self):
+        super().setUp()
+        self.store = minio.start(self)
+        self.enterContext(mock.patch.dict(os.environ, self.store.env))
+
+    def await_problem(self, *parts):
+        support.wait_until(lambda: self.page("/health").startswith("503"))
+        health = self.page("/health")
+        self.assertEqual(health.count("\n"), 1, health)
+        for part in parts:
+            self.assertIn(part, health)
+        self.assertIn("weir_tiered_bucket_up 0", self.page("/metrics"))
+        self.assertEqual(self.output.read_text().count("tiered storage is interrupted"), 1)
+
+    def test_each_misconfiguration_gives_one_error_and_no_secret(self):
+        self.store.put("taken/cluster.json", json.dumps({"version": 1, "clusterId": "someone-else"}).encode())
+        missing = self.store.url("p").replace("s3://weir/", "s3://absent/")
+        for url, secret, hint in ((self.store.url("p"), "a-wrong-secret", "SignatureDoesNotMatch"),
+                                  (missing, minio.SECRET_KEY, "absent"),
+                                  (self.store.url("taken"), minio.SECRET_KEY, "someone-else")):
+            with self.subTest(hint), mock.patch.dict(os.environ, AWS_SECRET_ACCESS_KEY=secret):
+                server = self.serve(url)
+                self.await_problem(hint)
+                self.assertNotIn(secret, self.output.read_text() + self.page("/health"))
+                server.kill()
+                server.wait()
+
+    def test_a_hung_bucket_delays_neither_appends_nor_the_shutdown(self):
+        server = self.serve(self.store.url("p"))
+        self.fill()
+        self.await_tiered()
+        self.store.pause()
+        self.weir("produce", "lines", "-X", "batch.size=2000", stdin=self.text)
+        self.assertEqual(self.weir("consume", "lines", "--last", "6000", "--until-end"), self.text)
+        server.send_signal(signal.SIGTERM)
+        self.assertEqual(server.wait(support.TIMEOUT), 0)
+        self.assertGreater(support.log_bytes(self.data, "lines"), len(self.text))
+        self.store.resume()
+        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), 2 * self.text)
+        stored = [self.store.get(key) for key in self.store.keys("p/") if key.endswith(".json")]
+        stored.append(pathlib.Path(self.data, "wal", "remote-offsets").read_bytes())
+        self.assertNotIn(minio.SECRET_KEY.encode(), b"".join(stored))
