@@ -29,10 +29,11 @@ def signed_headers(method, host, path, query, body=b""):
     names, scope = ";".join(headers), f"{now[:8]}/us-east-1/s3/aws4_request"
     request = "\n".join([method, path, query, *(f"{k}:{v}" for k, v in headers.items()), "", names, payload])
     key = f"AWS4{SECRET_KEY}".encode()
-    for part in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{hashlib.sha256(request.encode()).hexdigest()}"]:
+    digest = hashlib.sha256(request.encode()).hexdigest()
+    for part in [*scope.split("/"), f"AWS4-HMAC-SHA256\n{now}\n{scope}\n{digest}"]:
         key = hmac.digest(key, part.encode(), "sha256")
-    return headers | {
-        "authorization": f"AWS4-HMAC-SHA256 Credential={ACCESS_KEY}/{scope},SignedHeaders={names},Signature={key.hex()}"}
+    signature = f"Credential={ACCESS_KEY}/{scope},SignedHeaders={names},Signature={key.hex()}"
+    return headers | {"authorization": f"AWS4-HMAC-SHA256 {signature}"}
 
 
 class Minio:

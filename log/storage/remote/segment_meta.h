@@ -31,8 +31,8 @@ struct SegmentMeta {
   std::vector<SegmentBlock> blocks = {};
   // Every aborted transaction that overlaps the segment, also if its marker is in a later one.
   AbortedTransactions aborted = {};
-  std::vector<EpochStart> epochs = {};  // from the log start up to next_offset
-  std::string producer_snapshot = {};   // a .snapshot file for next_offset
+  std::vector<EpochStart> epochs = {};  // of the segment's batches
+  std::string producer_snapshot = {};   // a .snapshot file for next_offset, or empty
 
   std::uint64_t size_bytes() const;
   friend bool operator==(const SegmentMeta&, const SegmentMeta&) = default;
