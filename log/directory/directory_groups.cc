@@ -22,10 +22,9 @@ class BlockingCall : public std::enable_shared_from_this<BlockingCall> {
                     const std::function<Status(BlockingCall&)>& start) {
     const auto call = std::make_shared<BlockingCall>();
     const auto work = [&] {
-      if (coordinators.options().read_only) {
-        coordinators.group_shards().unload();
-      }
+      unload_if_read_only(coordinators);
       call->finish_part(start(*call));
+      unload_if_read_only(coordinators);
     };
     if (!coordinators.executor().run(work, call->is_done_, kLocalWriteTimeout)) {
       return Error(Errc::kTimedOut,
@@ -69,6 +68,13 @@ class BlockingCall : public std::enable_shared_from_this<BlockingCall> {
   }
 
  private:
+  // Such a shard does not follow the writer's groups, and must not time their members out.
+  static void unload_if_read_only(DirectoryCoordinators& coordinators) {
+    if (coordinators.options().read_only) {
+      coordinators.group_shards().unload();
+    }
+  }
+
   void finish_part(Status status) {
     if (status_.ok()) {
       status_ = std::move(status);
