@@ -70,7 +70,8 @@ class TieredStorage(unittest.TestCase):
         # Both readers start during an outage, and would fail if they were reset.
         self.store.kill()
         counter = self.start("counts", [os.path.join(os.environ["WEIR_BIN_DIR"], "word_count"), "--until-end",
-                                        "--bootstrap-server", self.nodes.bootstrap, "--state-dir", self.folder / "state"])
+                                        "--bootstrap-server", self.nodes.bootstrap,
+                                        "--state-dir", self.folder / "state"])
         consumer = self.start("consumed", kafka.command(
             "org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", self.nodes.bootstrap, "--topic",
             "lines", "--from-beginning", "--isolation-level", "read_committed", "--max-messages", str(LINES),
