@@ -5,6 +5,8 @@
 
 #include <fmt/core.h>
 
+#include <filesystem>
+
 namespace weir::log {
 
 bool is_object_store_url(std::string_view text) {
@@ -20,6 +22,12 @@ Result<std::shared_ptr<ObjectStore>> open_object_store(const std::string& url,
   complete.clock = options.clock != nullptr ? options.clock : &system_clock();
   if (url.starts_with(kFileScheme) && url.size() > kFileScheme.size()) {
     std::string root = url.substr(kFileScheme.size());
+    if (complete.files == &posix_file_system()) {
+      // url() must name the same place for a process with another working directory.
+      std::error_code error;
+      const std::filesystem::path absolute = std::filesystem::absolute(root, error);
+      root = error ? root : absolute.string();
+    }
     while (root.size() > 1 && root.ends_with('/')) {
       root.pop_back();
     }
