@@ -215,6 +215,11 @@ Status ReplicaStore::save_log_starts(const std::vector<std::shared_ptr<ReplicaLo
   for (const std::shared_ptr<ReplicaLog>& log : logs) {
     if (log->health().ok()) {
       healthy.push_back(log.get());
+      // The cleaner does not roll a tiered log, whose deleted records would then stay on disk.
+      if (const PartitionOffsets at = log->offsets();
+          at.log_start == at.log_end && log->settings().cleanup.is_tiered) {
+        log->roll_active().ignore("the next batch starts a segment in due course");
+      }
     }
   }
   return checkpointer_.save_log_starts(healthy);

@@ -21,13 +21,8 @@ constexpr Duration kBucketRetryInterval = std::chrono::seconds(5);
 constexpr Duration kPurgeRecheckInterval = std::chrono::minutes(10);
 constexpr std::uint64_t kTieringSalt = 0x746965726564;
 
-// The partition was closed, or records were deleted during its turn.
-bool is_overtaken(const Status& status) {
-  if (status.ok()) {
-    return false;
-  }
-  const Errc code = status.error().code();
-  return code == Errc::kClosed || code == Errc::kOffsetOutOfRange || code == Errc::kNotFound;
+bool is_closed_error(const Status& status) {
+  return !status.ok() && status.error().code() == Errc::kClosed;
 }
 
 }  // namespace
@@ -324,8 +319,16 @@ void TieringService::take_turn() {
 }
 
 Status TieringService::tier(const PartitionKey& key, Led& led) {
-  const Result<bool> more =
+  const Offset start = led.tiering->log().offsets().log_start;
+  Result<bool> more =
       status_.bucket().ok() ? led.tiering->synchronize(*led.topic) : Result<bool>(false);
+  const auto is_gone = [](Errc code) {
+    return code == Errc::kOffsetOutOfRange || code == Errc::kNotFound;
+  };
+  if (!more.ok() && is_gone(more.error().code()) &&
+      led.tiering->log().offsets().log_start != start) {
+    more = true;  // the records were deleted during their upload
+  }
   if (more.ok() && *more) {
     again_.push_back(key);
   }
@@ -349,7 +352,7 @@ Status TieringService::purge(const PartitionKey& key) {
 
 void TieringService::report(const PartitionKey& key, const TopicPartition& name,
                             const Status& status) {
-  if (is_stopped_ || is_overtaken(status)) {
+  if (is_stopped_ || is_closed_error(status)) {
     return;
   }
   if (!status.ok()) {
