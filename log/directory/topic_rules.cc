@@ -141,11 +141,12 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
 Status check_nodes_understand(const Features& features, const std::string& topic,
                               const TopicConfig& set) {
   const Result<TopicSettings> parsed = parse_topic_settings(topic, set);
-  if (!parsed.ok() || !parsed->remote_storage_enable) {
-    return {};
+  Status allowed;
+  if (parsed.ok() && parsed->remote_storage_enable) {
+    allowed = features.require_0_3(fmt::format("enable tiered storage for topic {}", topic));
+  } else if (set.contains("weir.restored.ms")) {
+    allowed = features.require_0_3(fmt::format("set weir.restored.ms of topic {}", topic));
   }
-  const Status allowed =
-      features.require_0_3(fmt::format("enable tiered storage for topic {}", topic));
   return allowed.ok() ? Status() : Error(Errc::kInvalidConfig, allowed.error().message());
 }
 
