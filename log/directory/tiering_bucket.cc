@@ -4,6 +4,10 @@
 
 #include <weir/log/object_stores.h>
 
+#include <fmt/format.h>
+
+#include <algorithm>
+
 namespace weir::log {
 
 bool TieringBucket::is_configured() const {
@@ -30,6 +34,9 @@ Status TieringBucket::open() {
     return is_configured() ? Status(Error(store_.error()).with_context("weir.remote.url"))
                            : Status();
   }
+  if (url_.starts_with("file://")) {
+    url_ = (*store_)->url();  // absolute, because the next process may run in another folder
+  }
   // While objects exist, a new URL is recorded only after it has proved to work.
   if (context_.options.read_only || !recorded.partitions.empty()) {
     return {};
@@ -47,8 +54,21 @@ Status TieringBucket::check(const std::string& owner, Rng& rng, bool* is_new) {
   if (is_claimed_) {
     return {};
   }
-  if (const std::string former = table_.snapshot().owner; found == former && former != owner) {
-    WEIR_TRY(hand_over(former, owner));
+  const RemoteCheckpoint recorded = table_.snapshot();
+  const auto has_objects = [](const auto& item) {
+    return item.second.log_start < item.second.tiered_end;
+  };
+  if (!found && !recorded.url.empty() && recorded.url != url_ &&
+      std::ranges::any_of(recorded.partitions, has_objects)) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("{} is unused, and the tiered records of this log are in {}; correct "
+                    "weir.remote.url, or copy all objects there. To give those records up, "
+                    "stop the log and remove wal/{}",
+                    store.url(), recorded.url, kRemoteOffsetsName));
+  }
+  if (found == recorded.owner && recorded.owner != owner) {
+    WEIR_TRY(hand_over(recorded.owner, owner));
   }
   WEIR_TRY(claim_bucket(store, owner, rng));
   table_.set_bucket(url_, owner);  // saved with the next commit or checkpoint

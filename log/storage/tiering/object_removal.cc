@@ -2,9 +2,12 @@
 
 #include "log/storage/remote/bucket.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <set>
 
 namespace weir::log {
@@ -14,10 +17,27 @@ bool is_segment_object(const ObjectInfo& object) {
   return object.key.ends_with(".log") || object.key.ends_with(".meta");
 }
 
+// Many policies lack the permission for it, and some stores the request.
+Status abort_uploads_if_allowed(ObjectStore& store, const std::string& prefix, Timestamp before) {
+  Status aborted = store.abort_uploads(prefix, before);
+  if (aborted.ok() || (aborted.error().code() != Errc::kUnauthorized &&
+                       aborted.error().code() != Errc::kUnsupported)) {
+    return aborted;
+  }
+  static std::atomic<bool> has_warned = false;
+  if (!has_warned.exchange(true)) {
+    WEIR_WARN(
+        "cannot abort the multipart uploads that a crash leaves; allow that, or give the bucket a "
+        "lifecycle rule for them error=\"{}\"",
+        aborted.error().message());
+  }
+  return {};
+}
+
 }  // namespace
 
 Status remove_unreferenced(ObjectStore& store, const Manifest& manifest,
-                           const std::vector<ObjectInfo>& listed) {
+                           const std::vector<ObjectInfo>& listed, Timestamp now) {
   std::set<std::string> named;
   for (const RemoteSegment& segment : manifest.segments) {
     named.insert(segment_log_key(manifest, segment));
@@ -28,7 +48,9 @@ Status remove_unreferenced(ObjectStore& store, const Manifest& manifest,
       WEIR_TRY(store.remove(object.key));
     }
   }
-  return {};
+  constexpr std::int64_t kAbandonedAgeMs = 3'600'000;  // younger ones may be the next leader's
+  return abort_uploads_if_allowed(store, partition_prefix(manifest.name, manifest.topic_id),
+                                  now - kAbandonedAgeMs);
 }
 
 Result<bool> remove_partition_objects(ObjectStore& store, const Uuid& topic_id,
@@ -42,13 +64,13 @@ Result<bool> remove_partition_objects(ObjectStore& store, const Uuid& topic_id,
     return false;
   }
   const std::string prefix = fmt::format("{}{}/{}/", kTopicsPrefix, *topic, partition.value());
-  WEIR_TRY(store.abort_uploads(prefix, now));
   WEIR_TRY_ASSIGN(std::vector<ObjectInfo> objects, list_objects(store, prefix));
   // The manifest first, so that it never names a missing object.
   std::ranges::partition(objects, std::not_fn(is_segment_object));
   for (const ObjectInfo& object : objects) {
     WEIR_TRY(store.remove(object.key));
   }
+  WEIR_TRY(abort_uploads_if_allowed(store, prefix, now));
   return !objects.empty();
 }
 

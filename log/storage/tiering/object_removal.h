@@ -6,11 +6,12 @@
 
 namespace weir::log {
 
-// Removes the segment objects in `listed` that `manifest` does not name.
+// Removes the segment objects in `listed` that `manifest` does not name, and abandoned
+// multipart uploads.
 // Requires: the caller listed them first, and then wrote `manifest`. Every upload that was under
 // way has thereby lost its chance to commit.
 Status remove_unreferenced(ObjectStore& store, const Manifest& manifest,
-                           const std::vector<ObjectInfo>& listed);
+                           const std::vector<ObjectInfo>& listed, Timestamp now);
 
 // Removes the objects of one partition of a deleted topic. Returns whether there were any.
 Result<bool> remove_partition_objects(ObjectStore& store, const Uuid& topic_id,

@@ -19,8 +19,6 @@ namespace {
 constexpr int kSegmentsPerTurn = 16;
 constexpr std::uint64_t kBytesPerTurn = 256U << 20U;
 constexpr int kLostRacesMax = 3;
-// Younger multipart uploads may be those of the next leader.
-constexpr std::int64_t kAbandonedUploadAgeMs = 3'600'000;
 
 RetainedSegment retained_remote(const RemoteSegment& segment) {
   return {segment.base_offset, segment.next_offset, segment.size_bytes,
@@ -210,11 +208,11 @@ Result<bool> PartitionTiering::is_due(const TieredTopic& topic) {
 
 Result<bool> PartitionTiering::run_turn(const TieredTopic& topic) {
   ObjectStore& store = context_.store;
-  const std::string prefix = partition_prefix(log_->options().name, log_->options().topic_id);
   const bool sweeps = !summary_ || context_.clock.monotonic() >= next_sweep_;
   std::vector<ObjectInfo> listed;
   if (sweeps) {
-    WEIR_TRY_ASSIGN(listed, list_objects(store, prefix));
+    WEIR_TRY_ASSIGN(listed, list_objects(store, partition_prefix(log_->options().name,
+                                                                 log_->options().topic_id)));
   }
   WEIR_TRY_ASSIGN(StoredManifest stored, load());
   Manifest& manifest = stored.manifest;
@@ -228,13 +226,14 @@ Result<bool> PartitionTiering::run_turn(const TieredTopic& topic) {
     manifest.config = topic.config;
     WEIR_TRY(commit(stored, pruned));
   }
-  // The disk must not fill up because objects cannot be removed.
-  WEIR_TRY_ASSIGN(const bool more, upload_some(stored));
+  Status swept;
   if (sweeps) {
-    WEIR_TRY(remove_unreferenced(store, stored.manifest, listed));
-    WEIR_TRY(store.abort_uploads(prefix, context_.clock.now() - kAbandonedUploadAgeMs));
+    swept = remove_unreferenced(store, manifest, listed, context_.clock.now());
     next_sweep_ = context_.clock.monotonic() + context_.sweep_interval;
   }
+  // Also after a failed sweep: the disk must not fill up because objects cannot be removed.
+  WEIR_TRY_ASSIGN(const bool more, upload_some(stored));
+  WEIR_TRY(std::move(swept));
   return more;
 }
 

@@ -356,6 +356,30 @@ TEST_F(Tiering, AnOlderCopyOfTheDirectoryLeavesTheManifestAlone) {  // Redpanda 
   EXPECT_EQ(bucket.objects(), objects);
 }
 
+TEST_F(Tiering, AMistypedUrlIsNotClaimedAndDoesNotReplaceTheRecordedOne) {
+  const auto start_at = [this](const std::string& url) {
+    LogDirectoryOptions with_url = tiered_options();
+    with_url.tiering.connect = nullptr;
+    with_url.tiering.url = url;
+    log = LogDirectory::open("data", with_url).value();
+  };
+  start_with_topic();
+  write_plain(10);
+  close();
+  for (const char* folder : {"archive", "archvie"}) {
+    ASSERT_TRUE(succeeds(disk.create_directories(folder)));
+  }
+  start_at("file://archive");
+  ASSERT_TRUE(succeeds(tier()));
+  close();
+  start_at("file://archvie");
+  EXPECT_THAT(tier().error().message(), HasSubstr("are in file://archive"));
+  close();
+  start_at("");
+  EXPECT_TRUE(succeeds(tier()));
+  EXPECT_TRUE(has_all_from(Offset(0)));
+}
+
 TEST_F(Tiering, ALostOffsetsFileIsRebuiltFromTheBucket) {
   tier_ten_batches();
   close();
