@@ -91,6 +91,10 @@ void define_backup_commands(CommandLine& line) {
                backup_restore);
   add_backup_origin(restore, restored);
   add_backup_id(restore, restored);
+  restore
+      .add_option("--remote-url", restored.remote_url,
+                  "New weir.remote.url, to which tiered topics are restored instead of the disk")
+      ->type_name("URL");
 }
 
 }  // namespace weir::cli

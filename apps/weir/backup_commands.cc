@@ -212,10 +212,11 @@ int backup_restore(const CommonOptions& common, const BackupArguments& arguments
   }
   return BackupSession::run(arguments, [&](BackupSession& session) -> Result<int> {
     std::optional<TransferProgress> progress(std::in_place, common, "restored");
-    WEIR_TRY_ASSIGN(
-        const log::RestoreResult result,
-        log::restore_backup(session.store(), common.data,
-                            {.id = arguments.id, .transfer = session.transfer(&*progress)}));
+    WEIR_TRY_ASSIGN(const log::RestoreResult result,
+                    log::restore_backup(session.store(), common.data,
+                                        {.id = arguments.id,
+                                         .transfer = session.transfer(&*progress),
+                                         .remote_url = arguments.remote_url}));
     progress.reset();
     if (common.format == Format::kJson) {
       Output().line(fmt::format(R"({{{},"abortedTransactions":{}}})", backup_fields(result.backup),

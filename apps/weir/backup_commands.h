@@ -13,6 +13,7 @@ class CommandLine;
 // Of `weir backup`, its subcommands and `weir restore`.
 struct BackupArguments {
   std::string url;
+  std::string remote_url;
   std::optional<std::uint64_t> id;
   std::uint64_t keep = 0;
   std::uint64_t every_seconds = 0;  // 0: once

@@ -39,8 +39,8 @@ Result<std::uint64_t> abort_open_transactions(Transactions& transactions) {
 }  // namespace
 
 Result<std::uint64_t> recover_restored(FileSystem& files, const Clock& clock,
-                                       const std::string& path, const BackupManifest& manifest,
-                                       std::uint64_t seed) {
+                                       const std::string& path,
+                                       const std::vector<BackedUpLog>& logs, std::uint64_t seed) {
   LogDirectoryOptions options;
   options.files = &files;
   options.clock = &clock;
@@ -51,11 +51,11 @@ Result<std::uint64_t> recover_restored(FileSystem& files, const Clock& clock,
   options.transactions.max_timeout_ms = INT32_MAX;
   options.producers.expiration_ms = INT32_MAX;
   WEIR_TRY_ASSIGN(const std::unique_ptr<LogDirectory> directory, LogDirectory::open(path, options));
-  for (const BackedUpLog& log : manifest.logs) {
+  for (const BackedUpLog& log : logs) {
     WEIR_TRY(check_recovered(*directory, log));
   }
   WEIR_TRY_ASSIGN(const std::uint64_t aborted, abort_open_transactions(directory->transactions()));
-  for (const BackedUpLog& log : manifest.logs) {
+  for (const BackedUpLog& log : logs) {
     WEIR_TRY_ASSIGN(const std::shared_ptr<Partition> partition, directory->partition(log.name));
     if (const PartitionOffsets at = partition->offsets(); at.last_stable < at.high_watermark) {
       WEIR_WARN("a transaction that no coordinator knows remains open partition={} offset={}",

@@ -6,12 +6,12 @@
 
 namespace weir::log::backup {
 
-// Opens a directory that has only the segments of `manifest`, as after a crash at the cut: it builds
+// Opens a directory that has only the segments of `logs`, as after a crash at the cut: it builds
 // the other files, completes the decided transactions, aborts the open ones and closes cleanly.
-// Returns how many it aborted. Errors: kCorrupt if a partition differs from the manifest; kIo,
+// Returns how many it aborted. Errors: kCorrupt if a partition has other offsets; kIo,
 // kNoSpace.
 Result<std::uint64_t> recover_restored(FileSystem& files, const Clock& clock,
-                                       const std::string& path, const BackupManifest& manifest,
-                                       std::uint64_t seed);
+                                       const std::string& path,
+                                       const std::vector<BackedUpLog>& logs, std::uint64_t seed);
 
 }  // namespace weir::log::backup

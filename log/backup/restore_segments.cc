@@ -25,6 +25,9 @@ Status SegmentRestorer::append(ByteView batches) {
       // A segment starts where the previous one ends, also if compaction has left a gap.
       WEIR_TRY(roll(std::max(next_, header.last_offset().plus(-INT32_MAX))));
     }
+    if (tiering_ != nullptr) {
+      WEIR_TRY(tiering_->add_batch(header, batches.substr(position, header.size_bytes())));
+    }
     first_timestamp_ = size_bytes_ == 0 ? header.max_timestamp : first_timestamp_;
     next_ = header.next_offset();
     size_bytes_ += header.size_bytes();
@@ -47,6 +50,7 @@ bool SegmentRestorer::must_roll(const BatchHeader& header) const {
 Status SegmentRestorer::roll(Offset base) {
   if (file_ != nullptr) {
     WEIR_TRY(file_->sync());
+    WEIR_TRY(tiering_ != nullptr ? tiering_->add_segment(file_->path(), base_, base) : Status());
   }
   WEIR_TRY_ASSIGN(file_, files_.open(join_path(folder_, segment_file_name(base, kLogSuffix)),
                                      OpenMode::kCreateNew));
@@ -63,10 +67,15 @@ Status SegmentRestorer::write(ByteView bytes) {
   return {};
 }
 
-Status SegmentRestorer::finish() {
+Result<std::optional<RemoteOffsets>> SegmentRestorer::finish() {
   WEIR_TRY(file_->sync());
   file_.reset();
-  return files_.sync_directory(folder_);
+  std::optional<RemoteOffsets> tiered;
+  if (tiering_ != nullptr) {
+    WEIR_TRY_ASSIGN(tiered, tiering_->finish());
+  }
+  WEIR_TRY(files_.sync_directory(folder_));
+  return tiered;
 }
 
 }  // namespace weir::log::backup

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/backup/backup_manifest.h"
+#include "log/backup/restore_tiering.h"
 #include "log/storage/partition/partition_view.h"
 
 #include <weir/runtime/file_system.h>
@@ -16,14 +16,19 @@ namespace weir::log::backup {
 // Threading: confined to its owner. `files` outlives it.
 class SegmentRestorer {
  public:
-  SegmentRestorer(FileSystem& files, std::string folder, PartitionSettings settings)
-      : files_(files), folder_(std::move(folder)), settings_(std::move(settings)) {}
+  // `tiering` may be null.
+  SegmentRestorer(FileSystem& files, std::string folder, PartitionSettings settings,
+                  std::unique_ptr<TieringRestorer> tiering)
+      : files_(files),
+        folder_(std::move(folder)),
+        settings_(std::move(settings)),
+        tiering_(std::move(tiering)) {}
 
   Status begin(const BackedUpLog& log);
   // Requires: the chunks come in order.
   Status append(ByteView batches);
-  // Makes everything durable.
-  Status finish();
+  // Makes everything durable. Returns the tiered part, if there was a TieringRestorer.
+  Result<std::optional<RemoteOffsets>> finish();
 
  private:
   bool must_roll(const BatchHeader& header) const;
@@ -33,6 +38,7 @@ class SegmentRestorer {
   FileSystem& files_;
   const std::string folder_;
   const PartitionSettings settings_;
+  const std::unique_ptr<TieringRestorer> tiering_;
   std::shared_ptr<File> file_;
   Offset base_;
   Offset next_;

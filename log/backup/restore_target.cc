@@ -55,6 +55,18 @@ std::string RestoreTarget::staging() const {
   return join_path(join_path(path_, kUnfinishedRestore), "data");
 }
 
+Result<std::string> RestoreTarget::keep_cluster_id(const std::string& backup,
+                                                   const std::string& fresh) const {
+  const std::string file = join_path(join_path(path_, kUnfinishedRestore), "cluster-id");
+  const std::string heading = backup + "\n";
+  if (const Result<std::string> kept = read_file(*files_, file);
+      kept.ok() && kept->starts_with(heading)) {
+    return kept->substr(heading.size());
+  }
+  WEIR_TRY(replace_file(*files_, file, heading + fresh));
+  return fresh;
+}
+
 Status RestoreTarget::publish() {
   const DirectoryLayout staged(staging());
   const DirectoryLayout published(path_);

@@ -18,6 +18,9 @@ class RestoreTarget {
 
   // An empty data directory to fill.
   std::string staging() const;
+  // The cluster id that an interrupted restore of the same `backup` has chosen, or else `fresh`. It
+  // may have claimed a bucket under it.
+  Result<std::string> keep_cluster_id(const std::string& backup, const std::string& fresh) const;
   // Requires: the staged directory is durable and closed.
   Status publish();
 

@@ -190,5 +190,6 @@ class Server(BackupCase):
         for key in store.keys("tiered"):
             store.delete(key)
         self.weir("backup", "verify", "--from", self.url)
-        self.weir("restore", "--from", self.url)
+        self.weir("restore", "--from", self.url, "--remote-url", store.url("again"))
+        self.assertLess(log_bytes(self.data, "lines"), len(lines) // 2)
         self.assertEqual(self.weir("consume", "lines"), lines)

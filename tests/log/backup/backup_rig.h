@@ -14,6 +14,7 @@
 #include <gmock/gmock.h>
 
 #include <map>
+#include <thread>
 
 // A data directory and a bucket in memory, for the tests of backup and restore.
 
@@ -37,17 +38,27 @@ struct PartitionContent {
 };
 using Content = std::map<std::string, PartitionContent>;
 
+inline FetchResult read_waiting(PartitionView& log, Offset from,
+                                FetchIsolation isolation = FetchIsolation::kHighWatermark) {
+  for (;; std::this_thread::yield()) {
+    Result<FetchResult> read = log.read(from, 1U << 20U, isolation);
+    if (read.ok() || !is_download_pending(read.error())) {
+      return std::move(read).value();
+    }
+  }
+}
+
 // What a consumer can read, which does not depend on the code of the backup.
 inline Content content_of(LogDirectory& directory) {
   Content all;
   for (const TopicDescription& topic : directory.list_topics()) {
     for (PartitionId index(0); index.value() < topic.partitions; index = index.next()) {
       const TopicPartition name{topic.name, index};
-      const std::shared_ptr<Partition> log = directory.partition(name).value();
+      const std::shared_ptr<PartitionView> log = directory.view(name).value();
       PartitionContent& content = all[name.to_string()];
       content = {topic.id, log->offsets().log_start, log->offsets().log_end, {}};
       for (Offset next = content.log_start; next < content.end;) {
-        const FetchResult read = log->read(next, 1U << 20U).value();
+        const FetchResult read = read_waiting(*log, next);
         for (const FetchedBatch& batch : read.batches) {
           content.batches += batch.bytes.bytes;
         }
@@ -86,6 +97,9 @@ class BackupRig : public ::testing::Test, public BackupSource {
     options.offsets_partitions = 1;
     options.transaction_partitions = 1;
     options.disk_reserve_bytes = 0;
+    if (tiering != nullptr) {
+      options.tiering.connect = [used = tiering] { return used->connect(); };
+    }
     options.wal = {
         .file_bytes_min = 64U << 10U, .file_bytes_max = 256U << 10U, .total_bytes_max = 1U << 20U};
     return LogDirectory::open(path, options);
@@ -147,8 +161,11 @@ class BackupRig : public ::testing::Test, public BackupSource {
     if (before_read) {
       WEIR_TRY(before_read());
     }
-    WEIR_TRY_ASSIGN(protocol::Records records,
-                    pinned->read({cut.topic_id, cut.name.partition}, from, bytes_max));
+    protocol::Records records;
+    // The clock is manual, so the pauses of the backup do not wait for a download.
+    for (; records.slices.empty(); std::this_thread::yield()) {
+      WEIR_TRY_ASSIGN(records, pinned->read({cut.topic_id, cut.name.partition}, from, bytes_max));
+    }
     read_bytes += records.size_bytes();
     return records;
   }
@@ -156,6 +173,7 @@ class BackupRig : public ::testing::Test, public BackupSource {
   weir::testing::ManualClock clock;
   MemoryFileSystem disk;
   MemoryBucket bucket{clock};
+  MemoryBucket* tiering = nullptr;  // for the directories that are opened next
   std::uint64_t seed = 0;
   std::size_t parallelism = 1;
   std::unique_ptr<LogDirectory> log;

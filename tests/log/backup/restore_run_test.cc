@@ -180,6 +180,85 @@ TEST_F(RestoreRun, CanBeRepeatedAfterTheStoreFailsAtEveryStep) {
   EXPECT_EQ(content_of(*open(target, "new").value()), at_cut);
 }
 
+class TieredRestore : public RestoreRun {
+ public:
+  // Transaction `slow` spans segments and is aborted; `open` stays open from offset 160 on.
+  TieredRestore() {
+    log.reset();
+    tiering = &old_prefix;
+    log = open(disk, "data").value();
+    EXPECT_TRUE(succeeds(log->alter_topic(
+        "events", {{"remote.storage.enable", "true"}, {"local.retention.bytes", "1"}}, {})));
+    const ProducerIdAndEpoch slow = log->transactions().init("slow", 60'000).value();
+    EXPECT_TRUE(succeeds(log->transactions().add_partitions("slow", slow, {kEvents})));
+    append(kEvents, 1, {slow.id, slow.epoch, 0, true});  // offsets 30 and 31
+    append(kEvents, 32);
+    EXPECT_TRUE(succeeds(log->transactions().end("slow", slow, false).status()));  // offset 96
+    transact("committed", true);
+    append(kEvents, 30);
+    transact("open", {});
+    append(kEvents, 20);
+    EXPECT_TRUE(succeeds(log->clean_now()));
+    EXPECT_TRUE(succeeds(log->clean_now()));
+    EXPECT_GT(log->partition(kEvents).value()->offsets().log_start, Offset(100));
+    EXPECT_TRUE(succeeds(back_up().status()));
+    pinned.reset();
+    log.reset();
+  }
+  Result<RestoreResult> restore_to(MemoryBucket& prefix) {
+    return restore_backup(
+        *bucket.connect(), "new",
+        {{}, &target, ++seed, transfer(), "memory://new", prefix.connect().get()});
+  }
+  // The restore adds the marker of the open transaction.
+  void expect_events(LogDirectory& copy) {
+    const PartitionContent events = content_of(copy).at("events-0");
+    EXPECT_EQ(std::pair(events.log_start, events.end), std::pair(Offset(0), Offset(203)));
+    EXPECT_TRUE(events.batches.starts_with(at_cut.at("events-0").batches));
+    const auto view = copy.view(kEvents).value();
+    for (const Offset first : {Offset(30), Offset(160)}) {
+      EXPECT_THAT(read_waiting(*view, first, FetchIsolation::kCommitted).aborted,
+                  ::testing::Contains(::testing::Field(&AbortedTransaction::first_offset, first)));
+    }
+  }
+
+  MemoryBucket old_prefix{clock};
+  MemoryBucket new_prefix{clock};
+};
+
+TEST_F(TieredRestore, NeedsNoBucketAndNeverWritesToTheOldOne) {
+  const auto before = old_prefix.objects();
+  EXPECT_TRUE(fails_with(restore_to(old_prefix), Errc::kInvalidConfig, ""));
+  ASSERT_TRUE(succeeds(restore(target).status()));
+  EXPECT_FALSE(open(target, "new").value()->clean_now().ok());
+  EXPECT_EQ(old_prefix.objects(), before);
+  tiering = nullptr;
+  expect_events(*open(target, "new").value());
+}
+
+TEST_F(TieredRestore, MovesTheHistoryToANewPrefixAfterAnyInterruption) {
+  for (std::uint64_t step = 0;; step += weir::testing::apart<std::uint64_t>(1)) {
+    new_prefix.crash_at(step, static_cast<MemoryBucket::Fault>(1 + (step % 3)));
+    if (restore_to(new_prefix).ok()) {
+      break;
+    }
+    ASSERT_TRUE(new_prefix.has_failed());
+  }
+  new_prefix.fail_at(UINT32_MAX, MemoryBucket::Fault::kNone);
+  new_prefix.apply_late_writes();
+  tiering = &new_prefix;
+  log = open(target, "new").value();
+  const Offset local_start = log->partition(kEvents).value()->offsets().log_start;
+  EXPECT_TRUE(local_start > Offset(100) && local_start <= Offset(160)) << local_start.value();
+  expect_events(*log);
+  // Tiering continues where the restore has ended.
+  EXPECT_TRUE(succeeds(log->clean_now()));
+  EXPECT_TRUE(succeeds(log->clean_now()));
+  EXPECT_GT(log->partition(kEvents).value()->offsets().log_start, local_start);
+  expect_events(*log);
+  log.reset();
+}
+
 // The example of docs/formats/backup.md, whose checksum was computed with another implementation.
 std::string example_manifest() {
   return read_file(posix_file_system(), WEIR_TEST_DATA "/fuzz/log_files_fuzz/backup-manifest")

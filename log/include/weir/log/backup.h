@@ -79,6 +79,10 @@ struct RestoreOptions {
   FileSystem* files = nullptr;           // null: the machine's disk
   std::uint64_t seed = 0;                // for the directory's ids; 0: from the system
   BackupTransferOptions transfer = {};
+  // The weir.remote.url of the new log, which no log has used. The closed segments of tiered topics
+  // then go there instead of to the disk. `remote_store` is for tests, and takes its place.
+  std::string remote_url = {};
+  ObjectStore* remote_store = nullptr;
 };
 
 struct RestoreResult {
@@ -90,6 +94,7 @@ struct RestoreResult {
 // what an interrupted restore left are allowed. It cannot be opened until this returns ok. The store
 // is only read.
 // Errors: as verify_backup(); kCorrupt (an object is missing or damaged), kInvalidArgument (`path`),
+// kInvalidConfig (`remote_url` belongs to another log),
 // kLocked (another restore is running), kNoSpace, kIo, kClosed (cancelled).
 Result<RestoreResult> restore_backup(ObjectStore& store, const std::string& path,
                                      const RestoreOptions& options = {});
