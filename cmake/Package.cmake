@@ -2,7 +2,7 @@
 include(CMakePackageConfigHelpers)
 set(weir_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/weir)
 if(TARGET weir_schemas)
-  set(weir_optional_components schemas registry_client registry export export_postgres)
+  set(weir_optional_components schemas registry_client registry export export_postgres s3)
 endif()
 
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
@@ -29,6 +29,6 @@ if(PROJECT_IS_TOP_LEVEL)
   string(JOIN ", " CPACK_DEBIAN_PACKAGE_DEPENDS libboost${Boost_VERSION_MAJOR}.${Boost_VERSION_MINOR}-dev libfmt-dev
     libcctz-dev librdkafka-dev libre2-dev libsimdjson-dev libssl-dev tzdata
     liblz4-dev libprotobuf-dev librocksdb-dev libsnappy-dev libtbb-dev libzstd-dev nlohmann-json3-dev pkg-config zlib1g-dev)
-  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "cmake, g++, libcurl4-openssl-dev, libpq-dev")
+  set(CPACK_DEBIAN_PACKAGE_RECOMMENDS "cmake, g++, libcurl4-openssl-dev, libexpat1-dev, libpq-dev")
   include(CPack)
 endif()

@@ -395,8 +395,9 @@ void add_stream_options(CLI::App& app, StreamOptions& options, const std::string
       ->capture_default_str();
   app.add_option("--input", options.input, "Input topic")->capture_default_str();
   app.add_option("--from-dir", options.from_dir,
-                 "Read the input topic from a Kafka or Weir log directory, without modifying it")
-      ->type_name("FOLDER");
+                 "Read the input topic from a Kafka or Weir log directory, or from a bucket of "
+                 "tiered topics, without modifying it")
+      ->type_name("FOLDER|URL");
   app.add_option("--output", options.output, "Output topic")->capture_default_str();
   app.add_option("--partitions", options.partitions, "Number of partitions for new topics")
       ->default_str("1");

@@ -142,6 +142,7 @@ void define_replay(CommandLine& line) {
        "Print or copy records directly from Kafka or Weir log files",
        {"weir replay --from-dir /var/lib/kafka/data --topic orders --print-key",
         "weir replay --from-dir backup/orders-0 -o json",
+        "weir replay --from-dir s3://history/shop --topic orders",
         "weir replay --from-dir backup --topic orders --to orders --from-time 2026-03-01"},
        "Reads every intact record once, in offset order within each partition. Damaged or\n"
        "missing ranges are skipped and reported, and the exit code is 6.\n"
@@ -151,8 +152,9 @@ void define_replay(CommandLine& line) {
       replay);
   command
       .add_option("--from-dir", options.from_dir,
-                  "A log directory or one partition directory; it is never modified")
-      ->type_name("DIR")
+                  "A log directory or one partition directory, or the s3:// or file:// URL of "
+                  "tiered topics; it is never modified")
+      ->type_name("DIR|URL")
       ->required();
   command.add_option("--topic", options.topic, "Topic to read; optional if there is only one");
   command.add_option("--to", options.to, "Append to this topic instead of printing")

@@ -16,6 +16,7 @@
 #include "log/storage/segment/offset_index.h"
 #include "log/storage/segment/time_index.h"
 #include "log/storage/wal/wal_reader.h"
+#include "tests/fuzz/bucket_fuzz.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <weir/runtime/assert.h>
@@ -300,7 +301,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                                             fuzz_wal,
                                             fuzz_producers,
                                             fuzz_backup_manifest,
-                                            fuzz_record_codecs};
+                                            fuzz_record_codecs,
+                                            weir::fuzz::fuzz_bucket_objects};
   kParsers[data[0] % std::size(kParsers)](copy);
   return 0;
 }
