@@ -16,6 +16,8 @@ find_package(PkgConfig REQUIRED)
 pkg_check_modules(weir_lz4 REQUIRED IMPORTED_TARGET liblz4)
 pkg_check_modules(weir_rdkafka REQUIRED IMPORTED_TARGET rdkafka>=2.0.2)
 pkg_check_modules(weir_re2 REQUIRED IMPORTED_TARGET re2)
+# It asks for -pthread, which the precompiled header lacks and glibc does not need.
+set_target_properties(PkgConfig::weir_re2 PROPERTIES INTERFACE_COMPILE_OPTIONS "")
 # Debian ships neither a CMake nor a pkg-config file for cctz.
 find_library(WEIR_CCTZ_LIBRARY cctz REQUIRED)
 add_library(weir_cctz::cctz UNKNOWN IMPORTED)
