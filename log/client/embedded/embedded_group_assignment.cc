@@ -60,7 +60,7 @@ void EmbeddedGroup::lose_everything() {
   assigned_user_data_.clear();
   GroupIdentity nobody;
   nobody.group = group_id_;
-  groups().set_local(local_, nobody);
+  groups().set_identity(local_, nobody);
   if (!lost.empty()) {
     listener_->on_lost(lost);
   }
