@@ -6,6 +6,17 @@
 #include <fmt/ranges.h>
 
 namespace weir::log::control {
+namespace {
+
+bool has_never_had_members(const MetadataImage& image) {
+  const auto& nodes = image.brokers();
+  return nodes.empty() || (nodes.size() == 1 && nodes.begin()->second.endpoints.empty());
+}
+
+}  // namespace
+
+FeatureControl::FeatureControl(ControllerState& state)
+    : state_(state), is_forming_(has_never_had_members(state.image())) {}
 
 ControllerResult FeatureControl::check_support(NodeId node, std::int16_t level_max) const {
   const std::int16_t level = state_.image().features().weir;
@@ -22,10 +33,8 @@ void FeatureControl::note_support(NodeId node, std::int16_t level_max) {
 
 void FeatureControl::upgrade_if_possible() {
   const MetadataImage& image = state_.image();
-  const bool is_new_cluster = image.brokers().size() == 1 && image.topics().empty();
   if (image.features().weir < kWeirLevelMax && !image.brokers().empty() &&
-      (state_.settings().upgrades_features || is_new_cluster) &&
-      nodes_below(kWeirLevelMax).empty()) {
+      (state_.settings().upgrades_features || is_forming_) && nodes_below(kWeirLevelMax).empty()) {
     const ControllerResult raised =
         change_settings({FeatureLevelMetadataRecord{std::string(kWeirFeature), kWeirLevelMax}});
     WEIR_ASSERT(raised.ok());

@@ -14,7 +14,7 @@ namespace weir::log::control {
 // Threading: confined to its owner.
 class FeatureControl {
  public:
-  explicit FeatureControl(ControllerState& state) : state_(state) {}
+  explicit FeatureControl(ControllerState& state);
 
   // Errors: UNSUPPORTED_VERSION if the node is too old for the cluster.
   ControllerResult check_support(NodeId node, std::int16_t level_max) const;
@@ -30,6 +30,8 @@ class FeatureControl {
   NodeIds nodes_below(std::int16_t level) const;
 
   ControllerState& state_;
+  // The cluster is new, or grows from a standalone directory that may already use every feature.
+  const bool is_forming_;
   std::map<NodeId, std::int16_t> supported_;
 };
 

@@ -101,6 +101,14 @@ TEST_F(FeatureLevels, TheOperatorMayChooseTheMoment) {
   EXPECT_TRUE(features().has_0_3());
 }
 
+TEST(NewCluster, HasEveryFeatureWhateverTheSettingsSay) {
+  ControllerRig rig({.upgrades_features = false});
+  Registration request = rig.registration(1);
+  request.weir_level_max = 1;
+  ASSERT_TRUE(rig.brokers().register_node(request, rig.now).ok());
+  EXPECT_TRUE(rig.state().image().features().has_0_3());
+}
+
 TEST_F(FeatureLevels, NothingThatAnOldNodeWouldIgnoreIsStored) {
   commit();
   for (const MetadataRecord& record : std::vector<MetadataRecord>{
