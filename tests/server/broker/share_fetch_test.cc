@@ -1,6 +1,7 @@
 #include "log/coordinator/runtime/key_partition.h"
 #include "log/coordinator/share/share_shard.h"
 #include "log/coordinator/share/share_state_api.h"
+#include "log/directory/directory_coordinators.h"
 #include "log/server/broker/coordinator_apis.h"
 #include "log/storage/partition/replay.h"
 #include "tests/server/broker/broker_fixture.h"
@@ -325,6 +326,10 @@ TEST_P(ShareFetching, TrimsTheStateTopicBelowNewSnapshots) {
       .replica_id = -1, .topics = {{topic, {{.partition_index = index.value(), .timestamp = -2}}}}};
   std::int64_t log_start = 0;
   ASSERT_TRUE(eventually([&] {
+    if (cluster == nullptr) {
+      clock.advance(kLocalTickInterval);
+      directory->coordinators().tick();
+    }
     log_start = client.call(earliest).topics.at(0).partitions.at(0).offset;
     return log_start > 0;
   }));
