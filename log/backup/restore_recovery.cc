@@ -33,6 +33,14 @@ Result<std::uint64_t> abort_open_transactions(Transactions& transactions) {
       ++aborted;
     }
   }
+  for (const TransactionCoordinator::Description& transaction : transactions.list()) {
+    if (const TransactionStatus status = transaction.value.status;
+        status == TransactionStatus::kPrepareCommit || status == TransactionStatus::kPrepareAbort) {
+      return Error(Errc::kIo, fmt::format("cannot write the markers of transaction {:?}; check the "
+                                          "disk, and run the restore again",
+                                          transaction.transactional_id));
+    }
+  }
   return aborted;
 }
 

@@ -1,15 +1,40 @@
 #include "log/backup/restore_files.h"
 #include "log/backup/restore_recovery.h"
 #include "log/backup/restore_target.h"
+#include "log/directory/topic_rules.h"
 #include "log/storage/remote/bucket.h"
 
 #include <weir/log/backup.h>
 #include <weir/log/object_stores.h>
+#include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 namespace weir::log::backup {
 namespace {
+
+// Retention goes by the original timestamps, so it catches up soon after the first start.
+void warn_of_expiry(const MetadataImage& image, std::int64_t age_ms) {
+  constexpr std::int64_t kUsualOffsetsRetentionMs = 7LL * 86'400'000;
+  std::vector<std::string_view> expiring;
+  for (const auto& [name, topic] : image.topics()) {
+    const CleanupSettings cleanup = partition_settings_of(topic).cleanup;
+    if (cleanup.deletes && cleanup.retention_ms >= 0 && age_ms > cleanup.retention_ms / 2) {
+      expiring.push_back(name);
+    }
+  }
+  if (!expiring.empty()) {
+    WEIR_WARN(
+        "the backup is old, so retention deletes restored records soon after the first start; to "
+        "keep them, first run `weir topic alter TOPIC --config retention.ms=-1` topics={} first={}",
+        expiring.size(), expiring.front());
+  }
+  if (age_ms > kUsualOffsetsRetentionMs / 2) {
+    WEIR_WARN(
+        "the backup is old, so the offsets of groups without members may expire soon after the "
+        "first start; start the consumers at once, or raise offsets.retention.minutes");
+  }
+}
 
 Result<RestoreResult> restore_manifest(const BackupStore& store, const BackupManifest& manifest,
                                        const std::string& path, const RestoreOptions& options) {
@@ -46,6 +71,7 @@ Result<RestoreResult> restore_manifest(const BackupStore& store, const BackupMan
   }
   WEIR_TRY(check_not_cancelled(options.transfer));
   WEIR_TRY(target.publish());
+  warn_of_expiry(image, clock.now() - manifest.time);
   return RestoreResult{manifest.info(), aborted};
 }
 

@@ -157,10 +157,22 @@ struct BackupUnderFaults : Scenario {
     LogDirectoryOptions options;
     options.files = &files;
     options.clock = &clock;
-    options.read_only = true;
+    options.disk_reserve_bytes = 0;
+    options.wal.file_bytes_min = 64U << 10U;
     const auto directory = LogDirectory::open("new", options).value();
     const std::set<std::string> first = committed_values(*directory->partition(kLedger[0]).value());
     EXPECT_EQ(committed_values(*directory->partition(kLedger[1]).value()), first);
+    // Each transaction commits its own number as an offset.
+    for (const std::string group : {"t0", "t1"}) {
+      std::int64_t last = -1;
+      for (const std::string& value : first) {
+        last = value.starts_with(group) ? std::max<std::int64_t>(last, std::stoll(value.substr(3)))
+                                        : last;
+      }
+      const auto committed =
+          directory->groups().committed(group, {kLedger.data(), 1}, true).value();
+      EXPECT_EQ(committed.at(0) ? committed[0]->offset.value() : -1, last) << group;
+    }
     // A transaction that the restore has committed was also committed by the cluster.
     const PartitionHistory& history = *cluster.history().find(kLedger[0]);
     std::set<std::string> expected;

@@ -1,4 +1,5 @@
 #include "tests/log/backup/backup_rig.h"
+#include "tests/runtime/observe/capture.h"
 #include "tests/support/size_of_run.h"
 
 namespace weir::log::backup::test {
@@ -89,6 +90,20 @@ TEST_F(RestoreRun, SkipsTheEpochsAndProducerIdsThatWereUsedAfterTheCut) {
     issued = log->next_producer_id().value();
     log.reset();
   }
+}
+
+TEST_F(RestoreRun, WarnsThatAnOldBackupExpires) {
+  ASSERT_TRUE(succeeds(back_up().status()));
+  using ::testing::_;
+  using ::testing::Contains;
+  using ::testing::Pair;
+  weir::testing::LogCapture captured;
+  EXPECT_EQ(restored(), at_cut);
+  EXPECT_THAT(captured.lines(), ::testing::Not(Contains(Pair(_, HasSubstr("is old")))));
+  clock.advance(std::chrono::days(8));
+  EXPECT_EQ(restored(), at_cut);
+  EXPECT_THAT(captured.lines(), Contains(Pair(_, HasSubstr("topics=1 first=events"))));
+  EXPECT_THAT(captured.lines(), Contains(Pair(_, HasSubstr("offsets.retention.minutes"))));
 }
 
 TEST_F(RestoreRun, OnlyReadsTheStore) {
