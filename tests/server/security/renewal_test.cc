@@ -1,4 +1,5 @@
 #include "log/server/security/sasl_client.h"
+#include "log/server/security/scram.h"
 #include "log/server/security/tls.h"
 #include "tests/server/net/served_log.h"
 #include "tests/server/node/node_testing.h"
