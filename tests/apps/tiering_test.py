@@ -23,8 +23,9 @@ class TieredCase(support.Case):
         self.output = pathlib.Path(self.folder, "server.out")
 
     def serve(self, url):
-        command = self.command("weir", "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "-v", "-X",
-                               f"weir.remote.url={url}", "-X", "remote.log.manager.task.interval.ms=50")
+        config = pathlib.Path(self.folder, "server.properties")
+        config.write_text(f"weir.remote.url={url}\nremote.log.manager.task.interval.ms=50\n")
+        command = self.command("weir", "serve", "--listen", "127.0.0.1:0", "--http", "127.0.0.1:0", "--config", config)
         with open(self.output, "wb") as output:
             server = self.enterContext(subprocess.Popen(command, stdout=output, stderr=output))
         self.addCleanup(server.kill)
@@ -43,7 +44,7 @@ class TieredCase(support.Case):
 
     def fill(self):
         self.weir("topic", "create", "lines", *TIERED)
-        self.weir("produce", "lines", "-X", "batch.size=2000", stdin=self.text)
+        self.weir("produce", "lines", "--config", "batch.size=2000", stdin=self.text)
 
     def await_tiered(self):
         support.wait_until(lambda: support.log_bytes(self.data, "lines") < len(self.text) / 4)
@@ -57,12 +58,12 @@ class SecondDisk(TieredCase):
         server = self.serve(f"file://{archive}")
         self.fill()
         self.await_tiered()
-        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), self.text)
+        self.assertEqual(self.weir("consume", "lines"), self.text)
         server.kill()
         server.wait()
 
         self.assertEqual(support.table(self.word_count()), support.expected_table(self.text))
-        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), self.text)
+        self.assertEqual(self.weir("consume", "lines"), self.text)
         self.assertIn(b"not checked", self.weir("log", "verify", self.data))
 
         self.weir("topic", "delete", "lines")
@@ -103,13 +104,13 @@ class Bucket(TieredCase):
         self.fill()
         self.await_tiered()
         self.store.pause()
-        self.weir("produce", "lines", "-X", "batch.size=2000", stdin=self.text)
-        self.assertEqual(self.weir("consume", "lines", "--last", "6000", "--until-end"), self.text)
+        self.weir("produce", "lines", "--config", "batch.size=2000", stdin=self.text)
+        self.assertEqual(self.weir("consume", "lines", "--last", "6000"), self.text)
         server.send_signal(signal.SIGTERM)
         self.assertEqual(server.wait(support.TIMEOUT), 0)
         self.assertGreater(support.log_bytes(self.data, "lines"), len(self.text))
         self.store.resume()
-        self.assertEqual(self.weir("consume", "lines", "--from-beginning", "--until-end"), 2 * self.text)
+        self.assertEqual(self.weir("consume", "lines"), 2 * self.text)
         stored = [self.store.get(key) for key in self.store.keys("p/") if key.endswith(".json")]
         stored.append(pathlib.Path(self.data, "wal", "remote-offsets").read_bytes())
         self.assertNotIn(minio.SECRET_KEY.encode(), b"".join(stored))

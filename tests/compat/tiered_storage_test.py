@@ -40,7 +40,7 @@ class TieredStorage(unittest.TestCase):
         return sum(sizes) < 3 * PARTITIONS * LOCAL_BYTES
 
     def produce(self, lines):
-        self.nodes.weir("produce", "lines", "-X", "batch.size=4000", stdin="".join(f"{line}\n" for line in lines))
+        self.nodes.weir("produce", "lines", "--config", "batch.size=4000", stdin="".join(f"{line}\n" for line in lines))
 
     def start(self, name, command):
         with open(self.folder / name, "wb") as output, open(self.folder / f"{name}.err", "wb") as errors:

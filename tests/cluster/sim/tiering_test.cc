@@ -246,6 +246,7 @@ TEST(SimulatedTiering, AnOutageDelaysOnlyTieredReads) {
   const SimProducer& producer = run.start_writing();
   run.await_tiered(20);
   run.bucket.set_outage(Error(Errc::kUnavailable, "connection refused"));
+  run.await("the follower deletes too", [&] { return run.local_start(2) == run.local_start(1); });
   run.replace_leader();
   run.await_writes(producer, 60);
   const Offset local = run.local_start(run.orders().state.leader);
