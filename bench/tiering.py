@@ -226,7 +226,8 @@ def main() -> None:
     parser.add_argument("--rate", type=int, default=1000, help="single records per second")
     parser.add_argument("--seconds", type=float, default=10, help="duration of each run of single records")
     parser.add_argument("--load-mib", type=float, default=10, help="MiB per second of the bulk load")
-    parser.add_argument("--segments", type=int, default=200, help="segments of 1 MiB in the smaller memory case")
+    parser.add_argument("--segments", type=int, default=320,
+                        help="segments of 1 MiB in the smaller memory case; they should exceed the caches")
     parser.add_argument("--bin-dir", type=Path, default=ROOT / "build" / "bin")
     parser.add_argument("-o", "--output", choices=["text", "json"], default="text")
     options = parser.parse_args()

@@ -22,7 +22,7 @@ namespace weir::cli {
 namespace {
 
 constexpr std::size_t kBatchBytes = 256U << 10U;
-constexpr std::chrono::milliseconds kOutagePollTimeout{100};  // a poll waits only for the bucket
+constexpr std::chrono::milliseconds kReplayPollTimeout{100};  // a poll waits only for the bucket
 
 // Where records go.
 class Target {
@@ -295,7 +295,7 @@ class Replay {
 
   Status copy(Target& target) {
     while (!stop_ && !at_end()) {
-      WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kOutagePollTimeout));
+      WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kReplayPollTimeout));
       for (const RecordBlock& block : blocks) {
         WEIR_TRY(block.status);
         for (const RecordView& record : block.records) {

@@ -65,7 +65,8 @@ Result<HttpResponse> S3Client::attempt(const S3Request& request, const Fields& c
                                        const Credentials& credentials) {
   std::string path = config_.bucket_path;
   if (!request.key.empty() || path.empty()) {
-    path += "/" + (request.key.empty() ? "" : encode_path(config_.prefix + request.key));
+    path += '/';
+    path += request.key.empty() ? "" : encode_path(config_.prefix + request.key);
   }
   const std::string query = encode_query(request.query);
   HttpRequest http{.method = request.method,

@@ -13,6 +13,8 @@
 namespace weir::log {
 namespace {
 
+// Its read-ahead keeps every download thread busy with a request of the largest size.
+constexpr std::size_t kReplayCacheBytes = 256U << 20U;
 constexpr std::size_t kTopicIdCharacters = 22;
 constexpr std::int32_t kBucketPartitionsMax = 100'000;
 
@@ -40,7 +42,7 @@ Result<std::unique_ptr<StoredBucket>> StoredBucket::open(FileSystem& files,
 StoredBucket::StoredBucket(std::shared_ptr<ObjectStore> store)
     : store_(std::move(store)),
       downloads_(make_asio_executor(RemoteReader::kDownloadThreads)),
-      reader_(*store_, *downloads_, system_clock()) {}
+      reader_(*store_, *downloads_, system_clock(), {kReplayCacheBytes}) {}
 
 StoredBucket::~StoredBucket() {
   store_->cancel();

@@ -37,13 +37,19 @@ std::vector<LostOffsets> StoredHistory::gaps() const {
   return lost;
 }
 
-Result<StoredBatches> StoredHistory::read(Offset from, std::size_t bytes_max) const {
+Result<StoredBatches> StoredHistory::read(Offset from, std::size_t bytes_max,
+                                          const RemoteWaiter& waiter) const {
   const RemoteSegment* segment = options_.manifest->segment_from(from);
   if (segment == nullptr || from < segment->base_offset) {
     return StoredBatches{{}, std::min(segment ? segment->base_offset : kOffsetMax, options_.end)};
   }
-  Result<RemoteBatches> remote = reader_.read(*options_.manifest, {from, bytes_max, options_.end});
-  if (remote.ok()) {
+  Result<std::optional<RemoteBatches>> tried =
+      reader_.try_read(*options_.manifest, {from, bytes_max, options_.end}, waiter);
+  if (tried.ok()) {
+    std::optional<RemoteBatches>& remote = *tried;
+    if (!remote) {
+      return StoredBatches{.batches = {}, .next_offset = from, .is_pending = true};
+    }
     StoredBatches out{{}, remote->next_offset, std::move(remote->aborted)};
     std::ranges::sort(out.aborted, {}, aborted_order);
     out.batches.reserve(remote->batches.size());
@@ -52,7 +58,7 @@ Result<StoredBatches> StoredHistory::read(Offset from, std::size_t bytes_max) co
     }
     return out;
   }
-  const Error& error = remote.error();
+  const Error& error = tried.error();
   if (error.code() != Errc::kCorrupt && error.code() != Errc::kNotFound) {
     return error;
   }

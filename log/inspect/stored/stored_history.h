@@ -15,6 +15,7 @@ struct StoredBatches {
   Offset next_offset;  // behind the last batch, and behind what is lost at the end of the log
   // Of tiered batches, sorted by producer and offset.
   AbortedTransactions aborted = {};
+  bool is_pending = false;  // nothing was read, because a download is running
 
   bool is_aborted(const BatchHeader& header) const;
 };
@@ -39,8 +40,9 @@ class StoredHistory {
 
   const Options& options() const { return options_; }
   std::vector<LostOffsets> gaps() const;
+  // Does not wait for a download, but calls `waiter` at its end.
   // Requires: start <= from < end. Errors: kCorrupt (only without `on_loss`); those of the store.
-  Result<StoredBatches> read(Offset from, std::size_t bytes_max) const;
+  Result<StoredBatches> read(Offset from, std::size_t bytes_max, const RemoteWaiter& waiter) const;
   Result<std::optional<Offset>> offset_for_time(Timestamp time) const;
 
  private:

@@ -173,14 +173,15 @@ Result<std::uint64_t> StoredPartition::locate(File& file, const BatchRun& run, O
   }
 }
 
-Result<StoredPartition::Fetched> StoredPartition::read(Offset from, std::size_t bytes_max) {
+Result<StoredPartition::Fetched> StoredPartition::read(Offset from, std::size_t bytes_max,
+                                                       const RemoteWaiter& waiter) {
   const Offset start = report_.offsets.log_start;
   const Offset end = report_.offsets.log_end;
   if (from < start || from > end) {
     return offset_out_of_range_error(report_.name, from, start, end);
   }
   if (history_ && from < history_->options().end) {
-    return history_->read(from, bytes_max);
+    return history_->read(from, bytes_max, waiter);
   }
   const auto run =
       std::upper_bound(survey_.runs.begin(), survey_.runs.end(), from,

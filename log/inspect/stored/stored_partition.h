@@ -45,8 +45,9 @@ class StoredPartition {
 
   // Whole batches at or behind `from` that are intact, at least one if there is any, then up to
   // `bytes_max`. Whoever reads them checks the CRC again: the files may have changed since.
+  // Tiered batches are read as by StoredHistory::read().
   // Errors: kOffsetOutOfRange, kCorrupt (changed since), kIo, kNotFound (gone since).
-  Result<Fetched> read(Offset from, std::size_t bytes_max);
+  Result<Fetched> read(Offset from, std::size_t bytes_max, const RemoteWaiter& waiter = nullptr);
   // First record in offset order at or after `time`.
   Result<std::optional<Offset>> offset_for_time(Timestamp time);
   std::optional<Offset> epoch_end_offset(LeaderEpoch epoch) const {

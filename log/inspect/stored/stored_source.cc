@@ -9,6 +9,11 @@
 #include <algorithm>
 
 namespace weir::log {
+namespace {
+
+constexpr std::chrono::milliseconds kBucketRetryPause{500};
+
+}  // namespace
 
 StoredSource::StoredSource(StoredTopics& topics, const SourceOptions& options)
     : topics_(topics),
@@ -55,7 +60,7 @@ void StoredSource::resume(std::uint32_t assignment) {
 
 void StoredSource::wakeup() {
   woken_.store(true, std::memory_order_release);
-  notifier_.notify();
+  notifier_->notify();
 }
 
 Offset StoredSource::end_of(const Assigned& assigned) const {
@@ -100,7 +105,10 @@ Status StoredSource::read(std::uint32_t index, std::size_t bytes_max,
     return {};
   }
   WEIR_TRY_ASSIGN(StoredPartition::Fetched fetched,
-                  assigned.log->read(assigned.position, bytes_max));
+                  assigned.log->read(assigned.position, bytes_max, waiter_));
+  if (!fetched.is_pending) {
+    assigned.failing_since.reset();
+  }
   for (FetchedBatch& batch : fetched.batches) {
     if (batch.header.base_offset >= end) {
       break;
@@ -133,18 +141,18 @@ bool StoredSource::at_end(std::uint32_t assignment) const {
 }
 
 bool StoredSource::will_retry(Assigned& assigned, const Error& error) const {
-  constexpr std::chrono::milliseconds kPause(500);
   const MonotonicTime now = system_clock().monotonic();
   if ((error.code() != Errc::kUnavailable && error.code() != Errc::kTimedOut) ||
       now - assigned.failing_since.value_or(now) >= topics_.outage_max()) {
     return false;
   }
-  if (!assigned.failing_since) {
-    assigned.failing_since = now;
+  if (std::ranges::none_of(assigned_,
+                           [](const Assigned& any) { return any.failing_since.has_value(); })) {
     WEIR_WARN("waiting for the bucket partition={} error=\"{}\"", assigned.name.to_string(),
               error.message());
   }
-  assigned.retry_at = now + kPause;
+  assigned.failing_since = assigned.failing_since.value_or(now);
+  assigned.retry_at = now + kBucketRetryPause;
   return true;
 }
 
@@ -162,11 +170,8 @@ void StoredSource::collect(std::vector<RecordBlock>& blocks) {
     const std::size_t bytes_max =
         std::min(options_.partition_bytes_max, options_.poll_bytes_max - bytes);
     Status done = read(index, bytes_max, blocks, &bytes);
-    if (!done.ok() && will_retry(assigned, done.error())) {
-      return;  // the other partitions would wait for the same bucket
-    }
-    assigned.failing_since.reset();
-    if (!done.ok()) {
+    if (!done.ok() && !will_retry(assigned, done.error())) {
+      assigned.failing_since.reset();
       assigned.failed = true;
       RecordBlock block;
       block.assignment = index;
@@ -179,15 +184,17 @@ void StoredSource::collect(std::vector<RecordBlock>& blocks) {
 }
 
 Result<std::vector<RecordBlock>> StoredSource::poll(Duration timeout) {
-  const std::uint64_t seen = notifier_.generation();
+  const MonotonicTime start = system_clock().monotonic();
   std::vector<RecordBlock> blocks;
-  collect(blocks);
-  if (blocks.empty() && !woken_.exchange(false, std::memory_order_acq_rel) &&
-      timeout > Duration::zero()) {
-    notifier_.wait(seen, timeout);
-    woken_.store(false, std::memory_order_release);
+  while (true) {
+    const std::uint64_t seen = notifier_->generation();
+    collect(blocks);
+    const Duration waited = system_clock().monotonic() - start;
+    if (!blocks.empty() || woken_.exchange(false, std::memory_order_acq_rel) || waited >= timeout) {
+      return blocks;
+    }
+    notifier_->wait(seen, std::min<Duration>(timeout - waited, kBucketRetryPause));
   }
-  return blocks;
 }
 
 }  // namespace weir::log

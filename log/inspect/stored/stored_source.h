@@ -10,7 +10,7 @@ namespace weir::log {
 
 // RecordSource over a folder. Aborted records, control batches and lost offsets give blocks without
 // records that move the position. Nothing is ever added to a folder: a poll at the end waits out
-// its timeout. A poll waits for the download of tiered batches.
+// its timeout. Tiered batches are downloaded in the background.
 // Threading: confined to one thread at a time, except wakeup().
 class StoredSource final : public RecordSource {
  public:
@@ -50,7 +50,10 @@ class StoredSource final : public RecordSource {
   const bool committed_only_;
   std::vector<Assigned> assigned_;
   std::size_t next_ = 0;  // round robin
-  Notifier notifier_;
+  // Shared with `waiter_`, which a download thread may still be running.
+  const std::shared_ptr<Notifier> notifier_ = std::make_shared<Notifier>();
+  const RemoteWaiter waiter_ =
+      std::make_shared<std::function<void()>>([notifier = notifier_] { notifier->notify(); });
   std::atomic<bool> woken_{false};
 };
 

@@ -189,19 +189,26 @@ class OverlaySource final : public RecordSource {
   }
   void pause(std::uint32_t assignment) override {
     if (assignment < places_.size()) {
+      places_[assignment].paused = true;
       places_[assignment].half->source->pause(places_[assignment].inner);
     }
   }
   void resume(std::uint32_t assignment) override {
     if (assignment < places_.size()) {
+      places_[assignment].paused = false;
       places_[assignment].half->source->resume(places_[assignment].inner);
     }
   }
-  // Only `own` can get more, so a wait is its wait.
+  // Only `own` can get more, so a wait is its wait, except while `stored` is downloading.
   Result<std::vector<RecordBlock>> poll(Duration timeout) override {
     std::vector<RecordBlock> blocks;
     WEIR_TRY(poll_half(stored_, Duration::zero(), blocks));
-    WEIR_TRY(poll_half(own_, blocks.empty() ? timeout : Duration::zero(), blocks));
+    const bool is_downloading = blocks.empty() && has_stored_backlog();
+    WEIR_TRY(
+        poll_half(own_, blocks.empty() && !is_downloading ? timeout : Duration::zero(), blocks));
+    if (blocks.empty() && is_downloading) {
+      WEIR_TRY(poll_half(stored_, std::min<Duration>(timeout, kDownloadWaitMax), blocks));
+    }
     return blocks;
   }
   bool at_end(std::uint32_t assignment) const override {
@@ -218,7 +225,19 @@ class OverlaySource final : public RecordSource {
   struct Place {
     Half* half = nullptr;
     std::uint32_t inner = 0;
+    bool paused = false;
   };
+
+  // How long records of `own` and wakeup() may go unnoticed.
+  static constexpr std::chrono::milliseconds kDownloadWaitMax{10};
+
+  bool has_stored_backlog() const {
+    return std::ranges::any_of(places_, [this](const Place& place) {
+      return place.half == &stored_ && !place.paused &&
+             stored_.source->position(place.inner) != kNoOffset &&
+             !stored_.source->at_end(place.inner);
+    });
+  }
 
   static Status poll_half(Half& half, Duration timeout, std::vector<RecordBlock>& blocks) {
     WEIR_TRY_ASSIGN(std::vector<RecordBlock> polled, half.source->poll(timeout));

@@ -4,6 +4,7 @@
 #include "log/storage/remote/remote_offsets.h"
 #include "tests/log/inspect/stored/stored_support.h"
 #include "tests/log/storage/remote/uploaded_partition.h"
+#include "tests/support/captured_log.h"
 
 #include <weir/log/object_stores.h>
 
@@ -110,7 +111,10 @@ TEST_F(StoredBucketLog, WaitsForAnOutageToEnd) {
   EXPECT_EQ(read_stored(*impatient, name_).status.error().code(), Errc::kUnavailable);
   const auto source = log->make_source({}).value();
   ASSERT_TRUE(source->assign({name_}).ok() && source->seek(0, Offset(0)).ok());
-  EXPECT_TRUE(source->poll(Duration::zero())->empty());
+  const weir::testing::CapturedLog captured;
+  while (captured.text().find("waiting for the bucket") == std::string::npos) {
+    ASSERT_TRUE(source->poll(std::chrono::milliseconds(5))->empty());
+  }
   EXPECT_FALSE(source->at_end(0));
   *is_down = false;
   while (source->position(0) == Offset(0)) {
@@ -118,6 +122,22 @@ TEST_F(StoredBucketLog, WaitsForAnOutageToEnd) {
       ASSERT_EQ(block.records.size(), 5U);
     }
   }
+}
+
+TEST_F(StoredBucketLog, PollsWithoutWaitingForAHungBucket) {
+  const auto log = open(kUrl);
+  ASSERT_TRUE(log->report(name_).ok());
+  const auto is_hung = std::make_shared<std::atomic<bool>>(true);
+  files_.set_fault([is_hung](MemoryFileSystem::Operation /*operation*/, const std::string&) {
+    is_hung->wait(true);
+    return Status();
+  });
+  const auto source = log->make_source({}).value();
+  EXPECT_TRUE(source->assign({name_}).ok() && source->seek(0, Offset(0)).ok());
+  EXPECT_TRUE(source->poll(std::chrono::milliseconds(5))->empty());
+  *is_hung = false;
+  is_hung->notify_all();
+  EXPECT_EQ(source->poll(std::chrono::minutes(1))->at(0).records.size(), 5U);
 }
 
 TEST_F(StoredBucketLog, PrefersTheNewerOfTwoTopicsWithOneName) {

@@ -65,7 +65,7 @@ inline ReadStored read_stored(Backend& log, const TopicPartition& partition,
   EXPECT_TRUE(source->assign({partition}).ok());
   EXPECT_TRUE(source->seek(0, from < 0 ? at->log_start : Offset(from)).ok());
   while (source->position(0) < at->high_watermark) {
-    const auto blocks = source->poll(Duration::zero());
+    const auto blocks = source->poll(std::chrono::minutes(1));
     EXPECT_TRUE(blocks.ok());
     if (blocks->empty()) {
       ADD_FAILURE() << partition.to_string() << " stands still at " << source->position(0).value();
