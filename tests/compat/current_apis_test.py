@@ -19,8 +19,7 @@ class JavaOnACluster(unittest.TestCase):
     def setUpClass(cls):
         command = java_test.Java.driver()
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
-        settings = {"offsets.topic.num.partitions": 3, "transaction.state.log.num.partitions": 3}
-        cls.nodes = cls.enterClassContext(Nodes(cls.folder, served.WEIR, settings=settings))
+        cls.nodes = cls.enterClassContext(Nodes(cls.folder, served.WEIR))
         cls.client = cls.enterClassContext(served.Driver(*command, cls.nodes.bootstrap))
 
     def tool(self, name, *arguments, option="--bootstrap-server"):

@@ -12,4 +12,4 @@ for _ in sys.stdin:
     for key in range(100):
         producer.produce("shrinks", "value", str(key), on_delivery=lambda error, _, seen=errors: seen.append(error))
     producer.flush()
-    print(errors.count(None), flush=True)
+    print(sum(error is None for error in errors), flush=True)

@@ -10,7 +10,7 @@ using StandaloneRecords = BrokerFixture;
 
 TEST_P(BrokerRecords, ApiVersionsListsProduceFromZeroAndFallsBackToVersionZero) {
   const auto versions = client.call(wire::ApiVersionsRequest{"probe", "1.0"});
-  EXPECT_EQ(versions.api_keys.at(0), (wire::ApiVersionsResponse::ApiKey{0, 0, 9}));
+  EXPECT_EQ(versions.api_keys.at(0), (wire::ApiVersionsResponse::ApiKey{0, 0, 12}));
   EXPECT_EQ(client.call(wire::ApiVersionsRequest{"a b", "1"}).error_code, 42);
   EXPECT_EQ(bytes_of(client.send_frame(18, 99, "?").get().frame),
             weir::testing::from_hex("00000010 00000007 0023 00000001 0012 0000 0004"));

@@ -1,4 +1,5 @@
 #include "log/coordinator/group/consumer_protocol.h"
+#include "log/server/broker/credential_source.h"
 #include "tests/server/broker/allocation_meter.h"
 #include "tests/server/broker/broker_fixture.h"
 #include "tests/server/broker/request_generator.h"
@@ -35,6 +36,17 @@ struct ApiCoverage {
 // copy it again.
 constexpr ApiCoverage kWritesOffsets{.fixed_bytes = kKiB * 16 * 32 * kPartitions};
 
+// Has no users of its own, and takes the salted password for both keys.
+struct PlainCredentials final : broker::CredentialSource {
+  Result<ScramCredentials> file_users() const override { return ScramCredentials(); }
+  Status derive_keys(std::string_view salted_password,
+                     ScramMetadataRecord& credential) const override {
+    credential.stored_key = {std::string(salted_password)};
+    credential.server_key = credential.stored_key;
+    return {};
+  }
+};
+
 // A new API needs a line here, and in ordinary_values() the values with which it succeeds.
 const std::map<std::string, ApiCoverage>& covered_apis() {
   static const std::map<std::string, ApiCoverage> apis{
@@ -47,7 +59,7 @@ const std::map<std::string, ApiCoverage>& covered_apis() {
       {"AlterUserScramCredentials", {}},
       {"ApiVersions", {}},
       {"ConsumerGroupDescribe", {}},
-      {"ConsumerGroupHeartbeat", {}},
+      {"ConsumerGroupHeartbeat", {.bytes_per_byte = 500}},
       {"CreateAcls", {}},
       {"CreatePartitions", {}},
       {"CreateTopics", {.bytes_per_element = 64 * kKiB}},
@@ -206,7 +218,8 @@ class LoadedBroker : public BrokerHost {
     restart({.auto_create_topics = true,
              .authorizes = true,
              .super_users = {"User:admin"},
-             .metrics = &metrics});
+             .metrics = &metrics,
+             .credentials = std::make_shared<PlainCredentials>()});
   }
 
   // Brings back what a request has deleted, and waits for what it has created.
