@@ -12,7 +12,8 @@
 namespace weir::log {
 
 inline constexpr std::string_view kShareStateTopic = "__share_group_state";
-inline constexpr std::size_t kShareGroupIdBytesMax = INT16_MAX;  // what a record key can hold
+inline constexpr std::size_t kShareGroupIdBytesMax = 1024;  // each partition's state repeats it
+inline constexpr std::size_t kShareMemberIdBytesMax = 255;
 inline constexpr std::string_view kShareGroupsAreOff =
     "share groups are off; upgrade every node, or raise share.version to 1";
 

@@ -167,9 +167,13 @@ void GroupMemberHandler::consumer_heartbeat(const protocol::ConsumerGroupHeartbe
 void GroupMemberHandler::share_heartbeat(const protocol::ShareGroupHeartbeatRequest& request,
                                          Call& call) const {
   using Response = protocol::ShareGroupHeartbeatResponse;
-  if (request.member_id.empty()) {
+  if (request.member_id.empty() || request.member_id.size() > kShareMemberIdBytesMax ||
+      request.group_id.size() > kShareGroupIdBytesMax) {
     call.responder.send(
-        Response{.error_code = error::kInvalidRequest, .error_message = "the member id is empty"});
+        Response{.error_code = error::kInvalidRequest,
+                 .error_message =
+                     fmt::format("a share group's id may have {} bytes, and a member id 1 to {}",
+                                 kShareGroupIdBytesMax, kShareMemberIdBytesMax)});
     return;
   }
   heartbeat<Response>(common_heartbeat(GroupType::kShare, request, call), call);

@@ -14,8 +14,6 @@ using protocol::ShareAcknowledgeResponse;
 using protocol::ShareFetchRequest;
 using protocol::ShareFetchResponse;
 
-constexpr std::size_t kShareMemberIdBytesMax = 255;
-
 Outcome check_share_fetch(const ShareFetchRequest& request) {
   const auto acknowledges = [](const ShareFetchRequest::Topic& topic) {
     return std::ranges::any_of(topic.partitions, [](const auto& partition) {

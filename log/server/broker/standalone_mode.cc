@@ -1,6 +1,7 @@
 #include "log/directory/topic_rules.h"
 #include "log/format/metadata/setting_changes.h"
 #include "log/server/broker/mode.h"
+#include "log/server/broker/partition_views.h"
 
 #include <fmt/format.h>
 
@@ -12,13 +13,12 @@ namespace {
 // One broker that leads every partition and is the controller and every coordinator.
 class StandaloneMode final : public Mode {
  public:
-  explicit StandaloneMode(LogDirectory& directory) : directory_(directory) {}
+  explicit StandaloneMode(LogDirectory& directory) : directory_(directory), views_(directory) {}
 
   Result<Replica> open(const TopicPartition& name, PartitionUse use) override {
-    WEIR_TRY_ASSIGN(std::shared_ptr<Partition> partition,
-                    use == PartitionUse::kAppend ? directory_.partition_for_append(name)
-                                                 : directory_.partition(name));
-    return Replica{directory_.tiering().view(std::move(partition))};
+    WEIR_TRY_ASSIGN(std::shared_ptr<PartitionView> view,
+                    views_.open(name, use == PartitionUse::kAppend));
+    return Replica{std::move(view)};
   }
 
   // The first append creates the folder.
@@ -213,6 +213,7 @@ class StandaloneMode final : public Mode {
   }
 
   LogDirectory& directory_;
+  PartitionViews views_;
 };
 
 }  // namespace
