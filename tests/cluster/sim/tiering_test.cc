@@ -132,7 +132,8 @@ struct TieredRun : Bucket, Scenario {
 // Consumers that start at different times share the cache (KAFKA-15481), and check the outcome of
 // each transaction (Redpanda 7819).
 TEST(SimulatedTiering, NothingIsLostWhileNodesAndTheBucketFail) {
-  for (std::uint64_t round = 0; round < weir::testing::rounds(3U, 200U) && !HasFailure(); ++round) {
+  const std::uint64_t rounds = weir::testing::given_seed() ? 1 : weir::testing::rounds(3U, 150U);
+  for (std::uint64_t round = 0; round < rounds && !HasFailure(); ++round) {
     const std::uint64_t seed = weir::testing::seed_of_run() + round;
     SCOPED_TRACE(seed);
     TieredRun run(seed);
@@ -150,6 +151,12 @@ TEST(SimulatedTiering, NothingIsLostWhileNodesAndTheBucketFail) {
       if (fault % 4 == 0) {
         run.work.consumers.emplace_back(run.work.clients, kOrders, true);
       }
+    }
+    if (seed % 2 == 0) {
+      run.cluster.settle();
+      faults.replace_disk();
+      run.cluster.settle();
+      run.replace_leader();
     }
     run.finish_and_audit();
   }

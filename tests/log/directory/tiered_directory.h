@@ -82,7 +82,9 @@ struct TieredDirectory : Directory {
       return ::testing::AssertionFailure() << "the log starts at " << at.log_start.value();
     }
     auto expected = written.upper_bound(start);
-    expected = start < at.log_end ? std::prev(expected) : written.end();
+    if (start < at.log_end && expected != written.begin()) {
+      --expected;
+    }
     for (Offset next = start; next < at.log_end;) {
       const Result<FetchResult> read = fetch(next);
       if (!read.ok() || read->batches.empty()) {

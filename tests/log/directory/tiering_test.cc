@@ -215,6 +215,30 @@ TEST_F(Tiering, DisablingDeletesTheTieredRecordsOnlyIfConfirmed) {
   EXPECT_TRUE(has_all_from(Offset(18)));
 }
 
+TEST_F(Tiering, ATopicThatWasCompactedCanBeTiered) {
+  start();
+  create({{"cleanup.policy", "compact"}, {"segment.bytes", "400"}});
+  topic_id = partition().options().topic_id;
+  for (std::int32_t i = 0; i < 30; ++i) {
+    write(test::producer_batch({.id = 1, .sequence = i}, 1));  // all have the same key
+  }
+  ASSERT_TRUE(succeeds(log->compact_topic(kLines.topic)));
+  const test::ReadBack compacted = test::read_all(partition());
+  ASSERT_LT(compacted.batches.size(), 30U);
+  written.clear();
+  for (const std::string& batch : compacted.batches) {
+    written[read_batch_header(batch).value().base_offset] = batch;
+  }
+  ASSERT_TRUE(succeeds(alter({{"cleanup.policy", "delete"},
+                              {"remote.storage.enable", "true"},
+                              {"local.retention.bytes", "0"}})));
+  for (int round = 0; round < 2; ++round) {  // the second one rolls the active segment
+    ASSERT_TRUE(succeeds(tier()));
+  }
+  EXPECT_EQ(local_start(), Offset(30));
+  EXPECT_TRUE(has_all_from(Offset(0)));
+}
+
 TEST_F(Tiering, RefusesWhatKafkaRefuses) {
   const auto refusal = [this](TopicConfig config, const std::string& name = "t") {
     config["remote.storage.enable"] = "true";
