@@ -126,7 +126,8 @@ std::string unknown_command_message(CLI::App& app, int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string_view argument = argv[i];
     if (argument.starts_with('-')) {
-      const CLI::Option* option = app.get_option_no_throw(argv[i]);
+      const CLI::Option* option = at->get_option_no_throw(argv[i]);
+      option = option != nullptr ? option : app.get_option_no_throw(argv[i]);
       if (option != nullptr && option->get_items_expected_min() > 0) {
         ++i;  // skip its value
       }

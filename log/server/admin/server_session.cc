@@ -174,7 +174,9 @@ Result<SharedSlice> ServerSession::exchange(const protocol::MessageInfo& api, st
   frame.resize(size);
   WEIR_TRY(channel_->read(frame, deadline_));
   const SharedBytes bytes = SharedBytes::copy_of(frame);
-  protocol::WireReader in({bytes, bytes.view()}, 0, api.is_flexible(version));
+  const bool has_tags =
+      api.is_flexible(version) && api.key != protocol::ApiVersionsRequest::kInfo.key;
+  protocol::WireReader in({bytes, bytes.view()}, 0, has_tags);
   std::int32_t answered = 0;
   in.read(answered);
   for (protocol::TaggedFields tags(in); tags.next();) {
