@@ -34,7 +34,10 @@ Result<DataObject> UsableObjects::add(ByteView bytes) {
       return found->second;
     }
   }
-  WEIR_TRY(store_.write(object, bytes));
+  if (Status written = store_.write(object, bytes); !written.ok()) {
+    has_failed_ = true;
+    return std::move(written).error();
+  }
   uploaded_bytes_ += bytes.size();
   const MutexLock lock(mutex_);
   by_hash_.insert_or_assign(object.sha256, object);

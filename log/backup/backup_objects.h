@@ -23,11 +23,14 @@ class UsableObjects {
   // Uploads `bytes` unless there is such an object.
   Result<DataObject> add(ByteView bytes);
   std::uint64_t uploaded_bytes() const { return uploaded_bytes_; }
+  // Whether an upload has failed after all its attempts.
+  bool has_failed() const { return has_failed_; }
 
  private:
   const BackupStore& store_;
   const std::uint64_t id_;
   std::atomic<std::uint64_t> uploaded_bytes_ = 0;
+  std::atomic<bool> has_failed_ = false;
   mutable Mutex mutex_;
   std::unordered_map<std::string, DataObject> by_hash_ WEIR_GUARDED_BY(mutex_);
 };

@@ -75,6 +75,9 @@ Result<BackupResult> run_backup(BackupSource& source, ObjectStore& store,
     if (copied.ok()) {
       break;
     }
+    if (objects.has_failed()) {
+      return copied.error();
+    }
     if (objects.uploaded_bytes() >= before + chunk_bytes && extensions++ < kExtensionsMax) {
       backoff.reset();
     }

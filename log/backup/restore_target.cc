@@ -40,7 +40,9 @@ Result<RestoreTarget> RestoreTarget::claim(FileSystem& files, const std::string&
   WEIR_TRY(check_restorable(files, path));
   const std::string folder = join_path(path, kUnfinishedRestore);
   WEIR_TRY(create_directories_durably(files, folder));
-  WEIR_TRY(files.sync_directory(path));  // a killed restore may have created the folder
+  // A killed restore may have created both folders without a sync.
+  WEIR_TRY(files.sync_directory(path));
+  files.sync_directory(parent_path(path)).ignore("the parent may belong to somebody else");
   WEIR_TRY_ASSIGN(std::unique_ptr<FileLock> lock,
                   files.lock(join_path(folder, "lock"), lock_holder()));
   WEIR_TRY(check_restorable(files, path));  // another restore may have finished meanwhile

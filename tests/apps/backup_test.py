@@ -161,9 +161,10 @@ class Server(BackupCase):
     @contextlib.contextmanager
     def serve(self, *settings):
         """Yields the address."""
-        arguments = [argument for setting in settings for argument in ("-X", setting)]
-        server = self.start("weir", "serve", "--listen", "127.0.0.1:0", *arguments)
-        yield next(line for line in server.stderr if b"listening on" in line).split()[-1].decode()
+        config = pathlib.Path(self.folder, "server.properties")
+        config.write_text("\n".join(settings))
+        server = self.start("weir", "-o", "json", "serve", "--listen", "127.0.0.1:0", "--config", config)
+        yield json.loads(server.stdout.readline())["listening"].rpartition("/")[2]
         server.terminate()
         self.assertEqual(server.wait(TIMEOUT), 0)
 

@@ -2,6 +2,8 @@
 #include "tests/runtime/observe/capture.h"
 #include "tests/support/size_of_run.h"
 
+#include <set>
+
 namespace weir::log::backup::test {
 namespace {
 
@@ -29,7 +31,7 @@ TEST_F(RestoreRun, KeepsSettingsAclsAndTheTombstoneHorizon) {
   ASSERT_TRUE(succeeds(log->create_acls({acl})));
   ASSERT_TRUE(succeeds(log->alter_topic_defaults({{"retention.ms", "12345678"}}, {})));
   BatchBuilder tombstone(1024);
-  tombstone.append({ByteView("0"), {}, clock.now(), {}});
+  tombstone.append({ByteView("deleted"), {}, clock.now(), {}});
   ASSERT_TRUE(log->partition_for_append(kTable).value()->append(tombstone.seal()).ok());
   for (int pass = 0; pass < 2; ++pass) {
     append(kTable, 8);
@@ -60,14 +62,17 @@ TEST_F(RestoreRun, AbortsOpenTransactionsAndKeepsTheOthers) {
   EXPECT_EQ(restore(target).value().aborted_transactions, 1U);
 
   const auto copy = open(target, "new").value();
-  const FetchResult read = copy->partition(kEvents)
-                               .value()
-                               ->read(Offset(30), 1U << 20U, FetchIsolation::kCommitted)
-                               .value();
-  EXPECT_EQ(read.last_stable_offset, Offset(39));
-  ASSERT_EQ(read.aborted.size(), 2U);
-  EXPECT_EQ(read.aborted[0].first_offset, Offset(33));
-  EXPECT_EQ(read.aborted[1].first_offset, Offset(36));
+  std::set<std::int64_t> aborted;
+  for (Offset next(30); next < Offset(39);) {
+    const FetchResult read =
+        read_waiting(*copy->view(kEvents).value(), next, FetchIsolation::kCommitted);
+    ASSERT_EQ(read.last_stable_offset, Offset(39));
+    for (const AbortedTransaction& transaction : read.aborted) {
+      aborted.insert(transaction.first_offset.value());
+    }
+    next = read.next_offset;
+  }
+  EXPECT_THAT(aborted, ::testing::ElementsAre(33, 36));
 }
 
 // A checkpoint or a committed offset from after the cut must not pass for one of the new log.
@@ -146,7 +151,9 @@ TEST_F(RestoreRun, OverwritesNoLogAndKeepsTheState) {
   EXPECT_TRUE(path_exists(target, "new/state/app"));
   EXPECT_TRUE(fails_with(restore(target), Errc::kInvalidArgument, "already holds 'log'"));
 
-  MemoryFileSystem small({.capacity_bytes = 2000});
+  append(kEvents, 150);
+  ASSERT_TRUE(succeeds(back_up().status()));
+  MemoryFileSystem small({.capacity_bytes = 20'000});
   EXPECT_TRUE(fails_with(restore(small), Errc::kNoSpace, "restore to a larger one"));
 }
 
