@@ -81,6 +81,7 @@ class ShareGroups(unittest.TestCase):
                          "--command-property", f"max.poll.records={count}").split()
 
     def test_tools_and_a_killed_server(self):
+        self.server.weir("topic", "create", "mail")
         self.server.weir("produce", "mail", stdin="a\nb\nc\n")
         self.start_at_earliest("mail")
         self.assertEqual(self.consume("mail", 3), ["a", "b", "c"])
@@ -117,8 +118,7 @@ class ShareGroups(unittest.TestCase):
         return workers
 
     def test_three_clients_while_consumers_and_a_node_are_killed(self):
-        cluster = self.enterContext(
-            Nodes(self.folder, served.WEIR, settings=SETTINGS | {"offsets.topic.num.partitions": 3}))
+        cluster = self.enterContext(Nodes(self.folder, served.WEIR, settings=SETTINGS))
         self.address = cluster.bootstrap
         cluster.weir("topic", "create", "jobs", "--partitions", "4", "--replication-factor", "3")
         self.start_at_earliest("jobs")
@@ -167,6 +167,7 @@ class ShareGroups(unittest.TestCase):
     def test_kafka_continues_on_a_copy_with_both_kinds_of_group(self):
         with served.Server(SETTINGS) as server:
             self.address = server.address
+            server.weir("topic", "create", "tasks")
             server.weir("produce", "tasks", stdin="a\nb\nc\n")
             self.start_at_earliest("tasks")
             self.assertEqual(self.consume("tasks", 3), ["a", "b", "c"])

@@ -16,7 +16,7 @@ namespace {
 constexpr auto kShareCallTimeout = std::chrono::seconds(20);
 // The lag is left out if the partition has no leader.
 constexpr auto kLogOffsetsTimeout = std::chrono::seconds(3);
-constexpr auto kShareRepeatInterval = std::chrono::milliseconds(500);
+constexpr auto kShareRepeatInterval = std::chrono::milliseconds(250);
 constexpr auto kShareTimerInterval = std::chrono::milliseconds(50);
 constexpr std::uint64_t kShareSeedSalt = 0x7368617265;
 
@@ -75,10 +75,13 @@ void ShareStateClient::start(Pending pending) {
 
 void ShareStateClient::send(std::int64_t id, Pending& pending, const ShardHost::Leader& leader) {
   pending.sent_to = leader;
-  // A directory loses no message.
-  pending.repeats_at = host_.is_replicated() || leader.node == kNoNode
-                           ? host_.clock.monotonic() + kShareRepeatInterval
-                           : MonotonicTime::max();
+  // Repetitions become rarer, because they add to the load of a leader that is only slow. A message
+  // to this host itself is not lost.
+  pending.repeats_at =
+      leader.node == host_.node_id()
+          ? MonotonicTime::max()
+          : host_.clock.monotonic() + kShareRepeatInterval * (1 + pending.unanswered);
+  ++pending.unanswered;
   if (leader.node == kNoNode) {
     return;
   }
@@ -105,6 +108,7 @@ void ShareStateClient::on_result(const protocol::ShareStateResult& result) {
       code == protocol::error::kCoordinatorLoadInProgress ||
       code == protocol::error::kCoordinatorNotAvailable) {
     found->second.repeats_at = {};
+    found->second.unanswered = 0;
     return;
   }
   Pending pending = std::move(pending_.extract(found).mapped());

@@ -41,6 +41,7 @@ class ShareStateClient {
     MonotonicTime deadline = {};
     MonotonicTime repeats_at = {};
     ShardHost::Leader sent_to = {};
+    int unanswered = 0;
     bool knows_generation = false;
   };
 

@@ -150,13 +150,23 @@ struct ShareRun : Scenario {
   template <class Request, class IsDone>
   void ask(const Request& request, const IsDone& is_done, const std::shared_ptr<bool>& is_reached) {
     admin.find_coordinator(0, "jobs", [this, request, is_done, is_reached](NodeId node) {
-      admin.call(node, request, [this, request, is_done, is_reached](const auto* response) {
+      const auto on_response = [this, request, is_done, is_reached](const auto* response) {
         *is_reached = response != nullptr && is_done(*response);
         if (!*is_reached) {
           ask(request, is_done, is_reached);
         }
-      });
+      };
+      admin.call(node, request, on_response, ms(15'000));
     });
+  }
+
+  void begin_at_zero() {
+    insist("the offsets are reset",
+           protocol::AlterShareGroupOffsetsRequest{"jobs", {{kOrders.topic, {{0, 0}}}}},
+           [](const auto& response) {
+             return response.error_code == 0 &&
+                    response.responses.at(0).partitions.at(0).error_code == 0;
+           });
   }
 
   void run() {
@@ -165,12 +175,7 @@ struct ShareRun : Scenario {
     FaultInjector faults(cluster);
     faults.degrade_network();
     work.add_producer({kOrders});
-    insist("the offsets are reset",
-           protocol::AlterShareGroupOffsetsRequest{"jobs", {{kOrders.topic, {{0, 0}}}}},
-           [](const auto& response) {
-             return response.error_code == 0 &&
-                    response.responses.at(0).partitions.at(0).error_code == 0;
-           });
+    begin_at_zero();
     for (const char* name : {"ann", "bob", "cat"}) {
       members.emplace_back(work.clients, name, fates);
     }
@@ -199,6 +204,32 @@ struct ShareRun : Scenario {
   Fates fates;
   std::deque<Member> members;
 };
+
+TEST(SimulatedShareGroup, AWaitingFetchGetsTheRecordsOfAMemberWhoseLockExpires) {
+  ShareRun run(1);
+  run.create_orders({1, 2, 3});
+  run.await_writes(run.work.add_producer({kOrders}), 1);
+  run.work.clients.are_stopping = true;
+  run.begin_at_zero();
+  std::map<std::string, std::pair<std::int16_t, Duration>> deliveries;
+  for (const std::string name : {"hung", "next"}) {
+    const protocol::ShareFetchRequest request{.group_id = "jobs",
+                                              .member_id = name,
+                                              .max_wait_ms = 50'000,
+                                              .max_records = 1000,
+                                              .topics = {{run.orders().topic_id, {{0}}}}};
+    const auto note = [&, name](const protocol::ShareFetchResponse* response) {
+      const auto& acquired = response->responses.at(0).partitions.at(0).acquired_records;
+      deliveries[name] = {acquired.at(0).delivery_count, run.simulation.now()};
+    };
+    run.simulation.run_for(ms(200));
+    run.admin.call(run.orders().state.leader, request, note, ms(55'000));
+    run.await("a fetch returns", [&] { return deliveries.contains(name); });
+  }
+  EXPECT_EQ(deliveries["next"].first, 2);
+  const Duration held = deliveries["next"].second - deliveries["hung"].second;
+  EXPECT_EQ(std::chrono::round<std::chrono::seconds>(held).count(), 30);
+}
 
 TEST(SimulatedShareGroup, KeepsConfirmedAcknowledgementsAndLosesNoRecordUnderFaults) {
   const std::uint64_t first = weir::testing::seed_of_run();

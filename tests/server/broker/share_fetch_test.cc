@@ -241,6 +241,75 @@ TEST_P(ShareFetching, SkipsAbortedRecordsMarkersAndDeletedRecords) {
   EXPECT_EQ(offsets(), "start 33 lag 0");
 }
 
+TEST_P(ShareFetching, SkipsTheOffsetsThatCompactionHasRemoved) {
+  if (cluster != nullptr) {
+    GTEST_SKIP() << "the test compacts the directory itself";
+  }
+  create_topic("table", {{"cleanup.policy", "compact"}});
+  for (const std::string keys : {"xx", "axxbxc", "x", "dx"}) {
+    BatchBuilder builder(1024);
+    for (const char& key : keys) {
+      builder.append({ByteView(&key, 1), ByteView("v"), kNow, {}});
+    }
+    ASSERT_EQ(client.produce("table", std::string(builder.seal().view())).error_code, 0);
+  }
+  ASSERT_TRUE(directory->partition({"table", PartitionId(0)}).value()->roll_active().ok());
+  ASSERT_TRUE(directory->checkpoint().ok());
+  ASSERT_TRUE(directory->compact_topic("table").ok());
+  ASSERT_EQ(reset(0, "table"), 0);
+  ShareMember ann = member("ann", "table");
+  EXPECT_EQ(ann.fetch(100), "2-2x1 5-5x1 7-7x1 9-10x1");
+  EXPECT_EQ(ann.acknowledge({{2, 2, {kShareAccept}}}), 0);
+  EXPECT_EQ(offsets(), "start 5 lag 4");
+}
+
+TEST_P(ShareFetching, ReadsThePartitionsOfItsSessionWithinTheByteLimit) {
+  create_topic("wide", {}, 2);
+  for (const std::int32_t index : {0, 0, 1, 1}) {
+    wire::ProduceRequest write = produce_request("wide", batch_of({"a", "b"}));
+    write.topic_data[0].partition_data[0].index = index;
+    client.call(write);
+    client.call(wire::AlterShareGroupOffsetsRequest{"jobs", {{"wide", {{index, 0}}}}});
+  }
+  ShareMember ann = member("ann", "wide");
+  wire::ShareFetchRequest request = ann.request(100);
+  request.topics[0].partitions.push_back({1});
+  request.max_bytes = 1;
+  std::vector<std::string> each;
+  for (int count = 0; count < 4; ++count, ++request.share_session_epoch) {
+    each.push_back(acquired_in(ann.client.call(request)));
+    request.topics.clear();
+  }
+  EXPECT_THAT(each, ::testing::UnorderedElementsAre("0-1x1", "0-1x1", "2-3x1", "2-3x1"));
+
+  request.forgotten_topics_data = {{ann.topic, {0}}};
+  request.max_wait_ms = 0;
+  produce_ten("wide");
+  EXPECT_EQ(acquired_in(ann.client.call(request)), "");
+  ann.epoch = request.share_session_epoch + 1;
+  EXPECT_EQ(ann.acknowledge({{0, 3, {kShareAccept}}}), 0);  // of the forgotten partition
+}
+
+TEST_P(ShareFetching, WaitsForMinBytesWithoutAcquiring) {
+  begin_with_backlog();
+  ShareMember ann = member("ann");
+  EXPECT_EQ(ann.fetch(), "0-9x1");
+  wire::ShareFetchRequest request = ann.request(1000);
+  request.min_bytes = 300;  // a batch has 161
+  auto waiting = ann.client.send(request);
+  ann.client.sync();
+  EXPECT_FALSE(waiting.is_ready());
+  produce_ten();
+  EXPECT_EQ(acquired_in(waiting.get()), "10-29x1");
+}
+
+TEST_P(ShareFetching, IsRefusedWhileTheFeatureIsOff) {
+  const wire::UpdateFeaturesRequest request{60'000, {{"share.version", 0, false, 2}}};
+  ASSERT_EQ(client.call(request).error_code, 0);
+  EXPECT_EQ(member("ann").fetch(), "error 35");
+  EXPECT_EQ(reset(0), 35);
+}
+
 TEST_P(ShareFetching, DeletesOffsetsOnRequestAndWithTheirTopic) {
   begin_with_backlog();
   const wire::DeleteShareGroupOffsetsRequest request{"jobs", {{"lines"}}};
@@ -310,18 +379,24 @@ TEST_P(ShareFetching, LimitsTheNumberOfSessions) {
 }
 
 TEST_P(ShareFetching, TrimsTheStateTopicBelowNewSnapshots) {
-  ASSERT_EQ(reset(0), 0);
-  const ShareKey key{"jobs", {member("ann").topic}};
-  std::promise<ShareState> claimed;
-  state().claim(key, LeaderEpoch(9), [&](auto /*code*/, auto got) { claimed.set_value(got); });
-  ShareState change = claimed.get_future().get();
-  for (std::int64_t start = 1; start <= ShareShard::kRecordsBeforeTrim; ++start) {
-    change.progress.start = Offset(start);
-    state().write(key, change, [](std::int16_t /*code*/) {});
-  }
+  begin_with_backlog();
+  ShareMember ann = member("ann");
+  ASSERT_EQ(ann.fetch(), "0-9x1");
+  ASSERT_EQ(ann.acknowledge({{0, 2, {kShareAccept}}, {5, 5, {kShareReject}}}), 0);
+  const ShareKey key{"jobs", {ann.topic}};
   const std::string topic(kShareStateTopic);
   const PartitionId index = partition_for_group(
       coordinator_key(key), directory->metadata().topic(topic).value().partitions);
+  const std::string deleted = ShareStateTable::tombstone({"old"}).key;
+  BatchBuilder history(1U << 20U);
+  for (std::int64_t count = 0; count < ShareShard::kRecordsBeforeTrim; ++count) {
+    history.append({ByteView(deleted), {}, kNow, {}});
+  }
+  std::shared_ptr<PartitionView> log = directory->partition({topic, index}).value();
+  if (cluster != nullptr) {
+    log = cluster->node().replicas().view({topic, index}).value();
+  }
+  ASSERT_TRUE(log->append(history.seal(), AppendOrigin::kCoordinator).ok());
   const wire::ListOffsetsRequest earliest{
       .replica_id = -1, .topics = {{topic, {{.partition_index = index.value(), .timestamp = -2}}}}};
   std::int64_t log_start = 0;
@@ -333,15 +408,15 @@ TEST_P(ShareFetching, TrimsTheStateTopicBelowNewSnapshots) {
     log_start = client.call(earliest).topics.at(0).partitions.at(0).offset;
     return log_start > 0;
   }));
-  EXPECT_EQ(stored(key.partition.topic_id).start, change.progress.start);
+  EXPECT_GE(log_start, ShareShard::kRecordsBeforeTrim);
 
   ShareStateTable replayed;
   const auto apply = [&replayed](const RecordView& record) {
     return replayed.apply(record.offset, record.key.view(), record.value.view());
   };
-  const auto log = directory->partition({topic, index}).value();
   ASSERT_TRUE(replay_records(*log, Offset(log_start), apply).ok());
-  EXPECT_EQ(replayed.entries().at(key).state.progress, change.progress);
+  EXPECT_EQ(replayed.entries().at(key).state.progress,
+            (ShareProgress{Offset(3), {{Offset(5), Offset(5), DeliveryState::kArchived, 1}}}));
 }
 
 WEIR_TEST_EACH_DEPLOYMENT(ShareFetching);

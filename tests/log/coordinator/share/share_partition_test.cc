@@ -358,7 +358,7 @@ class Model {
   std::vector<ShareProgress> changes_;
   Log log_;
   Offset log_start_;
-  MonotonicTime now_;
+  MonotonicTime now_ = {};
   std::vector<Entry> entries_;
 };
 
