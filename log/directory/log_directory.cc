@@ -23,7 +23,7 @@ LogDirectory::LogDirectory(const std::string& path, const LogDirectoryOptions& o
       internal_topics_(context_, cache_, logs_, controller_),
       transactions_(internal_topics_, context_.clock, options.transactions),
       coordinators_(std::make_unique<DirectoryCoordinators>(context_, cache_, internal_topics_,
-                                                            checkpointer_)) {}
+                                                            checkpointer_, tiering_)) {}
 
 LogDirectory::~LogDirectory() {
   tiering_.stop();
