@@ -15,11 +15,11 @@ namespace weir::log {
 class DirectoryCoordinators {
  public:
   DirectoryCoordinators(const DirectoryContext& context, const MetadataCache& cache,
-                        InternalTopics& topics, Checkpointer& checkpointer)
+                        InternalTopics& topics, Checkpointer& checkpointer, TieringService& tiering)
       : options_(context.options),
         checkpointer_(checkpointer),
         executor_(context.clock),
-        host_(executor_, context, cache, topics),
+        host_(executor_, context, cache, topics, tiering),
         members_(context.clock),
         group_shards_(host_, kOffsetsTopic,
                       [this](std::shared_ptr<PartitionView> view) {

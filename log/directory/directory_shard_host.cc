@@ -9,8 +9,11 @@ namespace weir::log {
 
 Result<std::shared_ptr<PartitionView>> DirectoryShardHost::open_led(
     const TopicPartition& name) const {
-  WEIR_TRY_ASSIGN(std::shared_ptr<PartitionView> view, topics_.open(name));
-  return view;
+  WEIR_TRY_ASSIGN(std::shared_ptr<Partition> partition, topics_.open(name));
+  if (is_internal_topic(name.topic)) {
+    return std::shared_ptr<PartitionView>(std::move(partition));
+  }
+  return tiering_.view(std::move(partition));
 }
 
 void DirectoryShardHost::trim(const TopicPartition& name, Offset before) const {

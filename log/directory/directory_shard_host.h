@@ -4,6 +4,7 @@
 #include "log/coordinator/runtime/shard_host.h"
 #include "log/directory/checkpointer.h"
 #include "log/directory/internal_topics.h"
+#include "log/directory/tiering_service.h"
 
 #include <map>
 
@@ -14,10 +15,11 @@ namespace weir::log {
 class DirectoryShardHost final : public ShardHost {
  public:
   DirectoryShardHost(LocalExecutor& executor, const DirectoryContext& context,
-                     const MetadataCache& cache, InternalTopics& topics)
+                     const MetadataCache& cache, InternalTopics& topics, TieringService& tiering)
       : ShardHost(TaskQueue(executor), context.clock, context.options.seed),
         cache_(cache),
-        topics_(topics) {}
+        topics_(topics),
+        tiering_(tiering) {}
 
   bool is_replicated() const override { return false; }
   NodeId node_id() const override { return kNodeId; }
@@ -39,6 +41,7 @@ class DirectoryShardHost final : public ShardHost {
  private:
   const MetadataCache& cache_;
   InternalTopics& topics_;
+  TieringService& tiering_;
   mutable Mutex mutex_;
   mutable std::map<TopicPartition, Offset> trims_ WEIR_GUARDED_BY(mutex_);
   mutable std::map<std::int16_t, BytesHandler> handlers_;  // fixed before the first message

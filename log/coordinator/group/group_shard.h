@@ -27,7 +27,8 @@ class LocalMembers {
 // standalone directory. The requests are those of GroupApi, and require that log().status() is NONE.
 //
 // A commit is checked and appended in one task, and a generation's record follows it in the log. So
-// a generation gets its assignments only after the earlier commits have been replayed.
+// a generation gets its assignments only after the earlier commits have been replayed. A kKept commit
+// may follow the record, but its partitions get another owner only in a later generation.
 class GroupShard final : public std::enable_shared_from_this<GroupShard>, private GroupHost {
  public:
   // `locals` is null on a cluster node. The arguments outlive the shard.
