@@ -106,7 +106,7 @@ class GroupTypes(ServeCase):
         self.check_reset_and_deletion()
 
     def test_a_cluster(self):
-        with Nodes(self.folder, self.command("weir")[0], settings={"offsets.topic.num.partitions": 3}) as nodes:
+        with Nodes(self.folder, self.command("weir")[0]) as nodes:
             self.location = ["--bootstrap-server", nodes.bootstrap]
             self.prepare()
             self.check_members(list(map(nodes.address, nodes.ids)))
