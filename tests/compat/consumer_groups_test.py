@@ -18,7 +18,7 @@ TOOLS = "org.apache.kafka.tools"
 GROUPS = f"{TOOLS}.consumer.group.ConsumerGroupCommand"
 SETTINGS = {f"group.consumer.{bound}{name}": value for bound in ("", "min.")
             for name, value in (("session.timeout.ms", 8000), ("heartbeat.interval.ms", 200))}
-SETTINGS["offsets.topic.num.partitions"] = 1
+OFFSETS_PARTITION = 28  # abs("readers".hashCode()) % 50
 PARTITIONS = 6
 
 
@@ -112,7 +112,8 @@ class ConsumerGroups(unittest.TestCase):
         group.kill("confluent-1")
         group.join("franz-2")
         group.join("confluent-2", "regex", "orders?")
-        cluster.kill(cluster.rows("topic", "describe", "__consumer_offsets")[0]["partitions"][0]["leader"])
+        offsets = cluster.rows("topic", "describe", "__consumer_offsets")[0]
+        cluster.kill(offsets["partitions"][OFFSETS_PARTITION]["leader"])
         group.settle()
         group.leave("java-1")
         group.settle()

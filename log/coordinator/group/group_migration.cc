@@ -28,7 +28,9 @@ GroupStatus upgrade_classic_member(GroupUpdate& update, const GroupSnapshot& cla
   if (!subscription.ok() || !assignment.ok()) {
     return refused_upgrade(id, "the metadata of a member is malformed");
   }
-  if (!assignment->user_data.value_or("").empty() ||
+  // librdkafka's leader copies the user data of each subscription into its assignment.
+  const std::string user_data = assignment->user_data.value_or("");
+  if ((!user_data.empty() && user_data != subscription->user_data) ||
       needs_client_assignor(classic.protocol, *subscription)) {
     return refused_upgrade(id, "its assignor has user data");
   }

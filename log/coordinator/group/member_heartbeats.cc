@@ -254,18 +254,24 @@ HeartbeatAnswer serve_heartbeat(ModernGroups& groups, const MemberHeartbeat& req
 GroupStatus remove_members(ModernGroups& groups, const std::string& id,
                            std::span<const std::string> member_ids, std::string_view why,
                            GroupTime now, GroupEffects& out) {
-  GroupUpdate update(groups, id, groups.find(id)->type(), now);
-  for (const std::string& member_id : member_ids) {
-    update.erase_member(member_id);
-  }
-  const std::int32_t epoch = update.group().epoch();
-  const std::size_t remaining = update.group().members().size();
+  const std::int32_t epoch = groups.find(id)->epoch();
+  const std::size_t remaining = groups.find(id)->members().size() - member_ids.size();
   GroupStatus status;
-  if (should_downgrade(update)) {
-    status = commit_downgrade(update, member_ids.front(), out);
-  } else {
-    update_group_epoch(update, EpochChange::kAlways);
-    status = update.commit();
+  // A group whose downgrade does not fit into one batch stays a consumer group.
+  for (const bool may_downgrade : {true, false}) {
+    GroupUpdate update(groups, id, groups.find(id)->type(), now);
+    for (const std::string& member_id : member_ids) {
+      update.erase_member(member_id);
+    }
+    if (may_downgrade && should_downgrade(update)) {
+      status = commit_downgrade(update, member_ids.front(), out);
+    } else {
+      update_group_epoch(update, EpochChange::kAlways);
+      status = update.commit();
+    }
+    if (status.error != GroupError::kInvalidRequest) {
+      break;
+    }
   }
   if (status.ok()) {
     for (const std::string& member_id : member_ids) {

@@ -14,7 +14,7 @@ HeartbeatAnswer serve_heartbeat(ModernGroups& groups, const MemberHeartbeat& req
                                 GroupEffects& out);
 
 // The group may be a classic group afterwards. `why` is for the log and must be a literal.
-// Requires: the members exist, and there is at least one.
+// Requires: the members exist and are distinct, and there is at least one.
 GroupStatus remove_members(ModernGroups& groups, const std::string& id,
                            std::span<const std::string> member_ids, std::string_view why,
                            GroupTime now, GroupEffects& out);

@@ -311,6 +311,16 @@ TEST_F(ConsumerGroup, MigratesFromAndToTheClassicProtocol) {
   EXPECT_EQ(rejoin(old).leader, old);
 }
 
+TEST_F(ConsumerGroup, StaysAConsumerGroupIfItsDowngradeIsTooLarge) {
+  const std::string old = start_classic();
+  send(joining("A"));
+  world.batch_records_max = 4;
+  EXPECT_EQ(send(staying("A", -1)), "-1 null");
+  EXPECT_EQ(type(), GroupType::kConsumer);
+  world.advance(1000);
+  EXPECT_EQ(decode_assignment(sync(rejoin(old)).assignment)->partitions.size(), 4U);
+}
+
 TEST_F(ConsumerGroup, DoesNotUpgradeAGroupThatItCannotRepresent) {
   const std::string old = start_classic("tasks");
   EXPECT_THAT(world.send(joining("A")).status.message, HasSubstr("user data"));

@@ -368,6 +368,9 @@ class Model {
       }
       case GroupState::kPreparingRebalance:
         break;
+      case GroupState::kAssigning:
+      case GroupState::kReconciling:
+        FAIL() << "a classic group has a state of the consumer protocol";
     }
     ASSERT_LE(at.members.size(), 2 * static_cast<std::size_t>(config_.members_max));
     ASSERT_GE(at.generation, std::max(0, life_generation_));

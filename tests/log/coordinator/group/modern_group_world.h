@@ -30,6 +30,9 @@ class World final : public GroupHost {
   }
 
   std::int16_t append(std::span<const GroupRecord> records) override {
+    if (records.size() > batch_records_max) {
+      return 28;
+    }
     if (refusal == 0) {
       log.insert(log.end(), records.begin(), records.end());
     }
@@ -162,6 +165,7 @@ class World final : public GroupHost {
   GroupTime now{MonotonicTime(), 1'700'000'000'000};
   std::vector<GroupRecord> log;
   std::int16_t refusal = 0;  // the code of every append
+  std::size_t batch_records_max = SIZE_MAX;
   std::unique_ptr<GroupManager> manager;
   GroupEffects effects;
   std::map<RequestToken, JoinGroupAnswer> joins;
