@@ -86,8 +86,8 @@ void GroupShard::join(const JoinGroupRequest& request, Done<JoinGroupAnswer> don
   const RequestToken token = next_token_++;
   joins_.emplace(token, std::move(done));
   core_.join(request, token, now(), effects_);
-  carry_out();
-  fire_timers();
+  apply_effects();
+  fire_timers();  // a group without an initial delay
 }
 
 void GroupShard::sync(const SyncGroupRequest& request, Done<SyncGroupAnswer> done) {
@@ -383,7 +383,7 @@ void GroupShard::fire_timers() {
     if (at.monotonic >= std::min(keep_alive_at_, core_.next_deadline().value_or(keep_alive_at_))) {
       keep_alive_at_ = at.monotonic + kLocalTickInterval;
       locals_->keep_alive(core_, at, effects_);
-      carry_out();
+      apply_effects();
     }
     core_.tick(at, effects_);
   } else {
@@ -414,6 +414,11 @@ void GroupShard::schedule_next_timer() {
 }
 
 void GroupShard::carry_out() {
+  apply_effects();
+  schedule_next_timer();
+}
+
+void GroupShard::apply_effects() {
   for (GroupEffect& effect : std::exchange(effects_, {})) {
     if (auto* joined = std::get_if<AnswerJoin>(&effect)) {
       answer(*joined, joins_);
@@ -429,7 +434,6 @@ void GroupShard::carry_out() {
       }
     }
   }
-  schedule_next_timer();
 }
 
 template <class Effect, class Callback>

@@ -86,6 +86,7 @@ class GroupShard final : public std::enable_shared_from_this<GroupShard>, privat
   void remove_former_locals(const std::string& group, const GroupValue& value);
   void schedule_next_timer();
   void carry_out();
+  void apply_effects();
   template <class Effect, class Callback>
   void answer(Effect& effect, std::map<RequestToken, Callback>& waiting);
   void write(const AppendGroup& record);
