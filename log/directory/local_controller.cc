@@ -168,6 +168,7 @@ Uuid LocalController::new_topic_id() {
 
 Result<Uuid> LocalController::delete_topic(const std::string& name) {
   WEIR_TRY(context_.check_standalone(fmt::format("delete topic {}", name)));
+  WEIR_TRY(check_name_may_be_deleted(name));
   TopicDescription topic;
   Result<std::vector<std::string>> renamed = std::vector<std::string>();
   {
@@ -194,6 +195,7 @@ Result<Uuid> LocalController::delete_topic(const std::string& name) {
 Status LocalController::grow_topic(const std::string& name, std::int32_t partitions,
                                    OrderedGrowth ordered) {
   WEIR_TRY(context_.check_standalone(fmt::format("grow topic {}", name)));
+  WEIR_TRY(check_name_may_grow(name));
   const MutexLock change(mutex_);
   WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "grow"));
   WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records,

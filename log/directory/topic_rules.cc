@@ -82,11 +82,7 @@ Status check_name_is_free(const MetadataImage& image, const std::string& name) {
 }
 
 Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGrowth ordered) {
-  if (is_internal_topic(topic.name)) {
-    return Error(
-        Errc::kInvalidTopic,
-        fmt::format("topic {} is internal: its partition count cannot change", topic.name));
-  }
+  WEIR_TRY(check_name_may_grow(topic.name));
   const std::int32_t present = topic.partitions;
   if (partitions <= present || partitions > kPartitionsMax) {
     return Error(Errc::kInvalidArgument,
@@ -213,6 +209,22 @@ Status check_policy_deletes(const TopicImage& topic) {
   return {};
 }
 
+Status check_name_may_grow(const std::string& name) {
+  if (is_internal_topic(name)) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("topic {} is internal: its partition count cannot change", name));
+  }
+  return {};
+}
+
+Status check_name_may_be_deleted(const std::string& name) {
+  if (is_internal_topic(name)) {
+    return Error(Errc::kInvalidTopic,
+                 fmt::format("topic {} is internal and cannot be deleted", name));
+  }
+  return {};
+}
+
 PartitionPlacement standalone_placement(const Uuid& directory) {
   return [directory](std::int32_t count) -> Result<std::vector<PartitionImage>> {
     const PartitionImage partition{
@@ -251,10 +263,7 @@ PlannedRecords plan_topic_growth(const TopicImage& topic, std::int32_t partition
 // The settings are removed first. A Kafka broker that loads the whole metadata log at once would
 // otherwise keep them and apply them to a later topic of the same name.
 PlannedRecords plan_topic_deletion(const TopicImage& topic) {
-  if (is_internal_topic(topic.name)) {
-    return Error(Errc::kInvalidTopic,
-                 fmt::format("topic {} is internal and cannot be deleted", topic.name));
-  }
+  WEIR_TRY(check_name_may_be_deleted(topic.name));
   if (keeps_schemas(topic) && !own_cleanup_policy(topic.config, "").empty()) {
     return Error(Errc::kInvalidTopic,
                  fmt::format("topic {} belongs to a schema registry and cannot be deleted, because "

@@ -25,6 +25,10 @@ inline constexpr std::string_view kSchemasTopic = "_schemas";
 // Kafka's POLICY_VIOLATION: records of a topic that is only compacted cannot be deleted.
 Status check_policy_deletes(const TopicImage& topic);
 
+// These two refuse an internal topic, also one that does not exist yet. Errors: kInvalidTopic.
+Status check_name_may_grow(const std::string& name);
+Status check_name_may_be_deleted(const std::string& name);
+
 // Chooses the replicas of `count` new partitions. It is called only if the change is otherwise valid.
 using PartitionPlacement = std::function<Result<std::vector<PartitionImage>>(std::int32_t count)>;
 // Outside a cluster, `directory` holds the only replica.

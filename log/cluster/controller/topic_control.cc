@@ -245,6 +245,9 @@ ControllerResult create_internal_topic(ControllerState& state, const std::string
 ControllerResult grow_topic(ControllerState& state, const std::string& name,
                             std::int32_t partitions, std::vector<NodeIds> assignment,
                             CallFlags flags) {
+  if (const Status checked = check_name_may_grow(name); !checked.ok()) {
+    return topic_refusal(checked.error());
+  }
   const TopicImage* topic = state.image().find(name);
   if (topic == nullptr) {
     return unknown_topic(name);

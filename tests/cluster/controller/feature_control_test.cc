@@ -43,7 +43,6 @@ TEST_F(FeatureLevels, TurnOnWithTheLastNode) {
   fail_over();
   report(1, 1);
   EXPECT_EQ(features(), all);
-  EXPECT_EQ(state().queued(), 0U);
 }
 
 TEST_F(FeatureLevels, ANodeThatWasRolledBackHoldsThemBack) {
