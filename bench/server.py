@@ -258,8 +258,10 @@ def main() -> None:
         for metric, value in baseline.items():
             report(options.output, "server", f"kafka.{metric}", value, None)
         (port,) = kafka.free_ports(1)
+        config = Path(folder, "weir.properties")
+        config.write_text("".join(f"{name}={value}\n" for name, value in SHARE_SETTINGS.items()))
         command = [options.program, "serve", "--data", f"{folder}/weir", "--listen", f"127.0.0.1:{port}",
-                   *(f"-X{name}={value}" for name, value in SHARE_SETTINGS.items())]
+                   "--config", str(config)]
         for metric, value in measure(command, port, WEIR_TOPICS, options).items():
             report(options.output, "server", metric, value, baseline[metric])
 

@@ -378,17 +378,14 @@ void GroupShard::tick() {
 }
 
 void GroupShard::fire_timers() {
-  if (locals_ != nullptr) {
-    const GroupTime at = now();
-    if (at.monotonic >= std::min(keep_alive_at_, core_.next_deadline().value_or(keep_alive_at_))) {
-      keep_alive_at_ = at.monotonic + kLocalTickInterval;
-      locals_->keep_alive(core_, at, effects_);
-      apply_effects();
-    }
-    core_.tick(at, effects_);
-  } else {
-    core_.tick(now(), effects_);
+  const GroupTime at = now();
+  if (locals_ != nullptr &&
+      at.monotonic >= std::min(keep_alive_at_, core_.next_deadline().value_or(keep_alive_at_))) {
+    keep_alive_at_ = at.monotonic + kLocalTickInterval;
+    locals_->keep_alive(core_, at, effects_);
+    apply_effects();
   }
+  core_.tick(at, effects_);
   carry_out();
 }
 

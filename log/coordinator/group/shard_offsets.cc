@@ -104,14 +104,18 @@ FetchedOffsets ShardOffsets::fetch(const OffsetQuery& query) const {
       }
     }
   }
-  if (!query.require_stable) {
-    return fetched;
+  if (query.require_stable) {
+    mark_unstable(query.group, fetched);
   }
+  return fetched;
+}
+
+void ShardOffsets::mark_unstable(const std::string& group, FetchedOffsets& fetched) const {
   for (auto& [partition, offset] : fetched) {
-    offset.is_unstable = table_.is_pending(query.group, partition);
+    offset.is_unstable = table_.is_pending(group, partition);
   }
   for (const Appended& batch : appended_) {
-    if (!batch.is_transactional || batch.end <= log_.position() || batch.group != query.group) {
+    if (!batch.is_transactional || batch.end <= log_.position() || batch.group != group) {
       continue;
     }
     for (const TopicPartition& partition : batch.partitions) {
@@ -120,7 +124,6 @@ FetchedOffsets ShardOffsets::fetch(const OffsetQuery& query) const {
       }
     }
   }
-  return fetched;
 }
 
 bool ShardOffsets::has_offsets(const std::string& group) const {

@@ -54,6 +54,7 @@ class ShardOffsets {
     std::vector<TopicPartition> partitions;
     bool is_transactional = false;
   };
+  void mark_unstable(const std::string& group, FetchedOffsets& fetched) const;
   // Whether it was committed under the topic's current id.
   bool counts(const TopicPartition& partition, const OffsetTable::Entry& entry) const;
 

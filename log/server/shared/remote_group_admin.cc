@@ -218,7 +218,7 @@ class RemoteGroupAdmin final : public GroupAdmin {
     return kafka::with_retries(timeout_, [&](Duration timeout) -> Answer {
       const Result<ServerSession*> server = connect(bootstrap_[current_], timeout);
       Answer answer = server.ok() ? request(**server, timeout) : Answer(server.error());
-      current_ = (current_ + (answer.ok() ? 0 : 1)) % bootstrap_.size();
+      current_ = (current_ + (answer.ok() ? 0U : 1U)) % bootstrap_.size();
       return answer;
     });
   }
