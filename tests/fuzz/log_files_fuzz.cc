@@ -101,7 +101,7 @@ void fuzz_share_state(ByteView bytes) {
 
 // As the value of each type of record of consumer and share groups, and as a key.
 void fuzz_group_changes(ByteView bytes) {
-  weir::log::decode_group_change(bytes, std::nullopt).ignore("a refusal is an answer");
+  weir::log::decode_group_change(bytes, std::nullopt).status().ignore("a refusal is an answer");
   for (char type = 3; type <= 16; ++type) {
     const std::string key{0, type, 0, 1, 'g', 0, 1, 'm'};
     const auto first = weir::log::decode_group_change(key, bytes);
