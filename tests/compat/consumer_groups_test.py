@@ -112,8 +112,14 @@ class ConsumerGroups(unittest.TestCase):
         group.kill("confluent-1")
         group.join("franz-2")
         group.join("confluent-2", "regex", "orders?")
-        offsets = cluster.rows("topic", "describe", "__consumer_offsets")[0]
-        cluster.kill(offsets["partitions"][OFFSETS_PARTITION]["leader"])
+
+        def coordinator():
+            return cluster.rows("topic", "describe", "__consumer_offsets")[0]["partitions"][OFFSETS_PARTITION]["leader"]
+
+        failed = coordinator()
+        cluster.kill(failed)
+        cluster.wait_until(lambda: coordinator() in cluster.processes)
+        cluster.start(failed)  # an idle franz-go member keeps dialing its last coordinator
         group.settle()
         group.leave("java-1")
         group.settle()
@@ -167,7 +173,7 @@ class ConsumerGroups(unittest.TestCase):
         server.start()
         group.settle()
         self.assertRegex(tool(GROUPS, "--describe", "--group", "readers", "--state"), r"uniform +Stable +1")
-        self.assertIn("confluent-new", server.weir("group", "describe", "readers"))
+        self.assertIn("confluent-new", server.weir("group", "describe", "readers", "--members"))
         group.wait_until(lambda: offsets() == len(group.produced))
         group.leave("confluent-new")
 

@@ -135,10 +135,10 @@ void store_entry(const MemberMetadata& entry, Value& value) {
     value.server_assignor = entry.assignor;
     value.classic_member_metadata.reset();
     if (entry.is_classic()) {
-      value.classic_member_metadata = {.session_timeout_ms = entry.session_timeout_ms};
+      auto& classic = value.classic_member_metadata.emplace();
+      classic.session_timeout_ms = entry.session_timeout_ms;
       for (const GroupProtocol& offered : entry.protocols) {
-        value.classic_member_metadata->supported_protocols.push_back(
-            {offered.name, {offered.metadata}});
+        classic.supported_protocols.push_back({offered.name, {offered.metadata}});
       }
     }
   }

@@ -84,6 +84,13 @@ void put_share_topics(GroupUpdate& update, ShareTopics topics) {
   }
 }
 
+void add_share_deletion(ShareStateWork& work, const Uuid& topic, const MetadataImage& image) {
+  work.deleted_topics.push_back(topic);
+  for (std::int32_t index = 0; index < std::ssize(image.partitions(topic)); ++index) {
+    work.partitions.push_back({topic, PartitionId(index)});
+  }
+}
+
 bool is_share_work_running(const ModernGroup& group, GroupTime now) {
   return group.share_work && group.share_work->deadline > now.monotonic;
 }
@@ -198,10 +205,7 @@ ShareWorkAnswer begin_share_deletion(ModernGroups& groups, const std::string& id
   groups.host().read_metadata([&](const MetadataImage& image) {
     for (const auto& topic : known.deleting) {
       if (is_asked(topic)) {
-        work.deleted_topics.push_back(topic.first);
-        for (std::int32_t index = 0; index < std::ssize(image.partitions(topic.first)); ++index) {
-          work.partitions.push_back({topic.first, PartitionId(index)});
-        }
+        add_share_deletion(work, topic.first, image);
       }
     }
   });

@@ -116,6 +116,20 @@ void fill_description(const ModernGroupDescription& group, Group& result) {
   }
 }
 
+template <class Group>
+Outcome show_group(ErrorCode code, const ModernGroupDescription& group, const Authorizer& access,
+                   Group& result) {
+  if (!may_see_assignments(group, access)) {
+    return {error::kTopicAuthorizationFailed,
+            "the group has topics that the client may not describe"};
+  }
+  Outcome outcome = group_outcome(code, group.status);
+  if (outcome.ok()) {
+    fill_description(group, result);
+  }
+  return outcome;
+}
+
 }  // namespace
 
 GroupMemberHandler::GroupMemberHandler(LogDirectory& directory, const BrokerOptions& options,
@@ -258,20 +272,13 @@ void GroupMemberHandler::describe(GroupType type, const Request& request, Call& 
     typename Request::Response response;
     for (std::size_t i = 0; i < groups.size(); ++i) {
       const auto& [code, group] = answers[i];
-      Outcome outcome = feature.ok() ? group_outcome(code, group.status) : feature;
-      if (!may_see_assignments(group, access)) {
-        outcome = {error::kTopicAuthorizationFailed,
-                   "the group has topics that the client may not describe"};
-      }
       auto& result = response.groups.emplace_back();
       result.group_id = groups[i];
-      if (outcome.ok()) {
-        fill_description(group, result);
-      }
-      if (outcome.ok() && with_operations) {
+      Outcome outcome = feature.ok() ? show_group(code, group, access, result) : feature;
+      std::move(outcome).store_in(result);
+      if (result.error_code == error::kNone && with_operations) {
         result.authorized_operations = access.allowed_operations(ResourceType::kGroup, groups[i]);
       }
-      std::move(outcome).store_in(result);
     }
     return response;
   };
