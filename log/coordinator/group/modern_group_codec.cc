@@ -135,7 +135,8 @@ void store_entry(const MemberMetadata& entry, Value& value) {
     value.server_assignor = entry.assignor;
     value.classic_member_metadata.reset();
     if (entry.is_classic()) {
-      auto& classic = value.classic_member_metadata.emplace();
+      auto& classic =
+          value.classic_member_metadata.emplace(typename Value::ClassicMemberMetadata());
       classic.session_timeout_ms = entry.session_timeout_ms;
       for (const GroupProtocol& offered : entry.protocols) {
         classic.supported_protocols.push_back({offered.name, {offered.metadata}});
