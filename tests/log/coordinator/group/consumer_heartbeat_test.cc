@@ -4,7 +4,7 @@
 
 #include <gmock/gmock.h>
 
-namespace weir::log::consumer_group_test {
+namespace weir::log::consumer_heartbeat_test {
 namespace {
 
 using modern_group_testing::classic_join;
@@ -14,8 +14,8 @@ using modern_group_testing::staying;
 using modern_group_testing::text_of;
 using ::testing::HasSubstr;
 
-struct ConsumerGroup : ::testing::Test {
-  ConsumerGroup() { world.grow("t", 4); }
+struct ConsumerHeartbeat : ::testing::Test {
+  ConsumerHeartbeat() { world.grow("t", 4); }
 
   std::string send(const MemberHeartbeat& request) { return text_of(world.send(request)); }
   PartitionSet of_t(const std::vector<int>& indexes) const {
@@ -77,7 +77,7 @@ struct ConsumerGroup : ::testing::Test {
   modern_group_testing::World world;
 };
 
-TEST_F(ConsumerGroup, HandsOverPartitionsAsKafkaDoes) {
+TEST_F(ConsumerHeartbeat, HandsOverPartitionsAsKafkaDoes) {
   EXPECT_EQ(send(joining("A")), "2 [0 1 2 3]");
   EXPECT_EQ(world.types_since(0), "5 3 7 6 8");
   EXPECT_EQ(state(), "Stable");
@@ -111,7 +111,7 @@ TEST_F(ConsumerGroup, HandsOverPartitionsAsKafkaDoes) {
   EXPECT_EQ(state(), "Dead");
 }
 
-TEST_F(ConsumerGroup, RefusesInvalidHeartbeats) {
+TEST_F(ConsumerHeartbeat, RefusesInvalidHeartbeats) {
   EXPECT_EQ(send(staying("A", 1)), "error 69");
   EXPECT_EQ(send(staying("A", -1)), "error 69");
   EXPECT_EQ(send(staying("A", 0)), "error 42");
@@ -131,7 +131,7 @@ TEST_F(ConsumerGroup, RefusesInvalidHeartbeats) {
   EXPECT_EQ(send(staying("B", 2)), "error 25");
 }
 
-TEST_F(ConsumerGroup, RemovesAMemberThatIsSilentOrDoesNotRevoke) {
+TEST_F(ConsumerHeartbeat, RemovesAMemberThatIsSilentOrDoesNotRevoke) {
   start_handover();
   world.advance(29'999);
   EXPECT_EQ(send(staying("A", 2)), "2 null");
@@ -150,7 +150,7 @@ TEST_F(ConsumerGroup, RemovesAMemberThatIsSilentOrDoesNotRevoke) {
   EXPECT_EQ(world.manager->next_deadline(), std::nullopt);
 }
 
-TEST_F(ConsumerGroup, UsesTheSettingsOfTheGroup) {
+TEST_F(ConsumerHeartbeat, UsesTheSettingsOfTheGroup) {
   for (const auto& [name, value] : GroupOverrides{{"consumer.session.timeout.ms", "50000"},
                                                   {"consumer.heartbeat.interval.ms", "7000"}}) {
     ASSERT_TRUE(world.image.apply(ConfigMetadataRecord{32, "g", name, value}).ok());
@@ -159,7 +159,7 @@ TEST_F(ConsumerGroup, UsesTheSettingsOfTheGroup) {
   EXPECT_EQ(world.manager->next_deadline(), world.now.monotonic + std::chrono::seconds(50));
 }
 
-TEST_F(ConsumerGroup, UndoesAChangeThatCannotBeAppended) {
+TEST_F(ConsumerHeartbeat, UndoesAChangeThatCannotBeAppended) {
   world.refusal = 19;
   EXPECT_EQ(send(joining("A")), "error 15");
   EXPECT_FALSE(world.manager->knows("g"));
@@ -174,7 +174,7 @@ TEST_F(ConsumerGroup, UndoesAChangeThatCannotBeAppended) {
   EXPECT_EQ(world.manager->snapshot("g").generation, 3);
 }
 
-TEST_F(ConsumerGroup, FollowsTopicsThatGrowOrAreRecreated) {
+TEST_F(ConsumerHeartbeat, FollowsTopicsThatGrowOrAreRecreated) {
   send(joining("A"));
   world.advance(1000);
   world.grow("other", 1);
@@ -188,14 +188,14 @@ TEST_F(ConsumerGroup, FollowsTopicsThatGrowOrAreRecreated) {
   EXPECT_EQ(world.send(staying("A", 3, PartitionSet())).assignment, of_t({0, 1}));
 }
 
-TEST_F(ConsumerGroup, RevokesAnUnsubscribedTopicBeforeTheNextAssignment) {
+TEST_F(ConsumerHeartbeat, RevokesAnUnsubscribedTopicBeforeTheNextAssignment) {
   send(joining("A"));
   MemberHeartbeat request = staying("A", 2);
   request.topics = TopicNames();
   EXPECT_EQ(send(request), "2 []");
 }
 
-TEST_F(ConsumerGroup, RangeGivesEqualPartitionsOfEqualTopics) {
+TEST_F(ConsumerHeartbeat, RangeGivesEqualPartitionsOfEqualTopics) {
   world.grow("u", 4);
   for (const char* member : {"A", "B"}) {
     MemberHeartbeat request = joining(member, {"t", "u"});
@@ -211,7 +211,7 @@ TEST_F(ConsumerGroup, RangeGivesEqualPartitionsOfEqualTopics) {
   }
 }
 
-TEST_F(ConsumerGroup, AcceptsAnOlderEpochOnlyForPartitionsHeldSinceThen) {
+TEST_F(ConsumerHeartbeat, AcceptsAnOlderEpochOnlyForPartitionsHeldSinceThen) {
   start_handover();
   EXPECT_EQ(commit(as("A", 2), {0, 3}), 0);
   EXPECT_EQ(commit(as("A", 3), {0}), 113);
@@ -235,7 +235,7 @@ TEST_F(ConsumerGroup, AcceptsAnOlderEpochOnlyForPartitionsHeldSinceThen) {
   EXPECT_EQ(number(world.manager->may_delete_offsets("g", "u")), 0);
 }
 
-TEST_F(ConsumerGroup, AStaticMemberPassesItsPartitionsToItsSuccessor) {
+TEST_F(ConsumerHeartbeat, AStaticMemberPassesItsPartitionsToItsSuccessor) {
   EXPECT_EQ(send(with_instance(joining("A"))), "2 [0 1 2 3]");
   EXPECT_EQ(send(with_instance(joining("B"))), "error 111");
   EXPECT_EQ(send(with_instance(staying("A", -2))), "-2 null");
@@ -248,7 +248,7 @@ TEST_F(ConsumerGroup, AStaticMemberPassesItsPartitionsToItsSuccessor) {
   EXPECT_EQ(state(), "Empty");
 }
 
-TEST_F(ConsumerGroup, AsksForItsRegularExpressionWhenItIsDue) {
+TEST_F(ConsumerHeartbeat, AsksForItsRegularExpressionWhenItIsDue) {
   const auto resolve = [this](const HeartbeatAnswer& answer, const TopicNames& topics) {
     ASSERT_TRUE(answer.regex_query);
     resolve_regex(world.manager->modern_groups(), "g", *answer.regex_query, topics, world.now);
@@ -277,7 +277,7 @@ TEST_F(ConsumerGroup, AsksForItsRegularExpressionWhenItIsDue) {
   EXPECT_EQ(world.types_since(mark), "-8 -7 -5 -16 3");
 }
 
-TEST_F(ConsumerGroup, MigratesFromAndToTheClassicProtocol) {
+TEST_F(ConsumerHeartbeat, MigratesFromAndToTheClassicProtocol) {
   const std::string old = start_classic();
   const std::size_t mark = world.log.size();
   EXPECT_EQ(send(joining("~new")), "2 []");
@@ -311,7 +311,7 @@ TEST_F(ConsumerGroup, MigratesFromAndToTheClassicProtocol) {
   EXPECT_EQ(rejoin(old).leader, old);
 }
 
-TEST_F(ConsumerGroup, StaysAConsumerGroupIfItsDowngradeIsTooLarge) {
+TEST_F(ConsumerHeartbeat, StaysAConsumerGroupIfItsDowngradeIsTooLarge) {
   const std::string old = start_classic();
   send(joining("A"));
   world.batch_records_max = 4;
@@ -321,7 +321,7 @@ TEST_F(ConsumerGroup, StaysAConsumerGroupIfItsDowngradeIsTooLarge) {
   EXPECT_EQ(decode_assignment(sync(rejoin(old)).assignment)->partitions.size(), 4U);
 }
 
-TEST_F(ConsumerGroup, DoesNotUpgradeAGroupThatItCannotRepresent) {
+TEST_F(ConsumerHeartbeat, DoesNotUpgradeAGroupThatItCannotRepresent) {
   const std::string old = start_classic("tasks");
   EXPECT_THAT(world.send(joining("A")).status.message, HasSubstr("user data"));
   const JoinGroupAnswer joined = rejoin(old);
@@ -333,7 +333,7 @@ TEST_F(ConsumerGroup, DoesNotUpgradeAGroupThatItCannotRepresent) {
   EXPECT_EQ(classic_heartbeat(old, 2), 0);
 }
 
-TEST_F(ConsumerGroup, AnEmptyGroupTakesTheTypeOfWhoeverJoins) {
+TEST_F(ConsumerHeartbeat, AnEmptyGroupTakesTheTypeOfWhoeverJoins) {
   world.config.modern.migration_policy = "disabled";
   world.reload();
   send(joining("A"));
@@ -350,7 +350,7 @@ TEST_F(ConsumerGroup, AnEmptyGroupTakesTheTypeOfWhoeverJoins) {
   EXPECT_EQ(type(), GroupType::kConsumer);
 }
 
-TEST_F(ConsumerGroup, RefusesAClassicMemberWithACustomAssignor) {
+TEST_F(ConsumerHeartbeat, RefusesAClassicMemberWithACustomAssignor) {
   send(joining("A"));
   ConsumerSubscription subscription = owning({});
   subscription.user_data = "standbys";
@@ -358,7 +358,7 @@ TEST_F(ConsumerGroup, RefusesAClassicMemberWithACustomAssignor) {
 }
 
 // Release 0.2 does not see the records of a consumer group.
-TEST_F(ConsumerGroup, YieldsToALaterClassicGroupOfTheSameId) {
+TEST_F(ConsumerHeartbeat, YieldsToALaterClassicGroupOfTheSameId) {
   send(joining("A"));
   world.log.push_back({encode_group_key("g"), encode_empty_group_value(world.now.wall)});
   world.reload();
@@ -368,4 +368,4 @@ TEST_F(ConsumerGroup, YieldsToALaterClassicGroupOfTheSameId) {
 }
 
 }  // namespace
-}  // namespace weir::log::consumer_group_test
+}  // namespace weir::log::consumer_heartbeat_test
