@@ -30,6 +30,7 @@ struct Client {
   bool sends_owned = false;
   Phase phase = Phase::kMustJoin;
   RequestToken token = 0;
+  PartitionSet claimed = {};  // in its last classic join
 };
 
 class Model {
@@ -165,6 +166,7 @@ class Model {
                                               client.epoch,
                                               {}};
       JoinGroupRequest request = modern_group_testing::classic_join(client.id, "any", subscription);
+      client.claimed = client.owned;
       request.session_timeout_ms = kTimeoutMs;
       request.requires_known_id = true;
       client.token = world_.send(request);
@@ -199,7 +201,8 @@ class Model {
       }
       const PartitionSet given =
           with_topic_ids(decode_assignment(sync.mapped().assignment)->partitions, world_);
-      const bool has_revoked = !std::ranges::includes(given, client.owned);
+      // The leader withholds what the member has claimed, even if it has lost that meanwhile.
+      const bool has_revoked = !std::ranges::includes(given, client.claimed);
       own(client, given);
       client.heard_at = world_.now.wall;
       client.phase = has_revoked ? Client::Phase::kMustJoin : Client::Phase::kStable;
@@ -313,8 +316,8 @@ class Model {
     for (const std::string& topic : subscribed) {
       all += static_cast<std::size_t>(counts().at(topic));
     }
-    EXPECT_EQ(owned, all);
     const GroupSnapshot group = world_.manager->snapshot("g");
+    EXPECT_EQ(owned, all) << "in a " << group_type_name(group.type) << " group";
     EXPECT_EQ(group.members.size(), clients_.size());
     EXPECT_TRUE(clients_.empty() || group.state == GroupState::kStable);
   }
