@@ -203,7 +203,7 @@ TEST(SimulatedTiering, RetentionKeepsItsBytesAcrossElections) {  // KAFKA-20732,
           read_remote_checkpoint(run.leader().disk(), "data/wal/remote-offsets").value();
       EXPECT_GE(saved.partitions.begin()->second.log_start, now.log_start);
       EXPECT_LT(std::stoll(key.substr(key.rfind('/') + 1)), now.segments.at(0).base_offset.value());
-      EXPECT_GE(now.size_bytes() + 2 * 1500, kRetained);  // the rest is not uploaded yet
+      EXPECT_GE(now.size_bytes() + 3000, kRetained);  // two segments may await their upload
     }
     return Fault::kNone;
   });

@@ -17,7 +17,7 @@ using weir::testing::succeeds;
 // A data directory with a bucket in memory. `written` is the model: every batch by its base offset.
 // A plain batch has two records and 300 bytes, so a segment of the default topic has three.
 struct TieredDirectory : Directory {
-  static constexpr std::int64_t kBatchBytes = 300;
+  static constexpr int kBatchBytes = 300;
 
   using Directory::Directory;
   ~TieredDirectory() { kill(); }

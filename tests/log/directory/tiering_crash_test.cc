@@ -63,7 +63,7 @@ void check_recovery(TieredDirectory& world, Work work, Offset final_start, bool 
   EXPECT_EQ(world.local_start(), Offset(12));
   EXPECT_EQ(world.view()->segments().size(), 1U);
   EXPECT_EQ(world.segment_keys(), world.named_keys());  // KAFKA-17062
-  EXPECT_EQ(world.manifest().segments.size(), (12 - final_start.value()) / 6);
+  EXPECT_EQ(std::ssize(world.manifest().segments), (12 - final_start.value()) / 6);
 }
 
 struct TieringCrash : ::testing::TestWithParam<Work> {

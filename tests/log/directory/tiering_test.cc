@@ -25,8 +25,8 @@ struct Tiering : ::testing::Test, test::TieredDirectory {
     write_plain(10);
     ASSERT_TRUE(succeeds(tier()));
   }
-  Status alter(const TopicConfig& set) { return log->alter_topic(kLines.topic, set, {}); }
-  double metric(const std::string& name) {
+  Status alter(const TopicConfig& set) const { return log->alter_topic(kLines.topic, set, {}); }
+  double metric(const std::string& name) const {
     std::vector<MetricSample> samples;
     log->tiering().collect(samples);
     const auto found = std::ranges::find(samples, name, &MetricSample::name);
@@ -45,7 +45,7 @@ std::size_t count_of(const std::string& text, std::string_view part) {
 TEST_F(Tiering, ClosedSegmentsLeaveTheDiskAndStayReadable) {
   start_with_topic();
   write_plain(10);
-  ASSERT_EQ(written.begin()->second.size(), kBatchBytes);
+  ASSERT_EQ(std::ssize(written.begin()->second), kBatchBytes);
   EXPECT_EQ(view()->tier_offsets().last_tiered, kNoOffset);
   EXPECT_EQ(view()->tier_offsets().first_pending, Offset(0));
   ASSERT_TRUE(succeeds(tier()));
@@ -57,7 +57,7 @@ TEST_F(Tiering, ClosedSegmentsLeaveTheDiskAndStayReadable) {
   EXPECT_EQ(fetch(Offset(7))->log_start, Offset(0));
   EXPECT_EQ(fetch(Offset(21)).error().code(), Errc::kOffsetOutOfRange);
   EXPECT_EQ(log->tombstone_horizon(partition()), Offset(0));
-  EXPECT_EQ(metric("weir_tiered_bytes"), 9 * kBatchBytes);
+  EXPECT_EQ(metric("weir_tiered_bytes"), 9.0 * kBatchBytes);
 
   const std::uint64_t calls = bucket.calls();
   ASSERT_TRUE(succeeds(tier()));
@@ -275,7 +275,7 @@ TEST_F(Tiering, AnOutageKeepsTheOnlyCopyAndIsReportedOnce) {
   EXPECT_EQ(fetch(Offset(0)).error().code(), Errc::kUnavailable);
   EXPECT_THAT(log->tiering().problems(), HasSubstr("connection refused"));
   EXPECT_EQ(metric("weir_tiered_bucket_up"), 0);
-  EXPECT_EQ(metric("weir_tiered_upload_lag_bytes"), 9 * kBatchBytes);
+  EXPECT_EQ(metric("weir_tiered_upload_lag_bytes"), 9.0 * kBatchBytes);
 
   EmbeddedSource source(*log, {});
   ASSERT_TRUE(succeeds(source.assign({kLines})));
