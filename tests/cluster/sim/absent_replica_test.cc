@@ -40,7 +40,7 @@ void hide_old_records(Scenario& run) {
     auto request = envelope.as<protocol::ReplicaFetchRequest>();
     if (request && envelope.from.id == kAway) {
       for (auto& partition : request->partitions) {
-        if (partition.topic_id == topic_id) {
+        if (partition.topic_id == topic_id && !partition.is_validated) {
           partition.last_epoch = -1;
           partition.log_start = partition.high_watermark = partition.log_end;
         }
