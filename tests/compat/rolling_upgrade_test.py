@@ -64,6 +64,17 @@ class RollingUpgrade(replication_test.Replication):
     def make_cluster(self, folder):
         return MixedNodes(folder, self.old_program)
 
+    def wait_until(self, condition):
+        """Tells a lagging group from a hanging transaction and from lost records."""
+        try:
+            super().wait_until(condition)
+        except AssertionError as error:
+            state = [self.cluster.run("group", "describe", group).stdout for group in ("shop", "shop-number")]
+            state += [f"{topic} {level}: {len(self.weir('consume', topic, '--isolation-level', level, check=False))}"
+                      for topic in ("events", "sales", "numbered") for level in ("read_committed", "read_uncommitted")]
+            state.append(self.cluster.run("cluster", "status").stdout)
+            raise AssertionError("\n".join([str(error), *state])) from None
+
     def restart(self, node, old, crashes=False):
         self.feed()
         (self.cluster.kill if crashes else self.cluster.stop)(node)
@@ -93,7 +104,7 @@ class RollingUpgrade(replication_test.Replication):
         cluster.stop(first)
         cluster.old.add(first)
         cluster.start(first)
-        self.assertEqual(cluster.processes[first].wait(served.TIMEOUT), 1)
+        self.assertEqual(cluster.processes[first].wait(served.TIMEOUT), 2)
         self.assertIn("run the same release as the other nodes", (self.folder / f"node-{first}.out").read_text())
         cluster.old.clear()
         cluster.start(first)
