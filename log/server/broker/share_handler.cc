@@ -59,6 +59,14 @@ Outcome check_share_request(const Request& request, const Call& call, const Topo
   }
 }
 
+void append_acknowledgement(std::vector<Acknowledgement>& all, const Acknowledgement& next) {
+  if (!all.empty() && all.back().type == next.type && all.back().last.next() == next.first) {
+    all.back().last = next.last;
+  } else {
+    all.push_back(next);
+  }
+}
+
 // Offsets of the same type become one range. nullopt: the batches are malformed.
 template <class Batch>
 std::optional<std::vector<Acknowledgement>> acknowledgements_in(const std::vector<Batch>& batches) {
@@ -77,11 +85,7 @@ std::optional<std::vector<Acknowledgement>> acknowledgements_in(const std::vecto
       if (type < AcknowledgeType::kGap || type > AcknowledgeType::kRenew) {
         return std::nullopt;
       }
-      if (!all.empty() && all.back().type == type && all.back().last.next() == first) {
-        all.back().last = last;
-      } else {
-        all.push_back({first, last, type});
-      }
+      append_acknowledgement(all, {first, last, type});
     }
   }
   return all;

@@ -137,14 +137,18 @@ std::size_t ShareReader::bytes_to_read(const ShareSource& source, int round) con
 }
 
 std::int16_t ShareReader::read(const ShareSource& source, Fetched& fetched) {
+  const std::int16_t code = read_rounds(source, fetched);
+  return fetched.acquired_records.empty() ? code : error::kNone;
+}
+
+std::int16_t ShareReader::read_rounds(const ShareSource& source, Fetched& fetched) {
   constexpr int kReadsMax = 8;  // then the other connections get the thread
   Offset delivered_end(0);
   for (int round = 0; round < kReadsMax; ++round) {
     const Next next = locate(source);
-    const bool is_empty = fetched.acquired_records.empty();
     // The batches of a response ascend, even if a lower record has just been released.
     if (!next.from || *next.from < delivered_end || is_full()) {
-      return is_empty ? next.code : error::kNone;
+      return next.code;
     }
     const std::size_t limit = bytes_to_read(source, round);
     Result<FetchResult> found = source.replica.log->read(*next.from, limit, isolation_);
@@ -152,7 +156,7 @@ std::int16_t ShareReader::read(const ShareSource& source, Fetched& fetched) {
       continue;  // the log start has just moved
     }
     if (!found.ok()) {
-      return is_empty ? share_read_code(source.replica, found.error()) : error::kNone;
+      return share_read_code(source.replica, found.error());
     }
     if (found->batches.empty() ||
         (bytes_ > 0 && bytes_ + found->batches.front().bytes.bytes.size() > bytes_max_)) {

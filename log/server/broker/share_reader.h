@@ -45,6 +45,7 @@ class ShareReader {
   Next locate(const ShareSource& source);
   Status choose_start(const ShareSource& source, const PartitionOffsets& offsets) const;
   std::size_t bytes_to_read(const ShareSource& source, int round) const;
+  std::int16_t read_rounds(const ShareSource& source, Fetched& fetched);
   bool take(const ShareSource& source, Offset from, FetchResult& found, Fetched& fetched);
 
   const GroupSettings& settings_;
