@@ -97,6 +97,7 @@ Status RestoredFiles::write_partitions(const BackupStore& store) {
 
 std::vector<BackedUpLog> RestoredFiles::local_logs() const {
   std::vector<BackedUpLog> logs;
+  logs.reserve(manifest_.logs.size());
   for (const BackedUpLog& log : manifest_.logs) {
     const auto tiered = tiered_.partitions.find({log.topic_id, log.name.partition});
     logs.push_back({log.name, log.topic_id, log.leader_epoch,

@@ -17,11 +17,11 @@ namespace weir::log::backup {
 class SegmentRestorer {
  public:
   // `tiering` may be null.
-  SegmentRestorer(FileSystem& files, std::string folder, PartitionSettings settings,
+  SegmentRestorer(FileSystem& files, std::string folder, const PartitionSettings& settings,
                   std::unique_ptr<TieringRestorer> tiering)
       : files_(files),
         folder_(std::move(folder)),
-        settings_(std::move(settings)),
+        settings_(settings),
         tiering_(std::move(tiering)) {}
 
   Status begin(const BackedUpLog& log);

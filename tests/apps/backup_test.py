@@ -15,7 +15,7 @@ from support import BIN, TIMEOUT, Case, expected_table, log_bytes, table, wait_u
 
 WEIR = os.path.join(BIN, "weir")
 CHAT = ("--quiet", "-o", "json", "--guarantee", "exactly_once_v2", "--sessions", "50", "--fail-rate", "0.1",
-        "--back-off-ms", "1", "--partitions", "4")
+        "--nonsense-rate", "0", "--attempts", "100", "--back-off-ms", "1", "--partitions", "4")
 
 
 class BackupCase(Case):
@@ -136,8 +136,7 @@ class Directory(BackupCase):
 
 class Cluster(BackupCase):
     def test_three_lost_nodes_become_three_nodes_again(self):
-        nodes = Nodes(self.folder, WEIR, settings={"offsets.topic.num.partitions": 2,
-                                                   "transaction.state.log.num.partitions": 2})
+        nodes = Nodes(self.folder, WEIR)
         self.location = ["--bootstrap-server", nodes.bootstrap, "--state-dir", os.path.join(self.folder, "state")]
         with nodes:
             chat = self.back_up_running_chat(nodes.data(1))

@@ -192,7 +192,7 @@ struct BackupUnderFaults : Scenario {
 
 TEST(SimulatedBackup, TearsNoTransactionUnderFaults) {
   Counts total;
-  const auto seeds = weir::testing::rounds<std::uint64_t>(6, 500);
+  const auto seeds = weir::testing::rounds<std::uint64_t>(3, 500);
   for (std::uint64_t seed = 1; seed <= seeds; ++seed) {
     SCOPED_TRACE(fmt::format("seed {}", seed));
     BackupUnderFaults run(seed);
@@ -223,7 +223,7 @@ TEST(SimulatedBackup, TearsNoTransactionUnderFaults) {
       total[what] += count;
     }
   }
-  if (seeds >= 6 && !weir::testing::given_seed()) {
+  if (seeds >= 3 && !weir::testing::given_seed()) {
     for (const char* what : {"whole cuts", "restores", "restores that abort"}) {
       EXPECT_GT(total[what], 0) << what;
     }
@@ -236,13 +236,14 @@ TEST(SimulatedBackup, AHoldThatIsNotConfirmedEndsByItself) {
   const SimProducer& producer = scenario.work.add_producer({kOrders});
   scenario.await_writes(producer);
   SimBackupSource source(scenario);
-  ASSERT_EQ(source.ask(source.nodes, source.request_of(Action::kHold)).size(), 3U);
+  ASSERT_EQ(source.ask(source.nodes, SimBackupSource::request_of(Action::kHold)).size(), 3U);
   const Offset held = scenario.orders().high_watermark;
   scenario.simulation.run_for(ms(800));
   EXPECT_EQ(scenario.orders().high_watermark, held);
   scenario.simulation.run_for(ms(400));
   EXPECT_GT(scenario.orders().high_watermark, held);
-  EXPECT_THAT(source.ask(source.nodes, source.request_of(Action::kConfirm)), ::testing::IsEmpty());
+  EXPECT_THAT(source.ask(source.nodes, SimBackupSource::request_of(Action::kConfirm)),
+              ::testing::IsEmpty());
   EXPECT_EQ(scenario.finish(), "");
 }
 

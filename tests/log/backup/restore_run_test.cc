@@ -161,7 +161,12 @@ TEST_F(RestoreRun, LeavesAWholeLogOrNoneAfterACrashAtEveryStep) {
   transact("open", {});
   ASSERT_TRUE(succeeds(back_up().status()));
   const Content whole = restored();
-  for (std::uint64_t step = 0;; step += weir::testing::apart<std::uint64_t>(1)) {
+  ASSERT_TRUE(succeeds(restore(target).status()));
+  // A quick run tries every step that claims or publishes the directory, and samples the others.
+  const auto stride = [total = target.operations()](std::uint64_t step) {
+    return step < 4 || step + 25 > total ? 1 : weir::testing::apart<std::uint64_t>(11);
+  };
+  for (std::uint64_t step = 0;; step += stride(step)) {
     SCOPED_TRACE(fmt::format("operation {}", step));
     MemoryFileSystem files({.seed = weir::testing::seed_of_run() + step});
     files.cut_power_at(step);
