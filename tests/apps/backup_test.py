@@ -106,6 +106,7 @@ class Directory(BackupCase):
             self.assertEqual(count(application), expected_table(b"kept words\n" + b"later words\n" * 20))
 
     def test_timer_list_verify_and_mistakes(self):
+        self.location = ["--data", os.path.relpath(self.data)]
         self.assert_fails(3, "not a Weir data directory", arguments=("backup", "--to", self.url))
         self.assert_fails(3, "has no complete backup", arguments=("restore", "--from", self.url))
         self.assert_fails(2, "--to is required", arguments=("backup",))

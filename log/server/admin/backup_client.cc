@@ -28,7 +28,7 @@ Result<BackupResult> back_up_cluster(const std::string& bootstrap_servers,
 Result<BackupResult> back_up_directory(const std::string& path, ObjectStore& store,
                                        const BackupOptions& options) {
   admin::RemoteBackupSource source(
-      {std::string(admin::kUnixScheme) + join_path(path, kAttachSocket)}, {},
+      {std::string(admin::Channel::kUnixPrefix) + join_path(path, kAttachSocket)}, {},
       std::chrono::seconds(60));
   return backup::run_backup(source, store, options);
 }

@@ -13,7 +13,7 @@ namespace weir::log::admin {
 // Threading: confined to its owner. It uses a thread for each node during a cut.
 class RemoteBackupSource final : public backup::BackupSource {
  public:
-  // `addresses` are bootstrap servers, or one kUnixScheme and path.
+  // `addresses` are bootstrap servers, or one Channel::kUnixPrefix and path.
   RemoteBackupSource(std::vector<std::string> addresses, ClientSecurity security, Duration timeout)
       : addresses_(std::move(addresses)), security_(std::move(security)), timeout_(timeout) {}
 
