@@ -129,15 +129,6 @@ Result<std::unique_ptr<Channel>> Channel::connect(const std::string& address, co
     }
     return std::unique_ptr<Channel>(new Channel(std::move(local)));
   }
-  if (address.starts_with(kUnixScheme)) {
-    Descriptor local(kafka::open_unix_socket());
-    const std::string path = address.substr(kUnixScheme.size());
-    if (const int failure =
-            local.is_open() ? kafka::connect_unix_socket(local.get(), path) : errno) {
-      return socket_error(failure);
-    }
-    return std::unique_ptr<Channel>(new Channel(std::move(local)));
-  }
   const std::size_t colon = address.rfind(':');
   std::string host = address.substr(0, colon);
   std::erase_if(host, [](char c) { return c == '[' || c == ']'; });

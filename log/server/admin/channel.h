@@ -12,9 +12,6 @@ namespace weir::log::admin {
 
 using kafka::Deadline;
 
-// An address that starts with it is the path of a Unix socket.
-inline constexpr std::string_view kUnixScheme = "unix://";
-
 // A TCP connection, optionally with TLS, whose calls block until a deadline.
 // Threading: confined to one thread at a time.
 // Errors: kUnavailable, kTimedOut; kUnauthorized if the TLS handshake fails.
