@@ -36,12 +36,12 @@ struct ApiCoverage {
 // copy it again.
 constexpr ApiCoverage kWritesOffsets{.fixed_bytes = kKiB * 16 * 32 * kPartitions};
 
-// Has no users of its own, and takes the salted password for both keys.
+// Has no users of its own, and takes the start of the salted password for both keys.
 struct PlainCredentials final : CredentialSource {
   Result<ScramCredentials> file_users() const override { return ScramCredentials(); }
   Status derive_keys(std::string_view salted_password,
                      ScramMetadataRecord& credential) const override {
-    credential.stored_key = salted_password;
+    credential.stored_key = salted_password.substr(0, 32);
     credential.server_key = credential.stored_key;
     return {};
   }
