@@ -183,7 +183,8 @@ TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
   stoppable.set_stopped(true);
   for (int i = 0; i < 3; ++i) {
     const RawClient client(address);
-    client.send(request_bytes(protocol::HeartbeatRequest{std::string(9'000, 'g')}, 0));
+    // Its handler blocks on the clock.
+    client.send(request_bytes(protocol::InitProducerIdRequest{std::string(9'000, 't'), 60'000}, 0));
     ::shutdown(client.descriptor(), SHUT_WR);
     EXPECT_EQ(client.receive(), std::nullopt);
   }
