@@ -350,13 +350,12 @@ TransactionCoordinator::Verdict TransactionCoordinator::judge(const EndTransacti
   const bool retry_on_bump = raises_epoch &&
                              (is_complete(value.status) || is_decided(value.status)) &&
                              value.producer_epoch.value() == request.producer.epoch.value() + 1;
-  // In a decided transaction of version 2 the same epoch is that of the next one.
-  const bool valid =
-      raises_epoch && is_decided(value.status) ? retry_on_bump : same_epoch || retry_on_bump;
-  if (!valid && !retry_on_overflow) {
+  if (!same_epoch && !retry_on_bump && !retry_on_overflow) {
     return refused(TransactionCode::kProducerFenced, fenced(id, request.producer.epoch, value));
   }
-  if (entry.pending) {
+  // In a decided transaction of version 2 the same epoch is that of the next one, which its
+  // producer may abort before the markers of this one are written.
+  if (entry.pending || (raises_epoch && same_epoch && is_decided(value.status))) {
     return refused(TransactionCode::kConcurrentTransactions, busy(id, value));
   }
   return judge_state(request, entry, retry_on_bump || retry_on_overflow);

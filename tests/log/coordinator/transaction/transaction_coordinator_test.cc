@@ -219,6 +219,20 @@ TEST(TransactionCoordinator, OneTransitionAtATime) {
   EXPECT_EQ(world.end("tx", pair_of(0, 0), false).code, Code::kInvalidTxnState);
 }
 
+TEST(TransactionCoordinator, AnAbortOfTheNextTransactionWaitsForTheMarkers) {
+  ImmediateTransactions world;
+  world.init("tx");
+  world.add("tx", pair_of(0, 0), {kFirst});
+  world.markers_fail = true;
+  EXPECT_EQ(world.end("tx", pair_of(0, 0), true).producer, pair_of(0, 1));
+  EXPECT_EQ(world.end("tx", pair_of(0, 1), false).code, Code::kConcurrentTransactions);
+  world.markers_fail = false;
+  world.tick();
+
+  EXPECT_EQ(world.status("tx"), TransactionStatus::kCompleteCommit);
+  EXPECT_EQ(world.end("tx", pair_of(0, 1), false).producer, pair_of(0, 2));
+}
+
 TEST(TransactionCoordinator, MarkersThatFailAreWrittenAgainAtTheNextTick) {
   ImmediateTransactions world;
   world.init("tx");
