@@ -180,7 +180,11 @@ Duration MaintainedDirectory::check_offsets() {
 
 // Checkpoints stop last: the others write to the log, and may need the room that one frees.
 void MaintainedDirectory::stop_background() {
-  tiering_.reset();
+  {
+    static Mutex stopping;  // several threads may call close()
+    const MutexLock lock(stopping);
+    tiering_.reset();
+  }
   for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,
                                    &group_timers_, &checkpoints_}) {
     task->stop();

@@ -1,9 +1,36 @@
 #include "log/client/embedded/tiering_task.h"
 
+#include <weir/runtime/thread_annotations.h>
+
 #include <chrono>
 #include <utility>
 
 namespace weir::log {
+namespace {
+
+// A topic waiter can still be notified after its removal, when the task may be gone.
+class TieringWaker final : public Notifier {
+ public:
+  explicit TieringWaker(PeriodicTask& task) : Notifier([this] { wake_task(); }), task_(&task) {}
+
+  void detach() {
+    const MutexLock lock(task_mutex_);
+    task_ = nullptr;
+  }
+
+ private:
+  void wake_task() {
+    const MutexLock lock(task_mutex_);
+    if (task_ != nullptr) {
+      task_->wake();
+    }
+  }
+
+  Mutex task_mutex_;
+  PeriodicTask* task_ WEIR_GUARDED_BY(task_mutex_);
+};
+
+}  // namespace
 
 TieringTask::TieringTask(LogDirectory& directory, Executor& executor,
                          std::function<bool()> is_paused)
@@ -11,7 +38,7 @@ TieringTask::TieringTask(LogDirectory& directory, Executor& executor,
       task_([this, waits = std::move(is_paused)]() -> Duration {
         return waits() ? std::chrono::milliseconds(100) : directory_.tiering().step();
       }),
-      topic_waiter_(std::make_shared<Notifier>([this] { task_.wake(); })) {
+      topic_waiter_(std::make_shared<TieringWaker>(task_)) {
   if (directory_.tiering().store_status().ok()) {
     thread_ = make_asio_executor(1);
     directory_.add_topic_waiter(topic_waiter_);
@@ -21,6 +48,7 @@ TieringTask::TieringTask(LogDirectory& directory, Executor& executor,
 
 TieringTask::~TieringTask() {
   directory_.remove_topic_waiter(topic_waiter_);
+  static_cast<TieringWaker&>(*topic_waiter_).detach();
   directory_.tiering().stop();
   task_.stop();
 }
