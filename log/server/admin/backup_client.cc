@@ -1,6 +1,8 @@
+#include "log/backup/backup_retry.h"
 #include "log/backup/backup_run.h"
 #include "log/server/admin/backup_source.h"
 #include "log/server/socket/attach_socket.h"
+#include "log/storage/remote/bucket.h"
 
 #include <weir/log/backup_client.h>
 
@@ -8,6 +10,18 @@
 #include <sstream>
 
 namespace weir::log {
+namespace {
+
+// Only a conditional write keeps two concurrent backups from completing under one id.
+Status check_backup_store(ObjectStore& store, const BackupTransferOptions& options) {
+  Rng rng(entropy_seed());
+  const Status checked =
+      backup::with_backoff(options, [&] { return check_conditional_writes(store, rng); });
+  // Credentials that cannot delete the probe suffice for a backup, which reports any other refusal.
+  return !checked.ok() && checked.error().code() == Errc::kUnauthorized ? Status() : checked;
+}
+
+}  // namespace
 
 Result<BackupResult> back_up_cluster(const std::string& bootstrap_servers,
                                      const KafkaOptions& client, ObjectStore& store,
@@ -22,6 +36,7 @@ Result<BackupResult> back_up_cluster(const std::string& bootstrap_servers,
     addresses.push_back(address);
   }
   admin::RemoteBackupSource source(std::move(addresses), std::move(security), config.api_timeout);
+  WEIR_TRY(check_backup_store(store, options.transfer));
   return backup::run_backup(source, store, options);
 }
 
@@ -30,6 +45,7 @@ Result<BackupResult> back_up_directory(const std::string& path, ObjectStore& sto
   admin::RemoteBackupSource source(
       {std::string(admin::Channel::kUnixPrefix) + join_path(path, kAttachSocket)}, {},
       std::chrono::seconds(60));
+  WEIR_TRY(check_backup_store(store, options.transfer));
   return backup::run_backup(source, store, options);
 }
 
