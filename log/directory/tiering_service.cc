@@ -117,6 +117,11 @@ Result<std::optional<Manifest>> TieringService::try_read_manifest(const Partitio
   const auto loaded =
       reader_->manifest({options.name, options.topic_id, Offset(0), *extent, waiter});
   if (loaded.ok()) {
+    // A manifest that would restart the log counts only after this cluster has claimed the bucket.
+    if ((*loaded)->manifest.tiered_end() > log.offsets().log_end &&
+        owner() != logs_.remote_offsets().snapshot().owner) {
+      return std::optional<Manifest>();
+    }
     return std::optional((*loaded)->manifest);
   }
   if (is_download_pending(loaded.error())) {

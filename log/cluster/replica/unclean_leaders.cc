@@ -4,11 +4,31 @@
 
 #include <weir/runtime/logger.h>
 
+#include <chrono>
 #include <utility>
 
 namespace weir::log {
+namespace {
 
-// The last leader returns after a crash with all that it has uploaded, so it need not wait.
+constexpr Duration kReturningLeaderWait = std::chrono::seconds(5);
+
+// Whether the log must restart at the tiered end.
+Result<bool> lacks_tiered_records(ReplicaLog& log, const Manifest& manifest, bool is_unclean) {
+  if (!is_unclean) {
+    // Records of a later epoch than the manifest's are not in the bucket, so they must stay.
+    const Offset end = log.offsets().log_end;
+    return end < manifest.tiered_end() &&
+           (end == Offset(0) || log.last_epoch() <= manifest.leader_epoch);
+  }
+  const Result<bool> continues = continues_manifest(log, manifest);
+  if (!continues.ok() && continues.error().code() != Errc::kCorrupt) {
+    return continues.error();  // a failed read is no reason to discard the log
+  }
+  return !continues.ok() || !*continues;
+}
+
+}  // namespace
+
 void UncleanLeaders::on_metadata(const Replica& replica, const PartitionImage& next) {
   const NodeId self = context_.id();
   const PartitionImage& last = replica.state();
@@ -18,12 +38,27 @@ void UncleanLeaders::on_metadata(const Replica& replica, const PartitionImage& n
     }
     return;
   }
-  if (last.leader != self && next.isr.size() == 1 && !has_node(last.isr, self) &&
-      !has_node(last.elr, self) && !has_node(last.last_known_elr, self)) {
+  if (next.isr.size() != 1) {
+    return;
+  }
+  const bool is_elected = last.leader != self && !has_node(last.isr, self);
+  const bool is_unclean =
+      is_elected && !has_node(last.elr, self) && !has_node(last.last_known_elr, self);
+  // The election may have preceded the first metadata that this process sees.
+  const bool is_starting = replica.view() == nullptr && last.leader_epoch == next.leader_epoch &&
+                           next.leader_epoch > LeaderEpoch(0);
+  if (is_unclean) {
+    WEIR_WARN(
+        "this node leads although it was not in sync; if it lacks records, share groups that had "
+        "passed them skip as many new ones, so reset their offsets partition={} leader_epoch={}",
+        replica.name().to_string(), next.leader_epoch.value());
+  }
+  if (is_unclean || ((is_elected || is_starting) && !waiting_.contains(replica.key()))) {
     waiting_[replica.key()] = {std::make_shared<std::function<void()>>(
-        [this, queue = context_.replication, key = replica.key()] {
-          queue.post([this, key] { retry_(key); });
-        })};
+                                   [this, queue = context_.replication, key = replica.key()] {
+                                     queue.post([this, key] { retry_(key); });
+                                   }),
+                               is_unclean};
   }
 }
 
@@ -32,12 +67,18 @@ bool UncleanLeaders::admit(const Replica& replica) {
   if (found == waiting_.end() || replica.state().leader != context_.id()) {
     return true;
   }
-  const Result<bool> is_done = reconcile(replica, found->second);
+  const Result<std::shared_ptr<ReplicaLog>> opened =
+      context_.directory.replica_store().open(replica.name(), replica.key().topic_id);
+  if (!opened.ok()) {
+    replicas_.fail_if_fatal(opened.error());
+    return true;  // taking the role reports the error
+  }
+  const Result<bool> is_done = reconcile(replica, **opened, found->second);
   if (!is_done.ok()) {
     replicas_.fail_if_fatal(is_done.error());
     if (!std::exchange(found->second.is_logged, true)) {
       WEIR_WARN(
-          "after an unclean election, the partition is offline until its manifest can be read "
+          "the new leader may lack tiered records, so it is offline until it can read the manifest "
           "partition={} error=\"{}\"",
           replica.name().to_string(), is_done.error().message());
     }
@@ -49,22 +90,33 @@ bool UncleanLeaders::admit(const Replica& replica) {
   return *is_done;
 }
 
-Result<bool> UncleanLeaders::reconcile(const Replica& replica, Waiting& waiting) {
-  LogDirectory& directory = context_.directory;
-  const Result<std::shared_ptr<ReplicaLog>> opened =
-      directory.replica_store().open(replica.name(), replica.key().topic_id);
-  if (!opened.ok() || !(*opened)->settings().cleanup.is_tiered) {
-    return true;  // taking the role reports the error
+Result<bool> UncleanLeaders::reconcile(const Replica& replica, ReplicaLog& log, Waiting& waiting) {
+  if (!log.settings().cleanup.is_tiered) {
+    return true;
   }
-  ReplicaLog& log = **opened;
-  WEIR_TRY_ASSIGN(const std::optional<Manifest> manifest,
-                  directory.tiering().try_read_manifest(
-                      log, !std::exchange(waiting.has_asked, true), waiting.waiter));
-  if (!manifest) {
-    return false;
+  const MonotonicTime now = context_.clock.monotonic();
+  const bool is_first = !waiting.first_asked;
+  const MonotonicTime first_asked = waiting.first_asked.value_or(now);
+  waiting.first_asked = first_asked;
+  const Result<std::optional<Manifest>> read =
+      context_.directory.tiering().try_read_manifest(log, is_first, waiting.waiter);
+  if (!read.ok() || !*read) {
+    const bool has_records = log.offsets().log_end > Offset(0);
+    const bool gives_up = read.ok() ? has_records && now >= first_asked + kReturningLeaderWait
+                                    : has_records || !is_retriable(read.error().code());
+    if (waiting.is_unclean || !gives_up) {
+      WEIR_TRY(read.status());
+      return false;
+    }
+    WEIR_WARN(
+        "the only in-sync replica cannot read the manifest and leads without it; if it has lost "
+        "records, it reuses tiered offsets, which /health reports later partition={} log_end={}",
+        replica.name().to_string(), log.offsets().log_end.value());
+    return true;
   }
-  const Result<bool> continues = continues_manifest(log, *manifest);
-  if (continues.ok() && *continues) {
+  const std::optional<Manifest>& manifest = *read;
+  WEIR_TRY_ASSIGN(const bool is_behind, lacks_tiered_records(log, *manifest, waiting.is_unclean));
+  if (!is_behind) {
     return true;
   }
   WEIR_TRY(replicas_.check_unreserved(log));

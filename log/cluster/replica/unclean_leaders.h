@@ -11,6 +11,9 @@ namespace weir::log {
 // manifest. If its log lacks tiered records, it restarts at the tiered end, so that their offsets
 // are not used again.
 //
+// A former leader that returns alone may be such a winner after a restart, or may have lost its
+// disk. It is checked too, but waits out an outage of the bucket only if its log is empty.
+//
 // Threading: confined to NodeContext::replication.
 class UncleanLeaders {
  public:
@@ -28,11 +31,12 @@ class UncleanLeaders {
  private:
   struct Waiting {
     RemoteWaiter waiter;
-    bool has_asked = false;
+    bool is_unclean = false;
+    std::optional<MonotonicTime> first_asked = {};
     bool is_logged = false;
   };
 
-  Result<bool> reconcile(const Replica& replica, Waiting& waiting);
+  Result<bool> reconcile(const Replica& replica, ReplicaLog& log, Waiting& waiting);
 
   NodeContext& context_;
   ReplicaSet& replicas_;
