@@ -174,7 +174,8 @@ Status Checkpointer::delete_records(Partition& partition, Offset before) {
   const std::shared_ptr<RemoteExtent> extent = logs_.remote_offsets().extent(partition);
   if (before >= Offset(0) && before <= at.high_watermark && partition.health().ok() &&
       !context_.options.read_only) {
-    if (partition.settings().cleanup.is_tiered) {
+    // If wal/remote-offsets was lost, the bucket may have records from `before` to the local start.
+    if (partition.settings().cleanup.is_tiered && before >= at.log_start) {
       extent->initialize({at.log_start, at.log_start});
     }
     if (extent->raise_log_start(before)) {

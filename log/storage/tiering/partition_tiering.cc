@@ -284,6 +284,12 @@ Status PartitionTiering::accept(const Manifest& manifest) {
                     name, context_.store.url(), manifest.tiered_end().value()));
   }
   const bool is_adjacent = manifest.tiered_end() >= local_start;
+  if (!extent_->get() && is_adjacent && manifest.log_start < local_start) {
+    WEIR_WARN(
+        "the log start is restored from the bucket; consumers and share groups that used the local "
+        "start meanwhile have skipped records partition={} log_start={} local_start={}",
+        name, manifest.log_start.value(), local_start.value());
+  }
   extent_->initialize({is_adjacent ? manifest.log_start : local_start, manifest.tiered_end()});
   extent_->raise_log_start(manifest.log_start);
   if (!is_adjacent && log_start() < local_start) {

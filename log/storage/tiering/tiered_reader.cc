@@ -184,6 +184,12 @@ Result<std::optional<Offset>> TieredReader::find_time(const Log& log, Timestamp 
 }
 
 Result<std::shared_ptr<const ManifestCache::Loaded>> TieredReader::manifest(const Log& log) {
+  {
+    const MutexLock lock(mutex_);
+    if (!is_stopped_ && !store_.ok()) {
+      return store_.error();  // not an outage, so the caller does not wait
+    }
+  }
   WEIR_TRY_ASSIGN(const std::shared_ptr<Session> session, begin(log));
   return load(*session, log);
 }

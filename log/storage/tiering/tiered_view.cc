@@ -3,6 +3,8 @@
 #include "log/storage/partition/missing_offsets.h"
 #include "log/storage/segment/segment.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -57,7 +59,26 @@ Result<FetchResult> TieredView::read_local(Offset from, std::size_t bytes_max,
 Result<FetchResult> TieredView::read(Offset from, std::size_t bytes_max, FetchIsolation isolation) {
   Result<FetchResult> result = read_local(from, bytes_max, isolation);
   if (result.ok() || result.error().code() != Errc::kOffsetOutOfRange ||
-      isolation == FetchIsolation::kLogEnd || !extent_->get()) {
+      isolation == FetchIsolation::kLogEnd) {
+    return result;
+  }
+  if (!extent_->get()) {
+    const Offset local_start = local_->offsets().log_start;
+    if (!settings().cleanup.is_tiered || from < Offset(0) || from >= local_start) {
+      return result;
+    }
+    // wal/remote-offsets may have been lost. A consumer must not be reset past tiered records.
+    const auto loaded = reader_->manifest(remote_log(local_start));
+    if (!loaded.ok() && is_retriable(loaded.error().code())) {
+      return loaded.error();
+    }
+    if (loaded.ok() && from >= (*loaded)->manifest.log_start &&
+        from < (*loaded)->manifest.tiered_end()) {
+      return Error(Errc::kUnavailable,
+                   fmt::format("offset {} of {} is in the bucket, whose manifest the log has not "
+                               "accepted yet; retry, and see /health if this lasts",
+                               from.value(), options().name.to_string()));
+    }
     return result;
   }
   result = read_tiered(from, bytes_max, isolation);

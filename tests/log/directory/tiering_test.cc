@@ -412,6 +412,8 @@ TEST_F(Tiering, ALostOffsetsFileIsRebuiltFromTheBucket) {
               HasSubstr("remove the file"));
   ASSERT_TRUE(succeeds(disk.remove_file("data/wal/remote-offsets")));
   start();
+  EXPECT_TRUE(is_retriable(view()->read(Offset(5), 1).error().code())) << "no consumer is reset";
+  ASSERT_TRUE(succeeds(log->delete_records(kLines, Offset(0))));
   ASSERT_TRUE(succeeds(tier()));
   EXPECT_TRUE(has_all_from(Offset(0)));
 }
