@@ -76,7 +76,7 @@ Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,
     for (const std::string& transaction : report.transactions) {
       say("{}: {}: {}\n", program, name.to_string(), transaction);
     }
-    if (!quiet && stored.is_bucket()) {
+    if (stored.is_bucket()) {  // even if quiet, because the topic has more records than were read
       print_bucket_extent(program, report);
     } else if (!quiet) {
       print_extent(program, report, stored.may_be_in_use());

@@ -22,7 +22,7 @@ void report_lost(const char* program, const TopicPartition& name, const log::Los
                  StoredLosses& losses);
 
 // Says on stderr what is odd about the folder and, a line each, what these partitions of it lost.
-// Reads them through if that was not done yet. `quiet`: losses only.
+// Reads them through if that was not done yet. `quiet`: only losses and the ends of a bucket.
 Result<StoredLosses> report_stored(const char* program, log::StoredLog& stored,
                                    const std::vector<TopicPartition>& partitions, bool quiet);
 
