@@ -64,7 +64,7 @@ def fill(broker: Broker, topic: str, count: int) -> None:
 
 
 def measure(command: list[str], port: int, records: int) -> dict[str, float]:
-    figures = {}
+    figures: dict[str, float] = {}
     with started(command, port) as (broker, _):
         fill(broker, "jobs", records)
         Drain(broker, "jobs", "warm-up").run(4, records)

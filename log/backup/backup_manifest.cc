@@ -72,7 +72,7 @@ class ManifestReader {
     manifest.time = number(member(root, "time"), 0, INT64_MAX);
     manifest.source = text(member(root, "source"));
     manifest.metadata = read_object(member(root, "metadata"));
-    for (const Json& entry : array(member(root, "partitions"))) {
+    for (const Json& entry : array(root, "partitions")) {
       BackedUpLog log = read_log(entry);
       require(manifest.logs.empty() || manifest.logs.back().name < log.name,
               "its partitions are not sorted");
@@ -98,7 +98,7 @@ class ManifestReader {
     log.end = offset(member(entry, "endOffset"));
     log.tombstone_horizon = offset(member(entry, "tombstoneHorizon"));
     Offset covered = log.log_start;
-    for (const Json& items : array(member(entry, "chunks"))) {
+    for (const Json& items : array(entry, "chunks")) {
       Chunk chunk = read_chunk(items);
       require((log.chunks.empty() ? chunk.from <= covered : chunk.from == covered) &&
                   chunk.end > covered,
@@ -137,7 +137,8 @@ class ManifestReader {
   const Json& item(const Json& items, std::size_t index) const {
     return items.is_array() && index < items.size() ? items[index] : none_;
   }
-  const Json& array(const Json& value) {
+  const Json& array(const Json& object, const char* name) {
+    const Json& value = member(object, name);
     return require(value.is_array(), "an array is missing") ? value : none_;
   }
   std::string text(const Json& value) {

@@ -9,9 +9,9 @@
 
 namespace weir::log::backup {
 
-void PinnedCut::add(LogDirectory& directory, std::shared_ptr<PartitionView> view) {
+void PinnedCut::add(LogDirectory& directory, const std::shared_ptr<PartitionView>& view) {
   const PartitionKey key{view->options().topic_id, view->options().name.partition};
-  PinnedLog& log = logs_.try_emplace(key, std::move(view)).first->second;
+  PinnedLog& log = logs_.try_emplace(key, view).first->second;
   log.set_compaction(directory.compaction_state(key));
 }
 

@@ -28,7 +28,7 @@ class PinnedCut {
   PinnedCut& operator=(const PinnedCut&) = delete;
 
   // Does no I/O. Requires: as PinnedLog().
-  void add(LogDirectory& directory, std::shared_ptr<PartitionView> view);
+  void add(LogDirectory& directory, const std::shared_ptr<PartitionView>& view);
   void set_metadata(std::vector<MetadataRecord> records) { metadata_ = std::move(records); }
   // The fields that describe the node.
   NodeReport& report() { return report_; }

@@ -95,10 +95,10 @@ Result<BackupManifest> BackupStore::read_manifest(std::optional<std::uint64_t> i
 }
 
 Status BackupStore::commit(const BackupManifest& manifest) const {
-  const Error overtaken(Errc::kExists,
-                        fmt::format("another backup to {} was completed while this one ran, so "
-                                    "this one is dropped; run one `weir backup` at a time",
-                                    url()));
+  Error overtaken(Errc::kExists,
+                  fmt::format("another backup to {} was completed while this one ran, so "
+                              "this one is dropped; run one `weir backup` at a time",
+                              url()));
   WEIR_TRY_ASSIGN(const std::vector<std::uint64_t> before, ids());
   if (!before.empty() && before.back() >= manifest.id) {
     return overtaken;

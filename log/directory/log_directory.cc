@@ -92,7 +92,7 @@ Status LogDirectory::delete_records(const TopicPartition& name, Offset before) {
 Status LogDirectory::clean_now() {
   WEIR_TRY(context_.check_writable("clean the log"));
   WEIR_TRY(checkpoint());
-  const Status tiered = tiering_.run_now();
+  Status tiered = tiering_.run_now();
   const ReaderGate::Reading admitted = replica_store_.admit_background_step();
   WEIR_TRY(cleaning_.cleaner().clean_now());
   return tiered;

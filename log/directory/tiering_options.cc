@@ -7,7 +7,7 @@ namespace weir::log {
 std::span<const Property<TieringOptions>> tiering_properties() {
   using Row = Property<TieringOptions>;
   constexpr std::int64_t kIntervalMsMax = 365LL * 86'400'000;
-  static const std::array kRows{
+  static const std::array rows{
       Row{.name = "remote.log.manager.task.interval.ms",
           .member = &TieringOptions::task_interval_ms,
           .min = 1,
@@ -26,7 +26,7 @@ std::span<const Property<TieringOptions>> tiering_properties() {
           .member = &TieringOptions::url,
           .doc = "Where tiered topics keep closed segments: s3://BUCKET/PREFIX or file://PATH."},
   };
-  return kRows;
+  return rows;
 }
 
 }  // namespace weir::log

@@ -98,7 +98,7 @@ class HttpPool::Connection {
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &receiver);
     curl_multi_add_handle(multi_.get(), curl);
-    const Status done = transfer(request, cancelled);
+    Status done = transfer(request, cancelled);
     CurlLong status = 0;
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     receiver.response.status = static_cast<int>(status);
@@ -107,7 +107,7 @@ class HttpPool::Connection {
     receiver.response.bucket_region = header("x-amz-bucket-region");
     curl_multi_remove_handle(multi_.get(), curl);
     curl_easy_reset(curl);
-    WEIR_TRY(done);
+    WEIR_TRY(std::move(done));
     return std::move(receiver.response);
   }
 

@@ -73,12 +73,16 @@ KnownCode classify_status(int status, bool is_s3_error) {
               : "check that the endpoint is an S3 server, and whether it uses http or https"};
 }
 
+bool is_success_of(const S3Request& request, int status) {
+  return status / 100 == 2 || (status == 416 && request.headers.contains("range"));
+}
+
 }  // namespace
 
 Status check_response(const S3Request& request, const HttpResponse& response,
                       const S3Config& config, const Credentials& credentials) {
   const int status = response.status;
-  const bool is_success = status / 100 == 2 || (status == 416 && request.headers.contains("range"));
+  const bool is_success = is_success_of(request, status);
   // The completion of a multipart upload can fail after its status was sent.
   if (is_success && request.method != "POST") {
     return {};

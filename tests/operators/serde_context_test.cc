@@ -223,7 +223,7 @@ TEST_F(SerdeContextApp, AnOlderRecordDoesNotRestoreADeletedGlobalKeyAfterARestar
     EXPECT_TRUE(start(builder).ok());
     drain();
     const auto row = app_->store(KvStore<Tag, Tag>{"all"}).get(Tag{"k"}).value();
-    EXPECT_TRUE(app_->stop().ok());
+    EXPECT_TRUE(app_->stop(std::chrono::seconds(10)).ok());
     app_.reset();
     return row;
   };

@@ -119,7 +119,7 @@ TEST(S3Xml, SurvivesDamageAndRefusesEntities) {
   std::string deep = "<A/>";
   for (int depth = 1; depth < 20; ++depth) {
     EXPECT_EQ(parse_xml(deep).has_value(), depth <= 16);
-    deep = "<A>" + deep + "</A>";
+    deep.insert(0, "<A>").append("</A>");
   }
   Rng rng(1);
   for (int round = 0; round < 2000; ++round) {

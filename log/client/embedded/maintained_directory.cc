@@ -181,8 +181,7 @@ Duration MaintainedDirectory::check_offsets() {
 // Checkpoints stop last: the others write to the log, and may need the room that one frees.
 void MaintainedDirectory::stop_background() {
   {
-    static Mutex stopping;  // several threads may call close()
-    const MutexLock lock(stopping);
+    const MutexLock lock(tiering_stop_mutex_);
     tiering_.reset();
   }
   for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,

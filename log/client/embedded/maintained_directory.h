@@ -60,6 +60,7 @@ class MaintainedDirectory {
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
   PeriodicTask group_timers_{[this] { return run_coordinators(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};
+  Mutex tiering_stop_mutex_;  // several threads may call close()
   std::optional<TieringTask> tiering_;
 
   // Destroyed first: until it is gone it may ask for a checkpoint.

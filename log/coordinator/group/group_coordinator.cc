@@ -410,6 +410,7 @@ GroupSnapshot GroupCoordinator::snapshot(const std::string& group_id) const {
 
 std::vector<std::string> GroupCoordinator::groups() const {
   std::vector<std::string> ids;
+  ids.reserve(groups_.size());
   for (const auto& [group, known] : groups_) {
     ids.push_back(group);
   }

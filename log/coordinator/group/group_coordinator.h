@@ -56,7 +56,7 @@ struct GroupSnapshot {
 // Threading: confined to its owner.
 class GroupCoordinator {
  public:
-  explicit GroupCoordinator(const GroupConfig& config) : config_(config) {}
+  explicit GroupCoordinator(GroupConfig config) : config_(std::move(config)) {}
 
   void join(const JoinGroupRequest& request, RequestToken token, GroupTime now, GroupEffects& out);
   void sync(const SyncGroupRequest& request, RequestToken token, GroupTime now, GroupEffects& out);

@@ -78,7 +78,7 @@ constexpr std::string_view kShareResetSetting = "share.auto.offset.reset";
 
 // Numbers have the range of their type here; the broker's bounds are checked separately.
 std::span<const GroupProperty> group_properties() {
-  static const std::vector<GroupProperty> kAll = [] {
+  static const std::vector<GroupProperty> table = [] {
     std::vector<GroupProperty> all{
         {.name = kShareResetSetting,
          .member = &GroupSettings::share_auto_offset_reset,
@@ -98,7 +98,7 @@ std::span<const GroupProperty> group_properties() {
     std::ranges::sort(all, {}, &GroupProperty::name);
     return all;
   }();
-  return kAll;
+  return table;
 }
 
 class BrokerGroupProperties {
@@ -221,8 +221,8 @@ std::optional<std::int64_t> GroupSettings::share_reset_duration_ms() const {
 }
 
 std::span<const Property<ModernGroupConfig>> modern_group_properties() {
-  static const BrokerGroupProperties kProperties;
-  return kProperties.all();
+  static const BrokerGroupProperties properties;
+  return properties.all();
 }
 
 Status ModernGroupConfig::check() const {

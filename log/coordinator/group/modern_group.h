@@ -126,9 +126,9 @@ class ModernGroup {
   // A default entry if there is none.
   template <class Entry>
   const Entry& get(const std::string& key = {}) const {
-    static const Entry kDefault;
+    static const Entry absent;
     const Entry* found = find<Entry>(key);
-    return found != nullptr ? *found : kDefault;
+    return found != nullptr ? *found : absent;
   }
   const Table<MemberMetadata>& members() const { return all<MemberMetadata>(); }
   std::int32_t epoch() const { return get<GroupEpoch>().epoch; }

@@ -46,6 +46,7 @@ Status ModernGroups::replay(const RecordView& record) {
 
 void ModernGroups::finish_loading(GroupTime now, GroupEffects& out) {
   std::vector<std::string> ids;
+  ids.reserve(groups_.size());
   for (const auto& [id, group] : groups_) {
     ids.push_back(id);
   }

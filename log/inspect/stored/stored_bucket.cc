@@ -154,7 +154,7 @@ Result<StoredFolder> StoredBucket::read_topics() {
   if (!heads.empty()) {
     return out;
   }
-  WEIR_TRY(damage);
+  WEIR_TRY(std::move(damage));
   return Error(has_owner ? Errc::kInvalidArgument : Errc::kNotFound,
                fmt::format("{} holds no tiered topic; {}. To read a backup, run `weir restore` "
                            "first",

@@ -73,6 +73,22 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kStorage, reassignments_, &ReassignmentHandler::elect);
   add(kStorage, reassignments_, &ReassignmentHandler::alter);
   add(kStorage, reassignments_, &ReassignmentHandler::list);
+  add_coordinator_routes();
+  add_admin_routes();
+  refuse_sasl<protocol::SaslHandshakeResponse>();
+  refuse_sasl<protocol::SaslAuthenticateResponse>();
+  routes_[protocol::ApiVersionsRequest::kInfo.key].serve = [&mode, &directory](Call& call) {
+    const bool is_current = mode.has_caught_up();
+    const Features features = directory.metadata().features();
+    call.responder.send(reply_api_versions(call.frame, is_current ? &features : nullptr));
+  };
+  for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
+    WEIR_ASSERT(routes_.at(static_cast<std::size_t>(api.key)).serve != nullptr);
+  }
+}
+
+void Router::add_coordinator_routes() {
+  using enum Pool;
   add(kCoordination, groups_, &GroupHandler::join);
   add(kCoordination, groups_, &GroupHandler::sync);
   add(kCoordination, groups_, &GroupHandler::heartbeat);
@@ -99,6 +115,10 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kCoordination, share_offsets_, &ShareOffsetsHandler::describe);
   add(kCoordination, share_offsets_, &ShareOffsetsHandler::alter);
   add(kCoordination, share_offsets_, &ShareOffsetsHandler::remove);
+}
+
+void Router::add_admin_routes() {
+  using enum Pool;
   add(kCoordination, topics_, &TopicHandler::create);
   add(kCoordination, topics_, &TopicHandler::remove);
   add(kCoordination, topics_, &TopicHandler::create_partitions);
@@ -115,16 +135,6 @@ Router::Router(LogDirectory& directory, const BrokerOptions& options, Mode& mode
   add(kStorage, acls_, &AclHandler::describe);
   add(kCoordination, acls_, &AclHandler::create);
   add(kCoordination, acls_, &AclHandler::remove);
-  refuse_sasl<protocol::SaslHandshakeResponse>();
-  refuse_sasl<protocol::SaslAuthenticateResponse>();
-  routes_[protocol::ApiVersionsRequest::kInfo.key].serve = [&mode, &directory](Call& call) {
-    const bool is_current = mode.has_caught_up();
-    const Features features = directory.metadata().features();
-    call.responder.send(reply_api_versions(call.frame, is_current ? &features : nullptr));
-  };
-  for (const protocol::MessageInfo& api : protocol::implemented_apis()) {
-    WEIR_ASSERT(routes_.at(static_cast<std::size_t>(api.key)).serve != nullptr);
-  }
 }
 
 Pool Router::pool_of(const protocol::RequestFrame& request) const {

@@ -56,6 +56,8 @@ class Router {
            Response (Handler::*method)(const Request&, Call&) const);
   template <class Response>
   void refuse_sasl();
+  void add_coordinator_routes();
+  void add_admin_routes();
 
   const Topology& topology_;
   RequestMetrics metrics_;

@@ -193,7 +193,7 @@ bool ShareReader::take(const ShareSource& source, Offset from, FetchResult& foun
       fetched.records.add(std::move(batch.bytes));
     }
   }
-  source.leader->set_bytes_per_offset(read_bytes / read_offsets + 1);
+  source.leader->set_bytes_per_offset((read_bytes / std::max<std::size_t>(read_offsets, 1)) + 1);
   for (const DeliveryRange& taken : fetch_.ranges) {
     auto& all = fetched.acquired_records;
     if (!all.empty() && all.back().last_offset + 1 == taken.first.value() &&

@@ -48,7 +48,7 @@ class GroupAppender {
       durability = partition.environment_.durability;
       result.appended.push_back(*appended);
     }
-    const bool added = !entries.empty();
+    const bool added = durability != nullptr && !entries.empty();
     if (added) {
       durability->add_group(std::move(entries));
     }

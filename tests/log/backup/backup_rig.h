@@ -104,7 +104,8 @@ class BackupRig : public ::testing::Test, public BackupSource {
         .file_bytes_min = 64U << 10U, .file_bytes_max = 256U << 10U, .total_bytes_max = 1U << 20U};
     return LogDirectory::open(path, options);
   }
-  void create(const std::string& topic, TopicConfig config = {}, std::int32_t partitions = 1) {
+  void create(const std::string& topic, TopicConfig config = {},
+              std::int32_t partitions = 1) const {
     EXPECT_TRUE(succeeds(log->create_topic({topic, partitions, std::move(config)}).status()));
   }
   // Each batch has two records with the same key, which is one of five.

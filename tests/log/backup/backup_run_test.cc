@@ -110,7 +110,7 @@ TEST_F(BackupRun, FollowsCompactionAndDeletionBetweenBackups) {
     ASSERT_TRUE(succeeds(back_up(1).status()));
     EXPECT_EQ(restored(), at_cut);
     compact();
-    ASSERT_TRUE(succeeds(log->delete_records(kEvents, Offset(13 * (i + 1)))));
+    ASSERT_TRUE(succeeds(log->delete_records(kEvents, Offset(std::int64_t{13} * (i + 1)))));
   }
   EXPECT_THAT(unnamed_objects(), ::testing::IsEmpty());
 }

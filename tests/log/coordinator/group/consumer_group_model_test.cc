@@ -109,11 +109,7 @@ class Model {
 
   // --- The consumer protocol
 
-  void act_consumer(Client& client) {
-    if (client.told && (!is_lossy_ || rng_.chance(1, 2))) {
-      own(client, *std::exchange(client.told, std::nullopt));
-      client.sends_owned = true;
-    }
+  MemberHeartbeat heartbeat_of(const Client& client) const {
     MemberHeartbeat request = modern_group_testing::staying(client.id, client.epoch);
     request.instance_id = client.instance;
     if (client.sends_all || client.epoch == 0) {
@@ -125,6 +121,15 @@ class Model {
     if (request.topics || client.sends_owned) {
       request.owned = client.owned;
     }
+    return request;
+  }
+
+  void act_consumer(Client& client) {
+    if (client.told && (!is_lossy_ || rng_.chance(1, 2))) {
+      own(client, *std::exchange(client.told, std::nullopt));
+      client.sends_owned = true;
+    }
+    const MemberHeartbeat request = heartbeat_of(client);
     client.sends_all = true;
     const HeartbeatAnswer answer =
         is_lost() ? HeartbeatAnswer{{GroupError::kNotCoordinator}} : world_.send(request);
@@ -270,7 +275,7 @@ class Model {
   }
 
   void remove_client(std::list<Client>::iterator at) {
-    const Client gone = *at;
+    const Client gone = std::move(*at);
     clients_.erase(at);
     const bool says_so = rng_.chance(3, 4);
     if (says_so && gone.is_classic) {

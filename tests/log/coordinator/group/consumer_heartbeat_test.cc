@@ -33,8 +33,9 @@ struct ConsumerHeartbeat : ::testing::Test {
     ASSERT_EQ(send(staying("A", 2)), "2 [0 1]");
   }
   int commit(const GroupIdentity& who, const std::vector<int>& indexes,
-             bool transactional = false) {
+             bool transactional = false) const {
     std::vector<PartitionOffset> offsets;
+    offsets.reserve(indexes.size());
     for (const int index : indexes) {
       offsets.push_back({{"t", PartitionId(index)}, {}});
     }
@@ -70,7 +71,7 @@ struct ConsumerHeartbeat : ::testing::Test {
     EXPECT_EQ(number(sync(joined, {owning({0, 1, 2, 3}).owned, user_data}).error), 0);
     return joined.member_id;
   }
-  int classic_heartbeat(const std::string& member, std::int32_t generation) {
+  int classic_heartbeat(const std::string& member, std::int32_t generation) const {
     return number(world.manager->heartbeat(as(member, generation), world.now));
   }
 

@@ -99,11 +99,9 @@ class RecordedOffsets final : public ShardHost {
                                }};
 };
 
-TEST(KafkaOffsets, ReadsWhatKafkaCommitted) {
-  std::ifstream file(std::string(WEIR_TEST_DATA) + "/log/offsets-topic/expected.json");
-  const Json expected = Json::parse(file);
+// The ids that Kafka wrote beside the offsets.
+std::map<std::string, Uuid> topic_ids_of(const Json& expected) {
   std::map<std::string, Uuid> ids;
-  // The ids that Kafka wrote beside the offsets.
   for (const char* name : {"decoded __consumer_offsets-0", "decoded __consumer_offsets-1"}) {
     for (const Json& record : expected[name]) {
       const Json* data =
@@ -121,6 +119,13 @@ TEST(KafkaOffsets, ReadsWhatKafkaCommitted) {
       }
     }
   }
+  return ids;
+}
+
+TEST(KafkaOffsets, ReadsWhatKafkaCommitted) {
+  std::ifstream file(std::string(WEIR_TEST_DATA) + "/log/offsets-topic/expected.json");
+  const Json expected = Json::parse(file);
+  const std::map<std::string, Uuid> ids = topic_ids_of(expected);
   LocalExecutor executor(system_clock());
   RecordedOffsets offsets(executor, "offsets-topic", ids);
   std::size_t checked = 0;

@@ -23,7 +23,7 @@ struct ShareGroup : ::testing::Test {
                         .topics = topics.empty() ? std::nullopt : std::optional(topics)});
   }
   ModernGroups& groups() const { return world.manager->modern_groups(); }
-  int finish(const ShareStateWork& work, std::int16_t code = 0) {
+  int finish(const ShareStateWork& work, std::int16_t code = 0) const {
     return number(finish_share_work(groups(), "g", work, code, world.now).error);
   }
   // Joins the members, and returns their assignments once nothing changes any more.

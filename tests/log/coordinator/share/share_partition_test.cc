@@ -314,13 +314,17 @@ class Model {
     }
     ASSERT_EQ(partition_.acknowledge(holder, all) == Verdict::kOk, is_valid);
     for (std::size_t i = 0; is_valid && i < all.size(); ++i) {
-      for (Offset offset = all[i].first; offset <= all[i].last; offset = offset.next()) {
-        if (all[i].type == kRenew) {
-          at(offset).expiry = now_ + limits_.lock_duration;
-        } else {
-          settle(at(offset),
-                 all[i].type == kRelease ? DeliveryState::kAvailable : DeliveryState::kArchived);
-        }
+      apply(all[i]);
+    }
+  }
+
+  void apply(const Acknowledgement& one) {
+    for (Offset offset = one.first; offset <= one.last; offset = offset.next()) {
+      if (one.type == kRenew) {
+        at(offset).expiry = now_ + limits_.lock_duration;
+      } else {
+        settle(at(offset),
+               one.type == kRelease ? DeliveryState::kAvailable : DeliveryState::kArchived);
       }
     }
   }
