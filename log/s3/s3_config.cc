@@ -110,7 +110,7 @@ Status choose_host(std::string_view endpoint, const std::string& addressing, S3C
   }
   const std::string_view default_port = config.scheme == "http" ? ":80" : ":443";
   if (config.host.ends_with(default_port)) {
-    config.host.resize(config.host.size() - default_port.size());
+    config.host.erase(config.host.size() - default_port.size());
   }
   if (addressing != "auto" && addressing != "path" && addressing != "virtual") {
     return invalid_config("addressing must be auto, path or virtual");
