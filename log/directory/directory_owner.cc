@@ -1,6 +1,7 @@
 #include "log/directory/directory_owner.h"
 
 #include "log/storage/partition/log_checkpoints.h"
+#include "log/storage/remote/remote_offsets.h"
 #include "log/storage/wal/wal_reader.h"
 
 #include <weir/runtime/logger.h>
@@ -99,7 +100,7 @@ Status check_removed_log(FileSystem& files, const DirectoryLayout& layout, bool 
   return {};
 }
 
-// All that a first start leaves that was cut short is empty folders and the locks.
+// All that a first start leaves that was cut short is empty folders, the locks and the bucket's URL.
 Status check_beginnings(FileSystem& files, const DirectoryLayout& layout) {
   WEIR_TRY_ASSIGN(const std::vector<DirectoryEntry> root, files.list(layout.root));
   bool has_log = false;  // by its name: a link that leads nowhere for now is no removed log
@@ -129,7 +130,7 @@ Status check_beginnings(FileSystem& files, const DirectoryLayout& layout) {
                     entries_of(files, join_path(layout.root, folder)));
     for (const DirectoryEntry& entry : entries) {
       if (entry.name != ".lock" && entry.name != "meta.properties.tmp" &&
-          entry.name != kLostAndFound) {
+          entry.name != kLostAndFound && !entry.name.starts_with(kRemoteOffsetsName)) {
         return foreign(layout, join_path(folder, entry.name));
       }
     }

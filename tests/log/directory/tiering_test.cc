@@ -404,6 +404,12 @@ TEST_F(Tiering, AMistypedUrlIsNotClaimedAndDoesNotReplaceTheRecordedOne) {
   EXPECT_TRUE(has_all_from(Offset(0)));
 }
 
+TEST_F(Tiering, AFirstStartThatRecordedOnlyTheBucketCanBeRepeated) {
+  ASSERT_TRUE(succeeds(disk.create_directories("new/wal")));
+  ASSERT_TRUE(succeeds(write_remote_checkpoint(disk, "new/wal/remote-offsets", {})));
+  EXPECT_TRUE(succeeds(LogDirectory::open("new", tiered_options()).status()));
+}
+
 TEST_F(Tiering, ALostOffsetsFileIsRebuiltFromTheBucket) {
   tier_ten_batches();
   close();
