@@ -2,6 +2,7 @@
 #include "apps/cli/stop_signal.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/consume_plan.h"
+#include "apps/weir/group_lookup.h"
 #include "apps/weir/group_offsets.h"
 #include "apps/weir/schema_printer.h"
 
@@ -103,6 +104,9 @@ class ConsumeRun final : private GroupListener {
   Status start() {
     is_member_ =
         options_.follow && !settings_.group_id.empty() && !options_.partition && failure_.ok();
+    if (!settings_.group_id.empty() && failure_.ok()) {
+      WEIR_TRY(check_group_is_not_shared());
+    }
     if (commits() && !is_member_ && log_.embedded() == nullptr) {
       WEIR_TRY(check_group_is_empty());
     }
@@ -115,10 +119,30 @@ class ConsumeRun final : private GroupListener {
     return assign_planned();
   }
 
+  // The consumer reports other errors.
+  Status check_group_is_not_shared() {
+    CommonOptions quiet = common_;
+    quiet.quiet = true;
+    Result<GroupLookup> groups = GroupLookup::open(log_, quiet);
+    if (!groups.ok()) {
+      return {};
+    }
+    const Result<std::optional<FoundGroup>> found = groups->find(settings_.group_id);
+    if (!found.ok() || !found->has_value() || !(*found)->is_share()) {
+      return {};
+    }
+    return Error(
+        Errc::kInvalidArgument,
+        fmt::format(
+            "group {} is a share group, which `weir consume` cannot use; choose another group",
+            settings_.group_id));
+  }
+
   // Fails before records are printed whose commit would be rejected. The commit reports other errors.
   Status check_group_is_empty() {
     const Result<GroupDescription> group = log_.admin().describe_group(settings_.group_id);
-    if (!group.ok() || group->members.empty()) {
+    // Older librdkafka reports a running group with group.protocol=consumer as "Unknown".
+    if (!group.ok() || (group->members.empty() && group->state != "Unknown")) {
       return {};
     }
     return Error(Errc::kFenced,

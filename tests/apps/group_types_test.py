@@ -62,6 +62,8 @@ class GroupTypes(ServeCase):
         self.assertEqual(self.starts("jobs"), [(0, 3)])
         self.reset("plain", "--share", "--to-earliest", "--execute", code=USAGE)
         self.assertIn("is a classic group", self.stderr)
+        self.assertEqual(self.tool("consume", "t", "--group", "jobs", code=USAGE), [])
+        self.assertIn("is a share group", self.stderr)
 
     def check_members(self, addresses):
         members = ((CONSUMER_HEARTBEAT, "modern"), (SHARE_HEARTBEAT, "jobs"))
