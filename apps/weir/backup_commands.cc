@@ -25,8 +25,10 @@ class BackupSession {
                  const std::function<Result<int>(BackupSession&)>& command) {
     std::signal(SIGPIPE, SIG_IGN);
     const std::string& url = arguments.url;
-    const auto store =
-        log::open_object_store(log::is_object_store_url(url) ? url : "file://" + url);
+    // A mistyped URL must not become the name of a local folder.
+    const bool is_url =
+        log::is_object_store_url(url) || url.starts_with("s3:") || url.starts_with("file:");
+    const auto store = log::open_object_store(is_url ? url : "file://" + url);
     if (!store.ok()) {
       return report(kProgram, store.error());
     }

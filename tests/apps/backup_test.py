@@ -113,6 +113,7 @@ class Directory(BackupCase):
         self.assert_fails(2, "--every", arguments=("backup", "--to", self.url, "--every", "5"))
         self.weir("topic", "create", "orders")
         self.weir("produce", "orders", stdin=b"teapot\n")
+        self.assert_fails(2, "does not name an object store", arguments=("backup", "--to", "s3:/history"))
         timer = self.start("weir", "-o", "json", "backup", "--to", self.url, "--every", "1s", "--keep", "1")
         first, second = (json.loads(timer.stdout.readline()) for _ in range(2))
         timer.terminate()
