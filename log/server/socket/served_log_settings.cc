@@ -14,6 +14,7 @@ namespace {
 void warn_of_kept_defaults(const LogDirectory& directory, const TopicDefaultsChange& given) {
   TopicConfig kept = given.applied_to(directory.metadata().topic_defaults());
   std::erase_if(kept, [&given](const auto& entry) { return given.set.contains(entry.first); });
+  kept.erase("weir.restored.ms");  // set by `weir restore`, and meant to stay
   if (!kept.empty()) {
     WEIR_WARN(
         "topic defaults that are not in this server's settings still apply, because they are "
