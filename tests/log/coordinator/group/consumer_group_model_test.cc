@@ -88,7 +88,7 @@ class Model {
     const GroupType type = world_.manager->modern_groups().find("g") != nullptr
                                ? GroupType::kConsumer
                                : GroupType::kClassic;
-    migrations += std::exchange(type_, type) != type ? 1 : 0;
+    migrations += std::exchange(type_, type) != type ? 1U : 0U;
   }
 
   void own(Client& client, PartitionSet partitions) {
