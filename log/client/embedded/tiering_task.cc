@@ -13,7 +13,7 @@ class TieringWaker final : public Notifier {
  public:
   explicit TieringWaker(PeriodicTask& task) : Notifier([this] { wake_task(); }), task_(&task) {}
 
-  void detach() {
+  void forget_task() {
     const MutexLock lock(task_mutex_);
     task_ = nullptr;
   }
@@ -48,7 +48,7 @@ TieringTask::TieringTask(LogDirectory& directory, Executor& executor,
 
 TieringTask::~TieringTask() {
   directory_.remove_topic_waiter(topic_waiter_);
-  static_cast<TieringWaker&>(*topic_waiter_).detach();
+  static_cast<TieringWaker&>(*topic_waiter_).forget_task();
   directory_.tiering().stop();
   task_.stop();
 }
