@@ -90,7 +90,7 @@ Status cut_directory(LogDirectory& directory, PinnedCut& cut) {
 
   const ReaderGate::Writing no_appends(directory.append_gate());
   for (std::shared_ptr<PartitionView>& view : views) {
-    cut.add(directory, std::move(view));
+    cut.add(directory, view);
   }
   cut.set_metadata(
       directory.metadata().read([](const MetadataImage& image) { return image.records(); }));

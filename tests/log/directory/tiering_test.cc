@@ -14,7 +14,6 @@ namespace {
 using std::chrono::seconds;
 using test::kLines;
 using test::kStart;
-using test::MemoryBucket;
 using test::succeeds;
 using ::testing::HasSubstr;
 
