@@ -113,7 +113,7 @@ void CheckpointJob::copy_frozen() {
 // Requires: the keys are equal before `key_offset`, and the prefixes start there. Keys with equal
 // prefixes are sorted by their next bytes, so that a key is read once per round instead of once per
 // comparison.
-// NOLINTNEXTLINE(misc-no-recursion): at most kSortedPrefixBytesMax / sizeof(KeyPrefix) levels
+// The recursion has at most kSortedPrefixBytesMax / sizeof(KeyPrefix) levels.
 void CheckpointJob::sort(std::span<Frozen> copies, std::size_t key_offset) {
   tbb::parallel_sort(copies.begin(), copies.end(),
                      [](const Frozen& a, const Frozen& b) { return a.prefix < b.prefix; });

@@ -59,7 +59,7 @@ TEST(PartitionDelays, ARouterLearnsFromTheRoundsThatWereWritten) {
     ProducerOptions options = ProducerOptions::parse({{"partitioner.adaptive.partitioning.enable",
                                                        is_adaptive ? "true" : "false"}})
                                   .value();
-    options.batch_size = 0;  // every record is drawn anew
+    options.batch_size = 0;  // each record chooses a partition
     RecordRouter router(backend.make_sink({}).value(), options);
     ProducerRecord record;
     record.topic = "t";
