@@ -16,9 +16,9 @@ module.exports = [
       "prefer-const": "error",
     },
   },
-  { ignores: ["apps/console/web/**"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
+  { ignores: ["apps/lib/console/web/**"], languageOptions: { sourceType: "commonjs", globals: globals.node } },
   {
-    files: ["apps/console/web/**"],
+    files: ["apps/lib/console/web/**"],
     languageOptions: { sourceType: "module", globals: globals.browser },
     rules: {
       "max-depth": ["error", 4],

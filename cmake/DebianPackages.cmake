@@ -36,7 +36,7 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_REPLACES "weir (<< 0.3.0)")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_BREAKS "weir (<< 0.3.0)")
 weir_package_file(development LICENSE ${CMAKE_INSTALL_DATADIR}/doc/libweir-dev/copyright)
 if(TARGET weir_console)
-  weir_package_file(development apps/console/web/third_party_licenses.txt
+  weir_package_file(development apps/lib/console/web/third_party_licenses.txt
     ${CMAKE_INSTALL_DATADIR}/doc/libweir-dev/third_party_licenses.txt)
 endif()
 # CMake strips only programs and shared libraries.

@@ -13,7 +13,7 @@ install(EXPORT weirTargets NAMESPACE weir:: DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_BINARY_DIR}/weirConfig.cmake ${PROJECT_BINARY_DIR}/weirConfigVersion.cmake
         DESTINATION ${weir_package_dir})
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR} COMPONENT programs)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/console/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/weir
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/lib/console/monitoring DESTINATION ${CMAKE_INSTALL_DATADIR}/weir
         COMPONENT programs)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/apps/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/weir
         FILES_MATCHING PATTERN "*.cc" PATTERN "*.py" PATTERN __pycache__ EXCLUDE)

@@ -27,7 +27,7 @@ LAYERS = {
     "tests": {"runtime", "log", "state", "operators"},
 }
 LIBRARIES = ("runtime", "log", "state", "operators")
-# Installed libraries above all of those; each has its public headers in apps/NAME/include.
+# Installed libraries above all of those; each has its public headers in apps/lib/NAME/include.
 COMPONENTS_IN_APPS = ("registry", "export", "console")
 SEES_INTERNALS = ("bench", "tests")
 

@@ -42,7 +42,7 @@ def text_of(path):
 def includes_of(path):
     # <weir/weir.h> names no library; it is stored with the topmost one.
     paths = (internal or f"{root}{library or 'operators'}/include/{public}"
-             for internal, public, library in INCLUDE.findall(text_of(path)) for root in ("", "apps/"))
+             for internal, public, library in INCLUDE.findall(text_of(path)) for root in ("", "apps/lib/"))
     return {path for path in paths if pathlib.Path(path).is_file()}
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from lint_scope import Finding
 
-TYPED_PROJECT = "apps/console"
+TYPED_PROJECT = "apps/lib/console"
 TSC_DIAGNOSTIC = re.compile(r"^(.+?)\((\d+),\d+\): error (.*)$", re.MULTILINE)
 
 

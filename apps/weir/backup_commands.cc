@@ -4,7 +4,7 @@
 #include "apps/cli/columns.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/backup_progress.h"
 #include "apps/weir/commands.h"
 

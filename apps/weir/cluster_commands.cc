@@ -2,8 +2,8 @@
 
 #include "apps/cli/columns.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/report/group_offsets.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/group_offsets.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
 #include <fmt/format.h>

@@ -2,8 +2,8 @@
 #include "apps/cli/columns.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/report/cluster_report.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/cluster_report.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/cluster_commands.h"
 #include "apps/weir/commands.h"
 

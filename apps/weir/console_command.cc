@@ -5,7 +5,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/registry_options.h"
 
 #include <weir/console/console.h>

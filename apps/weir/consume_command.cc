@@ -1,6 +1,6 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/group_reset.h"
+#include "apps/lib/report/group_reset.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/consume_plan.h"
 #include "apps/weir/report_access.h"

@@ -2,7 +2,7 @@
 
 #include "apps/cli/iso_time.h"
 #include "apps/cli/topic_reader.h"
-#include "apps/report/offset_moves.h"
+#include "apps/lib/report/offset_moves.h"
 
 #include <fmt/core.h>
 

@@ -2,8 +2,8 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/dead_letters.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/dead_letters.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
 #include <weir/operators/dead_letters.h>

@@ -3,7 +3,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
 #include <weir/export/export.h>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/cli/output.h"
-#include "apps/report/group_offsets.h"
+#include "apps/lib/report/group_offsets.h"
 
 namespace weir::cli {
 

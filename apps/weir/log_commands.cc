@@ -3,7 +3,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stored_report.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 
 #include <weir/log/log_dump.h>
 #include <weir/log/log_repair.h>

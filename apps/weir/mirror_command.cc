@@ -5,7 +5,7 @@
 #include "apps/cli/progress.h"
 #include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/mirror_selection.h"
 #include "apps/weir/topic_mirror.h"
 

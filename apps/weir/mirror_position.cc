@@ -1,7 +1,7 @@
 #include "apps/weir/mirror_position.h"
 
 #include "apps/cli/topic_reader.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 
 #include <weir/runtime/crc32c.h>
 

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/report/offset_moves.h"
+#include "apps/lib/report/offset_moves.h"
 
 #include <cstdint>
 #include <optional>

@@ -3,7 +3,7 @@
 #include "apps/cli/line_reader.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/line_parser.h"
 

@@ -2,7 +2,7 @@
 
 #include "apps/cli/escape.h"
 #include "apps/cli/json_text.h"
-#include "apps/report/field_decoder.h"
+#include "apps/lib/report/field_decoder.h"
 #include "apps/weir/serde_text.h"
 
 #include <weir/state/schemas/record_converter.h>

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "apps/cli/log_handle.h"
-#include "apps/report/log_access.h"
+#include "apps/lib/report/log_access.h"
 
 namespace weir::cli {
 

@@ -4,8 +4,8 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/input_file.h"
-#include "apps/report/json_values.h"
-#include "apps/report/schemas.h"
+#include "apps/lib/report/json_values.h"
+#include "apps/lib/report/schemas.h"
 #include "apps/weir/commands.h"
 
 #include <weir/state/schemas/parsed_schema.h>

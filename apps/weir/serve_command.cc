@@ -3,7 +3,7 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/properties_file.h"
 #include "apps/cli/stop_signal.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/console_command.h"
 #include "apps/weir/environment_settings.h"

@@ -1,7 +1,7 @@
 #include "apps/cli/columns.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/report/session_groups.h"
+#include "apps/lib/report/session_groups.h"
 #include "apps/weir/commands.h"
 
 #include <weir/operators/session_status.h>

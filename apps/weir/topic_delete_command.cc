@@ -1,5 +1,5 @@
 #include "apps/cli/exit_codes.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
 #include <weir/operators/application_state.h>

@@ -1,6 +1,6 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/server_commands.h"
 

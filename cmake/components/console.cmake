@@ -1,12 +1,12 @@
 # weir::console: the web console and its JSON API.
-file(GLOB console_sources CONFIGURE_DEPENDS apps/console/*.cc)
-file(GLOB console_headers CONFIGURE_DEPENDS apps/console/include/weir/console/*.h)
+file(GLOB console_sources CONFIGURE_DEPENDS apps/lib/console/*.cc)
+file(GLOB console_headers CONFIGURE_DEPENDS apps/lib/console/include/weir/console/*.h)
 weir_library(console DEPENDS report registry SOURCES ${console_sources} HEADERS ${console_headers}
-  BASE_DIR apps/console/include)
+  BASE_DIR apps/lib/console/include)
 target_compile_definitions(weir_console PRIVATE WEIR_VERSION="${PROJECT_VERSION}")
 
 # The front end is compiled into the library.
-set(console_web ${PROJECT_SOURCE_DIR}/apps/console/web)
+set(console_web ${PROJECT_SOURCE_DIR}/apps/lib/console/web)
 file(GLOB_RECURSE console_files CONFIGURE_DEPENDS
   ${console_web}/*.html ${console_web}/*.css ${console_web}/*.js ${console_web}/*.svg ${console_web}/*.txt)
 set(console_pages "")

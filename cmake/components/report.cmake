@@ -1,3 +1,3 @@
 # weir::report: the queries and their JSON, which the weir tool and the console share.
-file(GLOB report_sources CONFIGURE_DEPENDS apps/report/*.cc)
+file(GLOB report_sources CONFIGURE_DEPENDS apps/lib/report/*.cc)
 weir_library(report DEPENDS server operators schemas SOURCES ${report_sources})

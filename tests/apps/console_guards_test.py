@@ -146,7 +146,7 @@ class Browsers(ConsoleCase):
             self.assertEqual(reply.headers["X-Content-Type-Options"], "nosniff")
             self.assertEqual([name for name in reply.headers if re.match("(?i)access-control|set-cookie", name)], [])
         self.assertEqual(replies[2].headers["Cache-Control"], "no-store")
-        self.assertEqual(page.text, (Path(__file__).parents[2] / "apps/console/web/index.html").read_text("utf-8"))
+        self.assertEqual(page.text, (Path(__file__).parents[2] / "apps/lib/console/web/index.html").read_text("utf-8"))
 
 
 class Users(ConsoleCase):

@@ -25,8 +25,8 @@ except ImportError:
     yaml = None
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-RULES = ROOT / "apps/console/monitoring/alerts.yml"
-DASHBOARD = ROOT / "apps/console/monitoring/dashboard.json"
+RULES = ROOT / "apps/lib/console/monitoring/alerts.yml"
+DASHBOARD = ROOT / "apps/lib/console/monitoring/dashboard.json"
 RULE_TESTS = ROOT / "tests/data/monitoring/alerts_test.yml"
 CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache", "weir/promtool")
 PROMTOOL = shutil.which("promtool") or shutil.which("promtool", path=os.environ.get("WEIR_PROMTOOL") or CACHE)

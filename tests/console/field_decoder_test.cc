@@ -1,7 +1,7 @@
-#include "apps/report/field_decoder.h"
+#include "apps/lib/report/field_decoder.h"
 
-#include "apps/report/json_values.h"
-#include "apps/report/record_writer.h"
+#include "apps/lib/report/json_values.h"
+#include "apps/lib/report/record_writer.h"
 
 #include <weir/registry/builtin_registry.h>
 #include <weir/runtime/json_text.h>

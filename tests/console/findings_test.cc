@@ -1,5 +1,5 @@
-#include "apps/report/activity_watch.h"
-#include "apps/report/json_values.h"
+#include "apps/lib/report/activity_watch.h"
+#include "apps/lib/report/json_values.h"
 
 #include <gtest/gtest.h>
 

@@ -1,7 +1,7 @@
-#include "apps/console/api.h"
-#include "apps/console/endpoint_options.h"
-#include "apps/console/request_body.h"
-#include "apps/console/sign_ins.h"
+#include "apps/lib/console/api.h"
+#include "apps/lib/console/endpoint_options.h"
+#include "apps/lib/console/request_body.h"
+#include "apps/lib/console/sign_ins.h"
 #include "runtime/http/http_router.h"
 
 #include <weir/runtime/testing/memory_backend.h>

@@ -1,4 +1,4 @@
-#include "apps/report/record_scan.h"
+#include "apps/lib/report/record_scan.h"
 
 #include "tests/support/forwarding_source.h"
 #include "tests/support/log_fixture.h"

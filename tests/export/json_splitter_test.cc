@@ -1,6 +1,6 @@
-#include "apps/export/core/json_splitter.h"
+#include "apps/lib/export/core/json_splitter.h"
 
-#include "apps/export/core/cell_text.h"
+#include "apps/lib/export/core/cell_text.h"
 #include "tests/support/size_of_run.h"
 
 #include <gtest/gtest.h>

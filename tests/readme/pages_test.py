@@ -57,7 +57,7 @@ class Pages(unittest.TestCase):
         self.assertLess(words, GUIDE_WORDS_MAX, "move details to docs/reference")
 
     def test_the_api_index_names_only_public_headers(self):
-        libraries = ("runtime", "log", "state", "operators", "apps/*")
+        libraries = ("runtime", "log", "state", "operators", "apps/lib/*")
         headers = [header for library in libraries for header in ROOT.glob(f"{library}/include/**/*.h")]
         public = {str(header).rpartition("/include/")[2] for header in headers}
         named = set(re.findall(r"`<(weir/[\w/]+\.h)>`", manual.prose(ROOT / "docs/reference/api.md")))

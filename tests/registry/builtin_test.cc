@@ -1,4 +1,4 @@
-#include "apps/registry/log_registry.h"
+#include "apps/lib/registry/log_registry.h"
 #include "tests/support/succeeds.h"
 
 #include <weir/log/embedded_log.h>

@@ -1,0 +1,12 @@
+#pragma once
+
+#include "apps/lib/console/request.h"
+#include "apps/lib/report/log_access.h"
+
+namespace weir::console {
+
+// Both are valid during the request.
+report::LogAccess log_access_of(const Request& request);
+log::LogSurvey& survey_of(const Request& request);
+
+}  // namespace weir::console

@@ -1,0 +1,98 @@
+#include "apps/lib/export/core/dead_letters.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+namespace weir::exporting {
+namespace {
+
+NullableBytes borrowed(const std::optional<std::string>& bytes) {
+  return bytes ? NullableBytes(*bytes) : NullableBytes();
+}
+
+}  // namespace
+
+void DeadLetters::add(PartitionId partition, const RecordView& record, const Error& reason) {
+  Headers headers(record.headers);
+  headers.add("__streams.errors.exception", errc_name(reason.code()));
+  headers.add("__streams.errors.message", ByteView(reason.message()));
+  headers.add("__streams.errors.stacktrace", ByteView(reason.to_string()));
+  headers.add("__streams.errors.topic", ByteView(source_topic_));
+  headers.add("__streams.errors.partition", ByteView(std::to_string(partition.value())));
+  headers.add("__streams.errors.offset", ByteView(std::to_string(record.offset.value())));
+  waiting_bytes_ += record.key.size() + record.value.size() + headers.view().encoded().size();
+  // The topic may refuse a timestamp in the future.
+  const Timestamp time = std::min(record.timestamp, system_clock().now());
+  waiting_.push_back({{partition, record.offset},
+                      record.key.to_owned(),
+                      record.value.to_owned(),
+                      time,
+                      std::move(headers)});
+}
+
+bool DeadLetters::is_full() const {
+  constexpr std::size_t kWaitingBytesMax = 16U << 20U;
+  return waiting_bytes_ >= kWaitingBytesMax;
+}
+
+Status DeadLetters::flush() {
+  if (waiting_.empty()) {
+    return {};
+  }
+  if (Status sent = send_all(); !sent.ok()) {
+    sink_.reset();
+    return std::move(sent).error().with_context(fmt::format("dead-letter topic {}", topic_));
+  }
+  for (const Letter& letter : waiting_) {
+    sent_.insert(letter.source);
+  }
+  discard();
+  return {};
+}
+
+void DeadLetters::discard() {
+  waiting_.clear();
+  waiting_bytes_ = 0;
+}
+
+// The topic keeps its records, and has room for the source's largest ones plus the headers.
+Status DeadLetters::create_topic() {
+  const Result<TopicDescription> existing = log_.admin().describe_topic(topic_);
+  if (existing.ok() || existing.error().code() != Errc::kUnknownTopic) {
+    return existing.status();
+  }
+  WEIR_TRY_ASSIGN(TopicDescription source, log_.admin().describe_topic(source_topic_));
+  constexpr std::int64_t kHeaderRoom = 64 << 10;
+  std::int64_t bytes_max = 1 << 20;
+  const std::string& configured = source.config["max.message.bytes"];
+  std::from_chars(configured.data(), configured.data() + configured.size(), bytes_max);
+  bytes_max = std::min<std::int64_t>(bytes_max + kHeaderRoom, INT32_MAX);
+  const Result<TopicDescription> created = log_.admin().create_topic(
+      {.name = topic_,
+       .partitions = 1,
+       .config = {{"retention.ms", "-1"}, {"max.message.bytes", std::to_string(bytes_max)}}});
+  return created.ok() || created.error().code() == Errc::kTopicExists ? Status() : created.status();
+}
+
+Status DeadLetters::send_all() {
+  if (sink_ == nullptr) {
+    WEIR_TRY(create_topic());
+    SinkOptions options;
+    options.delivery_timeout = std::chrono::minutes(1);
+    WEIR_TRY_ASSIGN(sink_, log_.make_sink(options));
+  }
+  WEIR_TRY_ASSIGN(const SinkTopicInfo target, sink_->open_topic(topic_));
+  for (const Letter& letter : waiting_) {
+    if (!sent_.contains(letter.source)) {
+      const RecordRef record{borrowed(letter.key), borrowed(letter.value), letter.timestamp,
+                             letter.headers.view()};
+      const PartitionId partition(letter.source.first.value() % target.partitions);
+      WEIR_TRY(sink_->send(target.handle, partition, {&record, 1}));
+    }
+  }
+  return sink_->flush().status();
+}
+
+}  // namespace weir::exporting

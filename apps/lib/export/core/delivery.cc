@@ -1,0 +1,152 @@
+#include "apps/lib/export/core/delivery.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::exporting {
+
+Delivery::Delivery(Backend& log, ExportDestination& destination, const ExportOptions& options,
+                   ExportProgress& progress)
+    : destination_(destination),
+      options_(options),
+      progress_(progress),
+      batch_(options),
+      dead_letters_(log, options.topic,
+                    options.dead_letter_topic.empty() ? options.topic + ".export.dlq"
+                                                      : options.dead_letter_topic) {}
+
+Result<std::optional<ExportPosition>> Delivery::open() {
+  WEIR_TRY_ASSIGN(stored_, destination_.open(options_.topic));
+  if (std::exchange(is_in_doubt_, false) && is_committed()) {
+    count_commit();
+  }
+  batch_.clear();
+  dead_letters_.discard();
+  uncommitted_ = {};
+  commit_due_.reset();
+  has_failed_ = false;
+  return stored_;
+}
+
+Status Delivery::deliver(std::span<const RecordBlock> blocks) {
+  for (const RecordBlock& block : blocks) {
+    const PartitionId partition(static_cast<std::int32_t>(block.assignment));
+    progress_.read += block.records.size();
+    if (destination_.applies_tombstones()) {
+      moved_keys_.observe(options_.topic, block, position_.partitions.size());
+    }
+    for (const RecordView& record : block.records) {
+      WEIR_TRY(add(partition, record));
+    }
+  }
+  WEIR_TRY(write_batch());
+  // Moves past transaction markers and aborted records.
+  for (const RecordBlock& block : blocks) {
+    Offset& next = position_.partitions[block.assignment].next;
+    next = std::max(next, block.next_offset);
+  }
+  return {};
+}
+
+Status Delivery::add(PartitionId partition, const RecordView& record) {
+  Status added = batch_.add(partition, record);
+  if (!added.ok() || batch_.is_full()) {
+    WEIR_TRY(write_batch());
+  }
+  if (!added.ok() && added.error().code() == Errc::kInvalidRecord) {
+    return reject(partition, record, added.error());
+  }
+  return added;
+}
+
+Status Delivery::write_batch() {
+  const std::span<const ExportRecord> records = batch_.records();
+  for (std::size_t done = 0; done < records.size();) {
+    const Result<ExportDestination::Written> written = destination_.write(records.subspan(done));
+    if (!written.ok()) {
+      if (written.error().code() != Errc::kInvalidRecord) {
+        has_failed_ = true;
+        return written.error();
+      }
+      WEIR_TRY(reject(records[done].partition, batch_.original(done), written.error()));
+      ++done;
+      continue;
+    }
+    WEIR_ASSERT(written->records > 0 && written->records <= records.size() - done);
+    for (const ExportRecord& record : records.subspan(done, written->records)) {
+      pass(record.partition, record.offset);
+    }
+    done += written->records;
+    uncommitted_.exported += written->records;
+    WEIR_TRY(written->wants_commit ? commit() : commit_if_due());
+  }
+  batch_.clear();
+  return {};
+}
+
+Status Delivery::reject(PartitionId partition, const RecordView& record, const Error& reason) {
+  const std::string problem =
+      fmt::format("topic {}, partition {}, offset {}: {}", options_.topic, partition.value(),
+                  record.offset.value(), reason.message());
+  switch (options_.on_error) {
+    case ExportErrorPolicy::kFail:
+      return Error(Errc::kInvalidRecord,
+                   problem +
+                       ". The export resumes at this record; to pass it, use --on-error "
+                       "dead-letter or skip");
+    case ExportErrorPolicy::kSkip:
+      WEIR_WARN("record skipped: {}", problem);
+      break;
+    case ExportErrorPolicy::kDeadLetter:
+      WEIR_WARN("record goes to topic {}: {}", dead_letters_.topic(), problem);
+      dead_letters_.add(partition, record, reason);
+      break;
+  }
+  pass(partition, record.offset);
+  ++uncommitted_.rejected;
+  return dead_letters_.is_full() ? commit() : Status();
+}
+
+void Delivery::pass(PartitionId partition, Offset offset) {
+  position_.partitions[static_cast<std::size_t>(partition.value())].next = offset.next();
+}
+
+Status Delivery::commit_if_due() {
+  if (is_committed()) {
+    return {};
+  }
+  const MonotonicTime now = system_clock().monotonic();
+  if (!commit_due_) {
+    // The cap keeps the sum from overflowing.
+    commit_due_ = now + std::min<Duration>(destination_.commit_interval(), std::chrono::years(1));
+  }
+  return now >= *commit_due_ ? commit() : Status();
+}
+
+Status Delivery::commit() {
+  if (has_failed_ || is_committed()) {
+    return {};
+  }
+  has_failed_ = true;
+  WEIR_TRY(dead_letters_.flush());
+  is_in_doubt_ = true;
+  WEIR_TRY(destination_.commit(position_));
+  is_in_doubt_ = false;
+  has_failed_ = false;
+  stored_ = position_;
+  commit_due_.reset();
+  count_commit();
+  return {};
+}
+
+void Delivery::count_commit() {
+  progress_.exported += uncommitted_.exported;
+  progress_.rejected += uncommitted_.rejected;
+  uncommitted_ = {};
+  dead_letters_.on_committed();
+}
+
+}  // namespace weir::exporting

@@ -1,0 +1,60 @@
+#pragma once
+
+#include "apps/lib/export/core/dead_letters.h"
+#include "apps/lib/export/core/decoded_batch.h"
+#include "apps/lib/export/core/moved_key_warning.h"
+
+#include <weir/export/export.h>
+
+#include <optional>
+#include <span>
+
+namespace weir::exporting {
+
+// Writes records to a destination, applies the error policy and commits. Its position is always
+// directly after the last record that was written or rejected. It borrows its arguments.
+class Delivery {
+ public:
+  Delivery(Backend& log, ExportDestination& destination, const ExportOptions& options,
+           ExportProgress& progress);
+
+  // Opens the destination, drops all uncommitted work and returns the stored position.
+  Result<std::optional<ExportPosition>> open();
+  // Requires: open() succeeded, and nothing that was delivered since is ahead of `position`.
+  void move_to(ExportPosition position) { position_ = std::move(position); }
+  const ExportPosition& position() const { return position_; }
+
+  // A block's assignment is its partition. After an error, only commit() and open() may follow.
+  Status deliver(std::span<const RecordBlock> blocks);
+  // Does nothing if the position is the stored one, or if the destination has failed since open().
+  Status commit();
+  Status commit_if_due();
+  bool is_committed() const { return stored_ == position_; }
+
+ private:
+  struct Counts {
+    std::uint64_t exported = 0;
+    std::uint64_t rejected = 0;
+  };
+
+  Status add(PartitionId partition, const RecordView& record);
+  Status write_batch();
+  Status reject(PartitionId partition, const RecordView& record, const Error& reason);
+  void pass(PartitionId partition, Offset offset);
+  void count_commit();
+
+  ExportDestination& destination_;
+  const ExportOptions& options_;
+  ExportProgress& progress_;
+  DecodedBatch batch_;
+  DeadLetters dead_letters_;
+  MovedKeyWarning moved_keys_;
+  ExportPosition position_;
+  std::optional<ExportPosition> stored_;
+  Counts uncommitted_;
+  std::optional<MonotonicTime> commit_due_;
+  bool has_failed_ = false;
+  bool is_in_doubt_ = false;  // whether position_ was stored by a commit that failed
+};
+
+}  // namespace weir::exporting

@@ -1,0 +1,274 @@
+#include "apps/lib/export/core/delivery.h"
+#include "apps/lib/export/core/position_check.h"
+
+#include <weir/export/export.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/retry_policy.h>
+#include <weir/runtime/thread_annotations.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir {
+namespace exporting {
+namespace {
+
+constexpr Duration kPollWait = std::chrono::milliseconds(100);
+// How often a running export looks for new partitions, a recreated topic and removed tombstones.
+constexpr Duration kTopicCheckInterval = std::chrono::seconds(1);
+constexpr Duration kOutageMaxOnce = std::chrono::minutes(5);
+constexpr std::size_t kPollBytesMax = 4U << 20U;
+
+void wait_unless_stopped(Duration time, const std::stop_token& stop) {
+  Mutex mutex;
+  CondVar stopped;
+  const std::stop_callback wake(stop, [&] {
+    const MutexLock lock(mutex);
+    stopped.notify_all();
+  });
+  const MutexLock lock(mutex);
+  if (!stop.stop_requested()) {
+    stopped.wait_for(mutex, time);
+  }
+}
+
+// Reads the topic, and starts again from the destination's position after each outage.
+class ExportRun {
+ public:
+  ExportRun(Backend& log, ExportDestination& destination, const ExportOptions& options)
+      : log_(log),
+        destination_(destination),
+        options_(options),
+        check_(log.admin(), destination, options),
+        delivery_(log, destination, options, progress_) {}
+
+  Result<ExportProgress> run() {
+    while (!options_.stop.stop_requested()) {
+      const Status status = attempt();
+      if (status.ok()) {
+        break;
+      }
+      if (!is_retriable(status.error().code())) {
+        return status.error();
+      }
+      WEIR_TRY(pause(status.error()));
+    }
+    return progress_;
+  }
+
+ private:
+  Status attempt() {
+    if (!ends_topic_id_) {
+      // A misspelled topic leaves no trace in the destination.
+      WEIR_TRY(log_.admin().describe_topic(options_.topic).status());
+    }
+    WEIR_TRY_ASSIGN(const std::optional<ExportPosition> stored, delivery_.open());
+    WEIR_TRY_ASSIGN(ExportPosition start, check_.resolve(stored ? stored : fresh_start_));
+    if (stored) {
+      WEIR_TRY(check_.warn_of_old_tombstones(start));
+    }
+    fresh_start_ = stored ? std::nullopt : std::optional(start);
+    move_to(std::move(start));
+    const Status read = read_topic();
+    // Whatever ended the reading, the records before it are kept.
+    const Status committed = delivery_.commit();
+    progress_.is_complete = read.ok() && committed.ok() && has_reached_end();
+    report_progress();
+    return committed.ok() ? read : committed;
+  }
+
+  Status pause(const Error& error) {
+    const MonotonicTime now = system_clock().monotonic();
+    if (failures_++ == 0) {
+      paused_at_ = now;
+      committed_at_pause_ = progress_.exported + progress_.rejected;
+    }
+    const Duration limit =
+        options_.outage_max.value_or(options_.follow ? Duration::max() : kOutageMaxOnce);
+    const Duration left = limit - (now - paused_at_);
+    if (left <= Duration::zero()) {
+      return Error(error.code(),
+                   fmt::format("{}; gave up after {} s. Run the export again to continue",
+                               error.message(), (now - paused_at_) / std::chrono::seconds(1)));
+    }
+    const RetryPolicy policy{.backoff_max = options_.retry_backoff_max};
+    const Duration wait = std::min(policy.backoff(failures_, rng_), left);
+    WEIR_WARN("export of {} to {} is paused, retrying in {} ms: {}", options_.topic,
+              destination_.name(), wait / std::chrono::milliseconds(1), error.message());
+    progress_.is_paused = true;
+    report_progress();
+    wait_unless_stopped(wait, options_.stop);
+    return {};
+  }
+
+  // An outage is over once records are committed, or once there is nothing to commit.
+  void report_progress() {
+    if (progress_.is_paused && (progress_.is_complete || is_idle_ ||
+                                progress_.exported + progress_.rejected > committed_at_pause_)) {
+      WEIR_WARN("export of {} to {} has resumed", options_.topic, destination_.name());
+      progress_.is_paused = false;
+      failures_ = 0;
+    }
+    is_idle_ = false;
+    if (options_.on_progress) {
+      options_.on_progress(progress_);
+    }
+  }
+
+  void move_to(ExportPosition position) {
+    if (std::exchange(ends_topic_id_, position.topic_id) != position.topic_id) {
+      note_ends();
+    }
+    delivery_.move_to(std::move(position));
+  }
+
+  void note_ends() {
+    ends_.clear();
+    for (std::size_t i = 0; i < check_.offsets().size() && !options_.follow; ++i) {
+      const PartitionOffsets& offsets = check_.offsets()[i];
+      ends_.push_back(offsets.last_stable);
+      if (offsets.last_stable < offsets.high_watermark) {
+        WEIR_WARN("{} has an open transaction at offset {}; this export ends there",
+                  check_.partitions()[i].to_string(), offsets.last_stable.value());
+      }
+    }
+  }
+
+  // Without following, a partition that was added during the export is left for the next one.
+  Offset end_of(std::size_t partition) const {
+    if (options_.follow) {
+      return Offset(INT64_MAX);
+    }
+    return partition < ends_.size() ? ends_[partition] : Offset(0);
+  }
+
+  bool has_reached_end() const {
+    const std::vector<ExportPosition::Partition>& partitions = delivery_.position().partitions;
+    for (std::size_t i = 0; i < partitions.size(); ++i) {
+      if (partitions[i].next < end_of(i)) {
+        return false;
+      }
+    }
+    return true;
+  }
+
+  Status open_source() {
+    WEIR_TRY_ASSIGN(source_,
+                    log_.make_source({.poll_bytes_max = kPollBytesMax, .read_committed = true}));
+    WEIR_TRY(source_->assign(check_.partitions()));
+    const std::vector<ExportPosition::Partition>& partitions = delivery_.position().partitions;
+    for (std::uint32_t i = 0; i < partitions.size(); ++i) {
+      WEIR_TRY(source_->seek(i, partitions[i].next));
+    }
+    return {};
+  }
+
+  Status read_topic() {
+    WEIR_TRY(open_source());
+    MonotonicTime next_check = system_clock().monotonic() + kTopicCheckInterval;
+    while (!options_.stop.stop_requested() && !has_reached_end()) {
+      WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(kPollWait));
+      WEIR_TRY_ASSIGN(const bool is_overtaken,
+                      check_.may_lack_tombstones(delivery_.position(), blocks));
+      if (is_overtaken) {
+        // The check fails, or accepts the horizon and reads again.
+        WEIR_TRY(check_topic({}));
+        WEIR_TRY(open_source());
+        continue;
+      }
+      const Status failure = trim(blocks);
+      WEIR_TRY(delivery_.deliver(blocks));
+      if (!failure.ok() || system_clock().monotonic() >= next_check) {
+        WEIR_TRY(check_topic(failure));
+        next_check = system_clock().monotonic() + kTopicCheckInterval;
+      }
+      WEIR_TRY(delivery_.commit_if_due());
+      report_progress();
+    }
+    return {};
+  }
+
+  // Removes the records behind the end, and all blocks from the first failed one, whose error it
+  // returns.
+  Status trim(std::vector<RecordBlock>& blocks) {
+    for (auto block = blocks.begin(); block != blocks.end(); ++block) {
+      Status status = block->status;
+      const Uuid& id = delivery_.position().topic_id;
+      if (status.ok() && !block->topic_id.is_zero() && !id.is_zero() && block->topic_id != id) {
+        status = Error(Errc::kUnknownTopic, fmt::format("topic {} was recreated", options_.topic));
+      }
+      if (!status.ok()) {
+        blocks.erase(block, blocks.end());
+        return status;
+      }
+      if (const Offset end = end_of(block->assignment); block->next_offset >= end) {
+        std::erase_if(block->records, [end](const RecordView& one) { return one.offset >= end; });
+        block->next_offset = end;
+        source_->pause(block->assignment);
+      }
+    }
+    return {};
+  }
+
+  // The check explains a failed fetch better than the fetch's own error, and may repair it.
+  Status check_topic(const Status& failure) {
+    const ExportPosition before = delivery_.position();
+    WEIR_TRY_ASSIGN(ExportPosition now, check_.resolve(before));
+    if (now == before) {
+      is_idle_ = failure.ok() && delivery_.is_committed();
+      return failure;
+    }
+    WEIR_TRY(delivery_.commit());
+    move_to(std::move(now));
+    return open_source();
+  }
+
+  Backend& log_;
+  ExportDestination& destination_;
+  const ExportOptions& options_;
+  ExportProgress progress_;
+  PositionCheck check_;
+  Delivery delivery_;
+  std::unique_ptr<RecordSource> source_;
+  // Reveals a loss while the destination has no position yet.
+  std::optional<ExportPosition> fresh_start_;
+  std::optional<Uuid> ends_topic_id_;
+  std::vector<Offset> ends_;
+
+  Rng rng_{entropy_seed()};
+  std::uint32_t failures_ = 0;
+  MonotonicTime paused_at_{};
+  std::uint64_t committed_at_pause_ = 0;
+  bool is_idle_ = false;
+};
+
+Status check_export_options(const ExportOptions& options) {
+  const std::vector<std::string> formats = export_formats();
+  for (const std::string& format : {options.key_format, options.value_format}) {
+    if (std::ranges::find(formats, format) == formats.end()) {
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format(
+              "'{}' is not a key or value format; see docs/reference/export.md for the list",
+              format));
+    }
+  }
+  if (!options.topic.empty() && options.dead_letter_topic == options.topic) {
+    return Error(
+        Errc::kInvalidConfig,
+        fmt::format("topic {} cannot be its own dead-letter topic; choose another", options.topic));
+  }
+  return {};
+}
+
+}  // namespace
+}  // namespace exporting
+
+Result<ExportProgress> run_export(Backend& log, ExportDestination& destination,
+                                  const ExportOptions& options) {
+  WEIR_TRY(exporting::check_export_options(options));
+  return exporting::ExportRun(log, destination, options).run();
+}
+
+}  // namespace weir

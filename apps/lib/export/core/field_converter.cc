@@ -1,0 +1,174 @@
+#include "apps/lib/export/core/field_converter.h"
+
+#include "apps/lib/export/core/cell_text.h"
+
+#include <weir/export/export.h>
+#include <weir/runtime/endian.h>
+#include <weir/runtime/json_text.h>
+#include <weir/state/serde_text.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::exporting {
+namespace {
+
+using Type = SchemaField::Type;
+
+struct NumberFormat {
+  std::string_view name;
+  Type type;
+};
+constexpr NumberFormat kNumberFormats[] = {
+    {"short", Type::kInt32},  {"integer", Type::kInt32}, {"long", Type::kInt64},
+    {"float", Type::kFloat},  {"double", Type::kDouble}, {"int8", Type::kInt32},
+    {"bool", Type::kBoolean}, {"uint8", Type::kInt32},   {"uint16", Type::kInt32},
+    {"uint32", Type::kInt64}, {"uint64", Type::kDecimal}};
+
+// Ids start at 1, so five zeros begin a small `long`, about which no registry needs to be asked.
+bool is_registered(ByteView bytes, HeadersView headers, RecordPart part) {
+  constexpr ByteView kIdZero("\0\0\0\0\0", 5);
+  return has_schema_id(bytes.starts_with(kIdZero) ? ByteView() : bytes, headers, part);
+}
+
+bool needs_no_escape(char byte) {
+  return byte >= 0x20 && byte < 0x7f && byte != '"' && byte != '\\';
+}
+
+}  // namespace
+
+FieldConverter::FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry)
+    : part_(part), format_(std::move(format)), detects_schema_(format_ == "auto") {
+  const std::map<std::string_view, Kind> kinds = {
+      {"auto", part == RecordPart::kKey ? Kind::kString : Kind::kJson},
+      {"json", Kind::kJson},
+      {"string", Kind::kString},
+      {"hex", Kind::kHex},
+      {"windowed", Kind::kWindow},
+      {"session_windowed", Kind::kSession},
+      {"schema", Kind::kSchema}};
+  if (const auto found = kinds.find(format_); found != kinds.end()) {
+    kind_ = found->second;
+  }
+  for (const NumberFormat& number : kNumberFormats) {
+    if (number.name == format_) {
+      declared_.push_back({.name = "value", .type = number.type});
+    }
+  }
+  if (registry != nullptr) {
+    decoder_.emplace(*registry, part);
+  }
+}
+
+Result<FieldConverter::Converted> FieldConverter::convert(ByteView bytes, HeadersView headers,
+                                                          TextArena& arena) {
+  json_.clear();
+  switch (detects_schema_ && is_registered(bytes, headers, part_) ? Kind::kSchema : kind_) {
+    case Kind::kJson:
+      return Converted{bytes};
+    case Kind::kString:
+      WEIR_TRY(append_string(bytes));
+      break;
+    case Kind::kHex:
+      json_.append("\"").append(hex_text(bytes)).append("\"");
+      break;
+    case Kind::kNumber:
+      WEIR_TRY(append_number(bytes));
+      break;
+    case Kind::kWindow:
+    case Kind::kSession:
+      WEIR_TRY(append_window(bytes));
+      break;
+    case Kind::kSchema:
+      return convert_registered(bytes, headers, arena);
+  }
+  return Converted{arena.keep(json_), declared_};
+}
+
+Error FieldConverter::unreadable(std::string_view reason) const {
+  return Error(
+      Errc::kInvalidRecord,
+      fmt::format("cannot read the {0} in format {1}: {2}; if the topic has another format, "
+                  "set --{0}-format, for example to {3}, long or hex",
+                  part_ == RecordPart::kKey ? "key" : "value", format_, reason,
+                  part_ == RecordPart::kKey ? "windowed" : "string"));
+}
+
+void FieldConverter::trim_cache() {
+  constexpr std::size_t kSchemasMax = 1000;
+  if (schemas_.size() > kSchemasMax) {
+    schemas_.clear();
+  }
+}
+
+Status FieldConverter::append_string(ByteView bytes) {
+  if (std::ranges::all_of(bytes, needs_no_escape)) {
+    json_.append("\"").append(bytes).append("\"");
+    return {};
+  }
+  // Binary numbers and windows are often valid UTF-8, but they nearly always contain a zero.
+  if (!is_utf8(bytes) || (detects_schema_ && bytes.find('\0') != ByteView::npos)) {
+    return unreadable("it is not UTF-8 text");
+  }
+  json_ += json_string(bytes);
+  return {};
+}
+
+Status FieldConverter::append_number(ByteView bytes) {
+  json_ += state::value_json(format_, bytes);
+  if (json_.starts_with('{')) {
+    return unreadable(fmt::format("it has {} bytes", bytes.size()));
+  }
+  return {};
+}
+
+// The layouts of Serde<Windowed<std::string>> and Serde<SessionWindowed<std::string>>.
+Status FieldConverter::append_window(ByteView bytes) {
+  const std::size_t times = kind_ == Kind::kSession ? 2 : 1;
+  if (bytes.size() < times * sizeof(Timestamp)) {
+    return unreadable(fmt::format("it has {} bytes", bytes.size()));
+  }
+  json_ += R"({"key":)";
+  WEIR_TRY(append_string(bytes.substr(0, bytes.size() - (times * sizeof(Timestamp)))));
+  for (std::size_t i = 1; i <= times; ++i) {
+    const auto time = load_be<Timestamp>(bytes.data() + bytes.size() - (i * sizeof(Timestamp)));
+    if (time < 0) {
+      return unreadable("the window is before 1970");
+    }
+    json_ += i == 1 ? R"(,"start":")" : R"(,"end":")";
+    append_iso_time(time, json_);
+    json_ += '"';
+  }
+  json_ += '}';
+  return {};
+}
+
+Result<FieldConverter::Converted> FieldConverter::convert_registered(ByteView bytes,
+                                                                     HeadersView headers,
+                                                                     TextArena& arena) {
+  if (!decoder_) {
+    return unreadable("it has a schema id, but the export has no schema registry");
+  }
+  const auto writer = decoder_->to_json(bytes, headers, json_);
+  if (!writer.ok()) {
+    return writer.error().code() == Errc::kCorrupt ? unreadable(writer.error().message())
+                                                   : writer.error();
+  }
+  const auto [entry, is_new] = schemas_.try_emplace(*writer);
+  if (is_new) {
+    entry->second = (*writer)->parsed->fields((*writer)->message_indexes);
+  }
+  return Converted{arena.keep(json_), entry->second, (*writer)->parsed->format()};
+}
+
+}  // namespace weir::exporting
+
+std::vector<std::string> weir::export_formats() {
+  std::vector<std::string> names = {"auto", "json",     "schema",          "string",
+                                    "hex",  "windowed", "session_windowed"};
+  for (const exporting::NumberFormat& number : exporting::kNumberFormats) {
+    names.emplace_back(number.name);
+  }
+  return names;
+}

@@ -1,0 +1,56 @@
+#pragma once
+
+#include "apps/lib/export/core/text_arena.h"
+
+#include <weir/export/destination.h>
+#include <weir/state/schemas/record_converter.h>
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::exporting {
+
+// Converts the keys or the values of a topic to JSON text, by one of export_formats().
+class FieldConverter {
+ public:
+  struct Converted {
+    std::string_view json;  // not yet validated
+    std::span<const SchemaField> schema = {};
+    std::optional<SchemaFormat> schema_format = {};
+  };
+
+  // `registry` may be null, and otherwise must outlive the converter.
+  FieldConverter(RecordPart part, std::string format, SchemaRegistry* registry);
+
+  // The text is a view of `bytes` or of `arena`. Errors: kInvalidRecord; those of the registry.
+  Result<Converted> convert(ByteView bytes, HeadersView headers, TextArena& arena);
+  // Adds the part, the format and the remedy to the reason why a field cannot be read.
+  Error unreadable(std::string_view reason) const;
+  // Invalidates the schemas that were returned, if more than 1,000 are cached.
+  void trim_cache();
+
+ private:
+  enum class Kind : std::uint8_t { kJson, kString, kHex, kNumber, kWindow, kSession, kSchema };
+
+  Status append_string(ByteView bytes);
+  Status append_number(ByteView bytes);
+  Status append_window(ByteView bytes);
+  Result<Converted> convert_registered(ByteView bytes, HeadersView headers, TextArena& arena);
+
+  RecordPart part_;
+  std::string format_;
+  Kind kind_ = Kind::kNumber;
+  bool detects_schema_;
+  std::vector<SchemaField> declared_;  // by the format
+  std::optional<RecordDecoder> decoder_;
+  // The keys keep the schemas alive, so that their addresses stay unique.
+  std::map<std::shared_ptr<const WriterSchema>, std::vector<SchemaField>> schemas_;
+  std::string json_;
+};
+
+}  // namespace weir::exporting

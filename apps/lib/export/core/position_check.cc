@@ -1,0 +1,154 @@
+#include "apps/lib/export/core/position_check.h"
+
+#include <weir/runtime/logger.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+namespace weir::exporting {
+
+Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition>& position) {
+  WEIR_TRY_ASSIGN(const TopicDescription topic, admin_.describe_topic(options_.topic));
+  config_ = topic.config;
+  partitions_.clear();
+  for (std::int32_t i = 0; i < topic.partitions; ++i) {
+    partitions_.push_back({topic.name, PartitionId(i)});
+  }
+  WEIR_TRY_ASSIGN(offsets_, admin_.list_partition_offsets(partitions_));
+
+  const std::string differs = position ? difference(*position, topic) : std::string();
+  if (position && differs.empty()) {
+    ExportPosition next = *position;
+    next.topic_id = topic.id.is_zero() ? position->topic_id : topic.id;
+    next.partitions.resize(partitions_.size());
+    for (std::size_t i = 0; i < partitions_.size(); ++i) {
+      WEIR_TRY(check_partition(i, next.partitions[i]));
+    }
+    return next;
+  }
+  if (position) {
+    const std::string problem =
+        fmt::format("topic {} was recreated or truncated, or {} was filled from another log: {}",
+                    topic.name, destination_.name(), differs);
+    if (!options_.accept_new_topic) {
+      return Error(Errc::kOffsetOutOfRange,
+                   problem +
+                       "; export to a new destination, or add all of this topic to the existing "
+                       "data with --accept-new-topic");
+    }
+    WEIR_WARN("{}; exporting the topic from its start", problem);
+  }
+  ExportPosition first{topic.id, {}};
+  for (std::size_t i = 0; i < partitions_.size(); ++i) {
+    WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(i));
+    first.partitions.push_back({offsets_[i].log_start, horizon});
+  }
+  return first;
+}
+
+Result<bool> PositionCheck::may_lack_tombstones(const ExportPosition& position,
+                                                std::span<const RecordBlock> blocks) {
+  std::optional<std::uint32_t> checked;
+  for (const RecordBlock& block : blocks) {
+    if (std::exchange(checked, block.assignment) != block.assignment) {
+      const ExportPosition::Partition& at = position.partitions[block.assignment];
+      WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(block.assignment));
+      if (horizon > std::max(at.next, at.tombstone_horizon)) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+// A tombstone stays for at least delete.retention.ms.
+Status PositionCheck::warn_of_old_tombstones(const ExportPosition& position) {
+  if (!destination_.applies_tombstones() ||
+      config_["cleanup.policy"].find("compact") == std::string::npos) {
+    return {};
+  }
+  std::int64_t retention_ms = 86'400'000;
+  const std::string& configured = config_["delete.retention.ms"];
+  std::from_chars(configured.data(), configured.data() + configured.size(), retention_ms);
+  const Timestamp cutoff = std::max<Timestamp>(system_clock().now() - retention_ms, 0);
+  for (std::size_t i = 0; i < partitions_.size(); ++i) {
+    const Offset next = position.partitions[i].next;
+    WEIR_TRY_ASSIGN(const std::optional<Offset> horizon, admin_.tombstone_horizon(partitions_[i]));
+    if (horizon || next == Offset(0) || next >= offsets_[i].last_stable) {
+      continue;
+    }
+    WEIR_TRY_ASSIGN(const std::optional<Offset> recent,
+                    admin_.offset_for_time(partitions_[i], cutoff));
+    if (!recent || *recent > next) {
+      WEIR_WARN(
+          "{} continues at offset {}, which is older than delete.retention.ms; if compaction "
+          "removed tombstones, {} keeps deleted keys. To be sure, export to a new destination",
+          partitions_[i].to_string(), next.value(), destination_.name());
+    }
+  }
+  return {};
+}
+
+std::string PositionCheck::difference(const ExportPosition& position,
+                                      const TopicDescription& topic) const {
+  if (!topic.id.is_zero() && !position.topic_id.is_zero() && topic.id != position.topic_id) {
+    return fmt::format("its id is {}, not {}", topic.id.to_string(), position.topic_id.to_string());
+  }
+  if (position.partitions.size() > offsets_.size()) {
+    return fmt::format("it has {} partitions, not {}", offsets_.size(), position.partitions.size());
+  }
+  for (std::size_t i = 0; i < position.partitions.size(); ++i) {
+    const Offset end = std::max(offsets_[i].log_end, offsets_[i].high_watermark);
+    if (position.partitions[i].next > end) {
+      return fmt::format("partition {} ends at offset {}, but was exported up to {}", i,
+                         end.value(), position.partitions[i].next.value());
+    }
+  }
+  return {};
+}
+
+Result<Offset> PositionCheck::tombstone_horizon(std::size_t index) {
+  if (!destination_.applies_tombstones()) {
+    return Offset(0);
+  }
+  WEIR_TRY_ASSIGN(const std::optional<Offset> horizon,
+                  admin_.tombstone_horizon(partitions_[index]));
+  return horizon.value_or(Offset(0));
+}
+
+Status PositionCheck::check_partition(std::size_t index, ExportPosition::Partition& position) {
+  const Offset start = offsets_[index].log_start;
+  if (position.next < start) {
+    WEIR_TRY(report_loss(fmt::format("offsets {} to {} of {} were deleted", position.next.value(),
+                                     start.value() - 1, partitions_[index].to_string())));
+    position.next = start;
+  }
+  WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(index));
+  if (horizon > std::max(position.next, position.tombstone_horizon)) {
+    // At offset 0, the destination has no rows that a tombstone could delete.
+    if (position.next > Offset(0)) {
+      WEIR_TRY(report_loss(
+          fmt::format("compaction removed tombstones between offsets {} and {} of {}",
+                      position.next.value(), horizon.value() - 1, partitions_[index].to_string())));
+    }
+    position.tombstone_horizon = horizon;
+  }
+  return {};
+}
+
+Status PositionCheck::report_loss(const std::string& loss) const {
+  const std::string problem =
+      fmt::format("{} before they were exported to {}", loss, destination_.name());
+  if (!options_.accept_loss) {
+    return Error(Errc::kOffsetOutOfRange,
+                 problem +
+                     "; continue without them with --accept-loss, or export to a new destination, "
+                     "and raise the topic's retention");
+  }
+  WEIR_WARN("{}; continuing without them", problem);
+  return {};
+}
+
+}  // namespace weir::exporting

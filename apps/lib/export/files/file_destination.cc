@@ -1,0 +1,133 @@
+#include "apps/lib/export/core/cell_text.h"
+#include "apps/lib/export/files/export_directory.h"
+#include "apps/lib/export/files/line_encoder.h"
+#include "apps/lib/export/files/staged_files.h"
+
+#include <weir/export/file_destination.h>
+
+#include <fmt/core.h>
+
+#include <map>
+
+namespace weir {
+namespace exporting {
+namespace {
+
+// Records that are spread over more folders are committed early.
+constexpr std::size_t kFilesPerCommitMax = 1000;
+
+class FileDestination final : public ExportDestination {
+ public:
+  FileDestination(FileDestinationOptions options, FileSystem& files)
+      : options_(std::move(options)), files_(files), staged_(files) {}
+
+  std::string name() const override { return "directory " + options_.directory; }
+  Duration commit_interval() const override { return options_.roll_interval; }
+
+  Result<std::optional<ExportPosition>> open(const std::string& topic) override {
+    if (options_.directory.empty()) {
+      return Error(Errc::kInvalidConfig, "the export's directory is empty; name one");
+    }
+    const bool is_csv = options_.format == FileDestinationOptions::Format::kCsv;
+    staged_.clear();
+    current_.clear();
+    if (directory_ == nullptr || directory_->topic() != topic) {
+      WEIR_TRY_ASSIGN(directory_, ExportDirectory::open(files_, options_.directory, topic,
+                                                        is_csv ? "csv" : "jsonl"));
+    }
+    WEIR_TRY_ASSIGN(const std::optional<FileCommit> last, directory_->recover());
+    next_ = last.value_or(FileCommit());
+    next_.files.clear();
+    encoder_ = is_csv ? make_csv_encoder(options_.metadata_prefix, next_.members)
+                      : make_json_lines_encoder();
+    return last ? std::optional(last->position) : std::nullopt;
+  }
+
+  Result<Written> write(std::span<const ExportRecord> records) override {
+    Written written;
+    while (written.records < records.size() && !written.wants_commit) {
+      line_.clear();
+      if (const Status encoded = encoder_->encode(records.subspan(written.records), line_);
+          !encoded.ok()) {
+        return written.records == 0 ? Result<Written>(encoded.error()) : written;
+      }
+      WEIR_TRY_ASSIGN(const std::size_t file, file_for(records[written.records].timestamp));
+      WEIR_TRY(staged_.append(file, line_));
+      ++written.records;
+      written.wants_commit =
+          staged_.size(file) >= options_.roll_bytes || next_.files.size() >= kFilesPerCommitMax;
+    }
+    return written;
+  }
+
+  Status commit(const ExportPosition& position) override {
+    WEIR_TRY(staged_.sync());
+    next_.position = position;
+    next_.members = encoder_->members();
+    WEIR_TRY(directory_->commit(next_));
+    next_.files.clear();
+    staged_.clear();
+    current_.clear();
+    return {};
+  }
+
+ private:
+  using Folders = FileDestinationOptions::Folders;
+  struct Current {
+    std::size_t file = 0;
+    std::size_t header_bytes = 0;
+  };
+
+  // Starts a new file if the folder has none, or if the columns have changed.
+  Result<std::size_t> file_for(Timestamp time) {
+    const std::int64_t length = options_.folders == Folders::kHour ? 3'600'000 : 86'400'000;
+    const std::int64_t period = options_.folders == Folders::kNone || time < 0 ? -1 : time / length;
+    const std::string_view header = encoder_->header();
+    const auto [entry, is_new] = current_.try_emplace(period);
+    if (is_new || entry->second.header_bytes != header.size()) {
+      WEIR_TRY_ASSIGN(std::string file, directory_->new_file(folder_for(time), next_.next_file++));
+      entry->second = {staged_.add(directory_->staged_path(file)), header.size()};
+      next_.files.push_back(std::move(file));
+      WEIR_TRY(staged_.append(entry->second.file, header));
+    }
+    return entry->second.file;
+  }
+
+  std::string folder_for(Timestamp time) const {
+    if (options_.folders == Folders::kNone) {
+      return {};
+    }
+    std::string day = "unknown";
+    std::string hour = day;
+    if (time >= 0) {
+      std::string text;
+      append_iso_time(time, text);
+      day = text.substr(0, text.find('T'));
+      hour = text.substr(day.size() + 1, 2);
+    }
+    return options_.folders == Folders::kDay ? fmt::format("dt={}/", day)
+                                             : fmt::format("dt={}/hr={}/", day, hour);
+  }
+
+  const FileDestinationOptions options_;
+  FileSystem& files_;
+  std::unique_ptr<ExportDirectory> directory_;
+  std::unique_ptr<LineEncoder> encoder_;
+  StagedFiles staged_;
+  FileCommit next_;
+  std::map<std::int64_t, Current> current_;  // by day or hour since 1970
+  std::string line_;
+};
+
+}  // namespace
+}  // namespace exporting
+
+std::unique_ptr<ExportDestination> make_file_destination(FileDestinationOptions options,
+                                                         FileSystem& files) {
+  while (options.directory.size() > 1 && options.directory.ends_with('/')) {
+    options.directory.pop_back();
+  }
+  return std::make_unique<exporting::FileDestination>(std::move(options), files);
+}
+
+}  // namespace weir

@@ -1,0 +1,182 @@
+#include "apps/lib/export/postgres/offsets_row.h"
+#include "apps/lib/export/postgres/table_writer.h"
+
+#include <weir/export/postgres_destination.h>
+#include <weir/runtime/rng.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir {
+namespace exporting {
+namespace {
+
+// More than 64 subtransactions in one transaction slow down every session of the server.
+constexpr int kCopiesPerCommitMax = 60;
+
+std::string default_table(std::string topic) {
+  for (char& byte : topic) {
+    if (byte == '.' || byte == '-') {
+      byte = '_';
+    } else if (byte >= 'A' && byte <= 'Z') {
+      byte = static_cast<char>(byte - 'A' + 'a');
+    }
+  }
+  return topic;
+}
+
+// Only the record that write() names may be blamed for an error.
+Error not_of_a_record(const Error& error) {
+  return error.code() == Errc::kInvalidRecord ? Error(Errc::kInvalidConfig, error.message())
+                                              : error;
+}
+
+class PostgresDestination final : public ExportDestination {
+ public:
+  explicit PostgresDestination(PostgresDestinationOptions options)
+      : options_(std::move(options)), table_text_(options_.table) {}
+
+  std::string name() const override { return "table " + table_text_; }
+  Duration commit_interval() const override { return options_.commit_interval; }
+  bool applies_tombstones() const override {
+    return options_.mode == PostgresDestinationOptions::Mode::kUpsert;
+  }
+
+  Result<std::optional<ExportPosition>> open(const std::string& topic) override {
+    disconnect();
+    Result<std::optional<ExportPosition>> position = connect(topic);
+    if (!position.ok()) {
+      return fail(position.error());
+    }
+    return position;
+  }
+
+  Result<Written> write(std::span<const ExportRecord> records) override {
+    if (const Status begun = begin(); !begun.ok()) {
+      return fail(begun.error());
+    }
+    const Result<std::size_t> taken = writer_->write(records);
+    if (!taken.ok()) {
+      return taken.error().code() == Errc::kInvalidRecord ? taken.error() : fail(taken.error());
+    }
+    return Written{*taken, ++copies_ >= kCopiesPerCommitMax};
+  }
+
+  Status commit(const ExportPosition& position) override {
+    const Status committed = try_commit(position);
+    return committed.ok() ? Status() : fail(committed.error());
+  }
+
+ private:
+  Status check_options() const {
+    constexpr std::size_t kPrefixBytesMax =
+        kIdentifierBytesMax - std::string_view("partition").size();
+    constexpr Duration kTimeMax = std::chrono::days(7);
+    if (options_.metadata_prefix.size() > kPrefixBytesMax ||
+        options_.metadata_prefix.find('\0') != std::string::npos) {
+      return Error(
+          Errc::kInvalidConfig,
+          fmt::format("the metadata prefix must be text of at most {} bytes", kPrefixBytesMax));
+    }
+    if (options_.timeout < std::chrono::milliseconds(1) ||
+        options_.commit_interval < Duration::zero() ||
+        std::max(options_.timeout, options_.commit_interval) > kTimeMax) {
+      return Error(Errc::kInvalidConfig,
+                   "the timeout must be positive, and it and the commit interval at most 7 days");
+    }
+    return {};
+  }
+
+  Result<std::optional<ExportPosition>> connect(const std::string& topic) {
+    WEIR_TRY(check_options());
+    if (options_.table.empty()) {
+      table_text_ = default_table(topic);
+    }
+    WEIR_TRY_ASSIGN(connection_, Connection::open(options_.connection, options_.timeout));
+    // The server ends the transaction of an export that hangs, so that another can take over.
+    const std::chrono::milliseconds one(1);
+    WEIR_TRY(connection_->execute(
+        fmt::format("SET statement_timeout = {}; SET idle_in_transaction_session_timeout = {}; "
+                    "SET TimeZone = 'UTC'; SET DateStyle = 'ISO, YMD'; SET jit = off; "
+                    "SELECT set_config('synchronous_commit', 'local', false) "
+                    "WHERE current_setting('synchronous_commit') = 'off'",
+                    options_.timeout / one, (options_.commit_interval + options_.timeout) / one)));
+    WEIR_TRY_ASSIGN(
+        const TableName table,
+        TableName::resolve(
+            *connection_, options_.table.empty() ? quote_identifier(table_text_) : options_.table));
+    offsets_.emplace(*connection_, table, topic, owner_,
+                     applies_tombstones() ? "upsert" : "append");
+    writer_.emplace(*connection_, table, options_);
+
+    WEIR_TRY(connection_->execute(kBegin));
+    // Taking over again after an outage would let two exports fence each other in turn.
+    if (owned_topic_ != topic) {
+      WEIR_TRY(offsets_->take_over());
+    }
+    WEIR_TRY_ASSIGN(std::optional<ExportPosition> position, offsets_->lock());
+    WEIR_TRY(writer_->refresh_layout());
+    WEIR_TRY(offsets_->warn_if_truncated());
+    WEIR_TRY(connection_->execute("COMMIT"));
+    owned_topic_ = topic;
+    return position;
+  }
+
+  Status begin() {
+    if (connection_ == nullptr) {
+      return Error(Errc::kClosed, "the destination has failed or was not opened; call open()");
+    }
+    if (!is_in_transaction_) {
+      WEIR_TRY(connection_->execute(kBegin));
+      WEIR_TRY(offsets_->lock().status());
+      WEIR_TRY(writer_->refresh_layout());
+      WEIR_TRY(offsets_->warn_if_truncated());
+      is_in_transaction_ = true;
+      copies_ = 0;
+    }
+    return {};
+  }
+
+  Status try_commit(const ExportPosition& position) {
+    WEIR_TRY(begin());
+    WEIR_TRY(offsets_->store(position));
+    is_in_transaction_ = false;
+    return connection_->execute("COMMIT");
+  }
+
+  Error fail(const Error& error) {
+    disconnect();
+    return not_of_a_record(error);
+  }
+
+  void disconnect() {
+    writer_.reset();
+    offsets_.reset();
+    connection_.reset();
+    is_in_transaction_ = false;
+  }
+
+  // A deferred constraint would fail the commit without naming a record.
+  static constexpr const char* kBegin =
+      "BEGIN ISOLATION LEVEL READ COMMITTED; SET CONSTRAINTS ALL IMMEDIATE";
+
+  const PostgresDestinationOptions options_;
+  std::string table_text_;
+  const std::string owner_ = Rng(entropy_seed()).uuid().to_string();
+  std::string owned_topic_;
+  std::unique_ptr<Connection> connection_;
+  std::optional<OffsetsRow> offsets_;
+  std::optional<TableWriter> writer_;
+  bool is_in_transaction_ = false;
+  int copies_ = 0;
+};
+
+}  // namespace
+}  // namespace exporting
+
+std::unique_ptr<ExportDestination> make_postgres_destination(PostgresDestinationOptions options) {
+  return std::make_unique<exporting::PostgresDestination>(std::move(options));
+}
+
+}  // namespace weir

@@ -1,0 +1,238 @@
+#include "apps/lib/export/postgres/row_mapper.h"
+
+#include "apps/lib/export/core/cell_text.h"
+
+#include <algorithm>
+
+namespace weir::exporting {
+namespace {
+
+using NewMembers = PostgresDestinationOptions::NewMembers;
+
+// Stands for a member without a column in the index, which is emptied when it has too many names.
+constexpr std::size_t kNoColumn = SIZE_MAX;
+constexpr std::size_t kIndexedNamesMax = 4096;
+// A schema or a record with more members cannot fit any table.
+constexpr std::size_t kTableColumnsMax = 1600;
+
+char lower_case(char byte) {
+  return byte >= 'A' && byte <= 'Z' ? static_cast<char>(byte - 'A' + 'a') : byte;
+}
+
+std::string folded(std::string name) {
+  std::ranges::transform(name, name.begin(), lower_case);
+  return name;
+}
+
+bool is_null_cell(const Cell& cell) {
+  return cell.value == nullptr || cell.value->kind == ExportValue::Kind::kNull;
+}
+
+}  // namespace
+
+RowMapper::RowMapper(const PostgresDestinationOptions& options, TableLayout layout)
+    : options_(options), layout_(std::move(layout)) {
+  for (std::size_t i = 0; i < metadata_.size(); ++i) {
+    metadata_[i] = find_exact(metadata_name(i));
+  }
+  if (metadata_[kKey]) {
+    key_columns_.push_back(*metadata_[kKey]);
+    return;
+  }
+  for (std::size_t i = 0; i < layout_.columns.size() && is_upsert(); ++i) {
+    if (layout_.columns[i].is_in_primary_key) {
+      key_columns_.push_back(i);
+    }
+  }
+}
+
+std::string RowMapper::metadata_name(std::size_t which) const {
+  return options_.metadata_prefix + std::string(kMetadataColumns[which]);
+}
+
+std::optional<std::size_t> RowMapper::find_exact(std::string_view name) const {
+  const auto found = std::ranges::find(layout_.columns, name, &Column::name);
+  if (found == layout_.columns.end()) {
+    return std::nullopt;
+  }
+  return static_cast<std::size_t>(found - layout_.columns.begin());
+}
+
+// Someone who writes CREATE TABLE without quotes gets "orderid" for orderId.
+Result<std::optional<std::size_t>> RowMapper::find_column(std::string_view member) const {
+  const Result<std::string> name = column_name_for(member);
+  if (!name.ok()) {
+    if (options_.new_members == NewMembers::kIgnore && layout_.exists) {
+      return std::optional<std::size_t>();
+    }
+    return name.error();
+  }
+  std::optional<std::size_t> column = find_exact(*name);
+  if (!column && !layout_.was_created_by_export) {
+    column = find_exact(folded(*name));
+  }
+  for (std::size_t i = 0; i < metadata_.size(); ++i) {
+    if (column ? column == metadata_[i] : *name == metadata_name(i)) {
+      return metadata_name_error(member);
+    }
+  }
+  if (column && layout_.columns[*column].is_generated) {
+    return column_error(member, "the column is generated, so it cannot take the member's value");
+  }
+  return column;
+}
+
+std::vector<NewColumn> RowMapper::metadata_columns(const ExportRecord& record) const {
+  const ExportField& key = record.key;
+  const bool is_declared = key.schema.size() == 1 && key.whole.kind != ExportValue::Kind::kObject;
+  return {
+      {metadata_name(kKey), is_declared ? type_for(key.schema[0].type) : type_for(key.whole.kind),
+       is_upsert() ? "PRIMARY KEY" : ""},
+      {metadata_name(kPartition), "integer"},
+      {metadata_name(kOffset), "bigint"},
+      {metadata_name(kTimestamp), "timestamptz"}};
+}
+
+Result<std::vector<NewColumn>> RowMapper::missing_columns(const ExportRecord& record) const {
+  if (layout_.exists && options_.new_members != NewMembers::kAdd) {
+    return std::vector<NewColumn>();
+  }
+  std::vector<NewColumn> missing;
+  if (!layout_.exists) {
+    missing = metadata_columns(record);
+  }
+  const auto add = [&](std::string_view member, std::string_view type) -> Status {
+    WEIR_TRY_ASSIGN(const std::optional<std::size_t> column, find_column(member));
+    WEIR_TRY_ASSIGN(std::string name, column_name_for(member));
+    if (!column && std::ranges::find(missing, name, &NewColumn::name) == missing.end()) {
+      if (missing.size() + layout_.columns.size() >= kTableColumnsMax) {
+        return column_error(member, "a table has at most 1600 columns");
+      }
+      missing.push_back({std::move(name), type});
+    }
+    return {};
+  };
+  for (const SchemaField& field : record.value.schema) {
+    WEIR_TRY(add(field.name, type_for(field.type)));
+  }
+  // A null says nothing about the type, and needs no column.
+  for (const ExportMember& member : record.value.members) {
+    if (member.value.kind != ExportValue::Kind::kNull) {
+      WEIR_TRY(add(member.name, type_for(member.value.kind)));
+    }
+  }
+  return missing;
+}
+
+Result<bool> RowMapper::bind(const ExportRecord& record) {
+  cells_.assign(layout_.columns.size(), Cell());
+  WEIR_TRY_ASSIGN(const bool has_columns, bind_members(record.value));
+  if (has_columns) {
+    bind_metadata(record);
+    WEIR_TRY(bind_key(record.key));
+  }
+  return has_columns;
+}
+
+Cell RowMapper::cell_of(std::size_t column, const ExportField& field,
+                        const ExportMember& member) const {
+  if (layout_.columns[column].kind != ColumnKind::kBytes) {
+    return {&member.value};
+  }
+  const auto declared = std::ranges::find(field.schema, member.name, &SchemaField::name);
+  if (declared == field.schema.end() || declared->type != SchemaField::Type::kBytes) {
+    return {&member.value};
+  }
+  if (member.value.kind == ExportValue::Kind::kObject) {
+    return {&member.value, BytesForm::kHexObject};
+  }
+  return {&member.value,
+          field.schema_format == SchemaFormat::kProtobuf ? BytesForm::kBase64 : BytesForm::kText};
+}
+
+Result<bool> RowMapper::bind_members(const ExportField& value) {
+  std::size_t place = 0;
+  for (const ExportMember& member : value.members) {
+    std::optional<std::size_t> column = index_.find(place++, member.name);
+    if (!column) {
+      WEIR_TRY_ASSIGN(column, find_column(member.name));
+      if (++indexed_ > kIndexedNamesMax) {
+        index_.clear();
+        indexed_ = 0;
+      }
+      column = column.value_or(kNoColumn);
+      index_.add(member.name, *column);
+    }
+    if (*column != kNoColumn) {
+      if (cells_[*column].value != nullptr) {
+        return column_error(layout_.columns[*column].name, "the value has two members for it");
+      }
+      cells_[*column] = cell_of(*column, value, member);
+    } else if (member.value.kind != ExportValue::Kind::kNull &&
+               options_.new_members != NewMembers::kIgnore) {
+      if (options_.new_members == NewMembers::kAdd) {
+        return false;
+      }
+      return column_error(member.name,
+                          "the table has no such column; add it, or set --new-members to add or "
+                          "ignore");
+    }
+  }
+  return true;
+}
+
+void RowMapper::bind_metadata(const ExportRecord& record) {
+  const std::array<std::int64_t, 4> numbers = {0, record.partition.value(), record.offset.value(),
+                                               record.timestamp};
+  for (std::size_t i = kPartition; i < numbers.size(); ++i) {
+    if (!metadata_[i] || numbers[i] < 0) {
+      continue;
+    }
+    const ColumnKind kind = layout_.columns[*metadata_[i]].kind;
+    std::string& text = metadata_texts_[i];
+    text.clear();
+    if (i == kTimestamp && kind != ColumnKind::kInteger && kind != ColumnKind::kNumeric) {
+      append_iso_time(numbers[i], text);
+    } else {
+      append_integer(numbers[i], text);
+    }
+    metadata_values_[i] = {ExportValue::Kind::kNumber, text, text};
+    cells_[*metadata_[i]] = {&metadata_values_[i]};
+  }
+}
+
+// A key that is an object fills the primary key by its members' names.
+Cell RowMapper::key_cell(std::size_t column, const ExportField& key) const {
+  const Column& target = layout_.columns[column];
+  const bool is_only_column = key_columns_.size() == 1;
+  if (key.whole.kind != ExportValue::Kind::kObject) {
+    return is_only_column && !key.members.empty() ? cell_of(column, key, key.members[0]) : Cell();
+  }
+  if (metadata_[kKey] || (is_only_column && target.kind == ColumnKind::kJson)) {
+    return {&key.whole};
+  }
+  const auto member = std::ranges::find_if(key.members, [&](const ExportMember& one) {
+    return std::ranges::equal(one.name, target.name, [](char from, char to) {
+      return from == to || lower_case(from) == to;
+    });
+  });
+  return member != key.members.end() ? cell_of(column, key, *member) : Cell();
+}
+
+Status RowMapper::bind_key(const ExportField& key) {
+  for (const std::size_t column : key_columns_) {
+    const Column& target = layout_.columns[column];
+    const Cell cell = key_cell(column, key);
+    if (is_upsert() && is_null_cell(cell)) {
+      return column_error(target.name, "an upsert needs it from the record's key, which lacks it");
+    }
+    if (!is_null_cell(cells_[column]) && !is_null_cell(cell) &&
+        cells_[column].value->text != cell.value->text) {
+      return column_error(target.name, "the value's member differs from the record's key");
+    }
+    cells_[column] = cell;
+  }
+  return {};
+}
+
+}  // namespace weir::exporting

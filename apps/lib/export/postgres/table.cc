@@ -1,0 +1,249 @@
+#include "apps/lib/export/postgres/table.h"
+
+#include "apps/lib/export/core/cell_text.h"
+
+#include <weir/runtime/crc32c.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <charconv>
+
+namespace weir::exporting {
+namespace {
+
+constexpr std::string_view kTableComment = "Created by weir export";
+
+// The recursion replaces each domain with its base type.
+constexpr const char* kColumnsQuery = R"(
+WITH RECURSIVE base AS (
+  SELECT attnum, atttypid AS type_id, atttypmod AS modifier FROM pg_attribute
+  WHERE attrelid = $1::regclass AND attnum > 0 AND NOT attisdropped
+  UNION ALL
+  SELECT attnum, typbasetype, typtypmod FROM base JOIN pg_type t ON t.oid = type_id
+  WHERE typtype = 'd')
+SELECT attname, typname, modifier, format_type(type_id, modifier),
+       atthasdef OR attidentity <> '' OR EXISTS (
+         SELECT FROM pg_type WHERE oid = atttypid AND typdefault IS NOT NULL),
+       pg_get_expr(adbin, adrelid) ~ '^(''|[0-9]|true|false)', attgenerated <> '',
+       a.attnum = ANY (conkey)
+FROM base
+JOIN pg_type t ON t.oid = type_id AND typtype <> 'd'
+JOIN pg_attribute a ON attrelid = $1::regclass AND a.attnum = base.attnum
+LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = a.attnum
+LEFT JOIN pg_constraint ON conrelid = attrelid AND contype = 'p'
+ORDER BY a.attnum)";
+
+struct KnownType {
+  std::string_view name;
+  ColumnKind kind;
+  std::optional<int> limit = {};  // without a type modifier
+};
+constexpr KnownType kKnownTypes[] = {{"text", ColumnKind::kText},
+                                     {"varchar", ColumnKind::kBoundedText},
+                                     {"bpchar", ColumnKind::kBoundedText},
+                                     {"name", ColumnKind::kBoundedText, 63},
+                                     {"char", ColumnKind::kBoundedText, 1},
+                                     {"bool", ColumnKind::kBoolean},
+                                     {"int2", ColumnKind::kInteger},
+                                     {"int4", ColumnKind::kInteger},
+                                     {"int8", ColumnKind::kInteger},
+                                     {"numeric", ColumnKind::kNumeric},
+                                     {"money", ColumnKind::kNumeric, 2},
+                                     {"float4", ColumnKind::kReal},
+                                     {"float8", ColumnKind::kDouble},
+                                     {"json", ColumnKind::kJson},
+                                     {"jsonb", ColumnKind::kJson},
+                                     {"bytea", ColumnKind::kBytes},
+                                     {"date", ColumnKind::kDate, 0},
+                                     {"time", ColumnKind::kLocalTime, 6},
+                                     {"timetz", ColumnKind::kTime, 6},
+                                     {"timestamp", ColumnKind::kLocalTimestamp, 6},
+                                     {"timestamptz", ColumnKind::kTimestamp, 6}};
+
+void set_type(Column& column, std::string_view name, const std::string& modifier_text) {
+  const auto* const known = std::ranges::find(kKnownTypes, name, &KnownType::name);
+  if (known == std::end(kKnownTypes)) {
+    return;
+  }
+  column.kind = known->kind;
+  column.limit = known->limit;
+  int modifier = -1;
+  std::from_chars(modifier_text.data(), modifier_text.data() + modifier_text.size(), modifier);
+  if (modifier < 0) {
+    return;
+  }
+  if (column.kind == ColumnKind::kNumeric) {
+    // The scale is a signed number of 11 bits.
+    column.limit = (((modifier - 4) & 0x7FF) ^ 0x400) - 0x400;
+  } else {
+    column.limit = column.kind == ColumnKind::kBoundedText ? modifier - 4 : modifier;
+  }
+}
+
+std::string column_definitions(const std::vector<NewColumn>& columns, std::string_view prefix) {
+  std::string sql;
+  for (const NewColumn& column : columns) {
+    sql += fmt::format("{}{}{} {} {}", sql.empty() ? "" : ", ", prefix,
+                       quote_identifier(column.name), column.type, column.constraint);
+  }
+  return sql;
+}
+
+}  // namespace
+
+Result<TableName> TableName::resolve(Connection& connection, const std::string& text) {
+  Error invalid(Errc::kInvalidConfig,
+                fmt::format("'{}' is not a valid table name; write [SCHEMA.]TABLE as in SQL, "
+                            "each with at most {} bytes, in --table",
+                            text, kIdentifierBytesMax));
+  const Result<Rows> parts = connection.query("SELECT unnest(parse_ident($1))", {text});
+  if (!parts.ok()) {
+    return parts.error().code() == Errc::kInvalidRecord ? invalid : parts.error();
+  }
+  TableName name{parts->size() > 1 ? parts->text(0, 0) : "", parts->text(parts->size() - 1, 0)};
+  if (parts->size() > 2 || std::max(name.schema.size(), name.table.size()) > kIdentifierBytesMax) {
+    return invalid;
+  }
+  if (name.schema.empty()) {
+    WEIR_TRY_ASSIGN(
+        const Rows schema,
+        connection.query("SELECT coalesce((SELECT nspname FROM pg_class c JOIN pg_namespace n ON "
+                         "n.oid = relnamespace WHERE c.oid = to_regclass($1)), current_schema(), "
+                         "'public')",
+                         {quote_identifier(name.table)}));
+    name.schema = schema.text(0, 0);
+  }
+  return name;
+}
+
+Result<TableLayout> read_layout(Connection& connection, const TableName& name) {
+  WEIR_TRY_ASSIGN(const Rows table,
+                  connection.query("SELECT relkind IN ('r', 'p') AND relpersistence = 'p', "
+                                   "obj_description(oid, 'pg_class') FROM pg_class "
+                                   "WHERE oid = to_regclass($1)",
+                                   {name.sql()}));
+  if (table.size() == 0) {
+    return TableLayout();
+  }
+  if (!table.is_true(0, 0)) {
+    return Error(Errc::kInvalidConfig,
+                 fmt::format("{} is not an ordinary, logged table, so its rows cannot be committed "
+                             "with the offsets; export to another table",
+                             name.text()));
+  }
+  WEIR_TRY(connection.execute(fmt::format("LOCK TABLE ONLY {} IN ROW EXCLUSIVE MODE", name.sql())));
+  WEIR_TRY_ASSIGN(const Rows rows, connection.query(kColumnsQuery, {name.sql()}));
+  TableLayout layout{true, table.text(0, 1) == kTableComment, {}};
+  for (int i = 0; i < rows.size(); ++i) {
+    Column column{.name = rows.text(i, 0),
+                  .type = rows.text(i, 3),
+                  .has_default = rows.is_true(i, 4),
+                  .has_constant_default = rows.is_true(i, 5),
+                  .is_generated = rows.is_true(i, 6),
+                  .is_in_primary_key = rows.is_true(i, 7)};
+    set_type(column, rows.text(i, 1), rows.text(i, 2));
+    layout.columns.push_back(std::move(column));
+  }
+  return layout;
+}
+
+Status lock_table_creation(Connection& connection) {
+  // The key is "weir" in ASCII.
+  return connection.execute("SELECT pg_advisory_xact_lock(2003134834, 1)");
+}
+
+Status create_table(Connection& connection, const TableName& name,
+                    const std::vector<NewColumn>& columns) {
+  WEIR_TRY(lock_table_creation(connection));
+  return connection.execute(fmt::format("CREATE TABLE {0} ({1}); COMMENT ON TABLE {0} IS '{2}'",
+                                        name.sql(), column_definitions(columns, ""),
+                                        kTableComment));
+}
+
+Status add_columns(Connection& connection, const TableName& name,
+                   const std::vector<NewColumn>& columns) {
+  const Status added = connection.execute(
+      fmt::format("ALTER TABLE {} {}", name.sql(), column_definitions(columns, "ADD COLUMN ")));
+  if (added.ok()) {
+    return {};
+  }
+  const Error error =
+      column_error(columns.front().name, fmt::format("cannot add it ({}); add it yourself, or set "
+                                                     "--new-members to ignore",
+                                                     added.error().message()));
+  return Error(added.error().code(), error.message());
+}
+
+// Integers and floats get the wider type, so that a schema can promote them.
+std::string_view type_for(SchemaField::Type type) {
+  using Type = SchemaField::Type;
+  switch (type) {
+    case Type::kBoolean:
+      return "boolean";
+    case Type::kInt32:
+    case Type::kInt64:
+      return "bigint";
+    case Type::kFloat:
+    case Type::kDouble:
+      return "double precision";
+    case Type::kDecimal:
+      return "numeric";
+    case Type::kString:
+      return "text";
+    case Type::kBytes:
+      return "bytea";
+    case Type::kUuid:
+      return "uuid";
+    case Type::kDate:
+      return "date";
+    case Type::kTime:
+      return "time";
+    case Type::kTimestamp:
+      return "timestamptz";
+    case Type::kLocalTimestamp:
+      return "timestamp";
+    case Type::kJson:
+      break;
+  }
+  return "jsonb";
+}
+
+// Only numeric holds every JSON number, and a member that is 5 now can be 5.25 later.
+std::string_view type_for(ExportValue::Kind kind) {
+  switch (kind) {
+    case ExportValue::Kind::kBoolean:
+      return "boolean";
+    case ExportValue::Kind::kNumber:
+      return "numeric";
+    case ExportValue::Kind::kNull:
+    case ExportValue::Kind::kString:
+      return "text";
+    case ExportValue::Kind::kObject:
+    case ExportValue::Kind::kArray:
+      break;
+  }
+  return "jsonb";
+}
+
+Result<std::string> column_name_for(std::string_view member) {
+  if (member.empty() || member.find('\0') != std::string_view::npos) {
+    return column_error(member, "a column's name cannot be empty or contain a NUL character");
+  }
+  constexpr std::string_view kReserved[] = {"tableoid", "xmin", "xmax",           "cmin",
+                                            "cmax",     "ctid", kRowNumberColumn, kTombstoneColumn};
+  if (std::ranges::find(kReserved, member) != std::end(kReserved)) {
+    return std::string(member) + "_";
+  }
+  if (member.size() <= kIdentifierBytesMax) {
+    return std::string(member);
+  }
+  const std::string suffix = fmt::format("_{:08x}", crc32c(member));
+  std::size_t kept = kIdentifierBytesMax - suffix.size();
+  while ((static_cast<unsigned char>(member[kept]) & 0xC0U) == 0x80U) {
+    --kept;
+  }
+  return std::string(member.substr(0, kept)) + suffix;
+}
+
+}  // namespace weir::exporting

@@ -1,0 +1,90 @@
+#pragma once
+
+#include "apps/lib/export/postgres/connection.h"
+
+#include <weir/export/destination.h>
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace weir::exporting {
+
+// The types whose input must be checked or converted.
+enum class ColumnKind : std::uint8_t {
+  kOther,
+  kText,
+  kBoundedText,
+  kBoolean,
+  kInteger,
+  kNumeric,
+  kReal,
+  kDouble,
+  kJson,
+  kBytes,
+  kDate,
+  kLocalTime,
+  kTime,
+  kLocalTimestamp,
+  kTimestamp,
+};
+
+struct Column {
+  std::string name;
+  ColumnKind kind = ColumnKind::kOther;
+  std::string type = {};  // for messages
+  // The characters or the fractional digits that the column keeps.
+  std::optional<int> limit = {};
+  bool has_default = false;
+  bool has_constant_default = false;
+  bool is_generated = false;
+  bool is_in_primary_key = false;
+  friend bool operator==(const Column&, const Column&) = default;
+};
+
+struct TableName {
+  std::string schema;
+  std::string table;
+
+  // Resolves [SCHEMA.]TABLE as the server would. Errors: kInvalidConfig.
+  static Result<TableName> resolve(Connection& connection, const std::string& text);
+  std::string sql() const { return quote_identifier(schema) + "." + quote_identifier(table); }
+  std::string text() const { return schema + "." + table; }
+};
+
+struct TableLayout {
+  bool exists = false;
+  bool was_created_by_export = false;
+  std::vector<Column> columns;
+  friend bool operator==(const TableLayout&, const TableLayout&) = default;
+};
+
+// Also locks the table against changes of its layout until the transaction ends.
+Result<TableLayout> read_layout(Connection& connection, const TableName& name);
+
+struct NewColumn {
+  std::string name;
+  std::string_view type;
+  std::string_view constraint = {};
+};
+Status create_table(Connection& connection, const TableName& name,
+                    const std::vector<NewColumn>& columns);
+Status add_columns(Connection& connection, const TableName& name,
+                   const std::vector<NewColumn>& columns);
+// Waits until no other export is creating a table, and keeps them out until the transaction ends.
+Status lock_table_creation(Connection& connection);
+
+// The SQL type of a new column.
+std::string_view type_for(SchemaField::Type type);
+std::string_view type_for(ExportValue::Kind kind);
+
+// The column for a member: its own name, unless that is too long or reserved. Errors:
+// kInvalidRecord for an empty name or one with a NUL.
+Result<std::string> column_name_for(std::string_view member);
+
+// The columns that an upsert adds to its temporary table.
+inline constexpr std::string_view kRowNumberColumn = "weir row number";
+inline constexpr std::string_view kTombstoneColumn = "weir tombstone";
+
+}  // namespace weir::exporting

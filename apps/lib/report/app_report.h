@@ -1,0 +1,50 @@
+#pragma once
+
+#include "apps/lib/report/group_offsets.h"
+#include "apps/lib/report/json.h"
+#include "apps/lib/report/log_access.h"
+
+#include <weir/operators/application_state.h>
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+// What an application has recorded in the log and in its state directory. It need not be running.
+
+namespace weir::report {
+
+struct AppSummary {
+  std::string id = {};
+  Status damage = {};  // why its plan cannot be read; the other fields are then empty
+  std::optional<std::string> holder = {};  // who runs it
+  std::int32_t tasks = 0;
+  std::vector<std::string> input_topics = {};
+  std::vector<std::string> stores = {};
+};
+Result<AppSummary> read_app_summary(const LogAccess& log, const std::string& id);
+Json app_summary_json(const AppSummary& app);
+
+struct AppReport {
+  struct Topic {
+    std::string name;
+    std::string kind;                        // input, output, changelog, repartition, dead letters
+    std::optional<std::int32_t> partitions;  // nullopt: does not exist
+  };
+  ApplicationPlan plan;
+  std::optional<std::string> holder;
+  std::vector<Topic> topics;
+  std::vector<std::pair<std::string, std::vector<GroupLag>>> lags;  // by group
+  // Partitions with records but no committed offset, which `lags` omits.
+  std::map<TopicPartition, std::int64_t> unstarted;
+  std::vector<TaskTime> tasks;
+};
+Result<AppReport> read_app_report(const LogAccess& log, const std::string& id);
+Json app_report_json(const AppReport& all);
+
+// As remote_members(), for all groups of the application.
+Result<std::optional<std::string>> remote_instances(const LogAccess& log,
+                                                    const ApplicationPlan& plan);
+
+}  // namespace weir::report

@@ -1,0 +1,144 @@
+#include "apps/lib/report/application_catalog.h"
+
+#include "apps/lib/report/bounded_backend.h"
+#include "apps/lib/report/session_groups.h"
+
+#include <weir/operators/session_status.h>
+#include <weir/runtime/http_endpoint.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::report {
+namespace {
+
+constexpr Duration kPlansTimeMax = std::chrono::seconds(10);
+constexpr std::size_t kSnapshotBytesMax = 32U << 20U;
+
+Status add_recorded_plans(const ApplicationSources& sources, ApplicationCatalog& catalog) {
+  BoundedBackend log(*sources.log, kPlansTimeMax, [] { return false; });
+  WEIR_TRY_ASSIGN(auto plans, read_application_plans(log, posix_file_system(), sources.state_dir));
+  for (auto& [id, plan] : plans) {
+    if (plan.ok()) {
+      catalog.entries[id].plan = std::move(plan).value();
+    } else {
+      catalog.entries[id].plan_error = plan.error();
+    }
+  }
+  return {};
+}
+
+// The group of lanes is APPLICATION-NAME.
+bool is_of_pipeline(const ApplicationCatalog& catalog, const std::string& group) {
+  return std::ranges::any_of(catalog.entries, [&](const auto& named) {
+    const auto& [id, entry] = named;
+    if (entry.is_sessions || !entry.plan.has_value()) {
+      return !entry.is_sessions && (group == id || group.starts_with(id + "-"));
+    }
+    return group == id ||
+           std::ranges::count(entry.plan->lanes, group, &ApplicationPlan::Lanes::group) > 0;
+  });
+}
+
+bool has_session_files(const std::string& state_dir, const std::string& group) {
+  const std::string name = state_folder_of(group);
+  if (path_exists(posix_file_system(), join_path(join_path(state_dir, name), kSessionStatusFile))) {
+    return true;
+  }
+  const std::optional<std::string> address = read_http_address(state_dir, name);
+  return address.has_value() && query_instance(*address, {{group}, {}, kInstanceTimeout}).ok();
+}
+
+Status add_session_groups(const ApplicationSources& sources, ApplicationCatalog& catalog) {
+  const std::shared_ptr<log::LogSurvey> survey =
+      sources.survey ? sources.survey : log::LogSurvey::of_backend(*sources.log);
+  WEIR_TRY_ASSIGN(const log::GroupListing listing, survey->list_groups());
+  WEIR_TRY_ASSIGN(const auto partitions, survey->partitions(""));
+  std::set<std::string> topics;
+  for (const log::PartitionState& partition : partitions) {
+    topics.insert(partition.name.topic);
+  }
+  std::set<std::string> folders;
+  if (const auto entries = posix_file_system().list(sources.state_dir); entries.ok()) {
+    for (const DirectoryEntry& entry : *entries) {
+      folders.insert(entry.name);
+    }
+  }
+  for (const log::SurveyedGroup& listed : listing.groups) {
+    const std::string& group = listed.description.group_id;
+    if (!catalog.entries.contains(group) && !is_of_pipeline(catalog, group) &&
+        (has_session_topic(group, topics) || (folders.contains(state_folder_of(group)) &&
+                                              has_session_files(sources.state_dir, group)))) {
+      catalog.entries[group].is_sessions = true;
+    }
+  }
+  if (!listing.problems.empty()) {
+    return Error(Errc::kUnavailable, listing.problems.front());
+  }
+  return {};
+}
+
+Status add_given_address(const std::string& address, ApplicationCatalog& catalog) {
+  const Result<AppSnapshot> snapshot = query_snapshot(address);
+  if (snapshot.ok()) {
+    catalog.entries[snapshot->application_id].addresses.insert(address);
+    return {};
+  }
+  if (snapshot.error().code() != Errc::kNotFound) {
+    return snapshot.error();
+  }
+  const auto statuses = query_instance(address, {{}, {}, kInstanceTimeout});
+  if (!statuses.ok()) {
+    return snapshot.error();
+  }
+  for (const InstanceStatus& status : *statuses) {
+    if (!is_of_pipeline(catalog, status.group)) {
+      catalog.entries[status.group].is_sessions = true;
+      catalog.entries[status.group].addresses.insert(address);
+    }
+  }
+  return {};
+}
+
+}  // namespace
+
+std::string outage_cause(const Error& error) {
+  return error.message().substr(0, error.message().find("; check that Kafka is reachable"));
+}
+
+Result<AppSnapshot> query_snapshot(const std::string& address) {
+  WEIR_TRY_ASSIGN(const HttpAnswer answer,
+                  http_get(address, "/snapshot", kInstanceTimeout, kSnapshotBytesMax));
+  if (answer.status != 200) {
+    return Error(Errc::kNotFound,
+                 fmt::format("http://{} has no page /snapshot; it must serve weir::app_pages() of "
+                             "this version, as --http does",
+                             address));
+  }
+  Result<AppSnapshot> snapshot = parse_app_snapshot(answer.body);
+  if (!snapshot.ok()) {
+    return std::move(snapshot).error().with_context("http://" + address + "/snapshot");
+  }
+  return snapshot;
+}
+
+ApplicationCatalog read_application_catalog(const ApplicationSources& sources) {
+  ApplicationCatalog catalog;
+  const auto note = [&](const char* what, const Status& read) {
+    if (!read.ok()) {
+      catalog.errors.push_back(fmt::format("{}: {}", what, outage_cause(read.error())));
+    }
+  };
+  note("The recorded plans cannot be read", add_recorded_plans(sources, catalog));
+  for (const ApplicationSources::Local& local : sources.locals) {
+    catalog.entries[local.id].is_sessions = local.processor != nullptr;
+  }
+  for (const std::string& address : sources.addresses) {
+    note("An application address cannot be used", add_given_address(address, catalog));
+  }
+  note("Session processors may be missing", add_session_groups(sources, catalog));
+  return catalog;
+}
+
+}  // namespace weir::report

@@ -1,0 +1,183 @@
+#include "apps/lib/report/application_findings.h"
+
+#include "apps/lib/report/application_sessions.h"
+#include "apps/lib/report/application_time.h"
+#include "apps/lib/report/application_topology.h"
+
+#include <fmt/core.h>
+
+#include <algorithm>
+
+namespace weir::report {
+namespace {
+
+std::string more_words(std::int64_t total, std::string_view noun) {
+  return total <= 1 ? "" : fmt::format(" The same applies to {}.", count_words(total - 1, noun));
+}
+
+void find_failures(const ApplicationStatus& status, std::vector<Finding>& findings) {
+  if (status.state == "ERROR") {
+    findings.push_back({Severity::kCritical,
+                        "applicationFailed",
+                        fmt::format("Application {} has failed: {}", status.id, status.error),
+                        "Correct the cause and start it again. It resumes from its last commit.",
+                        {status.is_sessions ? "sessions" : "topology", status.id}});
+  }
+  if (const std::vector<std::string> blocked = blocked_threads(status); !blocked.empty()) {
+    findings.push_back({Severity::kCritical,
+                        "threadBlocked",
+                        blocked.front() + more_words(std::ssize(blocked), "other thread"),
+                        "Take a stack trace of the process. Move blocking calls into lanes.",
+                        {"topology", status.id}});
+  }
+}
+
+void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group,
+                         std::vector<Finding>& findings) {
+  std::vector<UnfinishedRecord> stuck;
+  std::int64_t quarantined = 0;
+  for (const InstanceStatus& instance : group.instances) {
+    const Result<std::vector<UnfinishedRecord>> records = unfinished_records(instance);
+    if (!instance.is_current() || !records.ok()) {
+      continue;
+    }
+    std::ranges::copy_if(*records, std::back_inserter(stuck), &UnfinishedRecord::is_stuck);
+    const Json sessions = instance.json.value("sessionsQuarantined", Json());
+    add_known(quarantined, sessions.is_number_integer() ? sessions.get<std::int64_t>() : 0);
+  }
+  if (!stuck.empty()) {
+    const UnfinishedRecord& oldest =
+        *std::ranges::max_element(stuck, {}, &UnfinishedRecord::age_ms);
+    const std::string count = std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
+                                                     : fmt::format("{} sessions of group {} are",
+                                                                   stuck.size(), group.name);
+    findings.push_back({Severity::kWarning,
+                        "stuckSession",
+                        fmt::format("{} stuck. {}", count, oldest.text()),
+                        "The committed offset cannot pass this record until it succeeds or is "
+                        "dead-lettered.",
+                        {"sessions", status.id, oldest.partition.partition.value()}});
+  }
+  if (quarantined > 0) {
+    findings.push_back({Severity::kWarning,
+                        "quarantinedSessions",
+                        fmt::format("Group {} has {}.", group.name,
+                                    count_words(quarantined, "quarantined session")),
+                        "Their records go to the dead-letter topic until they are redriven.",
+                        {"sessions", status.id}});
+  }
+}
+
+void find_waiting_tasks(const ApplicationStatus& status, Timestamp now,
+                        std::vector<Finding>& findings) {
+  std::vector<const TaskSnapshot*> waiting;
+  for (const AppSnapshot* app : status.snapshots()) {
+    for (const TaskSnapshot& task : app->tasks) {
+      if (is_stalled(task) || !task.outage.empty()) {
+        waiting.push_back(&task);
+      }
+    }
+  }
+  if (waiting.empty()) {
+    return;
+  }
+  const TaskSnapshot& task = *std::ranges::max(waiting, {}, &TaskSnapshot::waiting_ms);
+  const std::string cause =
+      task.outage.empty() ? task_time_text(task, now) : "A serde fails: " + task.outage + ".";
+  findings.push_back({Severity::kWarning,
+                      "taskWaiting",
+                      fmt::format("Task {} of {} is not making progress. {}{}", task.id, status.id,
+                                  cause, more_words(std::ssize(waiting), "other task")),
+                      "",
+                      {"time", status.id}});
+}
+
+Finding held_window_finding(const std::string& application, const AppSnapshot& app,
+                            const TaskSnapshot& task, const OperatorTimeSnapshot& time,
+                            const WindowReason& why, Timestamp now) {
+  return {Severity::kWarning,
+          "windowHeld",
+          fmt::format("A window of operator {} in task {} of {} is held open{}.", time.name,
+                      task.id, application, why.held_by ? " by " + why.held_by->to_string() : ""),
+          window_text(app, task, time, now),
+          {"time", application}};
+}
+
+void find_held_windows(const ApplicationStatus& status, Timestamp now,
+                       std::vector<Finding>& findings) {
+  std::optional<Finding> oldest;
+  Timestamp oldest_close = INT64_MAX;
+  std::int64_t held = 0;
+  for (const AppSnapshot* app : status.snapshots()) {
+    for (const TaskSnapshot& task : app->tasks) {
+      for (const OperatorTimeSnapshot& time : task.times) {
+        const WindowReason why = window_reason(*app, task, time, now);
+        if (!why.is_held || why.reason == "blocked") {  // that has a finding of its own
+          continue;
+        }
+        if (++held == 1 || time.closes_at < oldest_close) {
+          oldest_close = time.closes_at;
+          oldest = held_window_finding(status.id, *app, task, time, why, now);
+        }
+      }
+    }
+  }
+  if (oldest.has_value()) {
+    oldest->text += more_words(held, "other window");
+    findings.push_back(*std::move(oldest));
+  }
+}
+
+const char* drop_advice(const std::string& reason) {
+  if (reason == "late") {
+    return "Raise the grace period, or look for a record whose timestamp is in the future.";
+  }
+  if (reason == "null_key" || reason == "null_value" || reason == "null_record") {
+    return "Give these records a key and a value, or filter them out on purpose.";
+  }
+  return "The application's log has the first error. A dead-letter topic keeps such records.";
+}
+
+void find_drops(const ApplicationStatus& status, std::vector<Finding>& findings) {
+  struct Drops {
+    std::string node = {};
+    std::string reason = {};
+    std::int64_t records = 0;
+  };
+  Drops most;
+  std::int64_t total = 0;
+  for (const OperatorSnapshot& node : summed_operators(status)) {
+    for (const auto& [reason, records] : node.dropped) {
+      if (reason != "dead_letter") {  // the dead-letter topic has a finding of its own
+        add_known(total, records);
+        most = records > most.records ? Drops{node.name, reason, records} : most;
+      }
+    }
+  }
+  if (total > 0) {
+    findings.push_back(
+        {most.reason.starts_with("null_") ? Severity::kNotice : Severity::kWarning,
+         "recordsDropped",
+         fmt::format("Application {} has dropped {} since it started, {} of them at operator {} "
+                     "with reason {}.",
+                     status.id, count_words(total, "record"), most.records, most.node, most.reason),
+         drop_advice(most.reason),
+         {"topology", status.id}});
+  }
+}
+
+}  // namespace
+
+std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now) {
+  std::vector<Finding> findings;
+  find_failures(status, findings);
+  for (const SessionGroup& group : status.sessions) {
+    find_stuck_sessions(status, group, findings);
+  }
+  find_waiting_tasks(status, now, findings);
+  find_held_windows(status, now, findings);
+  find_drops(status, findings);
+  return findings;
+}
+
+}  // namespace weir::report

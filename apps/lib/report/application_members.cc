@@ -1,0 +1,84 @@
+#include "apps/lib/report/application_members.h"
+
+#include <weir/runtime/http_endpoint.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <arpa/inet.h>
+#include <array>
+#include <sys/socket.h>
+
+namespace weir::report {
+namespace {
+
+// The canonical text of a numeric address.
+std::optional<std::string> numeric_host(const std::string& host) {
+  std::array<unsigned char, sizeof(in6_addr)> bytes{};
+  std::array<char, INET6_ADDRSTRLEN> text{};
+  for (const int family : {AF_INET, AF_INET6}) {
+    if (inet_pton(family, host.c_str(), bytes.data()) == 1 &&
+        inet_ntop(family, bytes.data(), text.data(), text.size()) != nullptr) {
+      const std::string_view canonical(text.data());
+      const bool is_mapped =
+          canonical.starts_with("::ffff:") && canonical.find('.') != std::string_view::npos;
+      return std::string(is_mapped ? canonical.substr(canonical.rfind(':') + 1) : canonical);
+    }
+  }
+  return std::nullopt;
+}
+
+bool is_loopback_host(const std::string& numeric) {
+  return numeric.starts_with("127.") || numeric == "::1";
+}
+
+}  // namespace
+
+std::optional<std::string> member_address(std::string_view server, std::string_view member_host) {
+  const Result<HttpEndpointOptions> claimed = HttpEndpointOptions::parse(server);
+  // Kafka reports "/ADDRESS" or "NAME/ADDRESS". The two names are members on the log's own machine.
+  const bool is_here = member_host == "/in-process" || member_host == "/attached";
+  std::optional<std::string> host =
+      is_here ? "127.0.0.1"
+              : numeric_host(std::string(member_host.substr(member_host.rfind('/') + 1)));
+  if (!claimed.ok() || claimed->port == 0 || !host.has_value()) {
+    return std::nullopt;
+  }
+  if (const std::optional<std::string> numeric = numeric_host(claimed->host)) {
+    if (*numeric != *host && !(is_loopback_host(*numeric) && is_loopback_host(*host))) {
+      return std::nullopt;
+    }
+    host = numeric;
+  }
+  const bool is_v6 = host->find(':') != std::string::npos;
+  return fmt::format("{}{}{}:{}", is_v6 ? "[" : "", *host, is_v6 ? "]" : "", claimed->port);
+}
+
+Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
+                                                         const std::string& application_id,
+                                                         const std::vector<std::string>& groups) {
+  std::vector<ApplicationInstance> instances;
+  for (const std::string& group : groups) {
+    const Result<GroupDescription> found = admin.describe_group(group);
+    if (!found.ok() && found.error().code() != Errc::kNotFound &&
+        found.error().code() != Errc::kUnsupported) {
+      return found.error();
+    }
+    for (std::size_t i = 0; found.ok() && i < found->members.size(); ++i) {
+      const GroupMemberDescription& member = found->members[i];
+      const InstanceInfo named = instance_of_client(application_id, member.client_id)
+                                     .value_or(InstanceInfo{member.member_id, {}, false});
+      auto instance = std::ranges::find(instances, named.id, &ApplicationInstance::id);
+      if (instance == instances.end()) {
+        instance = instances.insert(
+            instance, {.id = named.id,
+                       .server = named.server,
+                       .address = member_address(named.server, member.host).value_or("")});
+      }
+      instance->partitions.insert(member.partitions.begin(), member.partitions.end());
+    }
+  }
+  return instances;
+}
+
+}  // namespace weir::report

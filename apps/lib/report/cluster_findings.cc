@@ -1,0 +1,280 @@
+#include "apps/lib/report/cluster_findings.h"
+
+#include "apps/lib/report/cluster_report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <set>
+#include <sstream>
+
+namespace weir::report {
+namespace {
+
+FindingTarget cluster_view() {
+  return {"cluster"};
+}
+
+std::string nodes_text(const std::vector<std::int32_t>& nodes) {
+  return fmt::format("node{} {}", nodes.size() == 1 ? "" : "s", fmt::join(nodes, ", "));
+}
+
+// "Partition orders-2 is", or "3 partitions of topic orders are".
+std::string partitions_are(const log::PartitionState& first, std::ptrdiff_t count) {
+  return count == 1 ? fmt::format("Partition {} is", first.name.to_string())
+                    : fmt::format("{} partitions of topic {} are", count, first.name.topic);
+}
+
+// The replicas of an offline partition that have all its committed records, if that is known.
+std::vector<std::int32_t> electable_nodes(const log::PartitionState& state) {
+  std::vector<std::int32_t> nodes = state.isr;
+  nodes.insert(nodes.end(), state.elr.begin(), state.elr.end());
+  return nodes.empty() ? state.replicas : nodes;
+}
+
+std::string quorum_advice(const Outage& outage) {
+  return "A majority of the voters must run and reach each other." +
+         (outage.nodes.empty() ? ""
+                               : fmt::format(" Start or resume {}.", nodes_text(outage.nodes)));
+}
+
+// Only a node that is known to be down is to be started.
+std::string offline_advice(const log::PartitionState& state, const Outage& outage) {
+  if (outage.lacks_controller) {
+    return quorum_advice(outage);
+  }
+  const std::vector<std::int32_t> electable = electable_nodes(state);
+  std::vector<std::int32_t> down = electable;
+  std::erase_if(down, [&](std::int32_t node) { return !outage.has(node); });
+  return down.empty() ? fmt::format("Check {}.", nodes_text(electable))
+                      : fmt::format("Start {}.", nodes_text(down));
+}
+
+std::optional<Finding> silent_leader_finding(TopicPartitions topic, const Outage& outage) {
+  const auto is_affected = [&](const log::PartitionState& one) {
+    return outage.has_leader_of(one);
+  };
+  const auto first = std::ranges::find_if(topic, is_affected);
+  if (first == topic.end()) {
+    return std::nullopt;
+  }
+  return Finding{Severity::kCritical,
+                 "unreadablePartitions",
+                 partitions_are(*first, std::ranges::count_if(topic, is_affected)) +
+                     " led by a node that does not answer, and cannot be read or written.",
+                 outage.lacks_controller ? quorum_advice(outage)
+                                         : fmt::format("Check {}.", nodes_text({first->leader})),
+                 {"topic", first->name.topic, first->name.partition.value()}};
+}
+
+std::optional<Finding> replication_finding(TopicPartitions topic, const Outage& outage) {
+  const log::PartitionState& worst = *std::ranges::min_element(topic, {}, partition_health);
+  const PartitionHealth health = partition_health(worst);
+  const std::string subject =
+      partitions_are(worst, std::ranges::count(topic, health, partition_health));
+  std::vector<std::int32_t> lagging = worst.replicas;
+  std::erase_if(lagging, [&](std::int32_t node) {
+    return std::ranges::count(worst.isr, node) + std::ranges::count(worst.adding, node) > 0;
+  });
+  const std::string check = fmt::format("Check {}.", nodes_text(lagging));
+  const FindingTarget target{"topic", worst.name.topic, worst.name.partition.value()};
+  switch (health) {
+    case PartitionHealth::kOffline:
+      return Finding{Severity::kCritical, "offlinePartitions",
+                     subject + " offline, and cannot be read or written.",
+                     offline_advice(worst, outage), target};
+    case PartitionHealth::kUnderMinIsr:
+      return Finding{Severity::kCritical, "underMinIsr",
+                     subject + " below min.insync.replicas, so writes with acks=all are refused.",
+                     check, target};
+    case PartitionHealth::kAtMinIsr:
+      return Finding{Severity::kWarning, "atMinIsr",
+                     subject + " at min.insync.replicas, so one more failure stops writes.", check,
+                     target};
+    case PartitionHealth::kUnderReplicated:
+      return Finding{Severity::kWarning, "underReplicated", subject + " under-replicated.", check,
+                     target};
+    default:
+      return std::nullopt;
+  }
+}
+
+void find_disk_problems(std::int32_t node, const log::LogDirUsage& disk,
+                        std::vector<Finding>& findings) {
+  constexpr double kAvailablePercentMin = 10;
+  const char* const advice = "Free space there, or shorten the retention of large topics.";
+  if (disk.has_storage_error) {
+    findings.push_back(
+        {Severity::kCritical, "diskFull",
+         fmt::format("The disk of {} on node {} is full or has failed, so writes are refused.",
+                     disk.path, node),
+         advice, cluster_view()});
+  } else if (disk.capacity_bytes > 0 && disk.available_bytes) {
+    const auto available = static_cast<double>(*disk.available_bytes);
+    const double percent = 100 * available / static_cast<double>(*disk.capacity_bytes);
+    if (percent <= kAvailablePercentMin) {
+      findings.push_back(
+          {Severity::kWarning, "diskLow",
+           fmt::format("The disk of {} on node {} has only {:.1f} GB ({:.1f}%) available.",
+                       disk.path, node, available / 1e9, percent),
+           advice, cluster_view()});
+    }
+  }
+}
+
+// With one replica, acks=1 waits for as much as acks=all.
+bool can_lose_records(const log::LowAcksProducer& producer,
+                      std::span<const log::PartitionState> states) {
+  const TopicPartition first{producer.topic, PartitionId(0)};
+  const auto found = std::ranges::lower_bound(states, first, {}, &log::PartitionState::name);
+  return found != states.end() && found->name == first &&
+         (producer.acks == 0 || found->replication_factor() > 1);
+}
+
+Finding weak_acks_finding(const log::LowAcksProducer& producer) {
+  return {Severity::kNotice,
+          "weakAcks",
+          fmt::format("Producer {} on {} writes to topic {} with acks={}, so a failure can lose "
+                      "records that it considers written.",
+                      producer.client_id.empty() ? "without a client.id" : producer.client_id,
+                      producer.host, producer.topic, producer.acks),
+          "Set acks=all in that producer.",
+          {"topic", producer.topic}};
+}
+
+}  // namespace
+
+Outage Outage::of(const log::ClusterState& cluster) {
+  Outage outage{.lacks_controller = cluster.controller < 0};
+  for (const log::NodeState& node : cluster.nodes) {
+    if (!node.is_reachable.value_or(!node.is_fenced)) {
+      outage.nodes.push_back(node.id);
+    }
+  }
+  return outage;
+}
+
+Finding not_checked(const std::string& what, const std::string& why) {
+  return {Severity::kNotice, "notChecked", fmt::format("{} were not checked: {}.", what, why), "",
+          cluster_view()};
+}
+
+void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
+  if (cluster.controller < 0) {
+    findings.push_back({Severity::kCritical, "noController",
+                        "The cluster has no controller, so no leader can be elected and the states "
+                        "shown may be outdated.",
+                        quorum_advice(Outage::of(cluster)), cluster_view()});
+  }
+  for (const log::NodeState& node : cluster.nodes) {
+    // A dedicated Kafka controller is not a broker either, but it follows the metadata.
+    const char* const down = !node.is_reachable.value_or(true) ? "does not answer"
+                             : node.is_fenced ? "is fenced: it has stopped or lost contact"
+                             : !node.is_broker() && !node.metadata_lag
+                                 ? "has not joined the cluster"
+                                 : nullptr;
+    const std::string name = node.is_broker() ? fmt::format("Node {} at {}", node.id, node.address)
+                                              : fmt::format("Node {}", node.id);
+    if (down != nullptr) {
+      findings.push_back({Severity::kCritical, "nodeDown", fmt::format("{} {}.", name, down),
+                          "Check its process and its log.", cluster_view()});
+    } else if (!node.problem.empty()) {
+      findings.push_back({Severity::kWarning, "nodeProblem",
+                          fmt::format("{} {}.", name, node.problem), "See its log.",
+                          cluster_view()});
+    }
+  }
+}
+
+std::vector<std::string> tiering_problems(const log::ServerUsage& usage,
+                                          const Visibility& visibility) {
+  std::vector<std::string> lines;
+  std::istringstream in(usage.tiering_problems);
+  for (std::string line; std::getline(in, line);) {
+    lines.push_back(line);
+  }
+  if (!lines.empty() && !visibility.is_unrestricted) {
+    return {"tiered storage is interrupted"};
+  }
+  return lines;
+}
+
+void find_usage_problems(const UsageByNode& usage, std::span<const log::PartitionState> states,
+                         const Visibility& visibility, std::vector<Finding>& findings) {
+  if (std::ranges::any_of(
+          usage, [](const auto& node) { return node.second.ok() && !node.second->has_activity; })) {
+    findings.push_back(not_checked("The acks of producers and tiered storage",
+                                   "only Weir 0.3 and later report them"));
+  }
+  std::set<std::pair<std::string, std::string>> producers;  // one writes to several nodes
+  for (const auto& [node, of_node] : usage) {
+    if (!of_node.ok()) {
+      findings.push_back(not_checked("Disks and producers", of_node.error().message()));
+      continue;
+    }
+    for (const log::LogDirUsage& disk : of_node->log_dirs) {
+      find_disk_problems(node, disk, findings);
+    }
+    if (const auto problems = tiering_problems(*of_node, visibility); !problems.empty()) {
+      findings.push_back({Severity::kWarning, "tieringOutage",
+                          fmt::format("On node {}, {}.", node, problems.front()),
+                          "Check the bucket. Until it is back, segments stay on the local disk.",
+                          cluster_view()});
+    }
+    for (const log::LowAcksProducer& producer : of_node->low_acks_producers) {
+      if (visibility.topic(producer.topic) && can_lose_records(producer, states) &&
+          producers.emplace(producer.topic, producer.client_id).second) {
+        findings.push_back(weak_acks_finding(producer));
+      }
+    }
+  }
+}
+
+void find_topic_problems(TopicPartitions topic, std::span<const Result<Offset>> ends,
+                         const Outage& outage, std::vector<Finding>& findings) {
+  const std::string& name = topic_name(topic);
+  const std::optional<Finding> silent = silent_leader_finding(topic, outage);
+  if (silent) {
+    findings.push_back(*silent);
+  }
+  // The ISR of a leader that does not answer is outdated, so a mere warning would mislead.
+  if (std::optional<Finding> finding = replication_finding(topic, outage);
+      finding && (!silent || finding->severity == Severity::kCritical)) {
+    findings.push_back(*std::move(finding));
+  }
+  std::vector<std::size_t> unreadable;
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    if (!ends[i].ok() && ends[i].error().code() != Errc::kUnknownTopic &&
+        !outage.has_leader_of(topic[i]) &&
+        partition_health(topic[i]) != PartitionHealth::kOffline) {
+      unreadable.push_back(i);
+    }
+  }
+  if (!unreadable.empty()) {
+    const log::PartitionState& first = topic[unreadable.front()];
+    const bool may_pass = is_retriable(ends[unreadable.front()].error().code());
+    findings.push_back(
+        {may_pass ? Severity::kWarning : Severity::kCritical,
+         "unreadablePartitions",
+         fmt::format("{} not readable: {}.", partitions_are(first, std::ssize(unreadable)),
+                     ends[unreadable.front()].error().message()),
+         "",
+         {"topic", name, first.name.partition.value()}});
+  }
+  const std::size_t replicas = topic.front().replication_factor();
+  if (replicas > 1 && topic.front().min_isr == 1 && !log::is_log_topic(name)) {
+    findings.push_back(
+        {Severity::kNotice,
+         "minIsrOne",
+         fmt::format(
+             "Topic {} has {} replicas but min.insync.replicas=1, so an acknowledged record "
+             "may be on one node only.",
+             name, replicas),
+         replicas > 2 ? fmt::format("Run: weir topic alter {} --config min.insync.replicas=2", name)
+                      : "Use 3 replicas and min.insync.replicas=2.",
+         {"topic", name}});
+  }
+}
+
+}  // namespace weir::report

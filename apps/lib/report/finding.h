@@ -1,0 +1,41 @@
+#pragma once
+
+#include "apps/lib/report/json.h"
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+namespace weir::report {
+
+// The most severe comes first.
+enum class Severity {
+  kCritical,  // data is unavailable, or processing has stopped
+  kWarning,   // degraded, or falling behind
+  kNotice,    // a risk in the configuration, or a check that could not be made
+};
+
+// The view that explains a finding.
+struct FindingTarget {
+  // "cluster", "topic", "group", "topology", "time", "sessions" or "deadLetters".
+  std::string view = {};
+  std::string name = {};  // of the topic, group or application; empty for the cluster
+  std::optional<std::int32_t> partition = {};
+};
+
+// Something that needs attention, for the console's overview.
+struct Finding {
+  Severity severity = Severity::kWarning;
+  std::string kind = {};    // a stable identifier, such as "offlinePartitions"
+  std::string text = {};    // one sentence that names the object and what is wrong
+  std::string advice = {};  // the next step; may be empty
+  FindingTarget target = {};
+};
+
+Json finding_json(const Finding& finding);
+
+// Sorts by severity and keeps five of each kind. The last of them says how many were left out.
+std::vector<Finding> rank_findings(std::vector<Finding> findings);
+
+}  // namespace weir::report
