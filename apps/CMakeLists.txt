@@ -37,7 +37,6 @@ foreach(main IN LISTS mains)
   target_link_libraries(${program} PRIVATE weir_cli weir::s3 CLI11::CLI11 nlohmann_json::nlohmann_json
                         weir_warnings)
   target_compile_definitions(${program} PRIVATE WEIR_VERSION="${PROJECT_VERSION}")
-  install(TARGETS ${program} COMPONENT programs)
 endforeach()
 
 target_link_libraries(weir PRIVATE weir::registry_client weir::registry weir::export_postgres weir::report
@@ -46,16 +45,7 @@ target_link_libraries(console_demo PRIVATE weir::console)
 target_link_libraries(averages PRIVATE weir_cctz::cctz)
 target_link_libraries(word_count PRIVATE weir_word_count)
 
-# The tool prints its own completion scripts.
-if(NOT CMAKE_CROSSCOMPILING)
-  foreach(shell bash zsh)
-    add_custom_command(TARGET weir POST_BUILD COMMAND weir completion ${shell} > weir.${shell} BYPRODUCTS weir.${shell})
-  endforeach()
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/weir.bash DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions
-          RENAME weir COMPONENT programs)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/weir.zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions
-          RENAME _weir COMPONENT programs)
-endif()
+include(InstallPrograms)
 
 # The programs of the manual, one per file. In another project, their names could clash with its own targets.
 if(PROJECT_IS_TOP_LEVEL OR WEIR_BUILD_TESTS)
