@@ -1,9 +1,7 @@
 #include "operators/app/app_core.h"
 #include "operators/app/drain_watch.h"
 #include "operators/app/global_runner.h"
-#include "operators/app/lanes_runner.h"
-#include "operators/app/lanes_setup.h"
-#include "operators/app/lanes_status.h"
+#include "operators/app/lanes_runtime.h"
 #include "operators/app/peer_watcher.h"
 #include "operators/app/pipeline_metrics.h"
 #include "operators/app/repartition_purger.h"
@@ -24,6 +22,20 @@
 #include <vector>
 
 namespace weir {
+namespace {
+
+// Returns null if the plan has no lanes.
+std::unique_ptr<internal::LanesRuntime> lanes_runtime_of(internal::AppCore& core,
+                                                         internal::StoreRegistry& registry) {
+  for (const internal::PlanNode& node : core.plan().nodes) {
+    if (node.lanes != nullptr) {
+      return node.lanes->make_runtime(core, registry);
+    }
+  }
+  return nullptr;
+}
+
+}  // namespace
 
 class App::Impl {
  public:
@@ -31,9 +43,8 @@ class App::Impl {
       : core_(std::move(topology), std::move(options), backend, environment),
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
-        lanes_status_(core_.plan(), core_.options().application_id),
+        lanes_(lanes_runtime_of(core_, *registry_)),
         purger_(core_) {
-    internal::declare_lanes_state(core_.plan(), *registry_);
     pipeline_metrics_ = core_.metrics_registry().add([this](std::vector<MetricSample>& samples) {
       internal::collect_pipeline_metrics(internal::snapshot_of_tasks(core_), samples);
     });
@@ -47,7 +58,7 @@ class App::Impl {
   Status stop(Duration deadline);
   internal::AppCore& core() { return core_; }
   const std::shared_ptr<internal::StoreRegistry>& registry() const { return registry_; }
-  internal::LanesStatus& lanes_status() { return lanes_status_; }
+  internal::LanesRuntime* lanes() const { return lanes_.get(); }
 
  private:
   void leave();
@@ -60,8 +71,8 @@ class App::Impl {
 
   internal::AppCore core_;
   std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
-  internal::LanesStatus lanes_status_;
-  internal::RepartitionPurger purger_;  // stepped with the first runner
+  std::unique_ptr<internal::LanesRuntime> lanes_;      // null if the plan has no lanes
+  internal::RepartitionPurger purger_;                 // stepped with the first runner
   std::vector<std::unique_ptr<internal::Runner>> runners_;
   std::vector<std::thread> threads_;
   MetricsRegistry::Handle restore_metrics_;
@@ -126,8 +137,7 @@ Status App::Impl::open() {
     runners_.push_back(std::move(worker));
   }
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
-    runners_.push_back(
-        std::make_unique<internal::LanesRunner>(core_, *registry_, lanes_status_, count + i));
+    runners_.push_back(lanes_->make_runner(count + i));
   }
   runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
   if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
@@ -314,7 +324,7 @@ std::vector<RestoreProgress> App::restore_progress() const {
 }
 
 std::vector<SessionStatus> App::session_status(const SessionQuery& query) const {
-  return impl_->lanes_status().status(query);
+  return impl_->lanes() != nullptr ? impl_->lanes()->status(query) : std::vector<SessionStatus>();
 }
 
 std::map<TopicPartition, Offset> App::committed_offsets() const {
@@ -336,7 +346,11 @@ std::vector<TaskTime> App::task_times() const {
 }
 
 AppSnapshot App::snapshot() const {
-  return internal::take_snapshot(impl_->core(), *impl_->registry(), impl_->lanes_status());
+  AppSnapshot snapshot = internal::take_snapshot(impl_->core(), *impl_->registry());
+  if (impl_->lanes() != nullptr) {
+    impl_->lanes()->add_to_snapshot(snapshot);
+  }
+  return snapshot;
 }
 
 std::vector<std::string> App::serde_outages() const {

@@ -1,8 +1,9 @@
-#include "operators/app/lanes_status.h"
 #include "operators/query/store_pages.h"
+#include "operators/session/session_pages.h"
 
 #include <weir/operators/app.h>
 #include <weir/operators/app_snapshot.h>
+#include <weir/operators/session_status.h>
 #include <weir/operators/status_pages.h>
 
 namespace weir {
@@ -31,6 +32,22 @@ HttpAnswer snapshot_answer(const App& app) {
   return {.content_type = "application/json", .body = app_snapshot_json(app.snapshot()) + "\n"};
 }
 
+HttpAnswer lanes_answer(const App& app, const HttpRequest& request) {
+  std::string rows;
+  for (const SessionStatus& status : app.session_status(internal::session_query_of(request))) {
+    rows.append(rows.empty() ? "" : ",").append(session_status_json(status));
+  }
+  return {.content_type = "application/json", .body = "[" + rows + "]\n"};
+}
+
+// /sessions, or no page if the application has no lanes.
+HttpPages lanes_pages(App& app) {
+  if (app.session_status({.stuck_max = 0, .wait = Duration::zero()}).empty()) {
+    return {};
+  }
+  return {{"/sessions", [&app](const HttpRequest& request) { return lanes_answer(app, request); }}};
+}
+
 }  // namespace
 
 HttpPages app_pages(App& app) {
@@ -40,7 +57,7 @@ HttpPages app_pages(App& app) {
       {"/snapshot", [&app](const HttpRequest&) { return snapshot_answer(app); }},
       {"/health", [&app](const HttpRequest&) { return health_answer(problems_of(app)); }}};
   pages.merge(internal::store_pages(app));
-  pages.merge(internal::lanes_pages(app));
+  pages.merge(lanes_pages(app));
   return pages;
 }
 

@@ -2,7 +2,7 @@
 
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
-#include "operators/session/dead_letter_writer.h"
+#include "operators/session/session_partition.h"
 #include "operators/task/order_plan.h"
 
 #include <weir/runtime/commit_metadata.h>

@@ -1,21 +1,6 @@
 #include "operators/app/lanes_status.h"
 
-#include "operators/session/session_pages.h"
-
-#include <weir/operators/session_status.h>
-
 namespace weir::internal {
-namespace {
-
-HttpAnswer lanes_answer(const App& app, const HttpRequest& request) {
-  std::string rows;
-  for (const SessionStatus& status : app.session_status(session_query_of(request))) {
-    rows.append(rows.empty() ? "" : ",").append(session_status_json(status));
-  }
-  return {.content_type = "application/json", .body = "[" + rows + "]\n"};
-}
-
-}  // namespace
 
 LanesStatus::LanesStatus(const Plan& plan, const std::string& application_id) {
   for (const PlanNode& node : plan.nodes) {
@@ -53,13 +38,6 @@ std::vector<SessionStatus> LanesStatus::status(const SessionQuery& query) const 
     }
   }
   return all;
-}
-
-HttpPages lanes_pages(App& app) {
-  if (app.session_status({.stuck_max = 0, .wait = Duration::zero()}).empty()) {
-    return {};
-  }
-  return {{"/sessions", [&app](const HttpRequest& request) { return lanes_answer(app, request); }}};
 }
 
 }  // namespace weir::internal

@@ -4,7 +4,6 @@
 
 #include <weir/operators/app.h>
 #include <weir/operators/session.h>
-#include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
@@ -35,8 +34,5 @@ class LanesStatus {
   mutable Mutex mutex_;
   std::map<std::string, SessionProcessor*> processors_ WEIR_GUARDED_BY(mutex_);  // null: closed
 };
-
-// /sessions, or no page if the application has no lanes. `app` outlives the endpoint.
-HttpPages lanes_pages(App& app);
 
 }  // namespace weir::internal

@@ -1,8 +1,6 @@
 #include "operators/app/take_snapshot.h"
 
-#include "operators/app/lanes_setup.h"
 #include "operators/commit/guarantee.h"
-#include "operators/session/dead_letter_writer.h"
 
 #include <algorithm>
 #include <chrono>
@@ -12,9 +10,6 @@ namespace weir::internal {
 namespace {
 
 constexpr std::int64_t kThreadBlockedAfterMs = 10'000;
-// The status file is written from the last report, whoever asked for it, and lists this many records.
-constexpr std::size_t kSnapshotStuckMax = 20;
-constexpr Duration kLanesSnapshotWait = std::chrono::milliseconds(100);
 
 std::int64_t snapshot_ms(Duration time) {
   return std::chrono::duration_cast<std::chrono::milliseconds>(time).count();
@@ -147,53 +142,6 @@ std::vector<StoreSnapshot> store_snapshots(AppCore& core, const StoreRegistry& r
   return stores;
 }
 
-void set_lanes_counts(const Plan& plan, NodeId id, const SessionStatus& status,
-                      std::uint64_t null_records, std::vector<OperatorSnapshot>& operators) {
-  const PlanNode& node = plan.nodes[id];
-  OperatorSnapshot& source = operators[node.parents.front()];
-  OperatorSnapshot& lanes = operators[id];
-  source.records_in = source.records_out = lanes.records_in =
-      static_cast<std::int64_t>(status.report.signals.accepted);
-  lanes.records_out = static_cast<std::int64_t>(status.counts.outputs);
-  if (node.children.size() == 1) {  // outputs are not counted by topic
-    OperatorSnapshot& sink = operators[node.children.front()];
-    sink.records_in = sink.records_out = lanes.records_out;
-  }
-  if (status.counts.dead_letters > 0) {
-    lanes.dropped.emplace("dead_letter", status.counts.dead_letters);
-  }
-  if (null_records > 0) {
-    lanes.dropped.emplace("null_record", null_records);
-  }
-}
-
-void add_lanes_snapshots(AppCore& core, LanesStatus& all, AppSnapshot& snapshot) {
-  const Plan& plan = core.plan();
-  const std::vector<SessionStatus> statuses =
-      all.status({.stuck_max = kSnapshotStuckMax, .wait = kLanesSnapshotWait});
-  for (const std::size_t index : core.lanes()) {
-    const SubTopology& part = plan.sub_topologies[index];
-    const SessionProcessorOptions options = lanes_options(plan, part, core.options());
-    const SessionStatus& status =
-        *std::ranges::find(statuses, options.group, &SessionStatus::group);
-    set_lanes_counts(plan, *part.lanes, status, all.dropped(options.group), snapshot.operators);
-    LanesSnapshot lanes{.name = plan.nodes[*part.lanes].name,
-                        .group = options.group,
-                        .sub_topology = static_cast<std::int32_t>(index),
-                        .dead_letter_topic = dead_letter_topic_of(options, options.topics.front()),
-                        .workers = static_cast<std::int32_t>(status.report.workers),
-                        .workers_busy = static_cast<std::int32_t>(status.report.workers_busy)};
-    for (const PartitionSignals& one : status.report.partitions) {
-      lanes.inputs.push_back({.partition = one.partition,
-                              .position = one.position,
-                              .end = one.end,
-                              .lag_records = one.end == kNoOffset ? -1 : one.lag,
-                              .lag_ms = snapshot_ms(one.time_lag)});
-    }
-    snapshot.lanes.push_back(std::move(lanes));
-  }
-}
-
 }  // namespace
 
 AppSnapshot snapshot_of_tasks(AppCore& core) {
@@ -240,10 +188,9 @@ AppSnapshot snapshot_of_tasks(AppCore& core) {
   return snapshot;
 }
 
-AppSnapshot take_snapshot(AppCore& core, const StoreRegistry& stores, LanesStatus& lanes) {
+AppSnapshot take_snapshot(AppCore& core, const StoreRegistry& stores) {
   AppSnapshot snapshot = snapshot_of_tasks(core);
   snapshot.stores = store_snapshots(core, stores);
-  add_lanes_snapshots(core, lanes, snapshot);
   return snapshot;
 }
 

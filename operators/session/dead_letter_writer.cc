@@ -25,10 +25,6 @@ Headers our_headers(HeadersView headers) {
 
 }  // namespace
 
-std::string dead_letter_topic_of(const SessionProcessorOptions& options, const std::string& topic) {
-  return options.dead_letter_topic.empty() ? topic + ".dlq" : options.dead_letter_topic;
-}
-
 DeadLetterWriter::DeadLetterWriter(std::unique_ptr<RecordSink> sink,
                                    const SessionProcessorOptions& options,
                                    const SessionPartitions& partitions, const Clock& clock)

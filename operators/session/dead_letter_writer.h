@@ -14,9 +14,6 @@
 
 namespace weir::internal {
 
-// The dead-letter topic of a topic: the option, else "<topic>.dlq".
-std::string dead_letter_topic_of(const SessionProcessorOptions& options, const std::string& topic);
-
 // The quarantine.head and quarantine.ticket headers; empty: none. Borrows.
 struct QuarantineMarks {
   std::string_view head = {};

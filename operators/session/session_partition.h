@@ -25,6 +25,12 @@ inline std::string changelog_of(const SessionProcessorOptions& options, const st
   return options.group + "-" + topic + "-session-changelog";
 }
 
+// The dead-letter topic of a topic: the option, else "<topic>.dlq".
+inline std::string dead_letter_topic_of(const SessionProcessorOptions& options,
+                                        const std::string& topic) {
+  return options.dead_letter_topic.empty() ? topic + ".dlq" : options.dead_letter_topic;
+}
+
 inline bool is_exactly_once(const SessionProcessorOptions& options) {
   return options.processing_guarantee == ProcessingGuarantee::kExactlyOnceV2;
 }

@@ -203,6 +203,13 @@ concept LaneHandler =
             "the handler is not mutable, takes (const Record<K, V>&, LaneContext<KOut, VOut, "
             "State>&) and returns Outcome or SessionTask"));
 
+class AppCore;
+class LanesRuntime;
+class StoreRegistry;
+
+// The result borrows both arguments.
+std::unique_ptr<LanesRuntime> make_lanes_runtime(AppCore& core, StoreRegistry& registry);
+
 // The immutable description of lanes in the plan.
 struct LanesStage {
   SessionProcessorOptions options;
@@ -215,6 +222,8 @@ struct LanesStage {
   std::string state_layout;
   StoreTypes state_types;
   bool has_timers = false;  // then its node's last child is the sink of the requests
+  // Only make_lanes_stage() names the function, so only a program with lanes links it.
+  decltype(&make_lanes_runtime) make_runtime = nullptr;
 };
 
 // Decodes the record and loads the state. The handler runs only if the outcome is ok.
@@ -313,6 +322,7 @@ std::shared_ptr<LanesStage> make_lanes_stage(SessionProcessorOptions options, F 
                                              LaneTimerUse timers = LaneTimerUse::kNone) {
   auto stage = std::make_shared<LanesStage>();
   stage->options = std::move(options);
+  stage->make_runtime = make_lanes_runtime;
   auto adapted = typed_session_handler<K, V, KOut, VOut, State>(std::move(handler), timers);
   if constexpr (std::same_as<decltype(adapted), SessionHandler>) {
     stage->handler = std::move(adapted);
