@@ -7,11 +7,14 @@ What is refused:
   - in a public header: anything but the standard library, <fmt/core.h> and public headers;
   - a third-party library in a folder that must not know it;
   - production code that includes what is for tests;
-  - inside log/ and operators/, an include against the order of their parts.
+  - inside log/ and operators/, an include against the order of their parts;
+  - outside tests/, source folders that include each other, directly or through other folders.
 
 Usage: check_layers.py [ROOT]      Prints "file:line: message", exits 1 when there was any.
 """
 
+import graphlib
+import itertools
 import pathlib
 import re
 import sys
@@ -190,16 +193,33 @@ def check_include(relative, bracket, included):
     return check_third_party(relative, included)
 
 
+def check_cycles(uses: dict[str, dict[str, str]]) -> list[str]:
+    """Reports each step of one cycle. uses[folder][target] is the "file:line" of an include of target in folder."""
+    try:
+        graphlib.TopologicalSorter(uses).prepare()
+    except graphlib.CycleError as error:
+        cycle = error.args[1][::-1]
+        return [f"{uses[folder][target]}: folders include each other ({' -> '.join(cycle)}): "
+                "move what they share into the lowest one" for folder, target in itertools.pairwise(cycle)]
+    return []
+
+
 def check_tree(root):
     problems = []
+    uses: dict[str, dict[str, str]] = {}
     for relative in sources(root):
         text = without_comments((root / relative).read_text(encoding="utf-8"))
+        folder = relative.parent.as_posix()
         for match in INCLUDE.finditer(text):
             problem = check_include(relative, match.group(1), match.group(2))
+            line = text.count("\n", 0, match.start(2)) + 1
             if problem:
-                line = text.count("\n", 0, match.start(2)) + 1
                 problems.append(f"{relative}:{line}: {problem}")
-    return problems
+            elif match.group(1) == '"' and relative.parts[0] != "tests":
+                target = match.group(2).rpartition("/")[0]
+                if target != folder:
+                    uses.setdefault(folder, {}).setdefault(target, f"{relative}:{line}")
+    return problems + check_cycles(uses)
 
 
 def main():

@@ -1,5 +1,7 @@
 #include "state/store/row_codec.h"
 
+#include "state/timed/version_flags.h"
+
 #include <weir/runtime/endian.h>
 #include <weir/state/headers_value.h>
 #include <weir/state/row_key.h>

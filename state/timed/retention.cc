@@ -1,6 +1,6 @@
 #include "state/timed/retention.h"
 
-#include "state/store/row_codec.h"
+#include "state/timed/version_flags.h"
 
 #include <weir/state/row_key.h>
 #include <weir/state/timed_store.h>

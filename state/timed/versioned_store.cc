@@ -1,5 +1,5 @@
-#include "state/store/row_codec.h"
 #include "state/timed/retention.h"
+#include "state/timed/version_flags.h"
 
 #include <weir/state/row_key.h>
 #include <weir/state/versioned_store.h>

@@ -129,6 +129,32 @@ class CheckLayers(unittest.TestCase):
     def test_asks_for_a_place_of_a_new_part_of_the_log(self):
         self.assert_refused("log/tiered/x.cc", '#include "log/format/record/x.h"', "no place in the order")
 
+    def problems_of_includes(self, includes):
+        for path, included in includes.items():
+            file = self.root / path
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_text(f'#pragma once\n#include "{included}"\n', encoding="utf-8")
+        return check_layers.check_tree(self.root)
+
+    def test_refuses_two_folders_that_include_each_other(self):
+        found = self.problems_of_includes({"state/a/x.cc": "state/b/y.h", "state/b/y.cc": "state/a/x.h"})
+        self.assertCountEqual([problem.split(" ")[0] for problem in found], ["state/a/x.cc:2:", "state/b/y.cc:2:"])
+        self.assertIn("state/a -> state/b", found[0])
+
+    def test_names_only_the_includes_that_form_a_longer_cycle(self):
+        found = self.problems_of_includes({"apps/a/x.h": "apps/b/x.h", "apps/b/x.h": "apps/b/c/x.h",
+                                           "apps/b/c/x.h": "apps/a/x.h", "apps/d/x.h": "apps/a/x.h"})
+        self.assertCountEqual([problem.split(" ")[0] for problem in found],
+                              ["apps/a/x.h:2:", "apps/b/x.h:2:", "apps/b/c/x.h:2:"])
+        self.assertIn("apps/b -> apps/b/c", found[0])
+
+    def test_allows_two_paths_to_one_folder(self):
+        self.assertEqual(self.problems_of_includes({"state/a/x.h": "state/b/x.h", "state/a/y.h": "state/c/x.h",
+                                                    "state/b/x.h": "state/c/x.h", "state/c/x.h": "state/c/y.h"}), [])
+
+    def test_folders_of_tests_may_share_fixtures_in_both_directions(self):
+        self.assertEqual(self.problems_of_includes({"tests/a/x.cc": "tests/b/y.h", "tests/b/y.cc": "tests/a/x.h"}), [])
+
     def test_production_code_includes_nothing_for_tests(self):
         header = "#include <weir/runtime/testing/manual_clock.h>"
         self.assert_refused("log/client/common/x.cc", header, "for tests")
