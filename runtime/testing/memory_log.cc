@@ -1,5 +1,6 @@
 #include "runtime/testing/memory_log.h"
 
+#include <weir/runtime/internal/topic_setting_list.h>
 #include <weir/runtime/settings.h>
 #include <weir/runtime/varint.h>
 
@@ -164,24 +165,7 @@ TopicDescription Topic::describe() const {
 }
 
 std::vector<TopicSetting> Topic::settings() const {
-  std::map<std::string, TopicSetting> all;
-  for (const auto& property : kProperties) {
-    const std::string text = property_text(property, TopicSettings());
-    const std::string key(property.name);
-    all[key] = {key, text, text, SettingSource::kDefault, std::string(property.doc)};
-  }
-  for (const auto& [key, value] : config) {
-    TopicSetting& setting = all[key];
-    setting.name = key;
-    setting.value = value;
-    setting.source = SettingSource::kTopic;
-  }
-  std::vector<TopicSetting> listed;
-  listed.reserve(all.size());
-  for (auto& [key, setting] : all) {
-    listed.push_back(std::move(setting));
-  }
-  return listed;
+  return weir::internal::topic_setting_list(describe_settings<TopicSettings>(kProperties), config);
 }
 
 Log::Log(const Clock& the_clock) : clock(the_clock), rng_(next_seed()) {}

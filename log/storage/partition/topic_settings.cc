@@ -2,6 +2,7 @@
 
 #include <weir/log/settings.h>
 #include <weir/runtime/internal/text.h>
+#include <weir/runtime/internal/topic_setting_list.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -9,7 +10,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <map>
 #include <optional>
 
 namespace weir::log {
@@ -369,27 +369,8 @@ void warn_of_ineffective_settings(const std::string& topic, const TopicConfig& c
 
 std::vector<TopicSetting> list_topic_settings(const TopicConfig& config,
                                               const TopicConfig& inherited) {
-  std::map<std::string, TopicSetting> all;
-  const TopicSettings defaults;
-  for (const Property<TopicSettings>& property : topic_properties()) {
-    const std::string key(property.name);
-    const auto found = inherited.find(key);
-    const std::string text =
-        found != inherited.end() ? found->second : property_text(property, defaults);
-    all[key] = {key, text, text, SettingSource::kDefault, std::string(property.doc)};
-  }
-  for (const auto& [key, value] : config) {
-    TopicSetting& setting = all[key];
-    setting.name = key;
-    setting.value = value;
-    setting.source = SettingSource::kTopic;
-  }
-  std::vector<TopicSetting> listed;
-  listed.reserve(all.size());
-  for (auto& [key, setting] : all) {
-    listed.push_back(std::move(setting));
-  }
-  return listed;
+  return weir::internal::topic_setting_list(describe_settings<TopicSettings>(topic_properties()),
+                                            config, inherited);
 }
 
 Status validate_topic_name(const std::string& name) {
