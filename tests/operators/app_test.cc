@@ -1,5 +1,6 @@
 #include "tests/operators/support/app_world.h"
 #include "tests/support/forwarding_source.h"
+#include "tests/support/succeeds.h"
 
 #include <weir/runtime/executor.h>
 #include <weir/runtime/logger.h>
@@ -16,10 +17,30 @@ namespace weir::test::app_test {
 namespace {
 
 using ::testing::HasSubstr;
+using testing::succeeds;
 using Clock = std::chrono::milliseconds;
 
 const std::vector<std::string> kText = {"a b a",     "the cat and the dog", "b", "",
                                         "the end a", "cat cat cat",         "z"};
+
+// Creates the topics of word_count() and produces kText.
+void make_topics_with_text(World& world, std::int32_t input_partitions) {
+  world.make_topic("lines", input_partitions);
+  world.make_topic("word-counts", 1);
+  world.produce_lines(kText);
+}
+
+Status start_and_drain(World& world, App& app) {
+  WEIR_TRY(app.start());
+  return drain(world, app);
+}
+
+// Runs word_count() to the end of its input and stops it cleanly.
+Status count_and_stop(World& world, const AppOptions& options) {
+  const std::unique_ptr<App> app = world.make_app(word_count(), options);
+  WEIR_TRY(start_and_drain(world, *app));
+  return app->stop(Clock(1000));
+}
 
 // Diagnostics as they are written, for tests that look for a line.
 class LogLines {
@@ -85,36 +106,23 @@ INSTANTIATE_TEST_SUITE_P(Shapes, AppOnMemory,
 
 TEST(App, CountsNothingTwiceAfterARestart) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
-  {
-    const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
-    ASSERT_TRUE(app->stop(Clock(1000)).ok());
-  }
+  make_topics_with_text(world, 2);
+  ASSERT_TRUE(succeeds(count_and_stop(world, world.options())));
   world.produce_lines(kText);
   std::vector<std::string> twice = kText;
   twice.insert(twice.end(), kText.begin(), kText.end());
 
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   EXPECT_EQ(world.last_counts("word-counts"), count_words(twice));
 }
 
 TEST(App, ReplaysTheTopicUnderANewApplicationId) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 2);
   for (const char* id : {"first", "second"}) {
-    const std::unique_ptr<App> app = world.make_app(word_count(), world.options(id));
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
-    ASSERT_TRUE(app->stop(Clock(1000)).ok());
+    ASSERT_TRUE(succeeds(count_and_stop(world, world.options(id))));
   }
 
   EXPECT_EQ(world.last_counts("first-counts-changelog"), count_words(kText));
@@ -194,12 +202,9 @@ TEST(App, WaitsForAnInputTopicThatIsMadeLater) {
 
 TEST(App, KeepsItsStateWhileTheInputIsGoneAndReadsTheNewOneFromItsStart) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 2);
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   ASSERT_TRUE(world.memory.admin().delete_topic("lines").ok());
   ASSERT_TRUE(step_until(world, *app, [&] { return app->state() == AppState::kRebalancing; }).ok());
@@ -215,27 +220,19 @@ TEST(App, KeepsItsStateWhileTheInputIsGoneAndReadsTheNewOneFromItsStart) {
 
 TEST(App, NoticesAtItsStartThatTheInputWasMadeAnew) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 2);
   AppOptions options = world.options();
   options.auto_offset_reset = "latest";
-  {
-    AppOptions first = options;
-    first.auto_offset_reset = "earliest";
-    const std::unique_ptr<App> app = world.make_app(word_count(), first);
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
-    ASSERT_TRUE(app->stop(Clock(1000)).ok());
-  }
+  AppOptions first = options;
+  first.auto_offset_reset = "earliest";
+  ASSERT_TRUE(succeeds(count_and_stop(world, first)));
   ASSERT_TRUE(world.memory.admin().delete_topic("lines").ok());
   world.make_topic("lines", 2);
   world.produce_lines({"a again"});
 
   // Read from its start whatever the policy for new inputs says.
   const std::unique_ptr<App> app = world.make_app(word_count(), options);
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   std::vector<std::string> all = kText;
   all.emplace_back("a again");
@@ -249,10 +246,7 @@ void lose_records(World& world) {
   world.make_topic("lines", 1);
   world.make_topic("word-counts", 1);
   world.produce_lines({"a"});
-  const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
-  ASSERT_TRUE(app->stop(Clock(1000)).ok());
+  ASSERT_TRUE(succeeds(count_and_stop(world, world.options())));
   world.produce_lines({"gone", "gone", "gone"});
   ASSERT_TRUE(world.memory.admin().delete_records({"lines", PartitionId(0)}, Offset(4)).ok());
   world.produce_lines({"x", "x"});
@@ -344,22 +338,14 @@ TEST(App, StopsAtTheRecordAtWhichAFunctionThrewAndCommitsNothingOfIt) {
 
 TEST(App, MakesALostChangelogAgainFromTheCheckpoint) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
-  {
-    const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
-    ASSERT_TRUE(app->stop(Clock(1000)).ok());
-  }
+  make_topics_with_text(world, 2);
+  ASSERT_TRUE(succeeds(count_and_stop(world, world.options())));
   ASSERT_TRUE(world.memory.admin().delete_topic("wc-counts-changelog").ok());
   world.produce_lines({"a"});
   const LogLines lines;
   {
     const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
+    ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
   }  // a crash: without stop()
 
   EXPECT_THAT(lines.text(), HasSubstr("changelog is rebuilt from the checkpoint"));
@@ -372,28 +358,19 @@ TEST(App, MakesALostChangelogAgainFromTheCheckpoint) {
   world.produce_lines({"a"});
   all.emplace_back("a");
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
   EXPECT_EQ(world.last_counts("word-counts"), count_words(all));
 }
 
 TEST(App, RestoresFromTheChangelogAloneWhenTheStateDirectoryIsGone) {
   World world;
-  world.make_topic("lines", 2);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
-  {
-    const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
-    ASSERT_TRUE(app->stop(Clock(1000)).ok());
-  }
+  make_topics_with_text(world, 2);
+  ASSERT_TRUE(succeeds(count_and_stop(world, world.options())));
   ASSERT_TRUE(remove_tree(world.files, "/state").ok());
   world.produce_lines({"a"});
 
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   std::vector<std::string> all = kText;
   all.emplace_back("a");
@@ -402,12 +379,9 @@ TEST(App, RestoresFromTheChangelogAloneWhenTheStateDirectoryIsGone) {
 
 TEST(App, SurvivesThatItsChangelogIsDeletedWhileItRuns) {
   World world;
-  world.make_topic("lines", 1);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 1);
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   ASSERT_TRUE(world.memory.admin().delete_topic("wc-counts-changelog").ok());
   world.produce_lines({"a"});
@@ -426,14 +400,11 @@ TEST(App, SurvivesThatItsChangelogIsDeletedWhileItRuns) {
 TEST(App, KeepsEveryStoreWhenItsChangelogIsDeleted) {
   for (const bool is_rolled_back : {false, true}) {
     World world;
-    world.make_topic("lines", 2);
-    world.make_topic("word-counts", 1);
-    world.produce_lines(kText);
+    make_topics_with_text(world, 2);
     AppOptions options = world.options();
     options.num_stream_threads = is_rolled_back ? 1 : 2;
     const std::unique_ptr<App> app = world.make_app(word_count(), options);
-    ASSERT_TRUE(app->start().ok());
-    ASSERT_TRUE(drain(world, *app).ok());
+    ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
     if (is_rolled_back) {
       world.memory.fail_next(testing::MemoryBackend::FaultPoint::kPoll,
                              Error(Errc::kUnavailable, "outage"));
@@ -452,14 +423,11 @@ TEST(App, KeepsEveryStoreWhenItsChangelogIsDeleted) {
 
 TEST(App, EmptiesRepartitionTopicsUpToTheCommit) {
   World world;
-  world.make_topic("lines", 1);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 1);
   AppOptions options = world.options();
   options.repartition_purge_interval_ms = 50;
   const std::unique_ptr<App> app = world.make_app(word_count(), options);
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
   world.produce_lines({"one more"});
   ASSERT_TRUE(drain(world, *app).ok());
   world.produce_lines({"and more"});
@@ -518,13 +486,10 @@ INSTANTIATE_TEST_SUITE_P(Threads, AppThreads, ::testing::Values(1, 2, 3, 4));
 
 TEST(App, SkipsTheLastCheckpointWhenTheDeadlineHasPassed) {
   World world;
-  world.make_topic("lines", 1);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 1);
   const LogLines lines;
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   EXPECT_TRUE(app->stop(Duration(0)).ok());
 
@@ -640,9 +605,7 @@ TEST(App, AnEmptyPollDoesNotRestartTheTaskTimeout) {
 
 TEST(App, TreatsTheLargestTimeoutsAsUnlimited) {
   World world;
-  world.make_topic("lines", 1);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 1);
   const LogLines lines;
   AppOptions options = world.options();
   options.task_timeout_ms = options.checkpoint_interval_ms = INT64_MAX;
@@ -669,12 +632,9 @@ TEST(App, ReportsUnknownSettingsAndBadValuesTogether) {
 
 TEST(App, PublishesMetrics) {
   World world;
-  world.make_topic("lines", 1);
-  world.make_topic("word-counts", 1);
-  world.produce_lines(kText);
+  make_topics_with_text(world, 1);
   const std::unique_ptr<App> app = world.make_app(word_count(), world.options());
-  ASSERT_TRUE(app->start().ok());
-  ASSERT_TRUE(drain(world, *app).ok());
+  ASSERT_TRUE(succeeds(start_and_drain(world, *app)));
 
   EXPECT_THAT(app->metrics().prometheus_text(),
               HasSubstr("weir_task_processed_records_total{task=\"0_0\"} 7"));

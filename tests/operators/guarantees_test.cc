@@ -1,7 +1,6 @@
-#include "tests/operators/support/app_world.h"
+#include "tests/operators/support/embedded_log_world.h"
 #include "tests/support/succeeds.h"
 
-#include <weir/log/embedded_log.h>
 #include <weir/operators/session.h>
 #include <weir/operators/store_reader.h>
 
@@ -50,42 +49,26 @@ class EndHookSink final : public RecordSink {
   const Hook& hook_;
 };
 
-double metric_sum(App& app, std::string_view name) {
-  double sum = 0;
-  for (const MetricSample& sample : app.metrics().read()) {
-    sum += sample.name == name ? sample.value : 0;
-  }
-  return sum;
-}
-
 class Guarantees : public ::testing::TestWithParam<std::string>, public Backend {
  public:
-  Admin& admin() override { return log_->admin(); }
+  Admin& admin() override { return world_.embedded->admin(); }
   Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
-    return log_->make_source(options);
+    return world_.embedded->make_source(options);
   }
   Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
-    return log_->make_group(id);
+    return world_.embedded->make_group(id);
   }
   Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
-    WEIR_TRY_ASSIGN(auto inner, log_->make_sink(options));
+    WEIR_TRY_ASSIGN(auto inner, world_.embedded->make_sink(options));
     return std::unique_ptr<RecordSink>(std::make_unique<EndHookSink>(std::move(inner), on_end_));
   }
 
  protected:
   Guarantees() {
-    log::EmbeddedLogOptions options;
-    options.files = &world_.files;
-    options.clock = &world_.clock;
-    options.executor = &world_.executor;
-    options.wal_file_bytes_min = options.wal_file_bytes_max = 256U << 10U;
-    options.disk_reserve_bytes = 64U << 10U;
-    options.offsets_partitions = options.transaction_partitions = 1;
-    log_ = log::EmbeddedLog::open("data", options).value();
     world_.backend = this;
     options_.processing_guarantee = GetParam();
     for (const char* name : {"lines", "word-counts", "out", "dead"}) {
-      EXPECT_TRUE(log_->admin().create_topic({name, 1, {}}).ok());
+      world_.create(name, 1);
     }
   }
 
@@ -98,15 +81,16 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
     }
     EXPECT_TRUE(sink.flush().ok());
   }
-  void produce(const Texts& lines) { send(*log_->make_sink({}).value(), lines); }
+  void produce(const Texts& lines) { send(*world_.embedded->make_sink({}).value(), lines); }
   void produce_in_transaction(const Texts& lines, bool commit) {
-    const auto sink = log_->make_sink({.client_id = {}, .transactional_id = "feed"}).value();
+    const auto sink =
+        world_.embedded->make_sink({.client_id = {}, .transactional_id = "feed"}).value();
     EXPECT_TRUE(sink->begin().ok());
     send(*sink, lines);
     EXPECT_TRUE(sink->end(commit).ok());
   }
   Texts committed_keys(const std::string& topic) {
-    const auto source = log_->make_source({.read_committed = true}).value();
+    const auto source = world_.embedded->make_source({.read_committed = true}).value();
     EXPECT_TRUE(source->assign({{topic, PartitionId(0)}}).ok() && source->seek(0, Offset(0)).ok());
     Texts keys;
     while (!source->at_end(0)) {
@@ -150,9 +134,8 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
     on_end_ = {};
   }
 
-  World world_;
+  EmbeddedLogWorld world_;
   EndHookSink::Hook on_end_;
-  std::unique_ptr<log::EmbeddedLog> log_;
   AppOptions options_ = world_.options();
 };
 
@@ -203,7 +186,7 @@ TEST_P(Guarantees, RecoveryReadsOnlyTheTailOfTheChangelog) {
   app = start(count_and_copy());
 
   EXPECT_EQ(drained_counts(*app), (Counts{{"a", 2}, {"b", 2}, {"c", 1}}));
-  EXPECT_EQ(metric_sum(*app, "weir_app_restored_records_total"), 1);
+  EXPECT_EQ(metric_total(*app, "weir_app_restored_records_total"), 1);
 }
 
 TEST_P(Guarantees, AnAbortedCommitIsRolledBackWithoutARestore) {
@@ -215,8 +198,8 @@ TEST_P(Guarantees, AnAbortedCommitIsRolledBackWithoutARestore) {
   produce({"a", "b"});
 
   EXPECT_EQ(drained_counts(*app), (Counts{{"a", 2}, {"b", 1}}));
-  EXPECT_EQ(metric_sum(*app, "weir_app_commit_failures_total"), 1);
-  EXPECT_EQ(metric_sum(*app, "weir_app_restored_records_total"), 0);
+  EXPECT_EQ(metric_total(*app, "weir_app_commit_failures_total"), 1);
+  EXPECT_EQ(metric_total(*app, "weir_app_restored_records_total"), 0);
 }
 
 TEST_P(Guarantees, ACommitWithAnUnknownOutcomeCountsOnce) {
@@ -335,7 +318,7 @@ TEST_P(Guarantees, BlockingFunctionsDoNotTimeOutForever) {
 
   EXPECT_EQ(drained_counts(*app), count_words(keys));
   EXPECT_THAT(committed_keys("out"), ::testing::IsSupersetOf(keys));
-  EXPECT_GE(metric_sum(*app, "weir_app_revivals_total"), 1);
+  EXPECT_GE(metric_total(*app, "weir_app_revivals_total"), 1);
 }
 
 TEST_P(Guarantees, ASkippedOversizedResultDoesNotAbortTheTransaction) {

@@ -1,8 +1,7 @@
-#include "tests/operators/support/app_world.h"
+#include "tests/operators/support/shared_log_world.h"
 #include "tests/support/size_of_run.h"
 #include "tests/support/succeeds.h"
 
-#include <weir/log/embedded_log.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/checkpoint_store.h>
 
@@ -39,39 +38,14 @@ class Ticker final : public Processor<std::string, std::string, std::string, std
   Counts& inits_;
 };
 
-class Instances : public ::testing::Test, public Backend {
- public:
-  Admin& admin() override { return log_->admin(); }
-  bool is_shared() const override { return is_shared_; }
-  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
-    return log_->make_source(options);
-  }
-  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
-    return log_->make_sink(options);
-  }
-  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
-    return log_->make_group(id);
-  }
-  Result<std::unique_ptr<Group>> make_group_member(const std::string& id,
-                                                   const GroupOptions& options) override {
-    return log_->make_group_member(id, options);
-  }
-
+class Instances : public ::testing::Test {
  protected:
   Instances() {
-    log::EmbeddedLogOptions options;
-    options.files = &world_.files;
-    options.clock = &world_.clock;
-    options.executor = &world_.executor;
-    options.wal_file_bytes_min = options.wal_file_bytes_max = 256U << 10U;
-    options.disk_reserve_bytes = 64U << 10U;
-    options.offsets_partitions = options.transaction_partitions = 1;
-    log_ = log::EmbeddedLog::open("data", options).value();
-    world_.backend = this;
+    world_.claims_to_be_shared = false;
     options_.processing_guarantee = "exactly_once_v2";
     options_.max_poll_interval_ms = 1000;
-    EXPECT_TRUE(log_->admin().create_topic({"lines", kPartitions, {}}).ok());
-    EXPECT_TRUE(log_->admin().create_topic({"word-counts", 1, {}}).ok());
+    world_.create("lines", kPartitions);
+    world_.create("word-counts", 1);
   }
 
   Status try_start(const std::string& name) {
@@ -105,7 +79,7 @@ class Instances : public ::testing::Test, public Backend {
     }
   }
   void produce() {
-    const auto sink = log_->make_sink({}).value();
+    const auto sink = world_.make_sink({}).value();
     const SinkTopic topic = sink->open_topic("lines").value().handle;
     for (std::int32_t i = 0; i < 40; ++i) {
       const std::string word = "w" + std::to_string(rng_.below(30));
@@ -117,7 +91,7 @@ class Instances : public ::testing::Test, public Backend {
   }
   // The last committed output of each key. With `is_dense`, outputs must count 1, 2, 3 and so on.
   Counts outputs(bool is_dense) {
-    const auto source = log_->make_source({.read_committed = true}).value();
+    const auto source = world_.make_source({.read_committed = true}).value();
     EXPECT_TRUE(source->assign({{"word-counts", PartitionId(0)}}).ok());
     EXPECT_TRUE(source->seek(0, Offset(0)).ok());
     Counts last;
@@ -144,11 +118,7 @@ class Instances : public ::testing::Test, public Backend {
     }
   }
   double metric(const std::string& app, std::string_view name) {
-    double sum = 0;
-    for (const MetricSample& sample : apps_.at(app)->metrics().read()) {
-      sum += sample.name == name ? sample.value : 0;
-    }
-    return sum;
+    return metric_total(*apps_.at(app), name);
   }
   void run_random_failures() {
     options_.statestore_cache_max_bytes = 0;
@@ -173,12 +143,10 @@ class Instances : public ::testing::Test, public Backend {
     expect_exact_stores();
   }
 
-  World world_;
+  SharedLogWorld world_;
   Rng rng_{18};
   Counts expected_;
   Counts inits_;
-  bool is_shared_ = false;
-  std::unique_ptr<log::EmbeddedLog> log_;
   AppOptions options_ = world_.options();
   std::function<Topology()> topology_ = word_count;
   std::map<std::string, std::unique_ptr<App>> apps_;
@@ -253,7 +221,7 @@ TEST_F(Instances, AStandbyTakesOverWithoutARestore) {
   ASSERT_EQ(standbys.size(), 2U);
   EXPECT_TRUE(standbys[0].is_standby);
   EXPECT_EQ(standbys[0].position,
-            admin().offsets({"wc-counts-changelog", standbys[0].partition}).value().log_end);
+            world_.admin().offsets({"wc-counts-changelog", standbys[0].partition}).value().log_end);
   EXPECT_EQ(apps_["b"]->locate(kCounts, "w").value().standbys.size(), 1U);
 
   apps_.erase("a");
@@ -293,7 +261,7 @@ TEST_F(Instances, AStaticMemberKeepsItsTasksAndADuplicateIsStopped) {
   options_.group_instance_id = "fixed";
   start("b");
   step(20);
-  const std::int32_t generation = admin().describe_group("wc").value().generation;
+  const std::int32_t generation = world_.admin().describe_group("wc").value().generation;
   inits_.clear();
 
   stop("b");
@@ -302,7 +270,7 @@ TEST_F(Instances, AStaticMemberKeepsItsTasksAndADuplicateIsStopped) {
   start("b");
   step(10);
   EXPECT_EQ(inits_.size(), 2U);
-  EXPECT_EQ(admin().describe_group("wc").value().generation, generation);
+  EXPECT_EQ(world_.admin().describe_group("wc").value().generation, generation);
 
   start("c");
   step(10, "b");
@@ -311,14 +279,14 @@ TEST_F(Instances, AStaticMemberKeepsItsTasksAndADuplicateIsStopped) {
 }
 
 TEST_F(Instances, StateWithExpiredOffsetsIsRefused) {
-  is_shared_ = true;
+  world_.claims_to_be_shared = true;
   start("a");
   produce();
   step(30);
   stop("a");
   start("a");
   stop("a");
-  ASSERT_TRUE(succeeds(admin().delete_group("wc")));
+  ASSERT_TRUE(succeeds(world_.admin().delete_group("wc")));
 
   EXPECT_THAT(try_start("b").error().message(), HasSubstr("no committed offsets"));
 }
@@ -331,7 +299,7 @@ TEST_F(Instances, ForgetTheOffsetsOfARecreatedRepartitionTopic) {
   produce();
   step(30);
 
-  ASSERT_TRUE(succeeds(admin().delete_topic("wc-counts-repartition")));
+  ASSERT_TRUE(succeeds(world_.admin().delete_topic("wc-counts-repartition")));
   step(60);
 
   for (const auto& [name, app] : apps_) {
@@ -349,7 +317,7 @@ TEST_F(Instances, RandomFailuresRepeatNoOutputUnderExactlyOnce) {
 
 TEST_F(Instances, RandomFailuresLeaveExactStateUnderAtLeastOnce) {
   options_.processing_guarantee = "at_least_once";
-  is_shared_ = true;
+  world_.claims_to_be_shared = true;
   run_random_failures();
 }
 

@@ -1,8 +1,6 @@
 #include "tests/operators/session/session_world.h"
-#include "tests/operators/support/app_world.h"
+#include "tests/operators/support/shared_log_world.h"
 #include "tests/support/succeeds.h"
-
-#include <weir/log/embedded_log.h>
 
 #include <gtest/gtest.h>
 
@@ -16,37 +14,11 @@ using std::chrono::seconds;
 using testing::succeeds;
 using Strings = std::vector<std::string>;
 
-class Ownership : public ::testing::Test, public Backend {
- public:
-  Admin& admin() override { return log_->admin(); }
-  bool is_shared() const override { return true; }
-  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
-    return log_->make_source(options);
-  }
-  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
-    return log_->make_sink(options);
-  }
-  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
-    return log_->make_group(id);
-  }
-  Result<std::unique_ptr<Group>> make_group_member(const std::string& id,
-                                                   const GroupOptions& options) override {
-    return log_->make_group_member(id, options);
-  }
-
+class Ownership : public ::testing::Test {
  protected:
   Ownership() {
-    log::EmbeddedLogOptions options;
-    options.files = &world_.files;
-    options.clock = &world_.clock;
-    options.executor = &world_.executor;
-    options.wal_file_bytes_min = options.wal_file_bytes_max = 256U << 10U;
-    options.disk_reserve_bytes = 64U << 10U;
-    options.offsets_partitions = options.transaction_partitions = 1;
-    log_ = log::EmbeddedLog::open("data", options).value();
-    world_.backend = this;
-    EXPECT_TRUE(log_->admin().create_topic({"chat", 2, {}}).ok());
-    EXPECT_TRUE(log_->admin().create_topic({"replies", 1, {}}).ok());
+    world_.create("chat", 2);
+    world_.create("replies", 1);
     sessions_.group = "bots";
     sessions_.topics = {"chat"};
     sessions_.outputs = {"replies"};
@@ -57,7 +29,7 @@ class Ownership : public ::testing::Test, public Backend {
 
   // The key is the number of the partition.
   void send(std::int32_t partition, const Strings& values) {
-    const auto sink = log_->make_sink({}).value();
+    const auto sink = world_.make_sink({}).value();
     const SinkTopic topic = sink->open_topic("chat").value().handle;
     const std::string key = std::to_string(partition);
     for (const std::string& value : values) {
@@ -66,21 +38,7 @@ class Ownership : public ::testing::Test, public Backend {
     }
     EXPECT_TRUE(sink->flush().ok());
   }
-  Strings replies() {
-    const auto source = log_->make_source({.read_committed = true}).value();
-    EXPECT_TRUE(source->assign({{"replies", PartitionId(0)}}).ok());
-    EXPECT_TRUE(source->seek(0, Offset(0)).ok());
-    Strings values;
-    while (!source->at_end(0)) {
-      const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
-      for (const RecordBlock& block : blocks) {
-        for (const RecordView& record : block.records) {
-          values.emplace_back(record.value.view());
-        }
-      }
-    }
-    return values;
-  }
+  Strings replies() const { return world_.visible("replies"); }
   template <class Instance>
   void run(std::initializer_list<Instance*> instances, Duration time) {
     for (; time > Duration::zero(); time -= milliseconds(50)) {
@@ -92,12 +50,13 @@ class Ownership : public ::testing::Test, public Backend {
     }
   }
   std::unique_ptr<SessionProcessor> open(SessionHandler handler = testing::append) {
-    return SessionProcessor::open(*this, world_.clock, sessions_, std::move(handler)).value();
+    return SessionProcessor::open(world_, world_.clock, sessions_, std::move(handler)).value();
   }
   std::unique_ptr<RecordSink> hold_offset(const std::string& id, std::int32_t partition) {
-    auto sink = log_->make_sink({.client_id = {},
-                                 .transactional_id = id,
-                                 .transaction_timeout = std::chrono::minutes(10)})
+    auto sink = world_
+                    .make_sink({.client_id = {},
+                                .transactional_id = id,
+                                .transaction_timeout = std::chrono::minutes(10)})
                     .value();
     const PartitionOffset offset{{"chat", PartitionId(partition)}, {Offset(0), kNoLeaderEpoch, ""}};
     EXPECT_TRUE(succeeds(sink->begin()));
@@ -105,8 +64,7 @@ class Ownership : public ::testing::Test, public Backend {
     return sink;
   }
 
-  World world_;
-  std::unique_ptr<log::EmbeddedLog> log_;
+  SharedLogWorld world_;
   SessionProcessorOptions sessions_;
 };
 
@@ -189,7 +147,7 @@ TEST_F(Ownership, TheNewOwnerAbortsTheTransactionOfADeadOne) {
   };
   const auto dead = open(echo);
   run({dead.get()}, seconds(1));
-  const std::string id = admin().list_transactions().value().at(0).transactional_id;
+  const std::string id = world_.admin().list_transactions().value().at(0).transactional_id;
   ASSERT_TRUE(id.starts_with("bots/process/"));
   const auto left_open = hold_offset(id, 0);
   const auto successor = open(echo);

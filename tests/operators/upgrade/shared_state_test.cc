@@ -1,10 +1,10 @@
 #include "operators/commit/store_lifecycle.h"
 #include "operators/query/store_registry.h"
 #include "operators/upgrade/changelog_editor.h"
+#include "tests/operators/support/shared_log_world.h"
 #include "tests/operators/upgrade/upgrade_world.h"
 #include "tests/support/succeeds.h"
 
-#include <weir/log/embedded_log.h>
 #include <weir/runtime/testing/manual_executor.h>
 
 #include <latch>
@@ -17,45 +17,10 @@ using std::chrono::seconds;
 using ::testing::HasSubstr;
 using testing::succeeds;
 
-// An embedded log that claims to be used by other processes too.
-class SharedLog final : public Backend {
- public:
-  explicit SharedLog(World& world) {
-    log::EmbeddedLogOptions options;
-    options.files = &world.files;
-    options.clock = &world.clock;
-    options.executor = &world.executor;
-    options.wal_file_bytes_min = options.wal_file_bytes_max = 256U << 10U;
-    options.disk_reserve_bytes = 64U << 10U;
-    options.offsets_partitions = options.transaction_partitions = 1;
-    log_ = log::EmbeddedLog::open("data", options).value();
-  }
-  bool is_shared() const override { return true; }
-  Admin& admin() override { return log_->admin(); }
-  Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
-    return log_->make_source(options);
-  }
-  Result<std::unique_ptr<RecordSink>> make_sink(const SinkOptions& options) override {
-    return log_->make_sink(options);
-  }
-  Result<std::unique_ptr<Group>> make_group(const std::string& id) override {
-    return log_->make_group(id);
-  }
-  Result<std::unique_ptr<Group>> make_group_member(const std::string& id,
-                                                   const GroupOptions& options) override {
-    return log_->make_group_member(id, options);
-  }
-
- private:
-  std::unique_ptr<log::EmbeddedLog> log_;
-};
-
 TEST(SharedState, IsNotMigratedWhileAnotherInstanceRuns) {
-  World world;
-  SharedLog log(world);
-  world.backend = &log;
-  ASSERT_TRUE(log.admin().create_topic({"lines", 1, {}}).ok());
-  ASSERT_TRUE(log.admin().create_topic({"word-counts", 1, {}}).ok());
+  SharedLogWorld world;
+  ASSERT_TRUE(world.admin().create_topic({"lines", 1, {}}).ok());
+  ASSERT_TRUE(world.admin().create_topic({"word-counts", 1, {}}).ok());
   const auto first = world.make_app(word_count(), world.options());
   ASSERT_TRUE(succeeds(first->start()));
   ASSERT_TRUE(succeeds(step_until(world, *first, [&] { return first->stores().at(0).is_ready; })));
@@ -70,27 +35,25 @@ TEST(SharedState, IsNotMigratedWhileAnotherInstanceRuns) {
   const Status refused = start_without_store();
   ASSERT_FALSE(refused.ok());
   EXPECT_THAT(refused.error().to_string(), HasSubstr("another instance is running"));
-  EXPECT_TRUE(log.admin().describe_topic("wc-counts-changelog").ok());
+  EXPECT_TRUE(world.admin().describe_topic("wc-counts-changelog").ok());
   ASSERT_TRUE(succeeds(first->stop(seconds(5))));
   EXPECT_TRUE(succeeds(start_without_store()));
-  EXPECT_FALSE(log.admin().describe_topic("wc-counts-changelog").ok());
+  EXPECT_FALSE(world.admin().describe_topic("wc-counts-changelog").ok());
 }
 
 // The open transaction hides the committed record after it.
 TEST(SharedState, IsNotMigratedBehindAnOpenTransaction) {
-  World world;
-  SharedLog log(world);
-  world.backend = &log;
-  ASSERT_TRUE(log.admin().create_topic({"lines", 1, {}}).ok());
-  ASSERT_TRUE(log.admin().create_topic({"word-counts", 1, {}}).ok());
+  SharedLogWorld world;
+  ASSERT_TRUE(world.admin().create_topic({"lines", 1, {}}).ok());
+  ASSERT_TRUE(world.admin().create_topic({"word-counts", 1, {}}).ok());
   ASSERT_TRUE(succeeds(world.make_app(word_count(), world.options())->start()));
   const auto write = [](RecordSink& sink) {
     const RecordRef record{.key = ByteView("a"), .value = ByteView("a"), .headers = {}};
     const SinkTopic topic = sink.open_topic("wc-counts-repartition").value().handle;
     return sink.send(topic, PartitionId(0), {&record, 1}).ok() && sink.flush().ok();
   };
-  const auto killed = log.make_sink({.client_id = {}, .transactional_id = "unlisted"}).value();
-  ASSERT_TRUE(killed->begin().ok() && write(*killed) && write(*log.make_sink({}).value()));
+  const auto killed = world.make_sink({.client_id = {}, .transactional_id = "unlisted"}).value();
+  ASSERT_TRUE(killed->begin().ok() && write(*killed) && write(*world.make_sink({}).value()));
   StreamBuilder builder;
   builder.from(kLines).to(Topic<std::string, std::string>{"word-counts"});
   const Topology without_store = std::move(builder).build();
