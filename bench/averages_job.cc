@@ -1,18 +1,14 @@
 #include "apps/averages/pipeline.h"
-#include "bench/app_fixture.h"
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
+#include "bench/timed_app.h"
 
-#include <weir/operators/app.h>
-#include <weir/runtime/clock.h>
-#include <weir/runtime/executor.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/aggregate_serde.h>
 
 #include <fmt/core.h>
 
-#include <chrono>
 #include <cmath>
 #include <memory>
 #include <string>
@@ -35,13 +31,9 @@ constexpr const char* kChangelog = "bench-means-changelog";
 constexpr std::uint32_t kSymbols = 5'000;
 constexpr std::uint64_t kQuoteCount = 10'000'000;
 constexpr std::uint64_t kCentsMax = 100'000;
-constexpr std::int64_t kCommitMs = 100;
 constexpr std::int64_t kCheckpointMs = 200;
 constexpr Timestamp kFirstQuote = 1'577'836'800'000;  // 2020-01-01
 constexpr Timestamp kQuoteEvery = 1000;
-// Under callgrind a program takes about so many times longer; so do its intervals.
-constexpr std::int64_t kCallgrindSlowness = 40;
-constexpr auto kPatience = std::chrono::seconds(60);
 
 // Quotes of symbols drawn by Zipf's law, prices uniform from 0.01 to 1000.00; and, by symbol, what
 // their prices add up to: the oracle.
@@ -152,36 +144,13 @@ Status verify_topic(Backend& log, const std::string& topic, const Quotes& quotes
   return {};
 }
 
-AppOptions app_options(const log::EmbeddedLog& log, const std::string& durability, const Run& run) {
-  const std::int64_t slowness = run.counting() ? kCallgrindSlowness : 1;
-  AppOptions options;
-  options.application_id = "bench";
-  options.commit_interval_ms = kCommitMs * slowness;
-  options.state_dir = log.state_directory();
-  options.checkpoint_interval_ms = kCheckpointMs * slowness;
-  options.internal_durability = durability;
-  return options;
-}
-
-// From start() to the end of stop(): with the opening of the store, all commits, the checkpoints
-// during the run and the last one at the end.
 Status average_with_weir(Run& run, QuotesOfACase& all, const std::string& durability) {
   const Quotes& quotes = all.of(run.items());
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
   WEIR_TRY(send_quotes(*log, quotes, durability));
   WEIR_TRY(make_topic(log->admin(), kAverages, durability));
-  const std::unique_ptr<Executor> executor = make_asio_executor(1);
-  App app(averages::average_prices(kQuotes, kAverages), app_options(*log, durability, run), *log,
-          {system_clock(), posix_file_system(), *executor});
-  run.start();
-  WEIR_TRY(app.start());
-  WEIR_TRY(run_until_drained(app));
-  const std::uint64_t commits = metric(app, "weir_app_commits_total");
-  const std::uint64_t checkpoints = metric(app, "weir_store_checkpoints_total");
-  WEIR_TRY(app.stop(kPatience));
-  run.stop();
-  run.note("commits", static_cast<double>(commits), "commits");
-  run.note("checkpoints", static_cast<double>(checkpoints), "checkpoints");
+  WEIR_TRY(run_timed_app(run, *log, averages::average_prices(kQuotes, kAverages),
+                         timed_app_options(run, *log, durability, kCheckpointMs)));
   run.note("symbols", static_cast<double>(quotes.distinct()), "symbols");
   WEIR_TRY(verify_topic<Average>(*log, kAverages, quotes));
   WEIR_TRY(verify_topic<Mean>(*log, kChangelog, quotes));

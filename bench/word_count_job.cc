@@ -1,16 +1,15 @@
 #include "apps/word_count/pipeline.h"
 #include "apps/word_count/words.h"
-#include "bench/app_fixture.h"
 #include "bench/corpus.h"
 #include "bench/jobs.h"
 #include "bench/log_fixture.h"
 #include "bench/rocksdb_table.h"
+#include "bench/timed_app.h"
 
 #include <weir/log/consumer.h>
 #include <weir/operators/app.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/endian.h>
-#include <weir/runtime/executor.h>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 #include <fmt/core.h>
@@ -31,12 +30,9 @@ constexpr const char* kLines = "lines";
 constexpr const char* kCounts = "word-counts";
 constexpr const char* kChangelog = "map-changelog";
 constexpr std::size_t kWordsALine = 10;
-constexpr std::int64_t kCommitMs = 100;
 constexpr std::uint32_t kSmall = 20'000;
 constexpr std::uint64_t kCheckpointsMin = 3;
 constexpr std::uint64_t kWordsForCheckpoints = 10'000'000;
-// Under callgrind a program takes about so many times longer; so do its intervals.
-constexpr std::int64_t kCallgrindSlowness = 40;
 constexpr auto kPatience = std::chrono::seconds(60);
 
 struct Setting {
@@ -98,37 +94,20 @@ Status verify_topic(Backend& log, const std::string& topic, const Text& text) {
 }
 
 AppOptions app_options(const log::EmbeddedLog& log, const Setting& setting, const Run& run) {
-  const std::int64_t slowness = run.counting() ? kCallgrindSlowness : 1;
-  AppOptions options;
-  options.application_id = "bench";
-  options.commit_interval_ms = kCommitMs * slowness;
+  AppOptions options = timed_app_options(run, log, setting.durability, setting.checkpoint_ms);
   options.statestore_cache_max_bytes = 10'485'760;
-  options.state_dir = log.state_directory();
-  options.checkpoint_interval_ms = setting.checkpoint_ms * slowness;
-  options.internal_durability = setting.durability;
   options.processing_guarantee = setting.is_exactly_once ? "exactly_once_v2" : "at_least_once";
   return options;
 }
 
-// From start() to the end of stop(): with the opening of the stores, all commits, the checkpoints
-// during the run and the last one at the end.
 Status count_with_weir(Run& run, Texts& texts, const Setting& setting) {
   const Text& text = texts.of(run.items());
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
   WEIR_TRY(send_lines(*log, text, setting.durability));
   WEIR_TRY(make_topic(log->admin(), kCounts, setting.durability));
-  const std::unique_ptr<Executor> executor = make_asio_executor(1);
-  App app(word_count::count_words(kLines, kCounts), app_options(*log, setting, run), *log,
-          {system_clock(), posix_file_system(), *executor});
-  run.start();
-  WEIR_TRY(app.start());
-  WEIR_TRY(run_until_drained(app));
-  const std::uint64_t commits = metric(app, "weir_app_commits_total");
-  const std::uint64_t checkpoints = metric(app, "weir_store_checkpoints_total");
-  WEIR_TRY(app.stop(kPatience));
-  run.stop();
-  run.note("commits", static_cast<double>(commits), "commits");
-  run.note("checkpoints", static_cast<double>(checkpoints), "checkpoints");
+  WEIR_TRY_ASSIGN(const std::uint64_t checkpoints,
+                  run_timed_app(run, *log, word_count::count_words(kLines, kCounts),
+                                app_options(*log, setting, run)));
   run.note("distinct", static_cast<double>(text.distinct), "words");
   if (!run.counting() && run.items() >= kWordsForCheckpoints) {
     WEIR_TRY(expect(
@@ -242,9 +221,7 @@ Status count_in_flat_map(Run& run, Texts& texts, const std::string& durability) 
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
   WEIR_TRY(send_lines(*log, text, durability));
   FlatMapProgram program;
-  WEIR_TRY(program.open(
-      *log, durability,
-      std::chrono::milliseconds(kCommitMs) * (run.counting() ? kCallgrindSlowness : 1)));
+  WEIR_TRY(program.open(*log, durability, timed_commit_interval(run)));
   run.start();
   WEIR_TRY(program.count((run.items() + kWordsALine - 1) / kWordsALine));
   run.stop();
