@@ -81,12 +81,14 @@ Status WalFiles::begin(const WalContents& contents, std::uint64_t wal_id) {
   wal_id_ = wal_id;
   // Of former generations: from now on a header that is neither sound nor zeros has decayed. What a
   // power cut left of a file that was being made may be too short for one.
+  const auto holds_header = [](const Slot& slot) { return slot.bytes >= kWalBlockBytes; };
   for (const Slot& slot : free_) {
-    if (slot.bytes >= kWalBlockBytes) {
+    if (holds_header(slot)) {
       WEIR_TRY(forget(slot));
     }
   }
-  while (free_.size() < 2) {  // one to write, one to go on with while the first is flushed
+  // One file to write, and one to continue in while the first is flushed.
+  while (free_.size() < 2 || std::ranges::none_of(free_, holds_header)) {
     start_making();
     making_->wait(false);
     WEIR_TRY(take_made());

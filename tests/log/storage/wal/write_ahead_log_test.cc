@@ -134,6 +134,21 @@ TEST(WriteAheadLog, WaitsForAFileThatIsNotMadeYetAndGoesOn) {
   EXPECT_EQ(bases(*contents, 1), up_to(next));
 }
 
+TEST(WriteAheadLog, StartsWhenEveryFileIsTooShortForAHeader) {
+  MemoryFileSystem disk;
+  World world(disk);
+  for (const char* name : {"wal/000", "wal/001"}) {
+    ASSERT_TRUE(disk.open(fmt::format("{}{}", name, kWalSuffix), OpenMode::kCreateTruncate).ok());
+  }
+  ASSERT_TRUE(world.try_open().ok());
+  world.append(1, 0);
+  world.close();
+  disk.power_cut();
+  Result<WalContents> contents = world.contents();
+  ASSERT_TRUE(contents.ok());
+  EXPECT_EQ(bases(*contents, 1), up_to(1));
+}
+
 TEST(WriteAheadLog, GoesOnBehindWhatItReads) {
   MemoryFileSystem disk;
   World world(disk);
