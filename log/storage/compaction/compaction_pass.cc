@@ -4,6 +4,8 @@
 #include "log/storage/partition/missing_offsets.h"
 #include "log/storage/segment/batch_validator.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -204,6 +206,7 @@ Result<std::uint64_t> CompactionPass::map_one() {
 // --- The copies
 
 Status CompactionPass::begin_cleaning() {
+  WEIR_ASSERT(cleaner_ == nullptr);
   segment_ = nullptr;
   at_ = 0;
   while (!segments_.empty() && segments_.back()->base_offset() >= map_end_) {
@@ -231,6 +234,8 @@ Status CompactionPass::begin_cleaning() {
 }
 
 Status CompactionPass::begin_group() {
+  WEIR_ASSERT(groups_.back() > 0);
+  WEIR_ASSERT(at_ + groups_.back() <= segments_.size());
   const auto first = segments_.begin() + static_cast<std::ptrdiff_t>(at_);
   group_.assign(first, first + static_cast<std::ptrdiff_t>(groups_.back()));
   groups_.pop_back();
@@ -258,12 +263,14 @@ Status CompactionPass::begin_group() {
 Result<std::uint64_t> CompactionPass::clean_one() {
   if (!writer_) {
     if (groups_.empty()) {
+      WEIR_ASSERT(at_ == segments_.size());
       is_done_ = true;
       return std::uint64_t{1};
     }
     WEIR_TRY(begin_group());
   }
   if (segment_ == nullptr) {
+    WEIR_ASSERT(at_ < segments_.size());
     WEIR_TRY(open(segments_[at_]));
   }
   WEIR_TRY_ASSIGN(const std::optional<BatchHeader> header, peek());
@@ -302,6 +309,7 @@ Result<std::uint64_t> CompactionPass::clean_one() {
 }
 
 Status CompactionPass::end_group() {
+  WEIR_ASSERT(writer_.has_value());
   const AbortedTransactions index = cleaner_->take_transaction_index();
   if (!group_is_changed_) {
     writer_->abandon();
@@ -327,6 +335,7 @@ Status CompactionPass::end_group() {
 }
 
 Status CompactionPass::replace_group(const AbortedTransactions& index, Offset horizon) {
+  WEIR_ASSERT(group_is_changed_);
   WEIR_TRY(raise_horizon_(horizon));
   const CleanedSegment cleaned{group_.front()->base_offset(), group_.back()->next_offset(),
                                writer_->size_bytes(), index};

@@ -3,6 +3,8 @@
 #include "log/format/record/segment_names.h"
 #include "log/storage/partition/disk_reserve.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <utility>
@@ -42,6 +44,8 @@ Status FollowerAppender::append_locked(ReplicatedBatches received) {
     epoch_ = log_.epochs_.epoch_at(end_.plus(-1));
   }
   WEIR_TRY_ASSIGN(const ReplicatedBatches batches, continue_log(std::move(received)));
+  WEIR_ASSERT(!batches.empty());
+  WEIR_ASSERT(batches.front().header.base_offset <= end_);
   WEIR_TRY(log_.poison_unless_shortage(log_.prepare_folder()));
   log_.unclean_ = true;
   if (batches.front().header.base_offset < end_) {
@@ -138,6 +142,9 @@ void FollowerAppender::publish(std::span<const FetchedBatch> batches) {
   const bool memory = settings_.durability == DurabilityMode::kMemory;
   {
     const MutexLock lock(log_.mutex_);
+    WEIR_ASSERT(!log_.is_leader_);
+    WEIR_ASSERT(batches.front().header.base_offset <= log_.offsets_.end());
+    WEIR_ASSERT(batches.front().header.next_offset() > log_.offsets_.end());
     for (const FetchedBatch& batch : batches) {
       const BatchHeader& header = batch.header;
       if (header.leader_epoch < log_.epochs_.latest()) {  // it led an epoch without batches

@@ -6,6 +6,7 @@
 #include "log/storage/partition/follower_appender.h"
 #include "log/storage/partition/partition_metadata.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -351,9 +352,14 @@ AppendRules LocalPartition::append_rules(AppendOrigin origin,
 
 void LocalPartition::publish(SharedBytes batch, const BatchHeader& header,
                              const PartitionSettings& settings, Pending& pending) {
+  WEIR_ASSERT(header.size_bytes() == batch.size());
   const bool memory = settings.durability == DurabilityMode::kMemory;
   traffic_.count_in(BatchTotals::of(header));
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(!options_.replicated || is_leader_);
+  WEIR_ASSERT(header.leader_epoch == leader_epoch_);
+  WEIR_ASSERT(header.base_offset == offsets_.end());
+  WEIR_ASSERT(header.next_offset() > offsets_.end());
   offsets_.set_end(header.next_offset());
   tail_.push(std::move(batch), header);
   count_tail();
@@ -414,6 +420,7 @@ Status LocalPartition::write_epochs(bool durable) {
 
 // The active segment takes no more batches: the next one begins at `base`.
 Status LocalPartition::end_active(Offset base) {
+  WEIR_ASSERT(base >= active_->next_offset());
   WEIR_TRY(poison_unless_shortage(active_->trim()));
   write_snapshot(base, false);
   capture_producers(base);
@@ -441,6 +448,7 @@ Status LocalPartition::roll(const PartitionSettings& settings, Offset base) {
   }
   note_side_change();
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(active_ == segments_.last());
   if (active_ != nullptr) {
     segments_.add_unsynced_indexes(active_);
   }
@@ -558,6 +566,7 @@ Status LocalPartition::set_leader_epoch(LeaderEpoch epoch) {
                    fmt::format("leader epoch {} of {} is below the present {}", epoch.value(),
                                options_.name.to_string(), leader_epoch_.value()));
     }
+    WEIR_ASSERT(leader_epoch_ >= epochs_.latest());
     leader_epoch_ = epoch;
     is_leader_ = true;
     epochs_dirty_ |= epochs_.assign(epoch, offsets_.end());

@@ -2,6 +2,8 @@
 #include "log/storage/partition/local_partition.h"
 #include "log/storage/partition/segment_swap.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -39,6 +41,7 @@ Status LocalPartition::replace_segments(const std::vector<std::shared_ptr<Segmen
   const MutexLock names(names_mutex_);
   WEIR_TRY(check_open());
   WEIR_TRY(check_replaceable(old));
+  WEIR_ASSERT(cleaned.base == old.front()->base_offset());
   FileSystem& files = environment_.files;
   WEIR_TRY(commit_cleaned(cleaned.base));
   std::vector<Offset> replaced;

@@ -3,6 +3,7 @@
 #include "log/storage/partition/local_partition.h"
 #include "log/storage/partition/partition_metadata.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -189,6 +190,8 @@ void LocalPartition::mark_flushed(Offset end) {
     if (captured_producers_ && captured_producers_->offset <= recovery_point_) {
       flushed_producers_ = std::exchange(captured_producers_, std::nullopt);
     }
+    WEIR_ASSERT(side_flushed_ <= side_prepared_);
+    WEIR_ASSERT(side_prepared_ <= side_changes_);
     side_flushed_ = side_prepared_;
     segments_.finish_index_flush();
   }
@@ -197,6 +200,7 @@ void LocalPartition::mark_flushed(Offset end) {
 void LocalPartition::on_durable(Offset end, std::uint32_t generation) {
   const MutexLock lock(mutex_);
   if (generation == generation_) {
+    WEIR_ASSERT(end <= offsets_.end());
     mark_durable(end);
   }
 }
@@ -328,6 +332,7 @@ Status LocalPartition::close(FlushMode mode) {
 Status LocalPartition::close_files(FlushMode mode) {
   {
     const MutexLock lock(mutex_);
+    WEIR_ASSERT(closed_);
     if (failure_) {
       return *failure_;
     }

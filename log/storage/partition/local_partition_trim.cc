@@ -1,6 +1,8 @@
 #include "log/format/record/segment_names.h"
 #include "log/storage/partition/local_partition.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 // The half of LocalPartition that gives up the beginning of the log.
@@ -41,6 +43,7 @@ Status LocalPartition::remove_old_segments() {
   {
     const MutexLock lock(mutex_);
     doomed = segments_.remove_below(offsets_.start());
+    WEIR_ASSERT(active_ == segments_.last());
     tail_.drop_below(offsets_.start());
     count_tail();
   }

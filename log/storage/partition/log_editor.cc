@@ -4,6 +4,7 @@
 #include "log/storage/partition/segment_swap.h"
 #include "log/storage/segment/batch_scanner.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -106,6 +107,7 @@ Result<Truncation> LogEditor::plan(Offset end) {
     return restart_of(std::min(start, end));
   }
   WEIR_TRY_ASSIGN(const Truncation found, find_cut(**std::prev(above), end));
+  WEIR_ASSERT(found.end <= end);
   return found.end < start ? restart_of(start) : found;
 }
 
@@ -187,6 +189,9 @@ Status LogEditor::cut(Truncation truncation) {
   retire_segments();
   {
     const MutexLock lock(log_.mutex_);
+    WEIR_ASSERT(log_.truncating_);
+    WEIR_ASSERT(log_.offsets_.high_watermark() <= truncation.end);
+    WEIR_ASSERT(log_.generation_ + 1 == truncation.generation);
     log_.generation_ = truncation.generation;
     log_.epochs_.truncate_from_end(restarts ? Offset(0) : truncation.end);
     log_.leader_epoch_ = log_.epochs_.latest();
@@ -322,6 +327,8 @@ Status LogEditor::reload(const Partition::OpenOptions& options) {
     producers = ProducersAt{end, log_.producers_.encode()};
   }
   const MutexLock lock(log_.mutex_);
+  WEIR_ASSERT(log_.offsets_.high_watermark() <= end);
+  WEIR_ASSERT(log_.tail_.size_bytes() == 0);
   log_.segments_.assign(std::move(loaded.segments));
   log_.offsets_.reset(options.log_start, end, log_.offsets_.high_watermark(), std::move(unstable));
   log_.recovery_point_ = end;

@@ -2,6 +2,8 @@
 
 #include "log/storage/partition/watermarks.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -16,6 +18,7 @@ Offset LogOffsets::last_stable() const {
 
 void LogOffsets::reset(Offset start, Offset end, Offset high_watermark,
                        UnstableTransactions unstable) {
+  WEIR_ASSERT(start <= end);
   start_ = start;
   end_ = end;
   durable_end_ = end;
@@ -40,6 +43,7 @@ bool LogOffsets::follows(Offset start, Offset high_watermark,
 }
 
 void LogOffsets::set_start(Offset start) {
+  WEIR_ASSERT(start >= start_);
   start_ = start;
   publish();
 }
@@ -69,6 +73,9 @@ void LogOffsets::lower_to(Offset limit) {
 }
 
 void LogOffsets::publish() {
+  WEIR_ASSERT(start_ <= high_watermark_);
+  WEIR_ASSERT(high_watermark_ <= end_);
+  WEIR_ASSERT(last_stable() <= high_watermark_);
   if (slot_ != nullptr) {
     slot_->publish(start_, high_watermark_, last_stable());
   }

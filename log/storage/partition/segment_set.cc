@@ -1,5 +1,7 @@
 #include "log/storage/partition/segment_set.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -36,7 +38,9 @@ bool SegmentSet::can_replace(const Segments& old) const {
 }
 
 void SegmentSet::replace(const Segments& old, std::shared_ptr<Segment> segment) {
+  WEIR_ASSERT(!old.empty());
   const auto first = std::ranges::find(segments_, old.front());
+  WEIR_ASSERT(segments_.end() - first > std::ssize(old));
   segments_.insert(segments_.erase(first, first + static_cast<std::ptrdiff_t>(old.size())),
                    std::move(segment));
   retire(old);
@@ -55,6 +59,7 @@ void SegmentSet::retire(const Segments& gone) {
       hint = {};
     }
   }
+  WEIR_ASSERT(indexes_in_flush_ <= unsynced_indexes_.size());
   const auto in_flush = unsynced_indexes_.begin() + static_cast<std::ptrdiff_t>(indexes_in_flush_);
   indexes_in_flush_ -=
       static_cast<std::size_t>(std::count_if(unsynced_indexes_.begin(), in_flush, is_gone));
@@ -110,6 +115,7 @@ void SegmentSet::forget_reads() {
 }
 
 void SegmentSet::finish_index_flush() {
+  WEIR_ASSERT(indexes_in_flush_ <= unsynced_indexes_.size());
   const auto count = static_cast<std::ptrdiff_t>(std::exchange(indexes_in_flush_, 0));
   unsynced_indexes_.erase(unsynced_indexes_.begin(), unsynced_indexes_.begin() + count);
 }

@@ -1,5 +1,7 @@
 #include "log/storage/partition/tail_cache.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -31,6 +33,7 @@ void TailCache::push_slice(SharedSlice batch, const BatchHeader& header) {
   if (!entries_) {
     entries_.emplace();
   }
+  WEIR_ASSERT(entries_->empty() || entries_->back().header.next_offset() == header.base_offset);
   if (!entries_->empty() && entries_->back().batch.owner.data() == batch.owner.data()) {
     bytes_ -= std::exchange(entries_->back().counted, 0);
   }
@@ -38,6 +41,7 @@ void TailCache::push_slice(SharedSlice batch, const BatchHeader& header) {
   bytes_ += capacity;
   entries_->push_back({std::move(batch), header, capacity});
   while (bytes_ > bytes_max_ && !entries_->empty()) {
+    WEIR_ASSERT(bytes_ >= entries_->front().counted);
     bytes_ -= entries_->front().counted;
     entries_->pop_front();
   }
@@ -64,6 +68,7 @@ bool TailCache::collect(Offset from, Offset limit, std::size_t bytes_max,
 
 void TailCache::drop_below(Offset end) {
   while (entries_ && !entries_->empty() && entries_->front().header.next_offset() <= end) {
+    WEIR_ASSERT(bytes_ >= entries_->front().counted);
     bytes_ -= entries_->front().counted;
     entries_->pop_front();
   }

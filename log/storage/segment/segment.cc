@@ -3,6 +3,7 @@
 #include "log/format/record/segment_names.h"
 #include "log/storage/segment/batch_scanner.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -57,6 +58,8 @@ Status Segment::create(const SegmentSettings& settings, Timestamp now) {
   created_ = now;
   {
     const MutexLock lock(mutex_);
+    WEIR_ASSERT(!sealed_);
+    WEIR_ASSERT(size_bytes_ == 0);
     aborted_.emplace();
     file_ = std::move(file);
     indexes_ = std::make_unique<SegmentIndexes>(base_);
@@ -159,6 +162,7 @@ Status Segment::append(ByteView batch, const BatchHeader& header, const SegmentS
   }
   set_unused(reserved_bytes_ - std::min(reserved_bytes_, position + batch.size()));
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(size_bytes_ == position);
   if (settings.collects_checksums && !checksum_folder_.empty()) {
     collect_checksum(header, batch, position);
   }

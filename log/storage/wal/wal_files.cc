@@ -1,5 +1,7 @@
 #include "log/storage/wal/wal_files.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -31,6 +33,7 @@ Result<WalFiles::Slot> WalFiles::open_slot(const std::string& path) {
 }
 
 Status WalFiles::adopt(const WalContents& contents) {
+  WEIR_ASSERT(count() == 0);
   generation_ = contents.generation;
   wal_id_ = contents.wal_id;
   if (const std::string left = WalFileMaking::unfinished_path(folder_); path_exists(files_, left)) {
@@ -108,6 +111,7 @@ std::uint64_t WalFiles::total_bytes() const {
 }
 
 bool WalFiles::start_making() {
+  WEIR_ASSERT(making_ == nullptr);
   std::uint64_t largest = active_ != nullptr ? active_->bytes : 0;
   for (const Slot& slot : free_) {
     largest = std::max(largest, slot.bytes);
@@ -130,6 +134,7 @@ bool WalFiles::start_making() {
 }
 
 Status WalFiles::take_made() {
+  WEIR_ASSERT(making_ != nullptr);
   const std::shared_ptr<WalFileMaking> made = std::exchange(making_, nullptr);
   WEIR_TRY(made->status());
   WEIR_TRY_ASSIGN(Slot slot, open_slot(made->path()));
@@ -156,6 +161,7 @@ std::optional<WalFiles::Slot> WalFiles::take_free(std::size_t bytes) {
 }
 
 Status WalFiles::begin_file(Slot slot, WalFileHeader header) {
+  WEIR_ASSERT(slot.bytes >= kWalBlockBytes);
   header.generation = generation_;
   header.wal_id = wal_id_;
   header.file_bytes = slot.bytes;
@@ -173,6 +179,7 @@ Status WalFiles::begin_file(Slot slot, WalFileHeader header) {
 }
 
 Result<WalFiles::Place> WalFiles::place(std::size_t bytes, const WalFileHeader& next) {
+  WEIR_ASSERT(bytes % kWalBlockBytes == 0);
   while (active_ == nullptr || position_ + bytes > active_->bytes) {
     if (std::optional<Slot> slot = take_free(bytes)) {
       WEIR_TRY(begin_file(*std::move(slot), next));
@@ -189,6 +196,7 @@ Result<WalFiles::Place> WalFiles::place(std::size_t bytes, const WalFileHeader& 
   if (free_.empty() && making_ == nullptr && position_ > active_->bytes / 2) {
     start_making();
   }
+  WEIR_ASSERT(position_ + bytes <= active_->bytes);
   return Place{active_->file, position_, nullptr};
 }
 

@@ -22,6 +22,7 @@ bool front_fits(const std::deque<WalQueued>& queue, std::size_t payload, std::si
     return payload + bytes <= limit;
   }
   for (std::size_t i = 0; queue[i].group_goes_on && bytes <= limit; ++i) {
+    WEIR_ASSERT(i + 1 < queue.size());
     bytes += framed_bytes(queue[i + 1]);
   }
   return bytes > limit || payload + bytes <= limit;
@@ -31,6 +32,7 @@ bool front_fits(const std::deque<WalQueued>& queue, std::size_t payload, std::si
 
 void WalFramer::take(std::deque<WalQueued>& queue, std::size_t payload_wish) {
   WEIR_ASSERT(!has_frame());
+  WEIR_ASSERT(!queue.empty());
   const std::size_t limit = std::min(payload_max_, payload_wish);
   payload_ = 0;
   split_done_ = 0;
@@ -46,6 +48,7 @@ ByteView WalFramer::body_of(const WalQueued& queued) const {
 }
 
 std::size_t WalFramer::frame_bytes() const {
+  WEIR_ASSERT(has_frame());
   const std::size_t payload =
       is_split() ? kWalEntryHeadBytes + body_of(entries_.front()).size() : payload_;
   return wal_blocks_up(kWalFrameHeaderBytes + payload);
@@ -82,12 +85,16 @@ std::uint32_t WalFramer::encode(WalFrameHeader header, char* out) const {
     end = encode_entry(queued, header, end);
   }
   header.payload_bytes = static_cast<std::uint32_t>(end - payload);
+  WEIR_ASSERT(header.payload_bytes <= payload_max_);
+  WEIR_ASSERT(end <= out + frame_bytes());
   std::fill(end, out + frame_bytes(), '\0');
   return write_wal_frame_header(out, header);
 }
 
 std::vector<WalQueued> WalFramer::written() {
+  WEIR_ASSERT(has_frame());
   if (is_split()) {
+    WEIR_ASSERT(entries_.size() == 1);
     split_done_ += body_of(entries_.front()).size();
     if (split_done_ < entries_.front().entry.bytes().size()) {
       return {};

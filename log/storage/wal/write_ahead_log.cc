@@ -292,6 +292,8 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handov
       changed_.notify_all();
       return Step::kLost;
     }
+    WEIR_ASSERT(running_);
+    WEIR_ASSERT(trim_ <= sequence_);
     trim = trim_;
     trim_ = 0;
   }
@@ -353,7 +355,11 @@ bool WriteAheadLog::Core::take_frame() {
     return true;
   }
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(running_);
   if (queue_.empty()) {
+    WEIR_ASSERT(failure_ || settled_ == added_);
+    WEIR_ASSERT(failure_ || waiting_bytes_ == 0);
+    WEIR_ASSERT(failure_ || held_.empty());
     running_ = false;
     changed_.notify_all();
     return false;
@@ -384,6 +390,7 @@ void WriteAheadLog::Core::finish_write(const Status& status) {
   bool ask = false;
   {
     const MutexLock lock(mutex_);
+    WEIR_ASSERT(running_);
     const bool is_torn =
         !held_.empty() || (split != nullptr && (split->group_goes_on || split->group_follows));
     if (!is_torn) {
@@ -396,6 +403,8 @@ void WriteAheadLog::Core::finish_write(const Status& status) {
       writing_.clear();
     }
     if (!failure_) {
+      WEIR_ASSERT(settled_ + whole.size() <= added_);
+      WEIR_ASSERT(waiting_bytes_ >= bytes);
       settled_ += whole.size();
       waiting_bytes_ -= bytes;
     }
@@ -420,6 +429,7 @@ std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whol
   std::size_t bytes = 0;
   std::vector<Held> ready;
   for (const WalQueued& queued : whole) {
+    WEIR_ASSERT(queued.group_follows == !held_.empty());
     bytes += queued.entry.bytes().size();
     held_.push_back({queued.entry.log, queued.entry.end, queued.entry.generation});
     if (!queued.group_goes_on) {
@@ -445,6 +455,8 @@ std::size_t WriteAheadLog::Core::tell_durable(const std::vector<WalQueued>& whol
 // is left to the next append or checkpoint.
 WriteAheadLog::Core::Step WriteAheadLog::Core::stall() {
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(running_);
+  WEIR_ASSERT(framer_.has_frame());
   running_ = false;
   stalled_ = true;
   trouble_.store(true, std::memory_order_release);
@@ -566,6 +578,8 @@ Status WriteAheadLog::Core::checkpoint() {
     return done;
   }
   const MutexLock lock(mutex_);
+  WEIR_ASSERT(mark >= trim_);
+  WEIR_ASSERT(mark <= group_sequence_.value_or(sequence_));
   trim_ = mark;
   if (stalled_) {
     stalled_ = false;
