@@ -3,6 +3,7 @@
 #include "log/cluster/controller/call_executor.h"
 #include "log/cluster/controller/call_history.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <deque>
@@ -96,6 +97,7 @@ void ControllerService::on_leadership() {
 }
 
 void ControllerService::activate() {
+  WEIR_ASSERT(term_ == nullptr);
   term_ = std::make_unique<Term>(context_, quorum_);
   WEIR_INFO("this node is the active controller epoch={}", term_->epoch.value());
   // If the former leader has crashed, its partitions should not wait for a whole new session.
@@ -217,6 +219,7 @@ void ControllerService::handle(const Peer& from, const protocol::ControllerCall&
 }
 
 void ControllerService::after_commit(std::function<void()> action) {
+  WEIR_ASSERT(term_ != nullptr);
   term_->waiters.push_back({term_->active.state().written(), std::move(action)});
   release_committed();
 }
@@ -242,6 +245,7 @@ void ControllerService::propose() {
       return;  // until the next commit or tick
     }
     WEIR_ASSERT(*end > quorum_.applied_offset());
+    WEIR_ASSERT(term_->proposals.empty() || term_->proposals.back().end < *end);
     state.pop_batch(*end);
     term_->proposals.push_back({state.written() - state.queued(), *end});
   }
@@ -263,6 +267,7 @@ void ControllerService::release_committed() {
   while (!term.proposals.empty() && term.proposals.front().end <= quorum_.applied_offset()) {
     WEIR_ASSERT(term.proposals.front().position > term.committed);
     term.committed = term.proposals.front().position;
+    WEIR_ASSERT(term.committed <= term.active.state().written());
     term.proposals.pop_front();
   }
   while (!term.waiters.empty() && term.waiters.front().position <= term.committed) {

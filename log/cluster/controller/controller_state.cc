@@ -1,5 +1,7 @@
 #include "log/cluster/controller/controller_state.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 namespace weir::log::control {
@@ -63,6 +65,7 @@ void ControllerState::make_room(std::size_t records, std::size_t bytes) {
 }
 
 void ControllerState::append(MetadataRecord record) {
+  WEIR_ASSERT(!batches_.empty());
   const Status applied = image_.apply(record);
   WEIR_ASSERT(applied.ok());
   batches_.back().records.push_back(std::move(record));
@@ -71,6 +74,8 @@ void ControllerState::append(MetadataRecord record) {
 }
 
 void ControllerState::pop_batch(Offset log_end) {
+  WEIR_ASSERT(!batches_.empty());
+  WEIR_ASSERT(queued_ >= batches_.front().records.size());
   queued_ -= batches_.front().records.size();
   batches_.pop_front();
   log_end_ = log_end;

@@ -1,5 +1,7 @@
 #include "log/cluster/raft/raft_core.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -194,6 +196,7 @@ void RaftCore::follow(const VoterKey& from, const Request& request) {
   if ((epoch > state_.election.epoch && !adopt({epoch, {}, from.id})) || leader_) {
     return;
   }
+  WEIR_ASSERT(epoch == state_.election.epoch);
   if (!follower_) {
     campaign_.reset();
     follower_.emplace(state_, from.id);
@@ -303,6 +306,8 @@ bool RaftCore::may_campaign() const {
 }
 
 void RaftCore::begin_campaign(bool is_pre_vote, bool is_transfer) {
+  WEIR_ASSERT(!leader_);
+  WEIR_ASSERT(state_.epoch() < std::numeric_limits<std::int32_t>::max());
   const VoterKey& self = state_.config.self;
   const LeaderEpoch epoch = state_.election.epoch.next();
   campaign_.reset();
@@ -360,6 +365,9 @@ void RaftCore::count_votes() {
   if (!has_won()) {
     return;
   }
+  WEIR_ASSERT(!campaign_->is_pre_vote);
+  WEIR_ASSERT(!leader_);
+  WEIR_ASSERT(!follower_);
   VoterSet electorate = voters();
   NodeIds granting;
   for (Voter& voter : electorate) {

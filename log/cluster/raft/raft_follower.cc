@@ -1,5 +1,7 @@
 #include "log/cluster/raft/raft_follower.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -69,6 +71,7 @@ bool RaftFollower::store(const RaftEntry& entry) {
       entry.epoch < log.epoch_before(entry.base)) {
     return false;  // no correct leader sends this
   }
+  WEIR_ASSERT(entry.base <= log.end());
   if (entry.base < log.end()) {
     if (!state_.succeeded(state_.storage.truncate(entry.base))) {
       return false;
@@ -104,6 +107,8 @@ bool RaftFollower::receive(const protocol::RaftSnapshot& snapshot) {
 
 // After a shortage the bytes stay, and the leader's next heartbeat retries.
 bool RaftFollower::install(const SnapshotId& id) {
+  WEIR_ASSERT(id.end > state_.commit);
+  WEIR_ASSERT(id.epoch <= state_.election.epoch);
   Result<VoterSet> voters = state_.storage.install_snapshot(id, incoming_);
   if (voters.ok()) {
     state_.log.reset(id, *std::move(voters));
@@ -116,6 +121,7 @@ bool RaftFollower::install(const SnapshotId& id) {
 }
 
 void RaftFollower::acknowledge(bool is_retired) {
+  WEIR_ASSERT(matched_ <= state_.log.end());
   acknowledged_ = durable();
   protocol::RaftAck ack{state_.epoch(), matched_.value(), acknowledged_.value(), is_retired};
   if (matched_ > state_.log.start()) {

@@ -2,6 +2,8 @@
 
 #include "log/format/record/batch_header.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -19,6 +21,8 @@ VoterSet without_voter(VoterSet voters, NodeId id) {
 
 RaftLeader::RaftLeader(RaftState& state, const VoterSet& voters, const NodeIds& granting)
     : state_(state) {
+  WEIR_ASSERT(state_.election.voted == state_.config.self);
+  WEIR_ASSERT(state_.election.epoch > state_.log.last_epoch());
   for (const Voter& voter : voters) {
     if (voter.key.id != state_.config.self.id) {
       followers_.try_emplace(voter.key, state_, voter.key, state_.log.end());
@@ -32,6 +36,7 @@ RaftLeader::RaftLeader(RaftState& state, const VoterSet& voters, const NodeIds& 
 
 bool RaftLeader::append(SharedBytes batch, VoterSet voters) {
   WEIR_ASSERT(state_.election.epoch >= state_.log.last_epoch());
+  WEIR_ASSERT(!handover_deadline_);
   const Offset base = state_.log.end();
   stamp_offset(batch.data(), base, state_.election.epoch);
   const ByteView bytes = batch.view();
@@ -107,12 +112,14 @@ void RaftLeader::advance_commit() {
     const Offset own = voter.key == state_.config.self ? state_.storage.durable_end() : kNoOffset;
     ends.push_back(follower != nullptr ? follower->match() : own);
   }
+  WEIR_ASSERT(!ends.empty());
   std::ranges::sort(ends, std::greater());
   const Offset majority = ends[ends.size() / 2];
   if (majority >= first_end_) {
     state_.commit = std::max(state_.commit, majority);
   }
   while (!uncommitted_.empty() && uncommitted_.front().first <= state_.commit) {
+    WEIR_ASSERT(uncommitted_bytes_ >= uncommitted_.front().second);
     uncommitted_bytes_ -= uncommitted_.front().second;
     uncommitted_.pop_front();
   }
@@ -187,6 +194,7 @@ void RaftLeader::admit_voter() {
 }
 
 void RaftLeader::change_voters(NodeId id, const std::optional<Voter>& replacement) {
+  WEIR_ASSERT(may_change_voters());
   VoterSet voters = without_voter(state_.log.voters(), id);
   if (replacement) {
     voters.push_back(*replacement);

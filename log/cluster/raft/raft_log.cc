@@ -2,6 +2,8 @@
 
 #include "log/format/metadata/metadata_batch.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 #include <ranges>
@@ -56,6 +58,8 @@ void RaftLog::reset(const SnapshotId& start, VoterSet voters) {
 }
 
 void RaftLog::add(const RaftEntry& entry) {
+  WEIR_ASSERT(entry.base == end_);
+  WEIR_ASSERT(entry.end > entry.base);
   if (entry.epoch != last_epoch()) {
     epochs_.emplace(entry.base, entry.epoch);
   }

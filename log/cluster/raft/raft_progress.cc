@@ -2,6 +2,8 @@
 
 #include "log/format/record/batch_header.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -88,6 +90,8 @@ void RaftProgress::heartbeat() {
 }
 
 void RaftProgress::send_append(std::vector<SharedSlice> batches) {
+  WEIR_ASSERT(match_ <= state_.log.end());
+  WEIR_ASSERT(sent_commit_ <= state_.commit);
   sent_commit_ = state_.commit;
   state_.send(key_.id,
               protocol::RaftAppend{.epoch = state_.epoch(),

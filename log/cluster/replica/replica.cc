@@ -20,6 +20,8 @@ Status Replica::take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<Delet
                           std::shared_ptr<const RemoteExtent> remote, const EpochView::Node& node,
                           const LeaderState::Settings& settings) {
   WEIR_ASSERT(view_ == nullptr);
+  WEIR_ASSERT(!leader_);
+  WEIR_ASSERT(!follower_);
   const bool leads = state().leader == node.id;
   if (leads) {
     WEIR_TRY(log->set_leader_epoch(epoch()));
@@ -59,6 +61,7 @@ void Replica::end_role() {
 
 std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime now,
                                          Watermark watermark) {
+  WEIR_ASSERT(leader_.has_value());
   const PartitionOffsets offsets = log_->offsets();
   WEIR_ASSERT(offsets.log_start <= offsets.high_watermark &&
               offsets.high_watermark <= offsets.log_end);
@@ -68,6 +71,7 @@ std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime n
   LeaderState::Decision decision = leader_->review(
       {offsets.log_start, offsets.high_watermark, log_->durable_end(), offsets.log_end}, peers,
       now);
+  WEIR_ASSERT(decision.high_watermark >= offsets.high_watermark);
   view_->set_in_sync(*leader_);
   if (decision.high_watermark > offsets.high_watermark && watermark == Watermark::kAdvance) {
     WEIR_ASSERT(decision.high_watermark <= log_->durable_end());
@@ -84,6 +88,7 @@ std::optional<IsrChange> Replica::review(const PeerTable& peers, MonotonicTime n
 // The horizon is too high after an unclean election, or if its file was damaged. That must not empty
 // a replica that the ISR counts on, or that can join it.
 bool Replica::admit_follower(NodeId node, const FetchPosition& position, Duration patience) {
+  WEIR_ASSERT(leader_.has_value());
   const Offset end(position.log_end);
   return guard_->admit(
       {.id = node,
@@ -96,11 +101,13 @@ bool Replica::admit_follower(NodeId node, const FetchPosition& position, Duratio
 }
 
 Offset Replica::deletion_horizon() const {
+  WEIR_ASSERT(leader_.has_value());
   return std::min(guard_->horizon(), leader_->committed_bound(log_->offsets().high_watermark));
 }
 
 Status Replica::renew_view(const EpochView::Node& node, const std::function<Status()>& change) {
   WEIR_ASSERT(follower_.has_value());
+  WEIR_ASSERT(!leader_);
   view_->end();
   Status changed = change();
   view_ =
