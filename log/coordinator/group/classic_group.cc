@@ -57,6 +57,7 @@ ClassicMember& ClassicGroup::rename(const std::string& old_id, const std::string
   node.key() = new_id;
   ClassicMember& member = members.insert(std::move(node)).position->second;
   member.id = new_id;
+  WEIR_ASSERT(member.instance_id.has_value());
   instances[*member.instance_id] = new_id;
   if (is_leader(old_id)) {
     leader = new_id;
@@ -152,12 +153,14 @@ bool ClassicGroup::elect_joined_leader() {
 }
 
 void ClassicGroup::move_to(GroupState next, Timestamp now) {
+  WEIR_ASSERT(next != state);
   previous_state = state;
   state = next;
   state_timestamp = now;
 }
 
 void ClassicGroup::begin_generation(Timestamp now) {
+  WEIR_ASSERT(state == GroupState::kPreparingRebalance);
   ++generation;
   missing_syncs.clear();
   assignment_append.reset();

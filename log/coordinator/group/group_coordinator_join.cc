@@ -1,6 +1,8 @@
 #include "log/coordinator/group/consumer_protocol.h"
 #include "log/coordinator/group/group_coordinator.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -151,6 +153,7 @@ void GroupCoordinator::join_existing(ClassicGroup& group, const JoinGroupRequest
     return;
   }
   ClassicMember& member = *group.find(member_id);
+  WEIR_ASSERT(group.state != GroupState::kEmpty);
   const bool changed = member.protocols != request.protocols;
   const bool forces = group.state == GroupState::kPreparingRebalance || changed ||
                       (group.state == GroupState::kStable && group.is_leader(member_id));
@@ -182,6 +185,8 @@ JoinGroupAnswer GroupCoordinator::current_generation(const ClassicGroup& group,
 void GroupCoordinator::add_member(ClassicGroup& group, const std::string& member_id,
                                   const JoinGroupRequest& request, RequestToken token,
                                   GroupTime now, GroupEffects& out) {
+  WEIR_ASSERT(!request.protocols.empty());
+  WEIR_ASSERT(!group.pending.contains(member_id));
   ClassicMember member;
   member.id = member_id;
   member.instance_id = request.instance_id;
@@ -246,6 +251,7 @@ void GroupCoordinator::replace_static(ClassicGroup& group, const std::string& ne
   const std::string old_id(*group.static_member(*request.instance_id));  // rename() changes it
   const std::string old_leader = group.leader.value_or("");
   ClassicMember& member = *group.find(old_id);
+  WEIR_ASSERT(member.instance_id == request.instance_id);
   if (member.join) {
     out.emplace_back(refusal(*member.join, GroupError::kFencedInstanceId, old_id));
     member.join.reset();

@@ -1,5 +1,7 @@
 #include "log/coordinator/group/group_coordinator.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -18,6 +20,7 @@ void GroupCoordinator::prepare_or_complete(ClassicGroup& group, std::string_view
 
 void GroupCoordinator::prepare(ClassicGroup& group, std::string_view why, GroupTime now,
                                GroupEffects& out) {
+  WEIR_ASSERT(group.state != GroupState::kPreparingRebalance);
   if (group.state == GroupState::kCompletingRebalance) {
     for (auto& [member_id, member] : group.members) {
       member.assignment.clear();
@@ -50,6 +53,8 @@ void GroupCoordinator::prepare(ClassicGroup& group, std::string_view why, GroupT
 
 void GroupCoordinator::after_initial_delay(ClassicGroup& group, const Timer& timer, GroupTime now,
                                            GroupEffects& out) {
+  WEIR_ASSERT(group.state == GroupState::kPreparingRebalance);
+  WEIR_ASSERT(group.previous_state == GroupState::kEmpty);
   if (!group.member_added || timer.remaining_ms == 0) {
     complete_join(group, now, out);
     return;
@@ -70,6 +75,8 @@ void GroupCoordinator::complete_join_if_all(ClassicGroup& group, GroupTime now, 
 }
 
 void GroupCoordinator::complete_join(ClassicGroup& group, GroupTime now, GroupEffects& out) {
+  WEIR_ASSERT(group.state == GroupState::kPreparingRebalance);
+  WEIR_ASSERT(!group.sync_timer);
   disarm(group.join_timer);
   std::vector<std::string> gone;
   for (const auto& [member_id, member] : group.members) {
@@ -95,6 +102,7 @@ void GroupCoordinator::complete_join(ClassicGroup& group, GroupTime now, GroupEf
     append(group, group.to_value({}), {}, out);
     return;
   }
+  WEIR_ASSERT(group.leader.has_value());
   for (auto& [member_id, member] : group.members) {
     member.assignment.clear();
     member.is_new = false;
@@ -265,6 +273,7 @@ void GroupCoordinator::finish_static(ClassicGroup& group, StaticAppend& done, bo
 
 void GroupCoordinator::answer_syncs(ClassicGroup& group, GroupError error, GroupTime now,
                                     GroupEffects& out) {
+  WEIR_ASSERT(error != GroupError::kNone || group.state == GroupState::kStable);
   for (auto& [member_id, member] : group.members) {
     if (!member.sync) {
       continue;

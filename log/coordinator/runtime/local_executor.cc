@@ -1,5 +1,7 @@
 #include "log/coordinator/runtime/local_executor.h"
 
+#include <weir/runtime/assert.h>
+
 #include <algorithm>
 #include <chrono>
 
@@ -14,6 +16,7 @@ class LocalExecutor::Presence {
   }
   ~Presence() {
     const MutexLock lock(executor_.mutex_);
+    WEIR_ASSERT(executor_.present_ > 0);
     --executor_.present_;
     executor_.ask_for_help();
   }
@@ -70,6 +73,7 @@ bool LocalExecutor::run_round() {
     Task task;
     {
       const MutexLock lock(mutex_);
+      WEIR_ASSERT(!tasks_.empty());
       task = std::move(tasks_.front());
       tasks_.pop_front();
     }

@@ -106,6 +106,8 @@ void ShardLog::catch_up(Done<> done) {
 }
 
 void ShardLog::wait_for(Offset end, std::optional<Duration> timeout, Done<> done) {
+  WEIR_ASSERT(!is_closed_);
+  WEIR_ASSERT(watch_.has_value());
   WEIR_ASSERT(waiters_.empty() || waiters_.back().end <= end);
   if (!host_.is_replicated()) {
     timeout = timeout ? std::optional(std::max(*timeout, kLocalWriteTimeout)) : std::nullopt;

@@ -1,5 +1,7 @@
 #include "log/coordinator/transaction/transaction_coordinator.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -117,6 +119,8 @@ TransactionValue TransactionCoordinator::transit(const Entry& entry, Transaction
 
 void TransactionCoordinator::append(Ids::iterator id, Pending pending,
                                     TransactionEffects& effects) {
+  WEIR_ASSERT(!id->second.pending);
+  WEIR_ASSERT(id->second.markers.token == 0);
   pending.token = next_token_++;
   append_tokens_.emplace(pending.token, id->first);
   AppendTransactionState record;
@@ -136,6 +140,7 @@ void TransactionCoordinator::append(Ids::iterator id, Pending pending,
 void TransactionCoordinator::fence(Ids::iterator id, std::optional<TransactionRequestId> request,
                                    Timestamp now, TransactionEffects& effects) {
   const Entry& entry = id->second;
+  WEIR_ASSERT(entry.value.status == TransactionStatus::kOngoing);
   Pending pending;
   pending.transition = Transition::kPrepare;
   pending.fences = true;
@@ -152,6 +157,8 @@ void TransactionCoordinator::fence(Ids::iterator id, std::optional<TransactionRe
 void TransactionCoordinator::complete(Ids::iterator id, Timestamp now,
                                       TransactionEffects& effects) {
   const Entry& entry = id->second;
+  WEIR_ASSERT(is_decided(entry.value.status));
+  WEIR_ASSERT(entry.markers.left.empty());
   Pending pending;
   pending.transition = Transition::kComplete;
   pending.value = transit(entry,
@@ -169,6 +176,9 @@ void TransactionCoordinator::complete(Ids::iterator id, Timestamp now,
 
 void TransactionCoordinator::send_markers(Ids::iterator id, TransactionEffects& effects) {
   Entry& entry = id->second;
+  WEIR_ASSERT(is_decided(entry.value.status));
+  WEIR_ASSERT(!entry.pending);
+  WEIR_ASSERT(entry.markers.token == 0);
   if (entry.markers.left.empty()) {
     return;
   }
@@ -185,6 +195,8 @@ void TransactionCoordinator::send_markers(Ids::iterator id, TransactionEffects& 
 }
 
 void TransactionCoordinator::expire(Ids::iterator id, TransactionEffects& effects) {
+  WEIR_ASSERT(id->second.value.status != TransactionStatus::kOngoing);
+  WEIR_ASSERT(!is_decided(id->second.value.status));
   Pending pending;
   pending.transition = Transition::kExpire;
   append(id, std::move(pending), effects);
@@ -235,6 +247,8 @@ void TransactionCoordinator::apply(Ids::iterator id, Pending pending, Timestamp 
     return;
   }
   Entry& entry = id->second;
+  WEIR_ASSERT(is_decided(pending.value.status) == (pending.transition == Transition::kPrepare));
+  WEIR_ASSERT(is_decided(entry.value.status) == (pending.transition == Transition::kComplete));
   if (pending.value.producer_epoch != entry.value.producer_epoch) {
     entry.connection = kNoConnection;  // the epoch fences the requests of earlier connections
   }

@@ -1,5 +1,6 @@
 #include "log/coordinator/transaction/transactions.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
@@ -34,6 +35,8 @@ class Transactions::EndGroup {
     plan(std::move(prepare), *state);
     const GroupAppended result = append_group(std::move(group_));
     const std::size_t count = result.appended.size();
+    WEIR_ASSERT(count <= partitions_.size());
+    WEIR_ASSERT(result.failure.ok() == (count == partitions_.size()));
     for (std::size_t i = 0; i < count; ++i) {
       run.note(partitions_[i], result.appended[i].next_offset);
     }
@@ -59,6 +62,7 @@ class Transactions::EndGroup {
       queue.pop_front();
       TransactionEffects more;
       if (const auto* record = std::get_if<AppendTransactionState>(&effect)) {
+        WEIR_ASSERT(record->value.has_value());
         states_.emplace_back(group_.size(), *record->value);
         add(state, owner_.encode(*record), AppendOptions(AppendOrigin::kCoordinator));
         core.on_appended(record->token, Status(), now, more);

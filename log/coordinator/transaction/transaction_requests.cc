@@ -1,5 +1,7 @@
 #include "log/coordinator/transaction/transaction_coordinator.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -161,6 +163,8 @@ void TransactionCoordinator::init_producer_id(const InitProducerId& request, Tim
 void TransactionCoordinator::give_epoch(const InitProducerId& request, Ids::iterator id,
                                         Timestamp now, TransactionEffects& effects) {
   const Entry& entry = id->second;
+  WEIR_ASSERT(entry.value.status != TransactionStatus::kOngoing);
+  WEIR_ASSERT(!is_decided(entry.value.status));
   const ProducerEpoch present = entry.value.producer_epoch;
   const std::optional<ProducerIdAndEpoch>& known = request.known;
   Pending pending;
@@ -270,6 +274,8 @@ void TransactionCoordinator::add_partitions(const AddPartitions& request, Timest
     return;
   }
   const Entry& entry = id->second;
+  WEIR_ASSERT(is_current(request.producer, entry.value));
+  WEIR_ASSERT(!is_decided(entry.value.status));
   const bool open = entry.value.status == TransactionStatus::kOngoing;
   const auto is_added = [&entry](const TopicPartition& one) {
     return entry.partitions.contains(one);
@@ -445,6 +451,10 @@ void TransactionCoordinator::end_transaction(const EndTransaction& request, Time
     case Verdict::Kind::kPrepare:
       break;
   }
+  WEIR_ASSERT(is_current(request.producer, entry.value));
+  WEIR_ASSERT(!is_decided(entry.value.status));
+  WEIR_ASSERT(verdict.is_empty == (entry.value.status != TransactionStatus::kOngoing));
+  WEIR_ASSERT(!request.commit || !verdict.is_empty);
   Pending pending;
   pending.transition = Transition::kPrepare;
   pending.request = request.request;
@@ -457,6 +467,7 @@ void TransactionCoordinator::end_transaction(const EndTransaction& request, Time
   if (request.client_version >= 2) {
     pending.last_epoch = entry.value.producer_epoch;
     if (is_exhausted(entry.value.producer_epoch)) {
+      WEIR_ASSERT(request.new_producer_id.has_value());
       pending.value.next_producer_id = *request.new_producer_id;
     }
     pending.value.producer_epoch = entry.value.producer_epoch.next();
