@@ -1,5 +1,6 @@
 #include "operators/commit/committer.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -57,6 +58,7 @@ Committer::~Committer() {
 Result<SinkTopicInfo> Committer::open_topic(const std::string& name) {
   RecordSink* const producer =
       transactional_ != nullptr && (!joins_ || joins_(name)) ? transactional_.get() : plain_.get();
+  WEIR_ASSERT(producer != nullptr);
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, producer->open_topic(name));
   // Tasks share a handle, and thus batches, until the topic is recreated or grows.
   const auto [handle, is_new] = handles_.try_emplace(name);
@@ -116,6 +118,7 @@ Result<std::vector<FlushedPartition>> Committer::flush() {
   std::vector<FlushedPartition> flushed;
   WEIR_TRY(flush_plain(flushed));
   if (state_ == State::kOpen) {
+    WEIR_ASSERT(transactional_ != nullptr);
     WEIR_TRY(flush_producer(*transactional_, flushed));
   }
   return flushed;
@@ -143,9 +146,11 @@ Status Committer::send_offsets(std::span<const PartitionOffset> offsets,
     return Error(Errc::kFenced, fmt::format("no longer a member of group {}", member.group_id));
   }
   if (transactional_ == nullptr) {
+    WEIR_ASSERT(group_ != nullptr);
     return group_->commit(offsets);
   }
   WEIR_TRY(begin());
+  WEIR_ASSERT(is_open());
   return transactional_->send_offsets(offsets, member);
 }
 
@@ -162,6 +167,7 @@ Result<TransactionOutcome> Committer::end_transaction(bool commit) {
   if (state_ == State::kIdle) {
     return commit ? TransactionOutcome::kCommitted : TransactionOutcome::kAborted;
   }
+  WEIR_ASSERT(transactional_ != nullptr);
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, transactional_->end(commit));
   if (outcome == TransactionOutcome::kFenced) {
     state_ = State::kFenced;
@@ -201,7 +207,9 @@ Status Committer::commit(std::span<StoreLifecycle* const> stores,
     WEIR_TRY_ASSIGN(flushed, flush());
   }
   WEIR_TRY(send_offsets(offsets, group_ != nullptr ? group_->metadata() : GroupMetadata()));
+  WEIR_ASSERT(!has_plain_records_);
   WEIR_TRY(end(true));
+  WEIR_ASSERT(state_ == State::kIdle);
   for (StoreLifecycle* store : stores) {
     WEIR_TRY(store->promote(flushed));
   }
@@ -212,6 +220,7 @@ Result<bool> Committer::settle() {
   // Delivers the dead-letter record of a failed task, and clears the producer's error.
   flush_plain().ignore("the input records are not committed and are reprocessed");
   WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end_transaction(is_undecided()));
+  WEIR_ASSERT(state_ == State::kIdle);
   return outcome == TransactionOutcome::kCommitted;
 }
 

@@ -2,6 +2,7 @@
 
 #include "operators/commit/log_scan.h"
 
+#include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
 
@@ -50,6 +51,7 @@ Result<StoreLifecycle::Tail> StoreLifecycle::prepare_restore(Backend& backend) {
   Tail tail{.start = position_at(facts.topic_id, facts.log_start), .end = facts.readable_end};
   switch (decision.verdict) {
     case state::CheckpointVerdict::kValid:
+      WEIR_ASSERT(position.has_value());
       tail.start.next_offset = position->next_offset;
       tail.start.leader_epoch = position->leader_epoch;
       break;
@@ -98,6 +100,7 @@ Result<bool> StoreLifecycle::matches_changelog(Backend& backend, Offset next_off
 
 // Needs no transaction: after a crash it is repeated with the same records.
 Result<StoreLifecycle::Tail> StoreLifecycle::rewrite_changelog(Backend& backend) {
+  WEIR_ASSERT(store_->position().has_value());
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, backend.make_sink({}));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(changelog().topic));
   // Without topic ids, a partly rewritten changelog would look like a truncated one.

@@ -15,6 +15,7 @@ CommitTracker::CommitTracker(Offset committed, LeaderEpoch committed_epoch, std:
 
 void CommitTracker::begin_batch(MonotonicTime now, LeaderEpoch epoch) {
   Mark& last = marks_.back();
+  WEIR_ASSERT(last.first <= next_);
   const bool is_near = now - last.at < kMarkEvery && next_ != 0;
   if (last.first == next_ && next_ != 0) {
     last.at = now;
@@ -45,6 +46,9 @@ void CommitTracker::advance() {
 
 void CommitTracker::pass_chunk(std::uint64_t last_seq) {
   std::unique_ptr<Chunk>& passed = ring_[(last_seq / kChunkRecords) & (ring_.size() - 1)];
+  WEIR_ASSERT(passed != nullptr);
+  WEIR_ASSERT(base_ <= next_);
+  WEIR_ASSERT(done_ahead_ <= next_ - base_);
   if (spare_ == nullptr) {
     passed->done = {};
     spare_ = std::move(passed);
@@ -53,6 +57,7 @@ void CommitTracker::pass_chunk(std::uint64_t last_seq) {
 }
 
 void CommitTracker::add_chunk(std::uint64_t seq) {
+  WEIR_ASSERT(seq >= base_);
   const std::uint64_t number = seq / kChunkRecords;
   const std::uint64_t first = base_ / kChunkRecords;
   if (number - first >= ring_.size()) {
@@ -63,6 +68,7 @@ void CommitTracker::add_chunk(std::uint64_t seq) {
     ring_ = std::move(larger);
   }
   std::unique_ptr<Chunk>& place = ring_[number & (ring_.size() - 1)];
+  WEIR_ASSERT(place == nullptr);
   place = spare_ != nullptr ? std::move(spare_) : std::make_unique<Chunk>();
 }
 

@@ -240,6 +240,8 @@ std::optional<PartitionCommit> Dispatcher::snapshot(std::uint32_t number) {
     return std::nullopt;
   }
   const Offset value = tracker.commit_value();
+  WEIR_ASSERT(value <= tracker.fetch_next());
+  WEIR_ASSERT(partition.acked_version < tracker.version());
   if (value < partition.acked) {
     ++counters_.commit_regressions;
     return std::nullopt;
@@ -307,6 +309,7 @@ void Dispatcher::finish_commit(CommitResult result, Duration took) {
     }
     switch (result) {
       case CommitResult::kOk:
+        WEIR_ASSERT(commit.offset.offset >= partition.acked);
         partition.acked = commit.offset.offset;
         partition.acked_metadata = std::move(commit.offset.metadata);
         partition.acked_version = commit.version;
