@@ -1,5 +1,5 @@
-# The Debian packages (docs/guide/install.md): the install component `programs` is weir, and `development` is
-# libweir-dev.
+# The Debian packages (docs/guide/install.md): the install component `programs` is weir, `examples` is
+# weir-examples, and `development` is libweir-dev.
 
 # weir_package_file(COMPONENT SOURCE DESTINATION [install option...]): a file that only the package contains.
 function(weir_package_file component source destination)
@@ -39,24 +39,18 @@ if(TARGET weir_console)
   weir_package_file(development apps/lib/console/web/third_party_licenses.txt
     ${CMAKE_INSTALL_DATADIR}/doc/libweir-dev/third_party_licenses.txt)
 endif()
-# CMake strips only programs and shared libraries.
-install(CODE "
-  if(CMAKE_INSTALL_DO_STRIP)
-    file(GLOB archives \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/libweir_*.a\")
-    execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \${archives} COMMAND_ERROR_IS_FATAL ANY)
-  endif()" COMPONENT development EXCLUDE_FROM_ALL)
 
 if(WEIR_BUILD_APPS)
-  list(APPEND CPACK_COMPONENTS_ALL programs)
+  list(APPEND CPACK_COMPONENTS_ALL programs examples)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_NAME weir)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SECTION database)
-  set(CPACK_DEBIAN_PROGRAMS_DESCRIPTION
-    "The weir command, the sample programs, and a systemd service that serves Kafka clients.")
+  set(CPACK_DEBIAN_PROGRAMS_DESCRIPTION "The weir command, and a systemd service that serves Kafka clients.")
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SHLIBDEPS ON)
   # systemd provides systemd-sysusers.
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_DEPENDS "systemd-standalone-sysusers | systemd-sysusers, tzdata")
   # An upgrade from 0.2 keeps the headers and libraries through this recommendation.
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_RECOMMENDS "ca-certificates, libweir-dev")
+  set(CPACK_DEBIAN_PROGRAMS_PACKAGE_SUGGESTS weir-examples)
   set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA conffiles postinst prerm postrm)
   list(TRANSFORM CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA PREPEND ${PROJECT_SOURCE_DIR}/cmake/debian/)
   weir_package_file(programs LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir/copyright)
@@ -64,6 +58,19 @@ if(WEIR_BUILD_APPS)
   weir_package_file(programs cmake/debian/weir.sysusers lib/sysusers.d/weir.conf)
   weir_package_file(programs cmake/debian/server.properties /etc/weir/server.properties)
   weir_package_file(programs cmake/debian/weir.default /etc/default/weir PERMISSIONS OWNER_READ OWNER_WRITE)
+
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_NAME weir-examples)
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_SECTION database)
+  set(CPACK_DEBIAN_EXAMPLES_DESCRIPTION "The sample programs, such as word_count and nexmark.")
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_SHLIBDEPS ON)
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_DEPENDS tzdata)
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_RECOMMENDS weir)
+  # Before 0.4, these programs were in the package weir.
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_REPLACES "weir (<< 0.4.0)")
+  set(CPACK_DEBIAN_EXAMPLES_PACKAGE_BREAKS "weir (<< 0.4.0)")
+  weir_package_file(examples LICENSE ${CMAKE_INSTALL_DATADIR}/doc/weir-examples/copyright)
+  weir_package_file(examples apps/lib/console/web/third_party_licenses.txt
+    ${CMAKE_INSTALL_DATADIR}/doc/weir-examples/third_party_licenses.txt)
 endif()
 
 include(CPack)

@@ -5,6 +5,26 @@ if(TARGET weir_schemas)
   set(weir_optional_components schemas registry_client registry export export_postgres s3 console)
 endif()
 
+# weir::precompiled: weir::weir, and each target that links it precompiles <weir/weir.h>.
+add_library(weir_precompiled INTERFACE)
+add_library(weir::precompiled ALIAS weir_precompiled)
+set_target_properties(weir_precompiled PROPERTIES EXPORT_NAME precompiled)
+target_link_libraries(weir_precompiled INTERFACE weir::weir)
+target_precompile_headers(weir_precompiled INTERFACE "$<$<COMPILE_LANGUAGE:CXX>:<weir/weir.h$<ANGLE-R>>")
+install(TARGETS weir_precompiled EXPORT weirTargets)
+
+include(DebugInformation)
+set(weir_libraries "")
+get_directory_property(weir_targets BUILDSYSTEM_TARGETS)
+foreach(target IN LISTS weir_targets)
+  get_target_property(type ${target} TYPE)
+  get_target_property(exported_name ${target} EXPORT_NAME)
+  if(type STREQUAL STATIC_LIBRARY AND exported_name)
+    list(APPEND weir_libraries weir::${exported_name})
+    weir_strip_library(${target})
+  endif()
+endforeach()
+
 configure_package_config_file(${PROJECT_SOURCE_DIR}/cmake/weirConfig.cmake.in
   ${PROJECT_BINARY_DIR}/weirConfig.cmake INSTALL_DESTINATION ${weir_package_dir})
 # Every release builds the programs of all earlier ones (tests/released).

@@ -3,12 +3,16 @@ if(NOT weir_test_prefix)
 endif()
 
 set(tests FindPackage FetchContent)
+if(WEIR_BUILD_APPS)
+  list(APPEND tests Installation)
+endif()
 find_program(WEIR_DPKG_SHLIBDEPS dpkg-shlibdeps)
 if(WEIR_BUILD_APPS AND WEIR_DPKG_SHLIBDEPS AND PROJECT_IS_TOP_LEVEL)
   list(APPEND tests DebianPackage)
 endif()
 set(environment WEIR_BUILD_DIR=${PROJECT_BINARY_DIR} WEIR_PREFIX=${weir_test_prefix} CXX=${CMAKE_CXX_COMPILER}
-                CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER})
+                CMAKE_GENERATOR=${CMAKE_GENERATOR} CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
+                WEIR_BUILD_TYPE=$<CONFIG>)
 foreach(test IN LISTS tests)
   add_test(NAME package.${test} COMMAND ${WEIR_PYTHON} -B -m unittest package_test.${test}
            WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
