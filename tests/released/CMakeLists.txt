@@ -10,12 +10,15 @@ foreach(release IN LISTS releases)
       set_tests_properties(released.${release}.surface PROPERTIES TIMEOUT 300)
     endif()
   endif()
-  if(weir_test_prefix)
-    add_test(NAME released.${release}.programs COMMAND ${CMAKE_CTEST_COMMAND}
-      --build-and-test ${source}/programs ${CMAKE_CURRENT_BINARY_DIR}/${release} --build-generator ${CMAKE_GENERATOR}
-      --build-options -DCMAKE_PREFIX_PATH=${weir_test_prefix} -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}
-                      -DCMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
-      --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --no-tests=error)
-    set_tests_properties(released.${release}.programs PROPERTIES FIXTURES_REQUIRED installed TIMEOUT 1200 COST 900)
-  endif()
 endforeach()
+
+if(weir_test_prefix)
+  add_test(NAME released.programs COMMAND ${CMAKE_CTEST_COMMAND}
+    --build-and-test ${PROJECT_SOURCE_DIR}/tests/package/released_programs ${CMAKE_CURRENT_BINARY_DIR}/programs
+    --build-generator ${CMAKE_GENERATOR} --build-noclean
+    --build-options -DRELEASES_DIR=${CMAKE_CURRENT_SOURCE_DIR} -DCMAKE_PREFIX_PATH=${weir_test_prefix}
+                    -DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER} -DWEIR_HAS_MOLD=${WEIR_HAS_MOLD}
+                    -DCMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER}
+    --test-command ${CMAKE_CTEST_COMMAND} --output-on-failure --no-tests=error)
+  set_tests_properties(released.programs PROPERTIES FIXTURES_REQUIRED installed TIMEOUT 2400 COST 900)
+endif()
