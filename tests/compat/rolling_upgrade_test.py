@@ -1,6 +1,7 @@
-"""A cluster of release 0.2 is upgraded one node at a time, under a foreign client and a pipeline.
+"""Clusters of releases 0.2 and 0.3 are upgraded one node at a time, under a foreign client and a pipeline.
 
-It runs only with WEIR_TEST_FULL. It builds 0.2 from the git history, unless WEIR_0_2_PROGRAM names that `weir`.
+It runs only with WEIR_TEST_FULL. It builds each release from the git history, unless WEIR_0_2_PROGRAM or
+WEIR_0_3_PROGRAM names its `weir`.
 """
 import os
 import pathlib
@@ -12,14 +13,14 @@ import tempfile
 import replication_test
 import served
 
-RELEASE = "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64"
+COMMITS = {"0.2": "f2f0b4763fcdb0fb1850da190fe9d15ca9b4da64", "0.3": "e6923ec17e160362ac4cbcc542e2f5da9df46a7b"}
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 
 
-def build_release(folder):
-    archive = subprocess.run(["git", "-C", ROOT, "archive", RELEASE], capture_output=True, check=False)
+def build_release(folder, commit, variable):
+    archive = subprocess.run(["git", "-C", ROOT, "archive", commit], capture_output=True, check=False)
     if archive.returncode != 0:
-        served.skip(f"this clone lacks commit {RELEASE}; fetch the history, or set WEIR_0_2_PROGRAM")
+        served.skip(f"this clone lacks commit {commit}; fetch the history, or set {variable}")
     subprocess.run(["tar", "-xC", folder], input=archive.stdout, check=True)
     build = pathlib.Path(folder, "build")
     subprocess.run(["cmake", "-S", folder, "-B", build, "-G", "Ninja", "-DCMAKE_BUILD_TYPE=None",
@@ -30,7 +31,7 @@ def build_release(folder):
 
 
 class MixedNodes(replication_test.Nodes):
-    """The nodes in `old` run release 0.2."""
+    """The nodes in `old` run the earlier release."""
 
     def __init__(self, folder, old_program):
         super().__init__(folder, served.WEIR)
@@ -51,14 +52,16 @@ class MixedNodes(replication_test.Nodes):
 
 
 class RollingUpgrade(replication_test.Replication):
+    release = "0.2"
     test_kills_pauses_and_a_rolling_restart = None
 
     def setUp(self):
         if not served.FULL:
-            served.skip("it builds release 0.2, so it needs WEIR_TEST_FULL=1")
-        self.old_program = os.environ.get("WEIR_0_2_PROGRAM") or build_release(
-            self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")))
-        self.assertIn("0.2.0", served.run(self.old_program, "--version").stdout)
+            served.skip(f"it builds release {self.release}, so it needs WEIR_TEST_FULL=1")
+        variable = f"WEIR_{self.release.replace('.', '_')}_PROGRAM"
+        self.old_program = os.environ.get(variable) or build_release(
+            self.enterContext(tempfile.TemporaryDirectory(prefix="weir-test-")), COMMITS[self.release], variable)
+        self.assertIn(f"{self.release}.0", served.run(self.old_program, "--version").stdout)
         super().setUp()
 
     def make_cluster(self, folder):
@@ -83,10 +86,11 @@ class RollingUpgrade(replication_test.Replication):
         self.cluster.start(node)
         self.cluster.await_healthy()
         self.await_writes()
-        if self.cluster.old:
+        if self.cluster.old and self.release == "0.2":
             self.assertFalse(any(map(self.cluster.has_new_features, self.cluster.ids)))
 
-    def test_nothing_is_lost_and_features_wait_for_the_last_node(self):
+    def upgrade_every_node(self):
+        """Returns the node that was upgraded first."""
         cluster = self.cluster
         last = cluster.rows("cluster", "status")[0]["controller"]
         first, second = (node for node in cluster.ids if node != last)
@@ -100,7 +104,11 @@ class RollingUpgrade(replication_test.Replication):
         self.await_exact_results()
         self.restart(last, old=False)
         cluster.wait_until(lambda: all(map(cluster.has_new_features, cluster.ids)))
+        return first
 
+    def test_nothing_is_lost_and_features_wait_for_the_last_node(self):
+        cluster = self.cluster
+        first = self.upgrade_every_node()
         cluster.stop(first)
         cluster.old.add(first)
         cluster.start(first)
@@ -110,5 +118,15 @@ class RollingUpgrade(replication_test.Replication):
         cluster.start(first)
         cluster.await_healthy()
         self.await_writes()
+        self.check_ledger()
+        self.finish()
+
+
+class RollingUpgradeFromLatest(RollingUpgrade):
+    release = "0.3"
+    test_nothing_is_lost_and_features_wait_for_the_last_node = None
+
+    def test_nothing_is_lost(self):
+        self.upgrade_every_node()
         self.check_ledger()
         self.finish()
