@@ -15,8 +15,6 @@ namespace internal {
 
 namespace {
 
-constexpr Duration kPoll = std::chrono::milliseconds(100);
-
 constexpr std::string_view kPipelinePrefix = "__streams.errors.";
 
 std::string_view header(const RecordView& record, std::string_view name,
@@ -96,35 +94,7 @@ bool matches(const DeadLetterFilter& filter, const StoredDeadLetter& letter) {
          (!filter.reason.has_value() || letter.reason == *filter.reason);
 }
 
-Status take_below(const RecordBlock& block, Offset end,
-                  const std::function<Status(const RecordView&)>& take) {
-  for (const RecordView& record : block.records) {
-    if (record.offset < end) {
-      WEIR_TRY(take(record));
-    }
-  }
-  return {};
-}
-
 }  // namespace
-
-Status read_range(Backend& log, const TopicPartition& partition, Offset from, Offset end,
-                  const std::function<Status(const RecordView&)>& take) {
-  WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source,
-                  log.make_source({.read_committed = true}));
-  WEIR_TRY(source->assign({partition}));
-  WEIR_TRY(source->seek(0, from));
-  while (source->position(0) < end) {
-    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(kPoll));
-    for (const RecordBlock& block : blocks) {
-      if (!block.status.ok()) {
-        return Error(block.status.error()).with_context("read " + partition.to_string());
-      }
-      WEIR_TRY(take_below(block, end, take));
-    }
-  }
-  return {};
-}
 
 Status read_to_end(Backend& log, const std::string& topic,
                    const std::function<Status(const TopicPartition&, const RecordView&)>& take) {

@@ -1,19 +1,12 @@
 #include "operators/session/status_file.h"
 
 #include <weir/operators/session_status.h>
-#include <weir/runtime/http_endpoint.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
 #include <utility>
 
-namespace weir {
-
-std::string state_folder_of(std::string_view group) {
-  return group == "." || group == ".." ? "%2E" + std::string(group.substr(1)) : url_encoded(group);
-}
-
-namespace internal {
+namespace weir::internal {
 namespace {
 
 constexpr Duration kEvery = std::chrono::seconds(5);
@@ -92,5 +85,4 @@ void StatusFile::write(const SessionStatus& status) {
   }
 }
 
-}  // namespace internal
-}  // namespace weir
+}  // namespace weir::internal
