@@ -1,4 +1,4 @@
-"""The procedures of docs/reference/cluster.md for lost disks, copies, new addresses and new credentials."""
+"""The procedures of docs/tasks for lost disks, copies, new addresses and new credentials."""
 import json
 import os
 import shutil

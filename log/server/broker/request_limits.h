@@ -5,7 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 
-// The limits on work that the size of a request does not bound (docs/reference/protocol.md#request-limits).
+// The limits on work that the size of a request does not bound (docs/reference/limits.md#requests).
 
 namespace weir::log::broker {
 

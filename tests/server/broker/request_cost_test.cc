@@ -25,7 +25,7 @@ constexpr std::size_t kBytesPerElement = 2 * kKiB;
 struct ApiCoverage {
   // The error code for an ordinary request. It shows that the requests reach the handler's work.
   int ordinary_error = 0;
-  // What the limits in docs/reference/protocol.md allow in addition, if the client has the permission.
+  // What the limits in docs/reference/limits.md allow in addition, if the client has the permission.
   std::size_t fixed_bytes = 0;
   std::size_t bytes_per_byte = 0;
   std::size_t bytes_per_element = 0;

@@ -3,7 +3,7 @@
 
 #include <numeric>
 
-// The answers at the limits of docs/reference/protocol.md. Error codes are written as Kafka's numbers.
+// The answers at the limits of docs/reference/limits.md. Error codes are written as Kafka's numbers.
 
 namespace weir::log::broker_test::request_limits_test {
 
