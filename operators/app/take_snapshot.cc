@@ -2,6 +2,8 @@
 
 #include "operators/commit/guarantee.h"
 
+#include <weir/operators/lanes.h>
+
 #include <algorithm>
 #include <chrono>
 #include <tuple>
