@@ -37,14 +37,16 @@ endif()
 
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
 # Other builds keep them in separate groups, and so find the demo's groups in ccache. If the demo fails to link, add the
-# file that defines the missing symbol to the exceptions.
+# file that defines the missing symbol to the exceptions. CMake allows at most nine groups in a regular expression.
 string(JOIN "|" weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/log_repair" "^log/format/protocol/(frame|requests|backup_messages)"
-  "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/http/"
-  "^operators/(join|window)/" "^operators/session/redrive" "^operators/app/app_(pages|snapshot_json)")
+  "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http|lane)/"
+  "^state/serde/(field_codec|json_kept_numbers|json_layout|json_reader|json_scan|json_writer|list_serde|protobuf_serde)"
+  "^operators/(join|window|session)/" "^operators/task/lane_clock"
+  "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)")
 string(JOIN "|" weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
-  "/window_(plan|shape)" "/(calendar|time_zone|yearly_rule)")
+  "/window_(plan|shape)" "/(calendar|time_zone|yearly_rule)" "^runtime/lane/(commit_metadata|lane_map|retry_policy)")
 
 # weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, and in
 # groups of source files. Call it last.
