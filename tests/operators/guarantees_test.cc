@@ -81,7 +81,7 @@ class Guarantees : public ::testing::TestWithParam<std::string>, public Backend 
     }
     EXPECT_TRUE(sink.flush().ok());
   }
-  void produce(const Texts& lines) { send(*world_.embedded->make_sink({}).value(), lines); }
+  void produce(const Texts& lines) const { send(*world_.embedded->make_sink({}).value(), lines); }
   void produce_in_transaction(const Texts& lines, bool commit) {
     const auto sink =
         world_.embedded->make_sink({.client_id = {}, .transactional_id = "feed"}).value();
