@@ -1,5 +1,5 @@
 # For `promtool test rules`. The samples of a series are one minute apart.
-rule_files: [../../../apps/console/monitoring/alerts.yml]
+rule_files: [../../../apps/lib/console/monitoring/alerts.yml]
 evaluation_interval: 1m
 tests:
   - name: healthy
