@@ -2,8 +2,11 @@ cmake_minimum_required(VERSION 3.25)
 project(weir VERSION 0.4.0 LANGUAGES CXX DESCRIPTION "Ordered, stateful stream processing with the log built in")
 
 option(WEIR_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
-set(WEIR_TEST_PARTS "runtime;log;state;operators;components;streams_cases;apps;crash;compat;fuzz;bench;scripts;package;released;readme" CACHE STRING
-    "Which tests are built (a sanitizer leaves out what runs no code of ours)")
+set(WEIR_TEST_PARTS "" CACHE STRING "Which tests are built (empty: all)")
+if(NOT WEIR_TEST_PARTS)
+  set(WEIR_TEST_PARTS runtime log server cluster state operators components streams_cases apps crash compat fuzz bench
+    scripts package released readme)
+endif()
 set(WEIR_TEST_MENTIONS "" CACHE STRING "Only test files with a line that matches this (empty: all)")
 set(WEIR_TEST_OPTIONS "" CACHE STRING "Compiler options of the tests alone, after all others")
 set(WEIR_TEST_SHARDS 0 CACHE STRING
@@ -14,7 +17,7 @@ option(WEIR_BUILD_COMPONENTS "Build the schema, registry and export libraries (a
   ${PROJECT_IS_TOP_LEVEL})
 option(WEIR_BUILD_FUZZERS "Build the fuzzers of tests/fuzz (clang only; preset fuzz)" OFF)
 option(WEIR_PRECOMPILE "Precompile the headers that nearly every file includes" ${PROJECT_IS_TOP_LEVEL})
-option(WEIR_DEMO_ONLY "Omit the library sources that scripts/demo does not need (preset demo)" OFF)
+option(WEIR_DEMO_ONLY "Build only the program of scripts/demo, and require only its packages (preset demo)" OFF)
 option(WEIR_WERROR "Treat warnings as errors" OFF)
 
 set(CMAKE_CXX_STANDARD 20)
@@ -22,7 +25,7 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 if(PROJECT_IS_TOP_LEVEL)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the other one is `programs`
+  set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)  # the others: programs, examples, debug
 endif()
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
@@ -52,6 +55,18 @@ weir_messages(log log/format/protocol/requests.schema)
 weir_messages(log log/format/protocol/records.schema)
 weir_messages(log log/format/protocol/backup_messages.schema)
 weir_messages(log log/format/protocol/share_messages.schema)
+weir_library(state DEPENDS runtime EXCLUDE "/state/(avro|schemas|registry)/"
+  LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
+  LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf simdjson::simdjson)
+weir_proto(state state/checkpoint/position_record.proto)
+weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
+weir_proto(operators operators/plan/recorded_plan.proto)
+
+if(WEIR_DEMO_ONLY)
+  add_subdirectory(apps)
+  return()
+endif()
+
 file(GLOB kafka_sources CONFIGURE_DEPENDS log/client/kafka/*.cc)
 weir_library(kafka DEPENDS log SOURCES ${kafka_sources} HEADERS log/include/weir/log/kafka_backend.h
   BASE_DIR log/include LINK_PRIVATE PkgConfig::weir_rdkafka)
@@ -65,12 +80,6 @@ weir_library(server DEPENDS log kafka SOURCES ${server_sources}
 foreach(part raft controller replica shard)
   weir_messages(server log/format/protocol/${part}_messages.schema)
 endforeach()
-weir_library(state DEPENDS runtime EXCLUDE "/state/(avro|schemas|registry)/"
-  LINK_PUBLIC nlohmann_json::nlohmann_json Boost::headers
-  LINK_PRIVATE TBB::tbb RocksDB::rocksdb-shared protobuf::libprotobuf simdjson::simdjson)
-weir_proto(state state/checkpoint/position_record.proto)
-weir_library(operators DEPENDS runtime state LINK_PRIVATE protobuf::libprotobuf weir_cctz::cctz)
-weir_proto(operators operators/plan/recorded_plan.proto)
 
 # weir::weir and <weir/weir.h>: everything that an application on the embedded log needs.
 add_library(weir_weir INTERFACE)
@@ -106,7 +115,7 @@ endif()
 if(WEIR_BUILD_BENCH OR (WEIR_BUILD_TESTS AND "bench" IN_LIST WEIR_TEST_PARTS))
   add_subdirectory(bench)
 endif()
-if(WEIR_BUILD_APPS OR (WEIR_BUILD_TESTS AND "streams_cases" IN_LIST WEIR_TEST_PARTS))
+if(WEIR_BUILD_TESTS AND "streams_cases" IN_LIST WEIR_TEST_PARTS)
   add_subdirectory(tests/streams_cases)
 endif()
 if(WEIR_BUILD_FUZZERS OR (WEIR_BUILD_TESTS AND "fuzz" IN_LIST WEIR_TEST_PARTS))

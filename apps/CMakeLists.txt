@@ -1,6 +1,4 @@
 # The programs, one per folder, and apps/cli, which they share.
-find_package(CLI11 REQUIRED)
-find_package(nlohmann_json REQUIRED)
 
 # The part of apps/cli that scripts/demo needs. It must not use the server or an optional component.
 set(base_sources escape exit_codes input_file json_text output program result_view terminal text_decoder topic_reader
@@ -11,12 +9,6 @@ weir_compile_fast(weir_cli_base)
 target_include_directories(weir_cli_base PUBLIC ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators PRIVATE weir_warnings)
 
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
-list(REMOVE_ITEM sources ${base_sources})
-add_library(weir_cli STATIC ${sources})
-weir_compile_fast(weir_cli)
-target_link_libraries(weir_cli PUBLIC weir_cli_base weir::server PRIVATE weir::console CLI11::CLI11 weir_warnings)
-
 # scripts/demo builds only word_count_local, which shares everything but main() with word_count.
 file(GLOB word_count_sources CONFIGURE_DEPENDS word_count/*.cc)
 list(FILTER word_count_sources EXCLUDE REGEX "/main\\.cc$")
@@ -26,6 +18,16 @@ target_link_libraries(weir_word_count PUBLIC weir_cli_base PRIVATE weir_warnings
 add_executable(word_count_local word_count/local/main.cc)
 weir_compile_fast(word_count_local)
 target_link_libraries(word_count_local PRIVATE weir_word_count weir_warnings)
+if(WEIR_DEMO_ONLY)
+  return()
+endif()
+
+find_package(CLI11 REQUIRED)
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
+list(REMOVE_ITEM sources ${base_sources})
+add_library(weir_cli STATIC ${sources})
+weir_compile_fast(weir_cli)
+target_link_libraries(weir_cli PUBLIC weir_cli_base weir::server PRIVATE weir::console CLI11::CLI11 weir_warnings)
 
 file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)
 foreach(main IN LISTS mains)

@@ -1,4 +1,5 @@
-# What makes the build short and changes nothing of what is built (docs/adr/0008).
+# What makes the build short (docs/adr/0008).
+include(Optimization)
 
 # Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
 # others.
@@ -35,23 +36,38 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
   set(CMAKE_JOB_POOL_COMPILE compilers)
 endif()
 
+if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=.*undefined")
+  # ccache 4.7 hashes the file only under this older name of -fsanitize-ignorelist.
+  add_compile_options(-fsanitize-blacklist=${PROJECT_SOURCE_DIR}/scripts/ubsan.ignore)
+endif()
+
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
 # Other builds keep them in separate groups, and so find the demo's groups in ccache. If the demo fails to link, add the
-# file that defines the missing symbol to the exceptions. CMake allows at most nine groups in a regular expression.
-string(JOIN "|" weir_unused_by_demo
+# file that defines the missing symbol to the exceptions.
+set(weir_unused_by_demo
   "^log/(inspect|backup)/" "^log/client/embedded/log_repair" "^log/format/protocol/(frame|requests|backup_messages)"
   "^log/client/common/(consumer|commit_queue|fetches|membership)" "^runtime/(http|lane)/"
   "^state/serde/(field_codec|json_kept_numbers|json_layout|json_reader|json_scan|json_writer|list_serde|protobuf_serde)"
   "^operators/(join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)")
-string(JOIN "|" weir_used_by_demo
+set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
   "/window_(plan|shape)" "/(calendar|time_zone|yearly_rule)" "^runtime/lane/(commit_metadata|lane_map|retry_policy)")
 
-# weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, and in
-# groups of source files. Call it last.
+# weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.
+function(weir_is_unused_by_demo variable source)
+  weir_matches_any(is_unused ${source} ${weir_unused_by_demo})
+  weir_matches_any(is_exception ${source} ${weir_used_by_demo})
+  if(is_exception)
+    set(is_unused FALSE)
+  endif()
+  set(${variable} ${is_unused} PARENT_SCOPE)
+endfunction()
+
+# weir_compile_fast(TARGET): with the headers of cmake/precompiled.h, compiled once, by the first library, in
+# groups of source files, and optimized as cmake/Optimization.cmake says. Call it last.
 function(weir_compile_fast target)
-  weir_compile_in_groups(${target})
+  weir_compile_in_groups(${target} BY_TEMPERATURE)
   if(NOT WEIR_PRECOMPILE)
     return()
   endif()
@@ -62,7 +78,7 @@ function(weir_compile_fast target)
   endif()
 endfunction()
 
-# weir_compile_in_groups(TARGET): its .cc files together, as scripts/compile_groups.py puts them (WEIR_GROUP_FILES).
+# weir_compile_in_groups(TARGET [BY_TEMPERATURE]): its .cc files together, as scripts/compile_groups.py puts them.
 # When a name that a file got since the last configuration clashes with one of its group, configure again.
 function(weir_compile_in_groups target)
   if(NOT WEIR_GROUP_FILES)
@@ -72,32 +88,41 @@ function(weir_compile_in_groups target)
   set(others ${sources})
   list(FILTER sources INCLUDE REGEX "^[^$]*\\.cc$")
   list(FILTER others EXCLUDE REGEX "^[^$]*\\.cc$")
-  set(used "")
-  set(unused "")
   foreach(source IN LISTS sources)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
-    if(source MATCHES "${weir_unused_by_demo}" AND NOT source MATCHES "${weir_used_by_demo}")
-      list(APPEND unused ${source})
-    else()
-      list(APPEND used ${source})
+    set(temperature hot)
+    if(BY_TEMPERATURE IN_LIST ARGN)
+      weir_temperature_of(temperature ${source})
+    endif()
+    weir_is_unused_by_demo(is_unused ${source})
+    if(NOT is_unused)
+      list(APPEND ${temperature}_sources ${source})
+    elseif(NOT WEIR_DEMO_ONLY)
+      list(APPEND ${temperature}_rest_sources ${source})
     endif()
   endforeach()
-  weir_append_groups(others ${target} ${used})
-  if(unused AND NOT WEIR_DEMO_ONLY)
-    weir_append_groups(others ${target}/rest ${unused})
-  endif()
+  # The linker keeps the first copy of each template, so the most optimized objects come first.
+  foreach(temperature hot warm cold)
+    foreach(part ${temperature} ${temperature}_rest)
+      if(${part}_sources)
+        weir_group_sources(groups ${target}/${part} ${${part}_sources})
+        set_property(SOURCE ${groups} APPEND PROPERTY COMPILE_OPTIONS ${weir_${temperature}_options})
+        list(APPEND others ${groups})
+      endif()
+    endforeach()
+  endforeach()
   set_target_properties(${target} PROPERTIES SOURCES "${others}")
   target_include_directories(${target} PRIVATE ${PROJECT_SOURCE_DIR})
 endfunction()
 
-# weir_append_groups(LIST FOLDER FILE...): writes groups of the files to groups/FOLDER, and appends them to LIST.
-function(weir_append_groups list folder)
+# weir_group_sources(VARIABLE FOLDER FILE...): writes groups of the files to groups/FOLDER, and returns what to compile.
+function(weir_group_sources variable folder)
   execute_process(COMMAND ${WEIR_PYTHON} scripts/compile_groups.py ${PROJECT_BINARY_DIR}/groups/${folder}
     ${WEIR_GROUP_FILES} ${ARGN}
     WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} OUTPUT_VARIABLE grouped OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
   string(REPLACE "\n" ";" grouped "${grouped}")
   list(TRANSFORM grouped PREPEND "${PROJECT_SOURCE_DIR}/" REGEX "^[^/]")
-  set(${list} ${${list}} ${grouped} PARENT_SCOPE)
+  set(${variable} ${grouped} PARENT_SCOPE)
 endfunction()

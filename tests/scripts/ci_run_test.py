@@ -1,4 +1,4 @@
-"""Which sanitizer stages .ci/run starts, in a copy of the checkout where the stages do nothing."""
+"""Which stages .ci/run starts and how it counts them, in a copy of the checkout where the stages do nothing."""
 
 import os
 import re
@@ -9,33 +9,35 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SCRIPTS = ["setup", "check", "test", "compat_minio", "compat_promtool", "compat_jars", "compat_clients", "cmake"]
+SCRIPTS = ["setup", "check", "compat_minio", "compat_promtool", "compat_jars", "compat_clients"]
+PASSING = "echo 'Tests: 10 passed, 0 failed, 2 skipped'"
 
 
-class TimeLimit(unittest.TestCase):
-    def stages(self, minutes_passed, *arguments):
-        """Returns the sanitizer stages that ran and those that the summary lists as skipped."""
+class Stages(unittest.TestCase):
+    def run_ci(self, *arguments, tests=PASSING):
+        """Returns the presets that were tested, the last line and the exit code."""
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for folder in ["scripts", ".ci"]:
             (root / folder).mkdir()
-        bodies = {**dict.fromkeys(SCRIPTS, ""), "demo": r"printf '345\tthe\n'", "ctest": 'echo "ran $2"'}
+        bodies = {**dict.fromkeys(SCRIPTS, ""), "demo": r"printf '345\tthe\n'", "test": f'echo "ran $2"\n{tests}'}
         for name, body in bodies.items():
             (root / "scripts" / name).write_text(f"#!/bin/sh\n{body}\n")
             (root / "scripts" / name).chmod(0o755)
-        # Bash continues to count from an inherited SECONDS.
-        environment = {"PATH": f"{root}/scripts:{os.environ['PATH']}", "SECONDS": str(60 * minutes_passed)}
-        output = subprocess.check_output([shutil.copy(ROOT / ".ci/run", root / ".ci"), *arguments], env=environment,
-                                         text=True)
-        return re.findall(r"(?m)^ran (.san)$", output), re.findall(r"(?m)^(.san) +skipped$", output)
+        # Bash continues to count from an inherited SECONDS, so the run appears to have taken ten hours.
+        result = subprocess.run([shutil.copy(ROOT / ".ci/run", root / ".ci"), *arguments], capture_output=True,
+                                env={"PATH": os.environ["PATH"], "SECONDS": "36000"}, text=True, check=False)
+        return re.findall(r"(?m)^ran (\w+)$", result.stdout), result.stdout.splitlines()[-1], result.returncode
 
-    def test_a_sanitizer_starts_only_if_it_can_end_in_time(self):
-        self.assertEqual(self.stages(25), (["asan", "tsan"], []))
-        self.assertEqual(self.stages(40), (["tsan"], ["asan"]))
-        self.assertEqual(self.stages(60), ([], ["asan", "tsan"]))
+    def test_asan_runs_however_late_it_is(self):
+        self.assertEqual(self.run_ci(), (["programs", "programs", "asan"], "33 passed, 0 failed", 0))
 
-    def test_a_named_stage_and_a_full_run_have_no_limit(self):
-        self.assertEqual(self.stages(600, "asan"), (["asan"], []))
-        self.assertEqual(self.stages(600, "--full"), (["asan", "tsan"], []))
+    def test_tsan_runs_when_it_is_named(self):
+        self.assertEqual(self.run_ci("tsan"), (["tsan"], "10 passed, 0 failed", 0))
+
+    def test_every_kind_of_failure_fails_the_run(self):
+        for tests, totals in [("exit 1", "0 passed, 1 failed"), (f"{PASSING}; exit 8", "10 passed, 1 failed"),
+                              ("echo 'Tests: 7 passed, 3 failed, 0 skipped'; exit 8", "7 passed, 3 failed")]:
+            self.assertEqual(self.run_ci("asan", tests=tests), (["asan"], totals, 1))
 
 
 if __name__ == "__main__":

@@ -71,6 +71,13 @@ class Setup(unittest.TestCase):
             self.assertIn(package, packages)
         self.assertNotIn("libboost-dev", packages)
 
+    def test_the_demo_gets_neither_the_components_libraries_nor_those_of_the_tests(self):
+        self.have([])
+        self.setup("--demo")
+        packages = set(self.called()[-1].split())
+        self.assertLessEqual({"g++", "librocksdb-dev"}, packages)
+        self.assertEqual(packages & {"libvalijson-dev", "librdkafka-dev", "libpq-dev", "libgtest-dev"}, set())
+
     def test_newer_distributions_get_their_default_boost_and_jdk(self):
         for codename in ["trixie", "noble"]:
             self.os_release.write_text(f"VERSION_CODENAME={codename}\n", encoding="utf-8")
@@ -137,13 +144,13 @@ class Setup(unittest.TestCase):
 class Arguments(unittest.TestCase):
     def test_every_script_has_help(self):
         # The arguments of scripts/bench are those of its program, --help too.
-        for script in ["setup", "demo", "test", "check"]:
+        for script in ["setup", "demo", "test", "check", "debian13"]:
             result = run([SCRIPTS / script, "--help"])
             self.assertEqual(result.returncode, 0, script)
             self.assertIn(f"scripts/{script}", result.stdout)
 
     def test_unknown_options_are_usage_errors(self):
-        for script in ["setup", "demo", "test", "check", "lint.py", "../.ci/run"]:
+        for script in ["setup", "demo", "test", "check", "debian13", "lint.py", "../.ci/run"]:
             result = run([SCRIPTS / script, "--nonesuch"])
             self.assertEqual((result.returncode, result.stdout), (2, ""), script)
             self.assertIn("--nonesuch", result.stderr)

@@ -1,0 +1,66 @@
+# How much each source file is optimized when files are compiled in groups (docs/adr/0008). With g++, -O1 takes about
+# 0.7 and -Og 0.6 of the time of -O2. A file that neither list matches gets -O1. Debug builds are not affected.
+
+# Runs for every record, batch or request, and keeps the level of the build type.
+set(weir_hot_sources
+  "^runtime/(base|lane)/"
+  "^log/format/(record/|protocol/(wire|frame))"
+  "^log/storage/(wal/write_ahead_log|wal/wal_f(ormat|ramer)|compaction/(batch_|offset_map))"
+  "^log/storage/(segment/(batch_|segment\\.|segment_lookup)|partition/(local_partition(_read|_flush)?\\.|batch_|tail_))"
+  "^log/client/common/(batch_accumulator|consumer\\.|producer_core|record_router|round_writer|sink_producer|topic_part)"
+  "^log/client/(embedded/(embedded_(producer|sink|source)|producer\\.|sender)|kafka/(fetcher|kafka_s|partition_buffer))"
+  "^log/server/broker/(connection|consumer_read|fetch_|produce_handler|router|wait_list)"
+  "^log/server/socket/(connection\\.|event_loop|frame_buffer|response_queue|socket_stream|tcp_transport)"
+  "^log/cluster/replica/(fetch|leader_state|replica\\.)"
+  "^state/(store|timed)/" "^state/serde/(field_codec|json_|list_serde|serde\\.)"
+  "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
+  "^operators/(task|window|join)/" "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
+  "^apps/(nexmark/.*_queries|word_count/)"
+  "^apps/averages/(csv_reader|date_text|pipeline|price|quote_|row_parser|window_pipeline)"
+  "^bench/")
+
+# Options, planning, administration, reports and messages. These patterns take precedence.
+set(weir_cold_sources
+  "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
+  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/(examples|console_demo)/"
+  "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|finding|group_|log_|offset_|session_|topic_)"
+  "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
+  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_delete)_command)"
+  "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
+  "^log/server/broker/(acl_h|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
+  "^log/server/security/(certificate_subject|principal_mapper|user_)"
+  "^log/directory/(directory_(inventory|layout|owner|recovery)|local_controller|metadata_(log|store)|topic_|tiering_)"
+  "^log/client/(embedded/(embedded_admin|log_repair)|kafka/(kafka_admin|topic_catalog))"
+  "^operators/(plan|upgrade|instances)/"
+  "^operators/app/(app\\.|application_state|frontier_check|internal_topic_manager|take_snapshot|.*_warnings)"
+  "^state/(registry/|schemas/(.*_compatibility|json_schema_bundle|protobuf_(file|imports)|registry_json))"
+  "^state/avro/schema_(parser|text)")
+
+# weir_matches_any(VARIABLE TEXT PATTERN...). One expression would not do, because CMake allows it only nine groups.
+function(weir_matches_any variable text)
+  set(${variable} FALSE PARENT_SCOPE)
+  foreach(pattern IN LISTS ARGN)
+    if(text MATCHES "${pattern}")
+      set(${variable} TRUE PARENT_SCOPE)
+      return()
+    endif()
+  endforeach()
+endfunction()
+
+# weir_temperature_of(VARIABLE SOURCE): hot, warm or cold. SOURCE is relative to the project's root.
+function(weir_temperature_of variable source)
+  weir_matches_any(is_hot ${source} ${weir_hot_sources})
+  weir_matches_any(is_cold ${source} ${weir_cold_sources})
+  if(is_cold)
+    set(${variable} cold PARENT_SCOPE)
+  elseif(is_hot)
+    set(${variable} hot PARENT_SCOPE)
+  else()
+    set(${variable} warm PARENT_SCOPE)
+  endif()
+endfunction()
+
+# These levels can share the precompiled header with -O2; -O0 cannot. At -Og, g++ knows too little for its warning.
+set(weir_hot_options "")
+set(weir_warm_options $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
+set(weir_cold_options $<$<CONFIG:Release,RelWithDebInfo>:-Og> $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)

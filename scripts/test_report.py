@@ -1,0 +1,70 @@
+#!/usr/bin/env python3
+"""Summarizes the last ctest run in a build directory: the slowest, skipped and failed tests, and the totals.
+
+    test_report.py BUILD_DIRECTORY
+
+A shard of a test program is one test for ctest. Here each of its cases counts.
+"""
+import pathlib
+import re
+import sys
+from typing import NamedTuple
+
+SLOWEST_SHOWN = 20
+# CMake 3.25 writes the status only to the console and to this file, and truncates the output here but not in the log.
+STATUS = re.compile(r'<testcase name="([^"]+)"[^>]* status="(\w+)">\s*(?:<skipped message="([^"]*)")?')
+TEST = re.compile(r"^\d+/\d+ Test: (\S+)\n(.*?)^<end of output>\nTest time = +([\d.]+) sec", re.MULTILINE | re.DOTALL)
+CASE = re.compile(r"^\[ +(OK|SKIPPED|FAILED) +\] ([^\s,]+).* \((\d+) ms\)$", re.MULTILINE)
+SHARD = re.compile(r"_tests\.\d+$")
+
+
+class Outcome(NamedTuple):
+    name: str
+    status: str  # OK, SKIPPED or FAILED
+    seconds: float
+
+
+def statuses_of(junit: str) -> dict[str, str]:
+    def status(word: str, reason: str) -> str:
+        if word == "run":
+            return "OK"
+        return "SKIPPED" if reason.startswith("SKIP_") else "FAILED"
+
+    return {name: status(word, reason) for name, word, reason in STATUS.findall(junit)}
+
+
+def outcomes_of(log: str, junit: str) -> list[Outcome]:
+    runs = {name: (output, float(seconds)) for name, output, seconds in TEST.findall(log)}
+    outcomes = []
+    for name, status in statuses_of(junit).items():
+        output, seconds = runs.get(name, ("", 0.0))
+        is_shard = SHARD.search(name) is not None
+        cases = [Outcome(case, word, int(ms) / 1000) for word, case, ms in CASE.findall(output)] if is_shard else []
+        outcomes += cases
+        # A shard can fail without a failed case: by a crash, a timeout or a sanitizer's report at its exit.
+        if not is_shard or (status == "FAILED" and all(case.status != "FAILED" for case in cases)):
+            outcomes.append(Outcome(name, status, seconds))
+    return outcomes
+
+
+def report(outcomes: list[Outcome]) -> str:
+    slowest = sorted(outcomes, key=lambda outcome: outcome.seconds, reverse=True)[:SLOWEST_SHOWN]
+    lines = ["The slowest tests:", *(f"{outcome.seconds:8.1f} s  {outcome.name}" for outcome in slowest)]
+    names = {status: sorted(outcome.name for outcome in outcomes if outcome.status == status)
+             for status in ("OK", "SKIPPED", "FAILED")}
+    for status in ("SKIPPED", "FAILED"):
+        if names[status]:
+            lines += [f"{status.capitalize()}:", *(f"  {name}" for name in names[status])]
+    lines.append(f"Tests: {len(names['OK'])} passed, {len(names['FAILED'])} failed, {len(names['SKIPPED'])} skipped")
+    return "\n".join(lines)
+
+
+def main() -> None:
+    testing = pathlib.Path(sys.argv[1], "Testing")
+    log, junit = (path.read_text(encoding="utf-8", errors="replace")
+                  for path in (testing / "Temporary/LastTest.log", testing / "results.xml"))
+    print(report(outcomes_of(log, junit)))
+
+
+if __name__ == "__main__":
+    main()
