@@ -1,6 +1,13 @@
 find_package(GTest REQUIRED)
 include(GoogleTest)
 
+# The linker keeps the first copy of each template, and the tests' unoptimized copies would slow the libraries by half.
+# Unlike other linkers, mold accepts libraries before the objects that use them.
+if(WEIR_HAS_MOLD AND WEIR_TEST_OPTIONS)
+  string(REPLACE "<OBJECTS>" "" CMAKE_CXX_LINK_EXECUTABLE "${CMAKE_CXX_LINK_EXECUTABLE}")
+  string(APPEND CMAKE_CXX_LINK_EXECUTABLE " <OBJECTS>")
+endif()
+
 add_library(weir_test_options INTERFACE)
 target_include_directories(weir_test_options INTERFACE ${PROJECT_SOURCE_DIR})
 target_link_libraries(weir_test_options INTERFACE GTest::gmock GTest::gtest fmt::fmt)
@@ -77,7 +84,7 @@ if(WEIR_TEST_PARTS MATCHES "package|released" AND NOT CMAKE_CXX_FLAGS MATCHES "-
   set_tests_properties(install.clean install.prefix PROPERTIES FIXTURES_SETUP installed)
   set_tests_properties(install.prefix PROPERTIES DEPENDS install.clean)
 endif()
-foreach(part crash scripts package released readme)
+foreach(part streams_cases crash scripts package released readme)
   if(part IN_LIST WEIR_TEST_PARTS)
     add_subdirectory(${part})
   endif()
