@@ -3,7 +3,7 @@
 
     test_report.py BUILD_DIRECTORY
 
-A shard of a test program is one test for ctest. Here each of its cases counts.
+A shard of a test program is one test for ctest. Here each of its cases counts. The exit code is 1 if a test failed.
 """
 import pathlib
 import re
@@ -11,11 +11,12 @@ import sys
 from typing import NamedTuple
 
 SLOWEST_SHOWN = 20
-# CMake 3.25 writes the status only to the console and to this file, and truncates the output here but not in the log.
+# The JUnit file has each test's status but truncates its output, which LastTest.log has in full.
 STATUS = re.compile(r'<testcase name="([^"]+)"[^>]* status="(\w+)">\s*(?:<skipped message="([^"]*)")?')
 TEST = re.compile(r"^\d+/\d+ Test: (\S+)\n(.*?)^<end of output>\nTest time = +([\d.]+) sec", re.MULTILINE | re.DOTALL)
 CASE = re.compile(r"^\[ +(OK|SKIPPED|FAILED) +\] ([^\s,]+).* \((\d+) ms\)$", re.MULTILINE)
 SHARD = re.compile(r"_tests\.\d+$")
+SHARD_END = re.compile(r"^\[=+\] \d+ tests? from .* ran\.", re.MULTILINE)
 
 
 class Outcome(NamedTuple):
@@ -41,9 +42,11 @@ def outcomes_of(log: str, junit: str) -> list[Outcome]:
         is_shard = SHARD.search(name) is not None
         cases = [Outcome(case, word, int(ms) / 1000) for word, case, ms in CASE.findall(output)] if is_shard else []
         outcomes += cases
-        # A shard can fail without a failed case: by a crash, a timeout or a sanitizer's report at its exit.
-        if not is_shard or (status == "FAILED" and all(case.status != "FAILED" for case in cases)):
+        if not is_shard:
             outcomes.append(Outcome(name, status, seconds))
+        # A shard can fail without a failed case: by a crash, a timeout, a sanitizer's report or an early exit(0).
+        elif (status == "FAILED" or not SHARD_END.search(output)) and all(case.status != "FAILED" for case in cases):
+            outcomes.append(Outcome(name, "FAILED", seconds))
     return outcomes
 
 
@@ -63,7 +66,9 @@ def main() -> None:
     testing = pathlib.Path(sys.argv[1], "Testing")
     log, junit = (path.read_text(encoding="utf-8", errors="replace")
                   for path in (testing / "Temporary/LastTest.log", testing / "results.xml"))
-    print(report(outcomes_of(log, junit)))
+    outcomes = outcomes_of(log, junit)
+    print(report(outcomes))
+    sys.exit(any(outcome.status == "FAILED" for outcome in outcomes))
 
 
 if __name__ == "__main__":

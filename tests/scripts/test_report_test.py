@@ -8,10 +8,11 @@ from pathlib import Path
 
 SCRIPT = Path(__file__).resolve().parents[2] / "scripts" / "test_report.py"
 TESTS = r"""
-add_test(a_tests.0 sh -c "seq 2000; echo '[       OK ] A.Slow (90000 ms)'; echo '[  SKIPPED ] A.NeedsS3 (0 ms)'")
+set(end "echo '[==========] 2 tests from 1 test suite ran. (1 ms total)'")
+add_test(a_tests.0 sh -c "seq 2000; echo '[       OK ] A.Slow (90000 ms)'; echo '[  SKIPPED ] A.S3 (0 ms)'; ${end}")
 add_test(a_tests.1 sh -c "echo '[  FAILED  ] A.Wrong/1, where GetParam() = 2 (80000 ms)'; exit 1")
-add_test(a_tests.2 sh -c "echo '[       OK ] A.Leaks (70000 ms)'; exit 1")
-add_test(a_tests.3 true)
+add_test(a_tests.2 sh -c "echo '[       OK ] A.Leaks (70000 ms)'; ${end}; exit 1")
+add_test(a_tests.3 sh -c "echo '[ RUN      ] A.CallsExit'")
 add_test(script sh -c "echo '[       OK ] B.Inner (99000 ms)'")
 add_test(missing /no/such/program)
 add_test(compat sh -c "echo SKIPPED: no Java")
@@ -24,11 +25,13 @@ class Report(unittest.TestCase):
         build = Path(self.enterContext(tempfile.TemporaryDirectory()))
         (build / "CTestTestfile.cmake").write_text(TESTS)
         subprocess.run(["ctest", "--output-junit", "Testing/results.xml"], cwd=build, capture_output=True, check=False)
-        lines = subprocess.check_output([sys.executable, SCRIPT, build], text=True).splitlines()
+        result = subprocess.run([sys.executable, SCRIPT, build], capture_output=True, text=True, check=False)
+        self.assertEqual(result.returncode, 1)
+        lines = result.stdout.splitlines()
         self.assertEqual(lines[1:4], ["    90.0 s  A.Slow", "    80.0 s  A.Wrong/1", "    70.0 s  A.Leaks"])
         self.assertEqual(lines[lines.index("Skipped:"):], [
-            "Skipped:", "  A.NeedsS3", "  compat", "Failed:", "  A.Wrong/1", "  a_tests.2", "  missing",
-            "Tests: 3 passed, 3 failed, 2 skipped"])
+            "Skipped:", "  A.S3", "  compat", "Failed:", "  A.Wrong/1", "  a_tests.2", "  a_tests.3", "  missing",
+            "Tests: 3 passed, 4 failed, 2 skipped"])
 
 
 if __name__ == "__main__":
