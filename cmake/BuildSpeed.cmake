@@ -1,5 +1,4 @@
 # What makes the build short (docs/adr/0008).
-include(Optimization)
 
 # Debian's own interpreter where there is one, since its packages (python3-kafka, for the tests) are invisible to
 # others.
@@ -12,6 +11,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
 endif()
 set(WEIR_GROUP_FILES ${weir_group_files} CACHE STRING "Maximum source files compiled together (0: each alone)")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/compile_groups.py)
+include(Optimization)
 
 if(PROJECT_IS_TOP_LEVEL)
   include(CheckLinkerFlag)
@@ -34,11 +34,12 @@ if(PROJECT_IS_TOP_LEVEL AND CMAKE_GENERATOR MATCHES "Ninja")
   endif()
   set_property(GLOBAL APPEND PROPERTY JOB_POOLS compilers=${weir_compilers})
   set(CMAKE_JOB_POOL_COMPILE compilers)
-endif()
 
-if(PROJECT_IS_TOP_LEVEL AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=.*undefined")
-  # ccache 4.7 hashes the file only under this older name of -fsanitize-ignorelist.
-  add_compile_options(-fsanitize-blacklist=${PROJECT_SOURCE_DIR}/scripts/ubsan.ignore)
+  if(CMAKE_CXX_COMPILER_ID STREQUAL Clang AND CMAKE_CXX_FLAGS MATCHES "-fsanitize=address,undefined")
+    # ccache 4.7 knows only this older name of -fsanitize-ignorelist. The relative path lets clones share its results.
+    file(RELATIVE_PATH weir_ubsan_ignore ${PROJECT_BINARY_DIR} ${PROJECT_SOURCE_DIR}/scripts/ubsan.ignore)
+    add_compile_options(-fsanitize-blacklist=${weir_ubsan_ignore})
+  endif()
 endif()
 
 # The library sources that the program of scripts/demo does not need, and exceptions to that. WEIR_DEMO_ONLY omits them.
@@ -92,10 +93,11 @@ function(weir_compile_in_groups target)
     cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR} NORMALIZE)
     cmake_path(RELATIVE_PATH source BASE_DIRECTORY ${PROJECT_SOURCE_DIR})
     set(temperature hot)
-    if(BY_TEMPERATURE IN_LIST ARGN)
+    set(is_unused FALSE)
+    if(BY_TEMPERATURE IN_LIST ARGN AND weir_has_temperatures)
       weir_temperature_of(temperature ${source})
+      weir_is_unused_by_demo(is_unused ${source})
     endif()
-    weir_is_unused_by_demo(is_unused ${source})
     if(NOT is_unused)
       list(APPEND ${temperature}_sources ${source})
     elseif(NOT WEIR_DEMO_ONLY)

@@ -1,5 +1,5 @@
 # How much each source file is optimized when files are compiled in groups (docs/adr/0008). With g++, -O1 takes about
-# 0.7 and -Og 0.6 of the time of -O2. A file that neither list matches gets -O1. Debug builds are not affected.
+# 0.7 and -Og 0.6 of the time of -O2. A file that neither list matches gets -O1.
 
 # Runs for every record, batch or request, and keeps the level of the build type.
 set(weir_hot_sources
@@ -14,7 +14,8 @@ set(weir_hot_sources
   "^log/cluster/replica/(fetch|leader_state|replica\\.)"
   "^state/(store|timed)/" "^state/serde/(field_codec|json_|list_serde|serde\\.)"
   "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
-  "^operators/(task|window|join)/" "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
+  "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
+  "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
   "^apps/averages/(csv_reader|date_text|pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
@@ -27,11 +28,12 @@ set(weir_cold_sources
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
   "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_delete)_command)"
   "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
-  "^log/server/broker/(acl_h|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
+  "^log/server/broker/(acl_handler|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
   "^log/server/security/(certificate_subject|principal_mapper|user_)"
   "^log/directory/(directory_(inventory|layout|owner|recovery)|local_controller|metadata_(log|store)|topic_|tiering_)"
   "^log/client/(embedded/(embedded_admin|log_repair)|kafka/(kafka_admin|topic_catalog))"
-  "^operators/(plan|upgrade|instances)/"
+  "^operators/(plan/|instances/(group_view|peers|store_pool)|upgrade/(accepted|changelog|companion|downgrade|input_))"
+  "^operators/upgrade/(migration_|offset_handover|plan_|state_migrator)"
   "^operators/app/(app\\.|application_state|frontier_check|internal_topic_manager|take_snapshot|.*_warnings)"
   "^state/(registry/|schemas/(.*_compatibility|json_schema_bundle|protobuf_(file|imports)|registry_json))"
   "^state/avro/schema_(parser|text)")
@@ -60,7 +62,10 @@ function(weir_temperature_of variable source)
   endif()
 endfunction()
 
-# These levels can share the precompiled header with -O2; -O0 cannot. At -Og, g++ knows too little for its warning.
-set(weir_hot_options "")
-set(weir_warm_options $<$<CONFIG:Release,RelWithDebInfo>:-O1>)
-set(weir_cold_options $<$<CONFIG:Release,RelWithDebInfo>:-Og> $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+# A parent project keeps its own flags. A debug build would only get more groups, each of which costs time.
+if(PROJECT_IS_TOP_LEVEL AND WEIR_GROUP_FILES AND CMAKE_BUILD_TYPE MATCHES "^(Release|RelWithDebInfo)$")
+  set(weir_has_temperatures TRUE)
+  # These levels can share the precompiled header with -O2; -O0 cannot. At -Og, g++ knows too little for its warning.
+  set(weir_warm_options -O1)
+  set(weir_cold_options -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+endif()

@@ -1,4 +1,5 @@
 #include "tests/operators/support/app_world.h"
+#include "tests/support/size_of_run.h"
 
 #include <weir/runtime/endian.h>
 #include <weir/runtime/rng.h>
@@ -328,7 +329,8 @@ TEST_P(AggregateModel, CountAndReduceAgreeWithAMapOn100000RandomInputs) {
   const std::unique_ptr<App> app = world.started(std::move(builder).build());
   std::vector<Input> all;
   for (int part = 0; part < 10; ++part) {
-    const std::vector<Input> inputs = random_inputs(rng, 10'000);
+    const std::vector<Input> inputs =
+        random_inputs(rng, weir::testing::rounds<std::size_t>(10'000, 10'000));
     all.insert(all.end(), inputs.begin(), inputs.end());
     produce(world, "in", 0, inputs);
     ASSERT_TRUE(drain(world, *app).ok());

@@ -36,13 +36,18 @@ Count rounds(Count usual, Count full) {
   return kIsSanitized ? std::max<Count>(usual / 5, 1) : usual;
 }
 
-// The opposite: of many places, in order, only each so-manieth is tried.
+// The distance between the failure points that a sweep tries. ASan tries as many as a release
+// build, because CI runs the unit tests only there.
 template <class Count>
 Count apart(Count usual) {
   if (is_full_run()) {
     return 1;
   }
-  return kIsSanitized ? usual * 5 : usual;
+#if defined(WEIR_TEST_TSAN)
+  return usual * 5;
+#else
+  return usual;
+#endif
 }
 
 // What WEIR_TEST_SEED says, if it says anything.
