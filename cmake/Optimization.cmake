@@ -65,7 +65,14 @@ endfunction()
 # A parent project keeps its own flags. A debug build would only get more groups, each of which costs time.
 if(PROJECT_IS_TOP_LEVEL AND WEIR_GROUP_FILES AND CMAKE_BUILD_TYPE MATCHES "^(Release|RelWithDebInfo)$")
   set(weir_has_temperatures TRUE)
-  # These levels can share the precompiled header with -O2; -O0 cannot. At -Og, g++ knows too little for its warning.
-  set(weir_warm_options -O1)
+  # These levels can share the precompiled header with -O2; -O0 cannot. Below -O2, g++'s warning is often wrong.
+  set(weir_warm_options -O1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
   set(weir_cold_options -Og $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+  # On x86, -O2 implies these options, and g++ 14 refuses the precompiled header if they differ.
+  include(CheckCXXCompilerFlag)
+  check_cxx_compiler_flag(-munroll-only-small-loops WEIR_HAS_SMALL_LOOP_UNROLLING)
+  if(WEIR_HAS_SMALL_LOOP_UNROLLING)
+    list(APPEND weir_warm_options -munroll-only-small-loops -mvzeroupper)
+    list(APPEND weir_cold_options -munroll-only-small-loops -mvzeroupper)
+  endif()
 endif()
