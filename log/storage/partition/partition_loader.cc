@@ -25,6 +25,16 @@ PartitionLoading::PartitionLoading(const Partition::Environment& environment,
     recovery_point_ =
         std::max(recovery_point_, options.wal_tail->batches.front().header.base_offset);
   }
+  // A replica that restarts inside a batch saves that offset as its recovery point, before it
+  // fetches the batch. So a batch that contains the recovery point has not been flushed.
+  if (replays()) {
+    for (const WalBatch& batch : options.wal_tail->batches) {
+      if (batch.header.base_offset < recovery_point_ &&
+          recovery_point_ < batch.header.next_offset()) {
+        recovery_point_ = batch.header.base_offset;
+      }
+    }
+  }
 }
 
 Result<LoadedLog> PartitionLoading::run() {

@@ -63,6 +63,11 @@ TEST(SimulatedPause, AFollowerCatchesUpOnAPartitionWithoutNewWrites) {
   EXPECT_EQ(run_seed(1054).failure, "");
 }
 
+// With this seed, a follower restarts inside a batch, and a power cut takes that batch's segment.
+TEST(SimulatedPowerCut, TheFirstBatchOfARestartedReplicaIsReplayed) {
+  EXPECT_EQ(run_seed(6551).failure, "");
+}
+
 TEST(SimulatedTrace, ASeedRepeatsIt) {
   std::set<std::uint64_t> hashes;
   const std::uint64_t seeds = weir::testing::rounds<std::uint64_t>(4, 200);
