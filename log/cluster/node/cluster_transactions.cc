@@ -69,6 +69,11 @@ void ClusterTransactions::on_verify(const Peer& from, const protocol::VerifyTran
       .verify_only = !question.adds};
   for (const auto& asked : question.partitions) {
     request.partitions.push_back({asked.topic, PartitionId(asked.partition)});
+    // This node's metadata may lag behind the sender's. MarkerSender takes an unknown partition for
+    // a deleted one, and would complete the transaction without its marker.
+    if (question.adds && context_.leader_of(request.partitions.back()).topic_id.is_zero()) {
+      return;
+    }
   }
   const auto reply = [this, from, id = question.id, epoch = shard->log().epoch()](ErrorCode code) {
     if (code != protocol::error::kNotCoordinator) {

@@ -68,6 +68,11 @@ TEST(SimulatedPowerCut, TheFirstBatchOfARestartedReplicaIsReplayed) {
   EXPECT_EQ(run_seed(6551).failure, "");
 }
 
+// With this seed, a coordinator with a full disk does not learn of a topic that was just created.
+TEST(SimulatedTransaction, ACoordinatorWithOutdatedMetadataOmitsNoMarker) {
+  EXPECT_EQ(run_seed(6435).failure, "");
+}
+
 TEST(SimulatedTrace, ASeedRepeatsIt) {
   std::set<std::uint64_t> hashes;
   const std::uint64_t seeds = weir::testing::rounds<std::uint64_t>(4, 200);
