@@ -24,7 +24,8 @@ class DirectorySurvey final : public BackendSurvey {
     WEIR_TRY_ASSIGN(std::vector<PartitionState> states, BackendSurvey::partitions(topic));
     for (PartitionState& state : states) {
       state.leader = kNodeId;
-      state.replicas = state.isr = {kNodeId};
+      state.isr = std::vector<std::int32_t>(1, kNodeId);
+      state.replicas = state.isr;
       state.min_isr = 1;
     }
     return states;
