@@ -19,6 +19,14 @@
 /// @file
 /// Internal: builds the JSON description of a type from its Boost.Describe declaration.
 
+NLOHMANN_JSON_NAMESPACE_BEGIN
+namespace detail {
+// Only argument-dependent lookup finds it.
+template <class T>
+void weir_finds_json_details(const T& value);
+}  // namespace detail
+NLOHMANN_JSON_NAMESPACE_END
+
 namespace weir::internal {
 
 // Converts implicitly, to find a program's from_json() but not those of nlohmann::json itself.
@@ -26,9 +34,17 @@ struct JsonProbe {
   operator const nlohmann::json&() const;  // NOLINT(google-explicit-constructor)
 };
 
+// Since nlohmann-json 3.11.3, a container of JSON values also finds the library's own templates,
+// which do not compile with a JsonProbe. Braces exclude all templates.
 template <class T>
-concept DescribedEnum = boost::describe::has_describe_enumerators<T>::value &&
-                        !requires(const JsonProbe& probe, T& value) { from_json(probe, value); };
+concept FindsJsonDetails = requires(const T& value) { weir_finds_json_details(value); };
+template <class T>
+concept HasOwnFromJson = (FindsJsonDetails<T> && requires(T& value) { from_json({}, value); }) ||
+                         (!FindsJsonDetails<T> &&
+                          requires(const JsonProbe& probe, T& value) { from_json(probe, value); });
+
+template <class T>
+concept DescribedEnum = boost::describe::has_describe_enumerators<T>::value && !HasOwnFromJson<T>;
 
 template <class T>
 concept ConvertedFromJson = requires(const nlohmann::json& document, T& value) {
@@ -68,8 +84,7 @@ inline constexpr bool kIsTupleLike<std::array<T, Size>> = true;
 // A container of the standard library's kind, for which the program defines no conversion.
 template <class T>
 concept JsonContainer = !std::same_as<T, std::string> && !std::same_as<T, nlohmann::json> &&
-                        !std::same_as<T, nlohmann::ordered_json> &&
-                        !requires(const JsonProbe& probe, T& value) { from_json(probe, value); } &&
+                        !std::same_as<T, nlohmann::ordered_json> && !HasOwnFromJson<T> &&
                         requires(T& container, typename T::value_type element) {
                           typename T::allocator_type;
                           container.clear();

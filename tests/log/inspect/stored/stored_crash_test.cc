@@ -185,7 +185,7 @@ constexpr Difference kDifferences[] = {
 TEST(StoredCrashTable, GivesWhatKafkaLosesOrMisreads) {
   for (const Difference& row : kDifferences) {
     SCOPED_TRACE(row.name);
-    const Json& theirs = by_name(kafka()["kafka"], row.name);
+    const Json theirs = by_name(kafka()["kafka"], row.name);
     const Ranges intact = intact_of(row.name);
     const Ranges read = theirs["read"].is_null() ? Ranges() : theirs["read"].get<Ranges>();
     std::int64_t lost = 0;
