@@ -19,6 +19,7 @@
 #include "operators/upgrade/plan_comparison.h"
 
 #include <weir/operators/app.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
@@ -200,6 +201,7 @@ class AppCore {
 
   const Topology topology_;
   const AppOptions options_;
+  const MemoryBudget::Limit memory_limit_{options_.memory_max_bytes};
   const SerdeEnvironment serdes_{options_.schema_registry, options_.serde_settings};
   SerdeOutages serde_outages_;
   TaskWarnings task_warnings_;

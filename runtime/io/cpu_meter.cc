@@ -1,4 +1,4 @@
-#include "runtime/io/cpu_quota.h"
+#include "runtime/io/cgroup_limits.h"
 
 #include <weir/runtime/cpu_meter.h>
 

@@ -72,7 +72,7 @@ struct AppOptions {
   std::string dead_letter_topic;
   /// `weir.store.mode`: `hot`, `direct` or `memory`.
   std::string store_mode = "hot";
-  /// `weir.store.hot.max.bytes`: the memory of each store partition.
+  /// `weir.store.hot.max.bytes`: a further limit on the memory of each store partition.
   std::int64_t store_hot_max_bytes = 1LL << 30;
   /// `weir.checkpoint.interval.ms`: the time after which a changed store is checkpointed.
   std::int64_t checkpoint_interval_ms = 30'000;
@@ -122,6 +122,9 @@ struct AppOptions {
   std::shared_ptr<SchemaRegistry> schema_registry = {};
   /// The settings of that environment, such as `auto.register.schemas`. `parse()` fills them.
   std::map<std::string, std::string> serde_settings = {};
+  /// `weir.memory.max.bytes`: the `MemoryBudget` of the whole process while the application exists.
+  /// With 0, it is half of the memory that the process may use.
+  std::int64_t memory_max_bytes = 0;
 
   /// Reads settings that are given by their text names.
   ///

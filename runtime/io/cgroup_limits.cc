@@ -1,4 +1,4 @@
-#include "runtime/io/cpu_quota.h"
+#include "runtime/io/cgroup_limits.h"
 
 #include <algorithm>
 #include <limits>
@@ -42,22 +42,51 @@ std::string read_cpu_quota(FileSystem& files, const std::string& controllers,
          read_kernel_file(files, prefix + "period_us");
 }
 
-}  // namespace
+// A group without a limit has "max" (v2) or a huge number (v1).
+std::uint64_t read_memory_limit(FileSystem& files, const std::string& path) {
+  std::uint64_t limit = 0;
+  std::istringstream(read_kernel_file(files, path)) >> limit;
+  return limit > 0 ? limit : UINT64_MAX;
+}
 
-double processors_within_quota(FileSystem& files, double available) {
+// Every ancestor's limits apply too, and a container sees its own group as the root.
+template <class Visit>
+void for_each_cgroup(FileSystem& files, Visit visit) {
   std::istringstream lines(read_kernel_file(files, "/proc/self/cgroup"));
   std::string id;
   std::string controllers;
   std::string group;
   while (std::getline(lines, id, ':') && std::getline(lines, controllers, ':') &&
          std::getline(lines, group)) {
-    // Every ancestor's quota applies too, and a container sees its own group as the root.
     group += group.ends_with('/') ? "" : "/";
     while (group.starts_with('/')) {
       group.resize(group.rfind('/'));
-      available = std::min(available, parse_cpu_quota(read_cpu_quota(files, controllers, group)));
+      visit(controllers, group);
     }
   }
+}
+
+}  // namespace
+
+double processors_within_quota(FileSystem& files, double available) {
+  for_each_cgroup(files, [&](const std::string& controllers, const std::string& group) {
+    available = std::min(available, parse_cpu_quota(read_cpu_quota(files, controllers, group)));
+  });
+  return available;
+}
+
+std::uint64_t memory_within_limit(FileSystem& files, std::uint64_t available) {
+  const auto lower_to = [&](const std::string& path) {
+    available = std::min(available, read_memory_limit(files, path));
+  };
+  for_each_cgroup(files, [&](const std::string& controllers, const std::string& group) {
+    if (controllers.empty()) {  // v2, which throttles a group above memory.high
+      lower_to("/sys/fs/cgroup" + group + "/memory.max");
+      lower_to("/sys/fs/cgroup" + group + "/memory.high");
+    } else if (("," + controllers + ",").find(",memory,") != std::string::npos) {
+      lower_to("/sys/fs/cgroup/memory" + group + "/memory.limit_in_bytes");
+    }
+  });
   return available;
 }
 

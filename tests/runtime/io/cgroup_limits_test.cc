@@ -1,4 +1,4 @@
-#include "runtime/io/cpu_quota.h"
+#include "runtime/io/cgroup_limits.h"
 
 #include <weir/runtime/testing/memory_file_system.h>
 
@@ -7,12 +7,13 @@
 #include <map>
 #include <string>
 
-namespace weir::cpu_quota_test {
+namespace weir::cgroup_limits_test {
 namespace {
 
-// On a machine with 32 processors. The paths of `groups` are relative to /sys/fs/cgroup.
-double processors(const std::string& membership, const std::map<std::string, std::string>& groups) {
-  testing::MemoryFileSystem files;
+using Groups = std::map<std::string, std::string>;  // paths relative to /sys/fs/cgroup
+
+void describe(testing::MemoryFileSystem& files, const std::string& membership,
+              const Groups& groups) {
   const auto write = [&](const std::string& path, const std::string& text) {
     EXPECT_TRUE(files.create_directories(parent_path(path)).ok());
     EXPECT_TRUE(replace_file(files, path, text).ok());
@@ -21,7 +22,35 @@ double processors(const std::string& membership, const std::map<std::string, std
   for (const auto& [path, text] : groups) {
     write("/sys/fs/cgroup/" + path, text);
   }
+}
+
+// On a machine with 32 processors.
+double processors(const std::string& membership, const Groups& groups) {
+  testing::MemoryFileSystem files;
+  describe(files, membership, groups);
   return internal::processors_within_quota(files, 32);
+}
+
+// On a machine with 8,000 bytes.
+std::uint64_t memory(const std::string& membership, const Groups& groups) {
+  testing::MemoryFileSystem files;
+  describe(files, membership, groups);
+  return internal::memory_within_limit(files, 8000);
+}
+
+TEST(MemoryLimit, ReadsTheLimitOfAContainer) {
+  EXPECT_EQ(memory("0::/\n", {{"memory.max", "4096\n"}, {"memory.high", "max\n"}}), 4096U);
+  EXPECT_EQ(memory("0::/a/b\n", {{"a/memory.high", "1024\n"}, {"a/b/memory.max", "4096\n"}}),
+            1024U);
+  EXPECT_EQ(memory("7:memory:/docker/1f\n0::/\n", {{"memory/memory.limit_in_bytes", "2048\n"}}),
+            2048U);
+}
+
+TEST(MemoryLimit, FallsBackToTheMemoryOfTheMachine) {
+  EXPECT_EQ(memory("", {}), 8000U);
+  EXPECT_EQ(memory("0::/\n", {{"memory.max", "max\n"}}), 8000U);
+  EXPECT_EQ(memory("7:memory:/\n", {{"memory/memory.limit_in_bytes", "9223372036854771712\n"}}),
+            8000U);
 }
 
 TEST(CpuQuota, ReadsTheQuotaOfAContainer) {
@@ -48,4 +77,4 @@ TEST(CpuQuota, FallsBackToTheAvailableProcessors) {
 }
 
 }  // namespace
-}  // namespace weir::cpu_quota_test
+}  // namespace weir::cgroup_limits_test
