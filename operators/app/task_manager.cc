@@ -240,8 +240,8 @@ bool TaskManager::wants_commit() const {
   return std::ranges::any_of(tasks_, &Task::wants_commit);
 }
 
-// Every task gets at least one slice. When the pacer limits the records of a commit, the next call
-// continues with the next task.
+// Every task gets at least one slice. When the pacer limits the records of a commit or a store is
+// full, the next call continues with the next task.
 Status TaskManager::process(CommitPacer& pacer) {
   for (std::size_t turn = 0; turn < tasks_.size() && pacer.room() > 0; ++turn) {
     Task& task = *tasks_[next_task_];
@@ -268,6 +268,9 @@ Status TaskManager::process(CommitPacer& pacer) {
       }
     }
     sampler_.end_turn(task, now - (has_punctuator ? entered : began));
+    if (std::ranges::any_of(task.stores(), &state::KeyValueStore::needs_early_commit)) {
+      break;
+    }
   }
   return {};
 }

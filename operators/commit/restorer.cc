@@ -60,6 +60,9 @@ Result<bool> Restorer::step(Duration timeout) {
     for (const RecordBlock& block : blocks) {
       WEIR_TRY(apply(block));
     }
+    for (const Part& part : parts_) {
+      part.store->store().yield_memory();  // one that is restored must not starve the others
+    }
   }
   return std::ranges::all_of(parts_, &Part::is_done);
 }

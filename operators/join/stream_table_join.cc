@@ -1,6 +1,7 @@
 #include "operators/join/grace_buffer.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/table_reader.h"
+#include "operators/task/row_loader.h"
 #include "operators/task/store_bounds.h"
 #include "operators/task/time_plan.h"
 
@@ -97,8 +98,8 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     flow.has_key_bytes = true;
     RowPrefetcher rows(hashed_store_, records, RowPrefetcher::kWithValues);
     for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
-      if (progress % kLoadedTogether == 0 && hashed_store_->may_be_checkpointed()) {
-        load_rows(records.subspan(progress));
+      if (progress % kRowsLoadedTogether == 0) {
+        load_rows(*hashed_store_, records.subspan(progress));
       }
       rows.advance();
       const RecordView& bytes = records[progress];
@@ -112,17 +113,6 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     }
   }
 
-  // One RocksDB call for the rows of the next records that are not in memory.
-  void load_rows(std::span<const RecordView> records) {
-    keys_.clear();
-    for (const RecordView& record : records.first(std::min(records.size(), kLoadedTogether))) {
-      if (!record.key.is_null()) {
-        keys_.push_back(record.key.view());
-      }
-    }
-    hashed_store_->load_many(keys_).ignore("the lookup of the row reports it");
-  }
-
   bool decode(ErasedSerde& serde, NullableBytes bytes, const void*& object, const char* what,
               const Flow& flow) const {
     return bytes.is_null() || site_.read(flow, what, [&]() -> Status {
@@ -130,8 +120,6 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
       return {};
     });
   }
-
-  static constexpr std::size_t kLoadedTogether = 128;
 
   JoinKind kind_;
   ProcessorHost& host_;
@@ -141,7 +129,6 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
   state::KeyValueStore* hashed_store_;
   std::unique_ptr<ErasedSerde> key_;
   std::unique_ptr<ErasedSerde> value_;  // null if the values have no serde
-  std::vector<ByteView> keys_;
 };
 
 class GraceJoin final : public StreamTableJoin {

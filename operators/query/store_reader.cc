@@ -123,7 +123,8 @@ class StoreReader::Impl {
         .mode = part.checkpoint == nullptr ? state::StoreMode::kMemory : state::StoreMode::kHot,
         .hot_bytes_max = SIZE_MAX / 4,
         .schema = store().schema,
-        .deletes_expired_rows = false};
+        .deletes_expired_rows = false,
+        .yields_memory = false};
     WEIR_TRY_ASSIGN(auto copy, state::KeyValueStore::open(options, part.checkpoint.get(), nullptr,
                                                           system_clock()));
     const auto apply = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {

@@ -1,3 +1,4 @@
+#include "operators/task/row_loader.h"
 #include "operators/task/store_lateness.h"
 
 #include <weir/operators/internal/store_operator.h>
@@ -69,6 +70,9 @@ void StoreOperator::receive_run(std::span<const RecordView> records, Flow& flow,
     look_up(i);
   }
   for (progress = 0; progress < count && !site_.task.stops_run(); ++progress) {
+    if (progress % kRowsLoadedTogether == 0 && versions_ == nullptr) {
+      load_rows(store_, records.subspan(progress));
+    }
     if (progress + kEntriesAhead < count) {
       store_.prefetch_entry(hashes[(progress + kEntriesAhead) % kSlotsAhead]);
     }

@@ -7,12 +7,14 @@
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
-#include <rocksdb/cache.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
+#include <rocksdb/write_buffer_manager.h>
 
+#include <algorithm>
 #include <cstdarg>
 #include <cstdio>
+#include <sys/resource.h>
 #include <utility>
 
 namespace weir::state {
@@ -31,11 +33,18 @@ class QuietLogger final : public rocksdb::Logger {
   }
 };
 
-rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions& settings) {
+// Each store partition has several files, and opening one again for a lookup is slow.
+int open_tables_max() {
+  rlimit limit{};
+  const rlim_t files = ::getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+  return static_cast<int>(std::clamp<rlim_t>(files / 8, 512, 8192));
+}
+
+rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions& settings,
+                              const BlockCache& cache) {
   rocksdb::BlockBasedTableOptions table;
-  table.block_cache = rocksdb::NewLRUCache(settings.block_cache_bytes);
+  table.block_cache = cache.cache();
   table.cache_index_and_filter_blocks = true;
-  table.pin_l0_filter_and_index_blocks_in_cache = true;
   table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
   // The filter or index of a large file does not fit into a cache shard, and would be read whole
   // for every lookup.
@@ -53,10 +62,18 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   options.info_log_level = rocksdb::InfoLogLevel::ERROR_LEVEL;
   options.max_background_jobs = 2;
   // A reader beside a running owner opens all files at once: they may be removed later.
-  options.max_open_files = settings.read_only ? -1 : 512;
+  options.max_open_files = settings.read_only ? -1 : open_tables_max();
   options.max_file_opening_threads = 2;
   options.write_buffer_size = 8U << 20U;
-  options.db_write_buffer_size = 32U << 20U;
+  options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(
+      std::clamp<std::size_t>(cache.cache()->GetCapacity() / 2, 4U << 20U, 32U << 20U),
+      cache.cache());
+  // Every checkpoint is a sorted run over the whole key range. Merging runs of similar size
+  // rewrites a row about half as often as leveled compaction does.
+  options.compaction_style = rocksdb::kCompactionStyleUniversal;
+  options.level0_file_num_compaction_trigger = 6;
+  options.compaction_options_universal.size_ratio = 20;
+  options.compaction_readahead_size = 128U << 10U;
   options.max_manifest_file_size = 4U << 20U;
   options.compression = rocksdb::kNoCompression;
   options.stats_dump_period_sec = 0;
@@ -76,7 +93,8 @@ DatabaseCore::DatabaseCore(weir::FileSystem& files, std::string path,
     : path_(std::move(path)),
       adapter_(std::make_shared<FileSystemAdapter>(files)),
       env_(rocksdb::NewCompositeEnv(adapter_)),
-      options_(make_options(env_.get(), settings)) {}
+      block_cache_(BlockCache::open(settings.block_cache_bytes)),
+      options_(make_options(env_.get(), settings, *block_cache_)) {}
 
 DatabaseCore::~DatabaseCore() {
   const MutexLock lock(mutex_);

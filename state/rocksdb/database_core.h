@@ -1,5 +1,6 @@
 #pragma once
 
+#include "state/rocksdb/block_cache.h"
 #include "state/rocksdb/file_system_adapter.h"
 
 #include <weir/runtime/thread_annotations.h>
@@ -45,6 +46,7 @@ class DatabaseCore {
   DatabaseCore& operator=(const DatabaseCore&) = delete;
 
   rocksdb::DB& db() { return *db_; }
+  BlockCache& block_cache() { return *block_cache_; }
   const rocksdb::Options& options() const { return options_; }
   // Null when there is none. Shared: calls in flight keep a family that clear() replaces.
   std::shared_ptr<FamilyHandle> family(const std::string& name) const;
@@ -64,6 +66,7 @@ class DatabaseCore {
   std::string path_;
   std::shared_ptr<FileSystemAdapter> adapter_;  // RocksDB's interface takes it shared
   std::unique_ptr<rocksdb::Env> env_;
+  std::shared_ptr<BlockCache> block_cache_;  // shared with other databases
   rocksdb::Options options_;
   std::unique_ptr<rocksdb::DB> db_;
   mutable Mutex mutex_;
@@ -114,6 +117,7 @@ class DatabaseOwner {
 
   weir::FileSystem& files() const { return files_; }
   const std::string& path() const { return path_; }
+  bool is_read_only() const { return settings_.read_only; }
   std::uint64_t next_file() { return next_file_.fetch_add(1); }
 
  private:

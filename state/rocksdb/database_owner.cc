@@ -34,6 +34,7 @@ Result<DatabaseOwner::Use> DatabaseOwner::start_use(const std::string& store, st
                              store, path_));
   }
   ++uses_;
+  core_->block_cache().count_use();
   return Use(this, core_.get());
 }
 

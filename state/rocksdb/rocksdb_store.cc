@@ -87,6 +87,7 @@ class RocksDbIterator final : public CheckpointIterator {
     rocksdb::ReadOptions options;
     const rocksdb::Slice lower(rest_.from);
     const rocksdb::Slice upper(*rest_.to);
+    options.fill_cache = block_rows_ == kFirstRows;  // a long scan would displace everything else
     options.iterate_lower_bound = &lower;
     options.iterate_upper_bound = &upper;
     const std::unique_ptr<rocksdb::Iterator> rows(core->db().NewIterator(options, family->get()));
@@ -121,6 +122,18 @@ RocksDbStore::RocksDbStore(std::shared_ptr<DatabaseOwner> owner, std::string nam
 
 std::string RocksDbStore::doing(std::string_view what) const {
   return fmt::format("{} checkpoint {} in {}", what, name_, owner_->path());
+}
+
+std::string RocksDbStore::temporary_path() const {
+  return join_path(owner_->path(),
+                   fmt::format("{}{}", owner_->next_file(), FileSystemAdapter::kIngestSuffix));
+}
+
+std::optional<ScratchPlace> RocksDbStore::scratch_place() {
+  if (owner_->is_read_only()) {
+    return std::nullopt;
+  }
+  return ScratchPlace{&owner_->files(), temporary_path()};
 }
 
 Result<std::optional<StorePosition>> RocksDbStore::position() {
@@ -211,8 +224,7 @@ Status RocksDbStore::ingest(const std::function<bool(StoreChange&)>& next,
 
 Status RocksDbStore::ingest_file(DatabaseCore& core, const std::function<bool(StoreChange&)>& next,
                                  const StorePosition& position) {
-  const std::string path = join_path(
-      owner_->path(), fmt::format("{}{}", owner_->next_file(), FileSystemAdapter::kIngestSuffix));
+  const std::string path = temporary_path();
   Status built = build_file(core, path, next, position);
   if (built.ok()) {
     rocksdb::IngestExternalFileOptions options;

@@ -30,9 +30,12 @@ class RocksDbStore final : public CheckpointStore {
   Status flush() override;
   Status clear() override;
   std::uint64_t estimated_keys() override;
+  std::optional<ScratchPlace> scratch_place() override;
 
  private:
   Result<std::unique_ptr<CheckpointIterator>> open_iterator(const KeyRange& range);
+  // A path that the next open removes, should a crash leave the file.
+  std::string temporary_path() const;
   std::string doing(std::string_view what) const;
   // Runs a write; a failure is remembered, so that the next one opens the database again.
   template <class Call>

@@ -90,6 +90,7 @@ Status KeyValueStore::poll_checkpoint() {
   if (job_ != nullptr && job_->done()) {
     remember(settle());
   }
+  yield_memory();
   return std::exchange(failure_, Status());
 }
 

@@ -15,9 +15,12 @@ namespace weir::state {
 //
 // Threading: changed by the store's thread under the latch; other threads read it under the latch.
 // Bounds:    above `bytes_max` the oldest filter is dropped, and every row up to its time may then
-//            be cold.
+//            be cold. If all rows have the same time, the filters are overfilled instead.
 class ColdRows {
  public:
+  static constexpr std::size_t kBytesMin = 8192;  // one filter of the smallest size
+
+  std::size_t bytes() const { return bytes_; }
   // Any row up to `time` may be only in the checkpoint.
   void assume_until(Timestamp time);
   void add(std::uint64_t hash, Timestamp time, std::size_t bytes_max);
@@ -25,6 +28,8 @@ class ColdRows {
   bool may_contain(std::uint64_t hash, Timestamp from) const;
   // Drops the filters whose rows are all before `time`, as at the bound.
   void forget_before(Timestamp time);
+  // Drops the oldest filters until the rest fits.
+  void shrink_to(std::size_t bytes_max);
   void clear() { *this = ColdRows(); }
 
  private:
@@ -36,6 +41,7 @@ class ColdRows {
     bool has(std::uint64_t hash) const;
   };
 
+  Filter& filter_for(std::uint64_t hash, Timestamp time, std::size_t bytes_max);
   void drop_oldest();
 
   std::deque<Filter> filters_;  // oldest first

@@ -47,7 +47,7 @@ Result<NullableValue> KeyValueStore::peek(ByteView key) {
 
 void KeyValueStore::set_changelog_headers(const Entry* entry, HeadersView headers) {
   codec_->set_headers(entry, headers);
-  early_commit_ = early_commit_ || codec_->header_bytes() > options_.hot_bytes_max / 4;
+  early_commit_ = early_commit_ || codec_->header_bytes() > memory_limit() / 4;
 }
 
 NullableValue KeyValueStore::read(const Entry& entry, ReadView view) const {
@@ -61,6 +61,7 @@ NullableValue KeyValueStore::read(const Entry& entry, ReadView view) const {
 
 Result<std::optional<OwnedValue>> KeyValueStore::get_committed(ByteView key) {
   const internal::FairMutex::Lock latch(latch_);
+  queries_.fetch_add(1, std::memory_order_relaxed);
   if (const Entry* entry = lookup(key, hash(key)); entry != nullptr) {
     const NullableValue found = read(*entry, ReadView::kCommitted);
     if (!found.has_value()) {
@@ -296,6 +297,7 @@ void KeyValueStore::close_scope() {
   changelog_current_ = false;
   early_commit_ = false;
   ++scope_epoch_;
+  uses_before_scope_ = uses_;
   if (options_.mode == StoreMode::kDirect) {
     const internal::FairMutex::Lock latch(latch_);
     release_all();
@@ -303,29 +305,6 @@ void KeyValueStore::close_scope() {
   }
   reclaim_deleted();
   relieve();
-  publish_metrics();
-}
-
-// Keeps the hot tier within its bound: first by evicting, then by a checkpoint that makes entries
-// clean, waited for only above the bound.
-void KeyValueStore::relieve() {
-  if (options_.mode != StoreMode::kHot) {
-    return;
-  }
-  const std::size_t bound = options_.hot_bytes_max;
-  if (bytes_used() <= bound) {
-    if (dirty_bytes_ > bound / 2) {
-      remember(start_checkpoint());
-    }
-    return;
-  }
-  finish_checkpoint();
-  evict();
-  if (bytes_used() > bound) {
-    remember(start_checkpoint());
-    finish_checkpoint();
-    evict();
-  }
 }
 
 AttemptScope KeyValueStore::open_attempt() {

@@ -93,18 +93,6 @@ void KeyValueStore::join_scope(Entry* entry) {
   entry->open_size = kNull;
 }
 
-Status KeyValueStore::room_for(std::size_t bytes) {
-  const std::size_t needed = bytes_used() + bytes;
-  if (needed <= options_.hot_bytes_max) {
-    return {};
-  }
-  if (needed > refuse_above()) {
-    return no_space();
-  }
-  early_commit_ = true;
-  return {};
-}
-
 Status KeyValueStore::put_slow(Entry* entry, NullableBytes value, Timestamp timestamp) {
   if (value.size() > UINT32_MAX / 2) {
     return Error(Errc::kRecordTooLarge, fmt::format("store {} cannot hold a value of {} bytes",

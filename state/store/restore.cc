@@ -52,14 +52,20 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
   if (!is_warming()) {
     return {};
   }
-  const std::size_t stop_above = options_.hot_bytes_max - options_.hot_bytes_max / 8;
+  const auto has_room = [&] {
+    if (resident_bytes() > renew_at_ || is_above(7)) {
+      renew_lease();
+    }
+    return !is_above(7);
+  };
   WEIR_TRY_ASSIGN(const std::unique_ptr<CheckpointIterator> rows,
                   checkpoints_->scan(*warm_from_, std::nullopt));
-  for (; rows->valid() && keys_max > 0 && bytes_used() <= stop_above; rows->next(), --keys_max) {
+  for (; rows->valid() && keys_max > 0 && has_room(); rows->next(), --keys_max) {
     const std::uint64_t key_hash = hash(rows->key());
     if (lookup(rows->key(), key_hash) == nullptr) {
       WEIR_TRY_ASSIGN(Entry * entry, insert_stored(rows->key(), key_hash, rows->value()));
       --entry->touched;  // the open scope does not use it
+      --uses_;
     }
   }
   WEIR_TRY(rows->status());
@@ -73,7 +79,8 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
     warm_from_ = rows->key();
   } else {
     WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
-              bytes_used(), options_.hot_bytes_max);
+              bytes_used(), memory_limit());
+    limit_spill();
   }
   return {};
 }

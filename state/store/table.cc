@@ -1,7 +1,9 @@
+#include "state/spill/spilled_checkpoint.h"
 #include "state/store/checkpoint_job.h"
 #include "state/store/cold_rows.h"
 #include "state/store/ordered_index.h"
 #include "state/store/row_codec.h"
+#include "state/store/store_memory.h"
 #include "state/timed/indexed_checkpoint.h"
 #include "state/timed/key_index.h"
 #include "state/timed/retention.h"
@@ -13,9 +15,10 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
-// The hash table of a store: slots, entries in pages, eviction.
+// The hash table of a store: slots, and entries in pages.
 
 namespace weir::state {
 namespace {
@@ -36,6 +39,8 @@ KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* check
       background_(background),
       clock_(clock),
       cold_(std::make_unique<ColdRows>()),
+      lease_(std::make_unique<MemoryLease>(
+          StoreMemory::process(), options.yields_memory && options.mode != StoreMode::kMemory)),
       index_(std::make_unique<OrderedIndex>()),
       codec_(std::make_unique<RowCodec>(options.schema.kind)) {
   const StoreSchema& schema = options_.schema;
@@ -49,7 +54,14 @@ KeyValueStore::KeyValueStore(const StoreOptions& options, CheckpointStore* check
       checkpoints_ = indexed_checkpoints_.get();
     }
   }
+  if (options_.mode == StoreMode::kHot && checkpoints != nullptr) {
+    if (std::optional<ScratchPlace> place = checkpoints->scratch_place(); place.has_value()) {
+      spilled_checkpoints_ = std::make_unique<SpilledCheckpoint>(*checkpoints_, std::move(*place));
+      checkpoints_ = spilled_checkpoints_.get();
+    }
+  }
   release_all();
+  renew_lease();
 }
 
 KeyValueStore::~KeyValueStore() {
@@ -105,45 +117,11 @@ bool KeyValueStore::may_be_cold(ColdKey key) const {
          (may_be_checkpointed() && cold_->may_contain(key.hash, key.time));
 }
 
-std::size_t KeyValueStore::refuse_above() const {
-  constexpr std::size_t kSlack = 1U << 20U;
-  return options_.mode == StoreMode::kMemory ? options_.hot_bytes_max
-                                             : 2 * options_.hot_bytes_max + kSlack;
-}
-
-Error KeyValueStore::no_space() const {
-  const std::string_view advice =
-      options_.mode == StoreMode::kMemory
-          ? "raise weir.store.hot.max.bytes or use weir.store.mode=hot"
-          : "commit more often, see why checkpoints fail, or raise weir.store.hot.max.bytes";
-  return Error(Errc::kNoSpace,
-               fmt::format("store {} holds {} bytes in memory, its bound is {}; {}", options_.name,
-                           bytes_used(), options_.hot_bytes_max, advice));
-}
-
-Status KeyValueStore::check_room() {
-  if (bytes_used() <= options_.hot_bytes_max) [[likely]] {
-    return {};
-  }
-  // Once per scope: what is not evictable now stays so until the next promote().
-  if (!early_commit_ && options_.mode != StoreMode::kDirect) {
-    if (job_ != nullptr && job_->done()) {
-      remember(settle());
-    }
-    evict();
-  }
-  if (bytes_used() <= options_.hot_bytes_max) {
-    return {};
-  }
-  early_commit_ = true;
-  if (bytes_used() > refuse_above()) {
-    return no_space();
-  }
-  return {};
-}
-
 Result<KeyValueStore::Entry*> KeyValueStore::load(ByteView key, std::uint64_t hash) {
-  WEIR_TRY(check_room());
+  WEIR_TRY(room_for(0));
+  if (retention_ != nullptr && retention_->is_behind() && scope_bytes_ > allowance_ / 4) {
+    early_commit_ = true;  // leaves room for the rows that the commit must delete
+  }
   if (!may_be_checkpointed() || !may_be_cold(cold_key(key))) {
     return insert_stored(key, hash, {});
   }
@@ -177,10 +155,19 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert_stored(ByteView key, std::ui
 }
 
 Status KeyValueStore::load_many(std::span<const ByteView> keys) {
-  std::vector<ByteView> misses;
+  std::vector<std::uint64_t> hashes;
+  hashes.reserve(keys.size());
   for (const ByteView key : keys) {
-    if (find(key, hash(key)) == nullptr && may_be_cold(cold_key(key))) {
-      misses.push_back(key);
+    prefetch(hashes.emplace_back(hash(key)));
+  }
+  for (const std::uint64_t key_hash : hashes) {
+    prefetch_entry(key_hash);
+  }
+  std::vector<ByteView> misses;
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    if (find(keys[i], hashes[i]) == nullptr && may_be_cold(cold_key(keys[i]))) {
+      hashes[misses.size()] = hashes[i];
+      misses.push_back(keys[i]);
     }
   }
   if (misses.empty()) {
@@ -192,11 +179,11 @@ Status KeyValueStore::load_many(std::span<const ByteView> keys) {
     return Error(stored.error()).with_context("load from store " + options_.name);
   }
   for (std::size_t i = 0; i < misses.size(); ++i) {
-    const std::uint64_t key_hash = hash(misses[i]);
+    const std::uint64_t key_hash = hashes[i];
     if (find(misses[i], key_hash) != nullptr) {
       continue;  // asked for twice
     }
-    WEIR_TRY(check_room());
+    WEIR_TRY(room_for(0));
     WEIR_TRY(insert_stored(misses[i], key_hash, stored_view((*stored)[i])));
   }
   return {};
@@ -210,7 +197,7 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert(ByteView key, std::uint64_t 
                              options_.name, key.size(), live_entries_));
   }
   if ((live_entries_ + 1) * 8 > (slot_mask_ + 1) * 5) {
-    grow_slots();
+    resize_slots(2 * (slot_mask_ + 1));
   }
   std::uint32_t index = next_index_;
   if (free_.empty()) {
@@ -227,7 +214,7 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert(ByteView key, std::uint64_t 
   entry->committed_size = kNull;
   entry->committed.timestamp = kNoTimestamp;
   entry->open_size = kNone;
-  entry->flags = kLive | kReferenced;
+  entry->flags = kLive;  // only a use in a later commit scope protects it from eviction
   if (may_be_checkpointed()) {
     entry->flags |= kStored;
   }
@@ -235,28 +222,29 @@ Result<KeyValueStore::Entry*> KeyValueStore::insert(ByteView key, std::uint64_t 
   set_key(*entry, key);
   place(entry->tag, index);
   ++live_entries_;
+  ++uses_;
   if (index_->active()) {
     index_->add(entry);
   }
   return entry;
 }
 
-// One by one at first, so that a small store stays small.
+// One by one at first, and under a low limit, so that a small store stays small.
 void KeyValueStore::add_pages() {
-  const std::size_t count = pages_.size() < kPagesAtOnce ? 1 : kPagesAtOnce;
-  pages_.reserve(pages_.size() + count);
+  const bool is_small =
+      pages_.size() < kPagesAtOnce || memory_limit() < 16 * internal::kHugePageBytes;
+  const std::size_t count = is_small ? 1 : kPagesAtOnce;
   const internal::TableArray<Entry>& memory = page_memory_.emplace_back(count * kPageEntries);
   for (std::size_t i = 0; i < count; ++i) {
     pages_.push_back(&memory[i * kPageEntries]);
   }
 }
 
-void KeyValueStore::grow_slots() {
+void KeyValueStore::resize_slots(std::size_t count) {
   const std::size_t old_count = slot_mask_ + 1;
-  const internal::TableArray<Slot> old =
-      std::exchange(slots_, internal::TableArray<Slot>(old_count * 2));
-  slot_mask_ = old_count * 2 - 1;
-  slot_bytes_ = old_count * 2 * sizeof(Slot);
+  const internal::TableArray<Slot> old = std::exchange(slots_, internal::TableArray<Slot>(count));
+  slot_mask_ = count - 1;
+  slot_bytes_ = count * sizeof(Slot);
   for (std::size_t i = 0; i < old_count; ++i) {
     if (old[i].entry != 0) {
       place(old[i].tag, old[i].entry - 1);
@@ -376,52 +364,50 @@ void KeyValueStore::reclaim_deleted() {
   index_->purge();
 }
 
-bool KeyValueStore::evictable(const Entry& entry) const {
-  if ((entry.flags & (kLive | kPending)) != kLive || entry.open_size != kNone ||
-      entry.touched == scope_epoch_ || entry.dirty.load(std::memory_order_acquire) != kClean) {
-    return false;
-  }
-  // Without a checkpoint behind it only the memory of an absent key can go.
-  return options_.mode == StoreMode::kHot || entry.committed_size == kNull;
-}
-
-// CLOCK: what was used since the hand last came by gets a second chance. Not while a checkpoint
-// runs: what it has copied is clean but not in the checkpoint yet.
-void KeyValueStore::evict() {
-  if (job_ != nullptr) {
-    return;
-  }
+// Moves the last entries into the free places and frees the pages behind them.
+// Requires: no checkpoint is running, and nothing outside the store points to an entry.
+void KeyValueStore::compact() {
   const internal::FairMutex::Lock latch(latch_);
-  const std::size_t target = options_.hot_bytes_max - options_.hot_bytes_max / 8;
-  if (retention_ != nullptr) {
-    cold_->forget_before(time_before(observed_time_, options_.schema.retention_ms));
-  }
-  std::size_t evicted = 0;
-  for (std::uint64_t steps = 0; steps < 2ULL * next_index_ && bytes_used() > target; ++steps) {
-    const std::uint32_t index = clock_hand_;
-    clock_hand_ = clock_hand_ + 1 == next_index_ ? 0 : clock_hand_ + 1;
-    Entry& entry = *entry_at(index);
-    if (!evictable(entry)) {
+  resize_slots(std::max(kSlotsMin, std::bit_ceil((live_entries_ * 8 / 5) + 1)));
+  std::uint32_t last = next_index_;
+  for (const std::uint32_t hole : free_) {
+    if (hole >= live_entries_) {
       continue;
     }
-    if ((entry.flags & kReferenced) != 0) {
-      entry.flags &= static_cast<std::uint8_t>(~kReferenced);
-      continue;
+    while ((entry_at(--last)->flags & kLive) == 0) {
     }
-    if (entry.committed_size != kNull) {
-      complete_ = false;
-      const ColdKey cold = cold_key(key(entry));
-      cold_->add(cold.hash, cold.time, options_.hot_bytes_max / 8);
+    Entry& from = *entry_at(last);
+    Entry& to = *entry_at(hole);
+    if ((from.flags & kIndexed) != 0) {
+      key_index_->remove(from);
     }
-    release(index);
-    ++evicted;
+    unplace(from.tag, last);
+    std::memcpy(static_cast<void*>(&to), &from, sizeof(Entry));
+    std::construct_at(&from);
+    place(to.tag, hole);
+    if (key_index_ != nullptr) {
+      key_index_->update(to);
+    }
   }
-  if (evicted > 0) {
-    warm_from_.reset();
-    metrics_.evictions.add(evicted);
-    ++checkpoint_version_;
-    index_->purge();
+  next_index_ = static_cast<std::uint32_t>(live_entries_);
+  clock_hand_ = 0;
+  for (std::size_t page = pages_.size(); page-- > 0 && page * kPageEntries >= next_index_;) {
+    if (pages_[page] == page_memory_.back().data()) {
+      page_memory_.pop_back();
+      pages_.resize(page);
+    }
   }
+  std::vector<std::uint32_t>().swap(free_);
+  for (std::vector<Entry*>* list : {&scope_, &pending_, &dirty_}) {
+    std::vector<Entry*>().swap(*list);
+  }
+  for (std::uint32_t index = 0; index < next_index_; ++index) {
+    if (entry_at(index)->dirty.load(std::memory_order_relaxed) != kClean) {
+      dirty_.push_back(entry_at(index));
+    }
+  }
+  index_->clear();
+  ++checkpoint_version_;  // open scans build the index again
 }
 
 void KeyValueStore::publish_metrics() {

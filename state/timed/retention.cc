@@ -8,6 +8,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::state {
 namespace {
@@ -15,6 +16,8 @@ namespace {
 // A commit scope of this size asks for a commit once about half of its rows are obsolete.
 constexpr std::size_t kLargeScopeRows = 1U << 16U;
 constexpr std::size_t kVersionsPerPassMin = 4096;
+// A pass deletes this many rows however little memory the budget leaves.
+constexpr std::size_t kExpiredRowsMin = 512;
 
 Timestamp row_time(const KeyValueStore::Entry* entry) {
   return TimedStore::load_time(KeyValueStore::key(*entry).data());
@@ -94,6 +97,7 @@ void Retention::on_clear() {
   store_.observed_time_ = kEarliestTime;
   on_promote();
   sequence_ = {};
+  is_behind_ = false;
   expired_before_ = kEarliestTime;
   resume_at_.clear();
 }
@@ -113,13 +117,25 @@ Status Retention::before_changelog() {
   writes_since_pass_ += store_.scope_.size();
   prune_scope(before);
   // A pass reads the whole table, so it waits until enough time or enough writes have passed.
-  const bool is_due = time_before(before, schema_.retention_ms / 4) > expired_before_ ||
+  const bool is_due = is_behind_ ||
+                      time_before(before, schema_.retention_ms / 4) > expired_before_ ||
                       (before > expired_before_ && writes_since_pass_ >= store_.next_index_ / 4);
   if (!is_due) {
     return {};
   }
   expire_resident(before);
   return expire_stored(before);
+}
+
+bool Retention::is_out_of_memory(std::size_t rows_visited) {
+  const auto is_overdrawn = [&] {
+    return store_.resident_bytes() > store_.allowance_ + (store_.allowance_ / 8);
+  };
+  if (store_.resident_bytes() > store_.renew_at_ && rows_visited % kExpiredRowsMin == 0) {
+    store_.renew_lease();
+  }
+  is_behind_ = rows_visited >= kExpiredRowsMin && is_overdrawn();
+  return is_behind_;
 }
 
 void Retention::erase(Entry& entry) {
@@ -161,10 +177,14 @@ void Retention::expire_resident(Timestamp before) {
 
 Status Retention::expire_stored(Timestamp before) {
   const std::string end = row_keys_in({.from = before}).from;
+  if (std::exchange(is_behind_, false) && store_.options().mode == StoreMode::kHot) {
+    store_.finish_checkpoint();
+    store_.evict(4);
+  }
   if (store_.may_be_checkpointed()) {
     WEIR_TRY_ASSIGN(const auto rows, store_.checkpoints_->scan(resume_at_, end));
-    for (; rows->valid(); rows->next()) {
-      if (store_.bytes_used() > store_.refuse_above()) {
+    for (std::size_t visited = 0; rows->valid(); rows->next(), ++visited) {
+      if (is_out_of_memory(visited) || store_.bytes_used() > store_.refuse_above()) {
         resume_at_ = rows->key();
         return {};
       }
@@ -187,12 +207,15 @@ Status Retention::expire_stored(Timestamp before) {
 Status Retention::expire_versions(std::size_t writes) {
   const std::string end =
       row_keys_in({.from = time_before(committed_time(), schema_.retention_ms)}).from;
+  is_behind_ = false;
   if (end <= resume_at_) {
     return {};
   }
   WEIR_TRY_ASSIGN(const auto rows, store_.scan(resume_at_, end));
-  for (std::size_t left = std::max(kVersionsPerPassMin, 4 * writes); rows->valid() && left > 0;
-       rows->next(), --left) {
+  const std::size_t visited_max = std::max(kVersionsPerPassMin, 4 * writes);
+  for (std::size_t visited = 0;
+       rows->valid() && visited < visited_max && !is_out_of_memory(visited);
+       rows->next(), ++visited) {
     const TimedRow row = parse_row_key(schema_.kind, rows->key());
     const Timestamp until =
         has_version_flag(rows->value(), kPresentVersion) ? row.time - 1 : row.time;

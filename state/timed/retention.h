@@ -26,6 +26,8 @@ class Retention {
   explicit Retention(KeyValueStore& store) : store_(store), schema_(store.options().schema) {}
 
   Timestamp committed_time() const { return committed_time_.load(std::memory_order_relaxed); }
+  // Whether the last expiry pass stopped at the store's allowance.
+  bool is_behind() const { return is_behind_; }
   Sequence& sequence() { return sequence_; }
   void retain_from(Timestamp time) { retained_from_ = time; }
   // As in Kafka's persistent stores, a null duplicate neither advances the time nor is rejected.
@@ -49,6 +51,7 @@ class Retention {
  private:
   // Rows before this time can be deleted.
   Timestamp horizon() const;
+  bool is_out_of_memory(std::size_t rows_visited);
   void erase(Entry& entry);
   void prune_scope(Timestamp before);
   void expire_resident(Timestamp before);
@@ -66,6 +69,7 @@ class Retention {
   std::string resume_at_;                     // the row key at which the next ordered pass starts
   std::size_t writes_since_pass_ = 0;
   std::size_t scope_deletes_ = 0;
+  bool is_behind_ = false;
   std::set<std::string> out_of_order_keys_;
 };
 

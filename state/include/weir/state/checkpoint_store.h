@@ -35,6 +35,12 @@ struct StoreChange {
   NullableBytes value;  ///< The new value; null deletes the key.
 };
 
+/// Where a store may create a temporary file.
+struct ScratchPlace {
+  FileSystem* files = nullptr;  ///< The file system, which outlives the checkpoint store.
+  std::string path;             ///< A path that nothing else uses.
+};
+
 /// An ordered scan of the checkpoint of one store partition.
 ///
 /// The RocksDB implementation reads rows in blocks and holds no resources in between, so an open
@@ -100,6 +106,9 @@ class CheckpointStore {
   virtual Status clear() = 0;
   /// Returns an estimate of the number of keys; 0 if nothing is stored.
   virtual std::uint64_t estimated_keys() = 0;
+  /// Returns a place for a copy of the rows that are evicted from memory, which makes reading them
+  /// cheaper. By default there is none.
+  virtual std::optional<ScratchPlace> scratch_place() { return std::nullopt; }
 };
 
 /// The checkpoints of all store partitions of one application instance.
@@ -129,7 +138,9 @@ struct CheckpointDatabaseOptions {
   /// Opens the database for reading while its owner may be running. The reader sees the last
   /// complete checkpoint, which is retained while the database is open.
   bool read_only = false;
-  std::size_t block_cache_bytes = 32U << 20U;  ///< The size of RocksDB's block cache.
+  /// The size of a block cache for this database alone. With 0, it shares one cache with the other
+  /// databases of the process, whose size follows the MemoryBudget.
+  std::size_t block_cache_bytes = 0;
 };
 /// Opens a RocksDB database in the directory `path`. `files` must outlive it.
 ///

@@ -12,6 +12,7 @@
 #include <weir/state/table_memory.h>
 #include <weir/state/timed_row.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <cstring>
@@ -41,11 +42,13 @@ enum class StoreMode {
 struct StoreOptions {
   std::string name;                  ///< The name of the store.
   StoreMode mode = StoreMode::kHot;  ///< Where the data is kept.
-  /// `weir.store.hot.max.bytes`: the memory limit of one store partition.
+  /// `weir.store.hot.max.bytes`: the memory limit of one store partition, within the MemoryBudget.
   std::size_t hot_bytes_max = 1ULL << 30;
   StoreSchema schema = {};  ///< How rows are identified and expired.
   /// If false, expired rows are kept but hidden from reads, and expiry adds no changelog records.
   bool deletes_expired_rows = true;
+  /// If false, the store counts toward the MemoryBudget, but evicts rows only at `hot_bytes_max`.
+  bool yields_memory = true;
 };
 
 /// A borrowed value with its timestamp.
@@ -68,9 +71,11 @@ class AttemptScope;
 class CheckpointJob;
 class ColdRows;
 class KeyIndex;
+class MemoryLease;
 class OrderedIndex;
 class Retention;
 class RowCodec;
+class SpilledCheckpoint;
 
 /// One partition of a store that maps byte keys to byte values with timestamps.
 ///
@@ -93,11 +98,12 @@ class RowCodec;
 /// WEIR_TRY(store.put(entry, value, timestamp));
 /// @endcode
 ///
-/// Bounds: Above `StoreOptions::hot_bytes_max`, `kHot` evicts entries that are checkpointed. If
-/// there are too few of those, `needs_early_commit()` returns true and `promote()` forces a
-/// checkpoint. At twice the limit plus 1 MiB (in `kMemory`, at the limit), `find_or_load()` rejects
-/// new keys with `kNoSpace`. In addition, a running checkpoint holds a copy of the values that it
-/// writes.
+/// Bounds: The stores of a process share its MemoryBudget according to their activity. Above its
+/// allowance or `StoreOptions::hot_bytes_max`, `kHot` evicts entries that are checkpointed. If there
+/// are too few of those, `needs_early_commit()` returns true and `promote()` forces a checkpoint. At
+/// twice `hot_bytes_max` plus 1 MiB (in `kMemory`, at that limit), `find_or_load()` rejects new keys
+/// with `kNoSpace`. A running checkpoint holds a copy of the values that it writes, for which the
+/// budget leaves room.
 ///
 /// Ownership: The checkpoint store, the executor and the clock must outlive the store. The
 /// destructor waits for a running checkpoint but starts none, so for the data it is equivalent to a
@@ -151,6 +157,11 @@ class KeyValueStore {
   /// Changes the memory limit. It applies to the next write, and the next `promote()` evicts any
   /// excess.
   void set_hot_bytes_max(std::size_t bytes) { options_.hot_bytes_max = bytes; }
+  /// Returns the smaller of `hot_bytes_max` and the store's present allowance from the budget.
+  std::size_t memory_limit() const { return std::min(options_.hot_bytes_max, allowance_); }
+  /// Returns memory that the budget has assigned to other stores, unless the commit scope has used
+  /// any key. `poll_checkpoint()` calls it.
+  void yield_memory();
 
   /// Returns the hash of a key, for the functions that take one.
   static std::uint64_t hash(ByteView key);
@@ -259,7 +270,8 @@ class KeyValueStore {
   std::size_t dirty_bytes() const { return dirty_bytes_ + frozen_bytes_ + scope_bytes_; }
   /// Returns the memory that the store uses, in bytes.
   std::size_t bytes_used() const {
-    return live_entries_ * sizeof(Entry) + slot_bytes_ + heap_bytes_ + key_index_bytes_;
+    return live_entries_ * sizeof(Entry) + slot_bytes_ + heap_bytes_ + key_index_bytes_ +
+           spill_bytes_;
   }
   /// Returns the number of entries in memory.
   std::size_t entries() const { return live_entries_; }
@@ -389,11 +401,8 @@ class KeyValueStore {
   ColdKey cold_key(ByteView key) const;
   // Whether the checkpoint may hold a row that is not resident, with this hash, from this time on.
   bool may_be_cold(ColdKey key) const;
-  std::size_t refuse_above() const;
-  Status check_room();
-  Error no_space() const;
   void add_pages();
-  void grow_slots();
+  void resize_slots(std::size_t count);
   void place(std::uint32_t tag, std::uint32_t index);
   void unplace(std::uint32_t tag, std::uint32_t index);
   void free_heap(Entry& entry);
@@ -401,9 +410,22 @@ class KeyValueStore {
   void release_entry(const Entry& entry);
   void release_all();
   void reclaim_deleted();
-  void evict();
-  bool evictable(const Entry& entry) const;
   void publish_metrics();
+  void compact();
+
+  // eviction.cc
+  // bytes_used(), with the lists and filters that only the budget counts.
+  std::size_t resident_bytes() const;
+  // Whether the store would exceed `eighths` of one of its limits with `more` bytes.
+  bool is_above(std::size_t eighths, std::size_t more = 0) const;
+  std::size_t refuse_above() const;
+  Error no_space() const;
+  void renew_lease();
+  void limit_spill();
+  Status room_for(std::size_t bytes);
+  bool evictable(const Entry& entry) const;
+  void evict(std::size_t eighths = 7);
+  void relieve();
 
   // entry.cc
   void set_key(Entry& entry, ByteView key);
@@ -411,7 +433,6 @@ class KeyValueStore {
   void free_value(Entry::Value& slot, std::uint8_t& size);
   void join_scope(Entry* entry);
   Status put_slow(Entry* entry, NullableBytes value, Timestamp timestamp);
-  Status room_for(std::size_t bytes);
   void write_open(Entry* entry, NullableBytes value, Timestamp timestamp);
   static std::size_t heap_footprint(const Entry::Value& value, std::uint8_t size);
   static std::size_t key_footprint(const Entry& entry);
@@ -427,7 +448,6 @@ class KeyValueStore {
   void promote_entry(Entry& entry);
   void close_scope();
   void release_deleted(const std::vector<Entry*>& entries);
-  void relieve();
   void renumber_pending();
   void forget_pending();
 
@@ -476,6 +496,15 @@ class KeyValueStore {
   std::uint32_t clock_hand_ = 0;
   std::optional<std::string> warm_from_;  // the next key to load; nullopt: not warming
 
+  // The store's part of the memory budget.
+  std::unique_ptr<MemoryLease> lease_;
+  std::size_t allowance_ = 0;
+  std::size_t renew_at_ = 0;
+  mutable std::uint64_t uses_ = 0;  // of a key, counted once in each commit scope
+  std::uint64_t uses_before_scope_ = 0;
+  std::atomic<std::uint64_t> queries_{0};
+  std::size_t spill_bytes_ = 0;
+
   // The commit scope.
   std::vector<Entry*> scope_;  // in order of first change
   std::size_t scope_bytes_ = 0;
@@ -516,6 +545,8 @@ class KeyValueStore {
   std::unique_ptr<KeyIndex> key_index_;  // null if the windows are aligned
   std::size_t key_index_bytes_ = 0;
   std::unique_ptr<CheckpointStore> indexed_checkpoints_;
+
+  std::unique_ptr<SpilledCheckpoint> spilled_checkpoints_;  // null without a scratch place
 
   StoreMetrics metrics_;
 };
@@ -682,6 +713,7 @@ inline void KeyValueStore::touch(Entry& entry) const {
   if (entry.touched != scope_epoch_) {
     entry.touched = scope_epoch_;
     entry.flags |= kReferenced;
+    ++uses_;
   }
 }
 

@@ -1,0 +1,63 @@
+#pragma once
+
+#include "state/spill/spill_index.h"
+
+#include <weir/state/checkpoint_store.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+namespace weir::state {
+
+// A lossy map of rows in a scratch file, in which a lookup is one small read (docs/adr/0043).
+//
+// The file is a ring that is never synced and has no name, so it ends with the process. A row that
+// cannot be written or read back intact is simply absent; get() never returns an outdated value.
+//
+// Threading: one thread at a time.
+// Bounds:    memory as set; on disk three times the size of the rows in the index, at most 32 GiB,
+//            and nothing while less than a tenth of the disk is free.
+class SpillFile {
+ public:
+  explicit SpillFile(ScratchPlace place) : place_(std::move(place)) {}
+
+  void set_bytes_max(std::size_t bytes);
+  // The memory in use.
+  std::size_t bytes() const { return index_.bytes() + buffer_.size() + read_.size(); }
+
+  // `hash` is KeyValueStore::hash() of the key.
+  void prefetch(std::uint64_t hash) const { index_.prefetch(tag_of(hash)); }
+  // The result is valid until the next call.
+  NullableBytes get(ByteView key, std::uint64_t hash);
+  // A null value removes the row.
+  void put(ByteView key, std::uint64_t hash, NullableBytes value);
+  // Removes all rows, and frees the memory and the disk space.
+  void clear();
+
+ private:
+  static std::uint32_t tag_of(std::uint64_t hash) {
+    return static_cast<std::uint32_t>(hash >> 32U);
+  }
+  bool has_disk_space(std::size_t bytes);
+  Status make_room(std::size_t bytes);
+  Status flush();
+  ByteView read(std::uint64_t offset, std::size_t size);
+
+  const ScratchPlace place_;
+  SpillIndex index_;
+  std::shared_ptr<File> file_;  // null until the first write
+  std::string buffer_;          // the bytes before head_ that are not written yet
+  std::size_t buffer_max_ = 0;
+  std::string read_;
+  std::uint64_t head_ = 0;  // the offset of the next row
+  std::uint64_t end_ = 0;   // the highest that head_ has been
+  bool is_odd_lap_ = false;
+  double row_bytes_ = 0;             // a moving average
+  std::size_t unchecked_bytes_ = 0;  // how much may be offered before the disk is checked again
+  bool is_disk_usable_ = true;
+  bool has_warned_ = false;
+};
+
+}  // namespace weir::state
