@@ -126,7 +126,9 @@ std::int64_t expected_sum(Operator op, const Load& load, const std::vector<Times
   return sum;
 }
 
-Status verify(Run& run, Backend& log, Operator op, const Load& load, const Sample& sample) {
+// Returns the number of results.
+Result<std::uint64_t> verify(Run& run, Backend& log, Operator op, const Load& load,
+                             const Sample& sample) {
   WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets({"out", PartitionId(0)}));
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSource> source, open_source(log, "out"));
   const auto results = static_cast<std::uint64_t>(offsets.high_watermark.value());
@@ -147,7 +149,7 @@ Status verify(Run& run, Backend& log, Operator op, const Load& load, const Sampl
   for (const auto& [key, times] : sample) {
     WEIR_TRY(expect(sums[key] == expected_sum(op, load, times), "wrong counts for key " + key));
   }
-  return {};
+  return results;
 }
 
 // Returns the highest memory use of the stores.
@@ -163,7 +165,8 @@ Result<std::uint64_t> run_to_end(App& app) {
   return peak;
 }
 
-Status count_windows(Run& run, Operator op, const Load& load) {
+// Returns the CPU time per result.
+Result<double> count_windows(Run& run, Operator op, const Load& load) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
   WEIR_TRY_ASSIGN(const Sample sample, send_input(*log, load, run.items()));
   WEIR_TRY(make_topic(log->admin(), "out", "fsync"));
@@ -178,8 +181,19 @@ Status count_windows(Run& run, Operator op, const Load& load) {
   WEIR_TRY(app.stop(std::chrono::seconds(60)));
   run.stop();
   run.note("store_memory", static_cast<double>(peak) / 1e6, "MB");
-  WEIR_TRY(verify(run, *log, op, load, sample));
-  return log->close();
+  WEIR_TRY_ASSIGN(const std::uint64_t results, verify(run, *log, op, load, sample));
+  WEIR_TRY(log->close());
+  return run.cpu_ns() / static_cast<double>(results);
+}
+
+// A record has a result in each of its ten hopping windows, so the costs of a record say little.
+Status compare_per_result(Run& run, const Load& load) {
+  Run tumbling(run.items(), run.folder() + "/tumbling", run.counting());
+  WEIR_TRY_ASSIGN(const double hopping_ns, count_windows(run, Operator::kHoppingOnClose, load));
+  WEIR_TRY_ASSIGN(const double tumbling_ns,
+                  count_windows(tumbling, Operator::kTumblingOnClose, load));
+  run.note("cpu_per_result", hopping_ns, "ns/result", Run::Against{tumbling_ns, "tumbling"});
+  return {};
 }
 
 Case make_case(const std::string& name, const Load& load, std::uint64_t records, Operator op,
@@ -190,9 +204,9 @@ Case make_case(const std::string& name, const Load& load, std::uint64_t records,
   one.items = records;
   one.rounds = 3;
   one.show_rss = true;
-  one.contenders = {{"weir", [=](Run& run) { return count_windows(run, op, load); }},
+  one.contenders = {{"weir", [=](Run& run) { return count_windows(run, op, load).status(); }},
                     {baseline == Operator::kUnwindowed ? "unwindowed" : "tumbling",
-                     [=](Run& run) { return count_windows(run, baseline, load); }}};
+                     [=](Run& run) { return count_windows(run, baseline, load).status(); }}};
   return one;
 }
 
@@ -215,6 +229,9 @@ std::vector<Case> all_cases() {
       make_case("memory.2000-windows", kSparse, 20'000'000, kTumbling, kUnwindowed),
   };
   cases.front().budget_ns = 100;
+  Case& per_result = cases.emplace_back(
+      make_case("hopping-per-result.1M", kMany, 500'000, kHoppingOnClose, kTumblingOnClose));
+  per_result.contenders = {{"weir", [=](Run& run) { return compare_per_result(run, kMany); }}};
   return cases;
 }
 
