@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstring>
 #include <iterator>
+#include <vector>
 
 namespace weir::state {
 namespace {
@@ -18,6 +19,7 @@ constexpr std::size_t kIndexBytesPerKey = 120;
 
 constexpr std::size_t kFetchRowsMax = 1024;
 constexpr std::size_t kFetchBytesMax = 256U << 10U;
+constexpr std::size_t kRowsReadTogether = 16;
 
 }  // namespace
 
@@ -120,7 +122,17 @@ class KeyIndex::Page {
 
   // Adds the rows that are only in the checkpoint, up to `end` if it is not null.
   Status add_stored_before(const Position* end) {
-    for (; stored_->valid() && !is_full(); stored_->next()) {
+    do {
+      find_stored_before(end);
+      WEIR_TRY(add_found());
+    } while (!found_.empty() && !is_full());
+    return stored_->status();
+  }
+
+  void find_stored_before(const Position* end) {
+    found_.clear();
+    const std::size_t wanted = is_full() ? 0 : std::min(limit_ - rows_, kRowsReadTogether);
+    for (; stored_->valid() && found_.size() < wanted; stored_->next()) {
       std::string row_key(
           stored_->key().substr(stored_->key().size() - row_prefix_size(index_.kind_)));
       row_key += key();
@@ -129,22 +141,29 @@ class KeyIndex::Page {
         break;
       }
       if (store_.lookup(row_key, KeyValueStore::hash(row_key)) == nullptr) {
-        WEIR_TRY(add_stored(position, row_key));
+        found_.push_back(std::move(row_key));
       }
     }
-    return stored_->status();
   }
 
-  Status add_stored(const Position& position, ByteView row_key) {
-    WEIR_TRY_ASSIGN(const std::optional<std::string> row, store_.checkpoints_->get(row_key));
-    if (!row.has_value()) {
-      return {};  // a direct store has just committed its deletion
+  Status add_found() {
+    if (found_.empty()) {
+      return {};
     }
-    if (row->size() < sizeof(Timestamp)) {
-      return store_.short_value(row->size());
+    WEIR_TRY_ASSIGN(
+        const std::vector<std::optional<std::string>> rows,
+        store_.checkpoints_->get_many(std::vector<ByteView>(found_.begin(), found_.end())));
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      const std::optional<std::string>& row = rows[i];
+      if (!row.has_value()) {
+        continue;  // a direct store has just committed its deletion
+      }
+      if (row->size() < sizeof(Timestamp)) {
+        return store_.short_value(row->size());
+      }
+      add(index_.position_of(parse_row_key(index_.kind_, found_[i])),
+          ValueView{ByteView(*row).substr(sizeof(Timestamp)), load_be<Timestamp>(row->data())});
     }
-    add(position,
-        ValueView{ByteView(*row).substr(sizeof(Timestamp)), load_be<Timestamp>(row->data())});
     return {};
   }
 
@@ -160,6 +179,7 @@ class KeyIndex::Page {
   std::size_t limit_;
   std::size_t rows_ = 0;
   std::unique_ptr<CheckpointIterator> stored_;
+  std::vector<std::string> found_;  // row keys whose values are read next
 };
 
 KeyIndex::Position KeyIndex::position_of(const TimedRow& row) const {
