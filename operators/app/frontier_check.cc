@@ -99,15 +99,15 @@ FrontierCheck::Outcome FrontierCheck::lowest_of(const Stage& stage, const Commit
   Outcome lowest{target_};
   for (std::size_t i = 0; i < commits.size(); ++i) {
     const std::int64_t unread = unread_offsets(stage.ranges[i], commits[i]);
-    if (unread == 0 && !stage.inputs.releases) {
-      continue;
-    }
     const InputProgress progress =
         commits[i] == nullptr ? InputProgress() : progress_of(*commits[i]);
     Stamp next = stage.inputs.is_lanes && stage.inputs.holds ? stage.lanes_next : progress.next;
     next = unread == 0 ? kStampMax : next;
     if (stage.inputs.releases && progress.release != INT64_MAX) {
       next = std::min(next, Stamp{progress.release, 0});
+    }
+    if (progress.has_paused_release) {
+      next = std::min(next, std::max(progress.last, Stamp()));
     }
     if (next < lowest.frontier) {
       lowest = {next, TaskWait{stage.inputs.partitions[i], unread,

@@ -127,7 +127,9 @@ Result<std::vector<OrderBoard::Times>> OrderBoard::read_times(
         const InputProgress progress = progress_of(committed);
         times.seen = std::max(times.seen, progress.seen);
         times.processed = std::max(times.processed, progress.last.time);
-        times.release = releases ? std::min(times.release, progress.release) : times.release;
+        const Timestamp release =
+            progress.has_paused_release ? progress.last.time : progress.release;
+        times.release = releases ? std::min(times.release, release) : times.release;
       }
     }
   }

@@ -455,7 +455,9 @@ void TaskInputs::committed() {
     }
     input.committed = input.position();
     input.committed_progress = input.progress();
-    published.emplace_back(input.partition, input.committed);
+    if (!input.task->times().has_paused()) {  // otherwise results of these records are missing
+      published.emplace_back(input.partition, input.committed);
+    }
     if (input.committed < input.end_at_start) {
       input.task->set_catching_up(true);
     }

@@ -342,13 +342,6 @@ Status Worker::release_early() {
 }
 
 Status Worker::process(Duration timeout) {
-  if (std::ranges::any_of(tasks_.tasks(), &Task::has_overgrown_store)) {
-    WEIR_INFO("reopening stores to free the memory of a large release thread={}", index_);
-    WEIR_TRY(commit_last());
-    WEIR_TRY(tasks_.checkpoint(MonotonicTime::max()));
-    close_tasks();
-    return {};
-  }
   WEIR_TRY(inputs_.poll(poll_timeout(timeout)));
   WEIR_TRY(order_.check());
   const MonotonicTime began = core_.now();
@@ -372,7 +365,20 @@ Status Worker::process(Duration timeout) {
   return tasks_.maintain(std::min(Duration(now - began), pacer_.until_due(core_.now())));
 }
 
+// Every caller relies on a commit that leaves nothing half released.
 Status Worker::commit() {
+  WEIR_TRY(commit_piece());
+  while (std::ranges::any_of(tasks_.tasks(), &Task::continues_release)) {
+    busy_since_ = core_.environment().clock.now();
+    for (Task* task : tasks_.tasks()) {
+      WEIR_TRY(task->continues_release() ? task->continue_release() : Status());
+    }
+    WEIR_TRY(commit_piece());
+  }
+  return {};
+}
+
+Status Worker::commit_piece() {
   WEIR_TRY(tasks_.flush_results());
   // The group fences only a transaction that has offsets, so a punctuator's needs one too.
   const bool writes =

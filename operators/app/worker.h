@@ -53,6 +53,7 @@ class Worker final : public Runner {
   bool blocks_others() const;
   Status release_early();
   Status commit();
+  Status commit_piece();
   Status commit_last();
   Error explain_fence(Error error) const;
   void handle(Error error);

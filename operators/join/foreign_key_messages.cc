@@ -1,6 +1,6 @@
 #include "operators/join/foreign_key_messages.h"
 
-#include "operators/join/join_bytes.h"
+#include "operators/task/byte_fields.h"
 
 #include <algorithm>
 #include <bit>
@@ -39,7 +39,7 @@ void append_hash(const std::optional<RowHash>& hash, std::string& out) {
   }
 }
 
-std::optional<RowHash> read_hash(unsigned first_byte, unsigned version, JoinFieldReader& fields) {
+std::optional<RowHash> read_hash(unsigned first_byte, unsigned version, ByteFieldReader& fields) {
   fields.require((first_byte & ~kNoHashBit) == version);
   if ((first_byte & kNoHashBit) != 0) {
     return std::nullopt;
@@ -86,7 +86,7 @@ void append_subscription(const ForeignKeySubscription& subscription, std::string
 }
 
 Result<ForeignKeySubscription> parse_subscription(ByteView bytes) {
-  JoinFieldReader fields(bytes);
+  ByteFieldReader fields(bytes);
   const unsigned first_byte = fields.number<std::uint8_t>();
   const ForeignKeySubscription subscription{
       static_cast<SubscriptionAction>(fields.number<std::uint8_t>()),
@@ -104,7 +104,7 @@ void append_response(const ForeignKeyResponse& response, std::string& out) {
 }
 
 Result<ForeignKeyResponse> parse_response(ByteView bytes) {
-  JoinFieldReader fields(bytes);
+  ByteFieldReader fields(bytes);
   ForeignKeyResponse response{read_hash(fields.number<std::uint8_t>(), kResponseVersion, fields)};
   if (const ByteView value = fields.all_but(0); !value.empty()) {
     response.foreign_value = value;

@@ -2,7 +2,7 @@
 
 #include "operators/commit/guarantee.h"
 #include "operators/commit/state_directory.h"
-#include "operators/join/join_bytes.h"
+#include "operators/task/byte_fields.h"
 
 #include <weir/runtime/logger.h>
 #include <weir/state/checkpoint_validity.h>
@@ -70,7 +70,7 @@ Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
   if (!position.has_value() || !offsets.has_value() || !store_->position().has_value()) {
     return false;
   }
-  JoinFieldReader fields(*offsets);
+  ByteFieldReader fields(*offsets);
   const auto count = fields.number<std::int32_t>();
   fields.require(count <= partitions &&
                  fields.with_length().view_or_empty() == table_.store.layout.key &&

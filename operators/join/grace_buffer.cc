@@ -1,8 +1,9 @@
 #include "operators/join/grace_buffer.h"
 
-#include "operators/join/join_bytes.h"
+#include "operators/task/byte_fields.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -20,7 +21,7 @@ struct BufferedKey {
 };
 
 Result<BufferedKey> parse_buffered_key(ByteView bytes) {
-  JoinFieldReader fields(bytes);
+  ByteFieldReader fields(bytes);
   fields.bytes(1);
   const BufferedKey key{fields.number<Timestamp>(), fields.all_but(sizeof(std::int32_t))};
   WEIR_TRY(fields.status(kBufferedRecord));
@@ -45,7 +46,7 @@ void write_buffered_value(ByteView value, const RecordContext& context, std::str
 }
 
 Status visit_buffered(ByteView key, ByteView bytes, const GraceBuffer::Visitor& visit) {
-  JoinFieldReader fields(bytes);
+  ByteFieldReader fields(bytes);
   RecordContext context;
   context.timestamp = fields.number<Timestamp>();
   context.offset = Offset(fields.number<std::int64_t>());
@@ -80,16 +81,24 @@ Status GraceBuffer::add(ByteView key, ByteView value, const RecordContext& conte
   return store_.put(entry, ByteView(value_), context.timestamp);
 }
 
-Status GraceBuffer::release(Timestamp until, const Visitor& visit) {
+Status GraceBuffer::release(Timestamp until, const std::function<bool()>& pauses,
+                            const Visitor& visit) {
   if (earliest_ > until) {
     return {};
   }
   write_time_prefix(earliest_, key_);
+  if (!resume_at_.empty()) {
+    key_ = std::exchange(resume_at_, {});
+  }
   WEIR_TRY_ASSIGN(const auto rows, store_.scan(key_, std::nullopt));
   for (; rows->valid(); rows->next()) {
     WEIR_TRY_ASSIGN(const BufferedKey row, parse_buffered_key(rows->key()));
     earliest_ = row.timestamp;
     if (row.timestamp > until) {
+      return {};
+    }
+    if (pauses()) {
+      resume_at_ = rows->key();
       return {};
     }
     WEIR_TRY(store_.put(rows->key(), {}, row.timestamp));

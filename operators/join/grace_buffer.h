@@ -19,8 +19,9 @@ class GraceBuffer {
       : store_(store), arrivals_(arrivals) {}
 
   Status add(ByteView key, ByteView value, const RecordContext& context);
-  // Removes and visits the records with timestamps up to and including `until`.
-  Status release(Timestamp until, const Visitor& visit);
+  // Removes and visits the records with timestamps up to and including `until`. It stops if
+  // `pauses` returns true; no record up to `until` may be added before the next call.
+  Status release(Timestamp until, const std::function<bool()>& pauses, const Visitor& visit);
   // kNoTimestamp if the buffer is empty.
   Result<Timestamp> latest_timestamp();
   Result<Timestamp> first_timestamp();
@@ -31,6 +32,7 @@ class GraceBuffer {
   state::KeyValueStore& store_;
   std::int64_t& arrivals_;
   Timestamp earliest_ = 0;  // no record is older; scans start here to skip deleted rows
+  std::string resume_at_;   // the next row of a paused release
   std::string key_;
   std::string value_;
 };

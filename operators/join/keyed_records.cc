@@ -1,6 +1,6 @@
 #include "operators/join/keyed_records.h"
 
-#include "operators/join/join_bytes.h"
+#include "operators/task/byte_fields.h"
 
 #include <fmt/core.h>
 
@@ -15,7 +15,7 @@ Status KeyedRecords::select(ByteView key) {
   if (!found.has_value()) {
     return {};
   }
-  JoinFieldReader fields(found->value);
+  ByteFieldReader fields(found->value);
   for (Queue& queue : queues_) {
     queue.first = fields.number<std::uint32_t>();
     queue.size = fields.number<std::uint32_t>();

@@ -1,7 +1,7 @@
 #include "operators/join/stream_join.h"
 
 #include "operators/join/unmatched_records.h"
-#include "operators/task/store_bounds.h"
+#include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/processor_host.h>
 #include <weir/state/timed_store.h>
@@ -133,6 +133,10 @@ class TwoStreamJoin final : public WindowedJoin {
           wiring.store(spec.unmatched_store).store(),
           std::array{spec.reach_ms[0] + spec.grace_ms, spec.reach_ms[1] + spec.grace_ms});
       committed_trigger_ = &wiring.operator_time(spec.unmatched_store + "#");
+      release_ = &release_pauses_of(wiring).declare(
+          slot, spec.unmatched_store, [this](ByteView cursor, Flow& cause) {
+            run(cause, [&] { return release_unmatched(cursor, cause); });
+          });
     }
   }
 
@@ -151,9 +155,11 @@ class TwoStreamJoin final : public WindowedJoin {
   }
 
   void advance_time(Timestamp time, Flow& flow) override {
+    finish_release();
     time_ = std::max(time_, time);
     if (unmatched_.has_value()) {
-      run(flow, [&] { return release_unmatched(std::nullopt, flow); });
+      unmatched_->begin_release(time_);
+      run(flow, [&] { return release_unmatched(kByTime, flow); });
     }
   }
 
@@ -166,7 +172,18 @@ class TwoStreamJoin final : public WindowedJoin {
   }
 
  private:
+  // What caused a release. This is its cursor, because the released rows are deleted.
+  static constexpr ByteView kByRecord = "record";
+  static constexpr ByteView kByTime = "time";
+
+  void finish_release() {
+    if (release_ != nullptr) {
+      release_->finish();
+    }
+  }
+
   Status join(const Arrival& record, const Flow& flow) override {
+    finish_release();
     const Timestamp timestamp = flow.record.timestamp;
     const JoinKind kind = spec_.output.kind;
     const bool is_outer =
@@ -180,10 +197,12 @@ class TwoStreamJoin final : public WindowedJoin {
       return is_outer ? keep_or_emit(record, flow) : drop(DropReason::kNullKey, flow);
     }
     if (timestamp == time_ && starts_release(record.side)) {
-      WEIR_TRY(release_unmatched(timestamp, flow));
+      unmatched_->begin_release(time_);
+      WEIR_TRY(release_unmatched(kByRecord, flow));
     }
     bool is_matched = false;
     WEIR_TRY(join_partners(record, flow, [&](Timestamp partner) {
+      finish_release();
       is_matched = true;
       const UnmatchedKey key{partner, other_side(record.side), record.key.bytes};
       return unmatched_.has_value() ? unmatched_->remove(key, timestamp) : Status();
@@ -198,6 +217,7 @@ class TwoStreamJoin final : public WindowedJoin {
       return unmatched_->add({timestamp, record.side, record.key.bytes},
                              values_[record.side]->write(record.value));
     }
+    finish_release();
     emit(record, nullptr, timestamp, flow);
     return {};
   }
@@ -216,9 +236,12 @@ class TwoStreamJoin final : public WindowedJoin {
     return true;
   }
 
-  Status release_unmatched(std::optional<Timestamp> deleted_at, const Flow& cause) {
+  Status release_unmatched(ByteView cursor, const Flow& cause) {
+    release_->begin();
     return unmatched_->release(
-        time_, deleted_at, [&](const UnmatchedKey& row, ByteView bytes) -> Status {
+        time_, cursor == kByRecord ? std::optional(cause.record.timestamp) : std::nullopt,
+        [&] { return release_->should_pause() && release_->pause(cause, cursor); },
+        [&](const UnmatchedKey& row, ByteView bytes) -> Status {
           bounds_.make_room();
           WEIR_TRY_ASSIGN(const void* key, key_->read(row.key));
           WEIR_TRY_ASSIGN(const void* value, values_[row.side]->read(bytes));
@@ -235,6 +258,7 @@ class TwoStreamJoin final : public WindowedJoin {
   StoreBounds& bounds_;
   std::optional<UnmatchedRecords> unmatched_;
   Timestamp* committed_trigger_ = nullptr;  // with unmatched_
+  Release* release_ = nullptr;              // with unmatched_
   Timestamp next_release_ = 0;              // wall-clock time
 };
 

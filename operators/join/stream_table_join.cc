@@ -1,8 +1,8 @@
 #include "operators/join/grace_buffer.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/table_reader.h"
+#include "operators/task/release_pauses.h"
 #include "operators/task/row_loader.h"
-#include "operators/task/store_bounds.h"
 #include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/processor_host.h>
@@ -64,6 +64,9 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     return join(key, value, flow);
   }
 
+  // Called before a record is joined at once.
+  virtual void finish_release() {}
+
   Status join(const JoinKey& key, const void* value, Flow& flow) {
     WEIR_TRY_ASSIGN(const TableRow row, table_->get(key, flow.record.timestamp, flow));
     if (row.value == nullptr) {
@@ -89,6 +92,7 @@ class StreamTableJoin : public JoinOperator, private RawReceiver {
     if (kind_ == JoinKind::kInner) {
       return drop(DropReason::kNullKey, flow);
     }
+    finish_release();
     results_.emit(nullptr, record.value, nullptr, flow);
     return {};
   }
@@ -138,6 +142,9 @@ class GraceJoin final : public StreamTableJoin {
         store_name_(slot.stores.front()),
         grace_ms_(spec.grace_ms),
         bounds_(store_bounds_of(wiring)),
+        release_(release_pauses_of(wiring).declare(
+            slot, store_name_,
+            [this](ByteView /*cursor*/, Flow& cause) { check(release(cause)); })),
         time_(wiring.operator_time(slot.stores.front())),
         buffer_(wiring.store(slot.stores.front()).store(),
                 wiring.operator_time(slot.stores.front() + "#")),
@@ -145,6 +152,7 @@ class GraceJoin final : public StreamTableJoin {
         buffered_value_(spec.left.value()) {}
 
   void advance_time(Timestamp time, Flow& flow) override {
+    release_.finish();
     time_ = std::max(time_, time);
     check(release(flow));
   }
@@ -174,19 +182,26 @@ class GraceJoin final : public StreamTableJoin {
     if (site_.task.refuses_time(flow, store_name_)) {
       return {};
     }
+    // Any other record sorts after those that are due, and the paused release reaches it in time.
+    if (flow.record.timestamp <= time_ - grace_ms_) {
+      release_.finish();
+    }
     time_ = std::max(time_, flow.record.timestamp);
     if (flow.record.timestamp < time_ - grace_ms_) {
       return join(key, value, flow);
     }
     bounds_.make_room();
     WEIR_TRY(buffer_.add(key.bytes, buffered_value_->write(value), flow.record));
-    return release(flow);
+    return release_.is_paused() ? Status() : release(flow);
   }
 
+  void finish_release() override { release_.finish(); }
+
   Status release(const Flow& cause) {
+    release_.begin();
     return buffer_.release(
-        time_ - grace_ms_, [&](ByteView key, ByteView value, const RecordContext& context) {
-          bounds_.make_room();
+        time_ - grace_ms_, [&] { return release_.should_pause() && release_.pause(cause); },
+        [&](ByteView key, ByteView value, const RecordContext& context) {
           const RecordView source{key, value, context.offset, context.timestamp, context.headers};
           Flow flow;
           flow.record = context;
@@ -208,6 +223,7 @@ class GraceJoin final : public StreamTableJoin {
   std::string_view store_name_;
   std::int64_t grace_ms_;
   StoreBounds& bounds_;
+  Release& release_;
   Timestamp& time_;
   GraceBuffer buffer_;
   std::unique_ptr<ErasedSerde> buffered_key_;

@@ -1,8 +1,9 @@
 #include "operators/join/unmatched_records.h"
 
-#include "operators/join/join_bytes.h"
+#include "operators/task/byte_fields.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -21,7 +22,7 @@ std::string encode_unmatched_key(const UnmatchedKey& key) {
 }
 
 Result<UnmatchedKey> parse_unmatched_key(ByteView bytes) {
-  JoinFieldReader fields(bytes);
+  ByteFieldReader fields(bytes);
   const UnmatchedKey key{fields.number<Timestamp>(),
                          static_cast<JoinSide>(fields.number<std::uint8_t>()), fields.all_but(0)};
   fields.require(key.side == kLeftSide || key.side == kRightSide);
@@ -41,7 +42,7 @@ void append_unmatched_value(JoinSide side, ByteView value, std::string& list) {
 }
 
 Result<std::vector<ByteView>> parse_unmatched_values(ByteView list) {
-  JoinFieldReader fields(list);
+  ByteFieldReader fields(list);
   fields.require(fields.number<char>() == kListFormat);
   std::vector<ByteView> values;
   for (auto count = fields.number<std::int32_t>(); count > 0 && fields.is_valid(); --count) {
@@ -104,22 +105,26 @@ bool UnmatchedRecords::has_closed(JoinSide side, Timestamp time) const {
 
 // Kafka Streams scans its store until it has passed an open window on each side, and the last
 // record that it reads decides when it scans again. The counters give the same time without a scan.
-Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now,
-                                 const Visitor& visit) {
+void UnmatchedRecords::begin_release(Timestamp time) {
   std::optional<Timestamp> last;
   for (const Counts& counts : counts_) {
     if (!counts.empty()) {
       last = std::max(last.value_or(INT64_MIN), counts.rbegin()->first);
     }
   }
+  take_closed(time);
+  const bool has_both = !counts_[kLeftSide].empty() && !counts_[kRightSide].empty();
+  trigger_ = has_both ? time_after_both_firsts() : last.value_or(INT64_MAX);
+}
+
+void UnmatchedRecords::take_closed(Timestamp time) {
   while (has_closed(kLeftSide, time) || has_closed(kRightSide, time)) {
     const bool is_left = !has_closed(kRightSide, time) ||
                          (has_closed(kLeftSide, time) && first(kLeftSide) < first(kRightSide));
-    WEIR_TRY(release_first(is_left ? kLeftSide : kRightSide, now, visit));
+    const JoinSide side = is_left ? kLeftSide : kRightSide;
+    closed_.push_back({first(side), side});
+    counts_[side].erase(counts_[side].begin());
   }
-  const bool has_both = !counts_[kLeftSide].empty() && !counts_[kRightSide].empty();
-  trigger_ = has_both ? time_after_both_firsts() : last.value_or(INT64_MAX);
-  return {};
 }
 
 Timestamp UnmatchedRecords::time_after_both_firsts() const {
@@ -137,19 +142,30 @@ Timestamp UnmatchedRecords::time_after_both_firsts() const {
   return next.value_or(time);
 }
 
-Status UnmatchedRecords::release_first(JoinSide side, std::optional<Timestamp> now,
-                                       const Visitor& visit) {
-  WEIR_TRY_ASSIGN(const auto rows, store_.scan_prefix(encode_unmatched_key({first(side), side})));
-  counts_[side].erase(counts_[side].begin());
-  for (; rows->valid(); rows->next()) {
-    WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
-    WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(rows->value()));
-    WEIR_TRY(store_.put(rows->key(), {}, now.value_or(key.timestamp)));
-    for (const ByteView value : values) {
-      WEIR_TRY(visit(key, value));
+Status UnmatchedRecords::release(Timestamp time, std::optional<Timestamp> now, const Pauses& pauses,
+                                 const Visitor& visit) {
+  take_closed(time);  // a release that was paused in an earlier run has not begun in this one
+  for (; !closed_.empty(); closed_.pop_front()) {
+    state::KeyRange range = state::KeyRange::with_prefix(encode_unmatched_key(closed_.front()));
+    if (!resume_at_.empty()) {
+      range.from = std::exchange(resume_at_, {});
     }
+    WEIR_TRY_ASSIGN(const auto rows, store_.scan_range(std::move(range)));
+    for (; rows->valid(); rows->next()) {
+      if (pauses()) {
+        resume_at_ = rows->key();
+        return {};
+      }
+      WEIR_TRY_ASSIGN(const UnmatchedKey key, parse_unmatched_key(rows->key()));
+      WEIR_TRY_ASSIGN(const auto values, parse_unmatched_values(rows->value()));
+      WEIR_TRY(store_.put(rows->key(), {}, now.value_or(key.timestamp)));
+      for (const ByteView value : values) {
+        WEIR_TRY(visit(key, value));
+      }
+    }
+    WEIR_TRY(rows->status());
   }
-  return rows->status();
+  return {};
 }
 
 Timestamp UnmatchedRecords::next_release_time() const {

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -42,6 +44,7 @@ Result<std::vector<ByteView>> parse_unmatched_values(ByteView list);
 class UnmatchedRecords {
  public:
   using Visitor = std::function<Status(const UnmatchedKey& key, ByteView value)>;
+  using Pauses = std::function<bool()>;
 
   // `wait_ms`, by side: a record is released when the join's time exceeds its own by more.
   UnmatchedRecords(state::KeyValueStore& store, const std::array<std::int64_t, 2>& wait_ms)
@@ -57,9 +60,12 @@ class UnmatchedRecords {
   // Whether a record that arrives on `side` triggers a release. As in Kafka Streams, this can be
   // false although some window has closed.
   bool is_release_due(JoinSide side, Timestamp time) const;
-  // Removes and visits the records whose windows have closed, oldest first. Without `now`, each
-  // tombstone has its record's timestamp.
-  Status release(Timestamp time, std::optional<Timestamp> now, const Visitor& visit);
+  // Decides when the release after the one at `time` is due. Call it before that release.
+  void begin_release(Timestamp time);
+  // Removes and visits the records whose windows have closed, oldest first, until `pauses` returns
+  // true. Without `now`, each tombstone has its record's timestamp.
+  Status release(Timestamp time, std::optional<Timestamp> now, const Pauses& pauses,
+                 const Visitor& visit);
   // The time that closes every window; kNoTimestamp if no record waits.
   Timestamp closing_time() const;
   // The time that closes the first one; INT64_MAX if no record waits.
@@ -70,12 +76,15 @@ class UnmatchedRecords {
 
   bool has_closed(JoinSide side, Timestamp time) const;
   Timestamp first(JoinSide side) const { return counts_[side].begin()->first; }
-  Status release_first(JoinSide side, std::optional<Timestamp> now, const Visitor& visit);
+  void take_closed(Timestamp time);
   Timestamp time_after_both_firsts() const;
 
   state::KeyValueStore& store_;
   std::array<std::int64_t, 2> wait_ms_;
   std::array<Counts, 2> counts_;  // by side
+  std::deque<UnmatchedKey>
+      closed_;             // without keys; they have left counts_ and are not released yet
+  std::string resume_at_;  // the next row of the first of them
   Timestamp trigger_ = INT64_MAX;
   std::string list_;
 };

@@ -2,7 +2,7 @@
 #include "operators/join/join_planner.h"
 #include "operators/join/keyed_records.h"
 #include "operators/join/partner_values.h"
-#include "operators/task/store_bounds.h"
+#include "operators/task/release_pauses.h"
 #include "operators/task/timer_queue.h"
 
 #include <weir/operators/timer_store.h>
@@ -36,6 +36,9 @@ class ValidityJoin final : public JoinOperator {
         spec_(spec),
         store_name_(slot.stores[kValidityRows]),
         bounds_(store_bounds_of(wiring)),
+        release_(release_pauses_of(wiring).declare(
+            slot, store_name_,
+            [this](ByteView /*cursor*/, Flow& /*cause*/) { check(expire(kNoTimestamp)); })),
         key_(spec.left.key()),
         left_values_(spec.left.value),
         results_(spec.output, slot, wiring),
@@ -182,13 +185,18 @@ class ValidityJoin final : public JoinOperator {
                : Status();
   }
 
+  // The record that advanced the time matches none of these rows, so it need not wait for them.
   Status expire(Timestamp time) {
     if (!expiry_.has_value()) {
       return {};
     }
+    release_.finish();
     *time_ = std::max(*time_, time);
+    release_.begin();
     while (expiry_->next_time() < std::min(horizon(), kTimerTimeMax + 1)) {
-      bounds_.make_room();
+      if (release_.should_pause() && release_.pause({})) {
+        break;
+      }
       WEIR_TRY_ASSIGN(const auto timer, expiry_->pop(expiry_->next_time()));
       if (timer.has_value()) {
         WEIR_TRY(expire_key(timer->key));
@@ -224,6 +232,7 @@ class ValidityJoin final : public JoinOperator {
   const ValidityJoinSpec& spec_;
   std::string_view store_name_;  // the plan's
   StoreBounds& bounds_;
+  Release& release_;
   std::unique_ptr<ErasedSerde> key_;
   std::array<std::unique_ptr<ErasedSerde>, 2> values_;
   PartnerValues left_values_;

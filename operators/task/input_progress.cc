@@ -1,5 +1,7 @@
 #include "operators/task/input_progress.h"
 
+#include "operators/task/operator_times.h"
+
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/varint.h>
 
@@ -121,8 +123,12 @@ std::optional<InputProgress> decode_input_progress(ByteView bytes) {
 
 InputProgress progress_of(const CommittedOffset& committed) {
   const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
-  return metadata.ok() ? decode_input_progress(metadata->order).value_or(InputProgress())
-                       : InputProgress();
+  if (!metadata.ok()) {
+    return {};
+  }
+  InputProgress progress = decode_input_progress(metadata->order).value_or(InputProgress());
+  progress.has_paused_release = OperatorTimes::has_paused(metadata->processors);
+  return progress;
 }
 
 }  // namespace weir::internal

@@ -68,6 +68,8 @@ struct InputProgress {
   Timestamp seen = kNoTimestamp;
   Timestamp release = INT64_MAX;
   Cursor cursor = {};
+  // More results with the stamp `last` follow. It is not encoded; progress_of() derives it.
+  bool has_paused_release = false;
 
   friend bool operator==(const InputProgress&, const InputProgress&) = default;
 };

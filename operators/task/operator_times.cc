@@ -1,12 +1,25 @@
 #include "operators/task/operator_times.h"
 
+#include "operators/task/input_progress.h"
+
 #include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/internal/text.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
 
 namespace weir::internal {
+namespace {
+
+constexpr std::string_view kPausedPrefix = "weir:paused:";
+
+OperatorTimes::Values::const_iterator find_paused(const OperatorTimes::Values& values) {
+  const auto found = values.lower_bound(std::string(kPausedPrefix));
+  return found != values.end() && found->first.starts_with(kPausedPrefix) ? found : values.end();
+}
+
+}  // namespace
 
 Timestamp& OperatorTimes::declare(std::string_view name) {
   committed_.emplace(name, kNoTimestamp);
@@ -34,7 +47,33 @@ void OperatorTimes::restore(const Values& stored) {
       time = std::max(time, found->second);
     }
   }
+  if (const auto paused = find_paused(stored); paused != stored.end() && !has_paused()) {
+    values_.insert(*paused);
+  }
   committed();
+}
+
+bool OperatorTimes::has_paused(const Values& values) {
+  return find_paused(values) != values.end();
+}
+
+std::string OperatorTimes::paused() const {
+  return from_base64(find_paused(values_)->first.substr(kPausedPrefix.size())).value_or("");
+}
+
+bool OperatorTimes::has_room_for_paused(std::string_view bytes) const {
+  OperatorTimes times = *this;
+  times.set_paused(bytes);
+  return times.check_size(kInputProgressBytesMax).ok();
+}
+
+void OperatorTimes::set_paused(std::string_view bytes) {
+  if (const auto before = find_paused(values_); before != values_.end()) {
+    values_.erase(before);
+  }
+  if (!bytes.empty()) {
+    values_.emplace(std::string(kPausedPrefix) + to_base64(bytes), 0);
+  }
 }
 
 }  // namespace weir::internal

@@ -22,11 +22,20 @@ class OperatorTimes {
   // beside an order section of `order_bytes`.
   Status check_size(std::size_t order_bytes = 0) const;
 
-  // Call with the metadata of each input. The highest value wins; unknown names are ignored.
+  // Call with the metadata of each input. The highest value wins; unknown times are ignored.
   void restore(const Values& stored);
   const Values& values() const { return values_; }
   bool has_changed() const { return values_ != committed_; }
   void committed() { committed_ = values_; }
+
+  // While a release is paused, one more name holds the bytes that describe it (ReleasePauses).
+  static bool has_paused(const Values& values);
+  bool has_paused() const { return has_paused(values_); }
+  // Requires: has_paused(). Empty if the name is damaged.
+  std::string paused() const;
+  bool has_room_for_paused(std::string_view bytes) const;
+  // Empty bytes remove the name.
+  void set_paused(std::string_view bytes);
 
  private:
   Values values_;

@@ -75,7 +75,7 @@ Timestamp ProcessorCore::stored_time() const {
 
 void ProcessorCore::advance_time(Timestamp time, const Flow& flow) {
   if (timers_ != nullptr) {
-    timers_->advance_time(time, flow.record.stream_time);
+    timers_->advance_time(time, flow);
   }
 }
 

@@ -1,6 +1,7 @@
 #include "operators/task/processor_timers.h"
 
 #include "operators/plan/plan.h"
+#include "operators/task/release_pauses.h"
 
 #include <weir/operators/internal/processor_stores.h>
 
@@ -29,6 +30,13 @@ ProcessorTimers::ProcessorTimers(ProcessorCore& core, const NodeSlot& slot, Wiri
     } else if (kind == timer_schema(TimerClock::kWallClock).parameters) {
       stores_.push_back({name, TimerClock::kWallClock, TimerQueue(store)});
     }
+  }
+  if (const auto first = std::ranges::find(stores_, TimerClock::kEventTime, &Store::clock);
+      first != stores_.end()) {
+    release_ = &release_pauses_of(wiring).declare(
+        slot, first->name,
+        [this](ByteView /*cursor*/, Flow& cause) { advance_time(kNoTimestamp, cause); },
+        ReleasePauses::Cause::kTimeOnly);
   }
 }
 
@@ -151,14 +159,21 @@ bool ProcessorTimers::fire_next(TimerClock clock, Timestamp limit, Timestamp str
   return true;
 }
 
-void ProcessorTimers::advance_time(Timestamp time, Timestamp stream_time) {
+void ProcessorTimers::advance_time(Timestamp time, const Flow& cause) {
+  if (release_ == nullptr) {
+    return;
+  }
+  release_->finish();
   for (const Store& store : stores_) {
     if (store.time != nullptr) {
       time = std::max(time, *store.time);
       *store.time = time;
     }
   }
-  while (fire_next(TimerClock::kEventTime, time, stream_time)) {
+  release_->begin();
+  while (next_time(TimerClock::kEventTime) <= time &&
+         !(release_->should_pause() && release_->pause(cause)) &&
+         fire_next(TimerClock::kEventTime, time, cause.record.stream_time)) {
   }
 }
 

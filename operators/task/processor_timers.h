@@ -12,6 +12,8 @@
 
 namespace weir::internal {
 
+class Release;
+
 // Fires the timers of one processor. Event-time timers follow the processor's own time, as the
 // windows of an aggregation do; wall-clock timers use a punctuator for the earliest one.
 //
@@ -30,7 +32,7 @@ class ProcessorTimers {
   void require_time(std::size_t index, ByteView key, Timestamp time) const;
   bool cancel(std::size_t index, ByteView key, Timestamp time);
   void cancel_all(std::size_t index, ByteView key);
-  void advance_time(Timestamp time, Timestamp stream_time);
+  void advance_time(Timestamp time, const Flow& cause);
   Timestamp closing_time();
   Timestamp next_time(TimerClock clock) const;
 
@@ -50,6 +52,7 @@ class ProcessorTimers {
 
   ProcessorCore& core_;
   std::vector<Store> stores_;
+  Release* release_ = nullptr;  // null without event-time timers
   const Store* firing_store_ = nullptr;
   TimerQueue::Timer firing_;
   std::uint64_t punctuation_ = 0;

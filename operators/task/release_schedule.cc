@@ -33,9 +33,14 @@ void ReleaseSchedule::publish() {
   order_.set_release(next_release());
 }
 
-void ReleaseSchedule::advance_all(Timestamp time) {
-  for (const Entry& entry : entries_) {
+// An operator must not advance while one upstream of it still has results to release.
+void ReleaseSchedule::advance_all(Timestamp time, std::size_t first) {
+  for (std::size_t i = first; i < entries_.size() && !pauses_.any(); ++i) {
+    const Entry& entry = entries_[i];
     advance_(entry.step, entry.node == nullptr || time < 0 ? kNoTimestamp : time - entry.lag_ms);
+    if (pauses_.any() && time >= 0) {
+      pauses_.activity().next_entry = static_cast<std::uint32_t>(i + 1);
+    }
   }
 }
 
@@ -69,7 +74,7 @@ void ReleaseSchedule::close(std::size_t step, Timestamp until, Timestamp stamp_t
   }
   const auto tie_max = static_cast<std::int64_t>(source_of(0, PartitionId(0)) - 1);
   for (Timestamp due = entry->node->next_release_time();
-       due <= until && due != INT64_MAX && !context_.failed();
+       due <= until && due != INT64_MAX && !context_.failed() && !pauses_.any();
        due = std::max(entry->node->next_release_time(), due + 1)) {
     const std::int64_t ahead = add_or_max(due, entry->lag_ms) - stamp_time;
     order_.advance_to(

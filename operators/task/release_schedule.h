@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/task/order_plan.h"
+#include "operators/task/release_pauses.h"
 #include "operators/task/task_order.h"
 
 #include <weir/operators/internal/flow.h>
@@ -23,9 +24,10 @@ class ReleaseSchedule {
   // Advances one step of the task, unless the time is negative, and forwards its buffered results.
   using Advance = std::function<void(std::size_t step, Timestamp time)>;
 
-  // Borrows `order` and `context`.
-  ReleaseSchedule(TaskOrder& order, const TaskContext& context, Advance advance)
-      : order_(order), context_(context), advance_(std::move(advance)) {}
+  // Borrows the references.
+  ReleaseSchedule(TaskOrder& order, const TaskContext& context, ReleasePauses& pauses,
+                  Advance advance)
+      : order_(order), context_(context), pauses_(pauses), advance_(std::move(advance)) {}
 
   // Call for the task's steps, parents first. `lag_ms`: see NodeTiming.
   void add(std::size_t step, Node& node, ReleaseRole role, std::int64_t lag_ms);
@@ -35,8 +37,10 @@ class ReleaseSchedule {
   bool release_until(Timestamp time);
   // Also advances the operators to `time`, for a record with that stamp.
   void advance_to(Timestamp time);
+  // Completes the advance that a paused release has interrupted before this entry.
+  void continue_at(std::size_t entry) { advance_all(order_.last().time, entry); }
   // At the end of the input: releases the results of one step up to `until`, one release after the
-  // other, all with the stamp time `stamp_time`.
+  // other, all with the stamp time `stamp_time`. Call it again if a release has paused.
   void close(std::size_t step, Timestamp until, Timestamp stamp_time);
 
  private:
@@ -47,11 +51,12 @@ class ReleaseSchedule {
   };
 
   Timestamp next_release() const;
-  void advance_all(Timestamp time);
+  void advance_all(Timestamp time, std::size_t first = 0);
   bool must_stop() const { return context_.failed() || context_.awaits_commit(); }
 
   TaskOrder& order_;
   const TaskContext& context_;
+  ReleasePauses& pauses_;
   Advance advance_;
   std::vector<Entry> entries_;
 };

@@ -10,13 +10,13 @@
 
 namespace weir::internal {
 
-// Suspends weir.store.hot.max.bytes for the stores of a task during a large release.
+// Suspends weir.store.hot.max.bytes for the stores of a task until it can commit.
 //
-// One advance of time may release any number of records, and a task cannot commit in the middle of
-// the record that caused it. A store that refused these changes would do so again at every start.
+// One record or one released result may change any number of rows, and a task cannot commit in the
+// middle of it. A store that refused these changes would do so again at every start.
 //
 // Ownership: borrows both arguments. Threading: confined to the task.
-// Bounds:    what one record or one advance of time changes; the task commits directly afterwards.
+// Bounds:    what one record or one Piece changes; the task commits directly afterwards.
 class StoreBounds {
  public:
   StoreBounds(const std::vector<state::KeyValueStore*>& stores, TaskContext& task)
@@ -45,34 +45,32 @@ class StoreBounds {
   void restore() {
     for (const auto& [store, bound] : suspended_) {
       store->set_hot_bytes_max(bound);
-      has_overgrown_ = has_overgrown_ || store->bytes_used() > 2 * bound + kSlackBytes;
     }
     suspended_.clear();
   }
 
-  // A store grew beyond the size at which it refuses keys. Eviction does not shrink its hash
-  // table, so it must be reopened to return to its bound.
-  bool has_overgrown() const { return has_overgrown_; }
+  bool is_suspended() const { return !suspended_.empty(); }
 
  private:
   static constexpr std::size_t kUnbounded = SIZE_MAX / 4;
-  static constexpr std::size_t kSlackBytes = 1U << 20U;
 
   const std::vector<state::KeyValueStore*>& stores_;
   TaskContext& task_;
   std::vector<std::pair<state::KeyValueStore*, std::size_t>> suspended_;  // with their bounds
-  bool has_overgrown_ = false;
 };
 
+class ReleasePauses;
+
 // The part of a task's Wiring that only the library's own operators use.
-class StoreBoundsProvider {
+class TaskWiring {
  public:
-  virtual ~StoreBoundsProvider() = default;
+  virtual ~TaskWiring() = default;
   virtual StoreBounds& store_bounds() = 0;
+  virtual ReleasePauses& release_pauses() = 0;
 };
 
 inline StoreBounds& store_bounds_of(Wiring& wiring) {
-  return dynamic_cast<StoreBoundsProvider&>(wiring).store_bounds();
+  return dynamic_cast<TaskWiring&>(wiring).store_bounds();
 }
 
 }  // namespace weir::internal

@@ -1,5 +1,6 @@
 #include "operators/plan/plan.h"
 #include "operators/task/expiry_queue.h"
+#include "operators/task/release_pauses.h"
 #include "operators/task/time_plan.h"
 
 #include <weir/operators/internal/store_cache.h>
@@ -17,8 +18,8 @@ namespace {
 // Deletes through the table's cache, so that the table emits the tombstones like its own updates.
 class TableTtlNode final : public Node, public StreamTimer {
  public:
-  TableTtlNode(StoreCache& cache, std::int64_t ttl_ms)
-      : cache_(cache), queue_(cache.store()), ttl_ms_(ttl_ms) {
+  TableTtlNode(StoreCache& cache, ReleasePauses& pauses, std::int64_t ttl_ms)
+      : cache_(cache), piece_(pauses), queue_(cache.store()), ttl_ms_(ttl_ms) {
     cache.watch_updates([this](const StoreCache::Entry& entry) { updated(entry); });
   }
 
@@ -46,6 +47,7 @@ class TableTtlNode final : public Node, public StreamTimer {
   }
 
   Status expire(Timestamp stream_time) {
+    piece_.restart();
     while (!cache_.task().failed()) {
       WEIR_TRY_ASSIGN(StoreCache::Entry* const entry, queue_.pop(stream_time - ttl_ms_));
       if (entry == nullptr) {
@@ -58,7 +60,8 @@ class TableTtlNode final : public Node, public StreamTimer {
       WEIR_TRY(cache_.store().put(entry, NullableBytes(), flow.record.timestamp));
       cache_.updated(entry, cache_.wants_old_value() ? NullableBytes(old_value) : NullableBytes(),
                      flow.record.timestamp, flow);
-      if (cache_.store().needs_early_commit()) {
+      // The task fires the timer again before its next record, so there is nothing to save.
+      if (piece_.is_over() || cache_.store().needs_early_commit()) {
         cache_.task().set_awaits_commit(true);
         break;
       }
@@ -67,6 +70,7 @@ class TableTtlNode final : public Node, public StreamTimer {
   }
 
   StoreCache& cache_;
+  Piece piece_;
   ExpiryQueue queue_;
   std::int64_t ttl_ms_;
 };
@@ -76,7 +80,8 @@ class TableTtlFactory final : public NodeFactory {
   explicit TableTtlFactory(std::int64_t ttl_ms) : ttl_ms_(ttl_ms) {}
 
   std::unique_ptr<Node> make(const NodeSlot& slot, Wiring& wiring) const override {
-    auto node = std::make_unique<TableTtlNode>(wiring.store(slot.stores.front()), ttl_ms_);
+    auto node = std::make_unique<TableTtlNode>(wiring.store(slot.stores.front()),
+                                               release_pauses_of(wiring), ttl_ms_);
     wiring.add_timer(*node);
     return node;
   }

@@ -17,6 +17,11 @@ namespace {
 // The values that are decoded for their timestamps are still in the CPU's cache when they are used.
 constexpr std::size_t kAdmittedRecordsMax = 256;
 
+// The commit interval is at most half of transaction.timeout.ms, and a piece may begin at its end.
+Duration longest_piece(std::int64_t commit_interval_ms) {
+  return std::chrono::milliseconds(std::max<std::int64_t>(commit_interval_ms / 2, 250));
+}
+
 // weir.upgrade.accept=repartition:TOPIC puts a copy of TOPIC between it and its source.
 std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
   constexpr std::string_view kCopySuffix = "-by-key-repartition";
@@ -29,7 +34,7 @@ std::string_view topic_for_serdes(const Plan& plan, std::string_view topic) {
 }  // namespace
 
 // Makes the nodes of one sub-topology, parents first.
-class Task::Builder final : public Wiring, public StoreBoundsProvider {
+class Task::Builder final : public Wiring, public TaskWiring {
  public:
   explicit Builder(Task& task) : task_(task), emitters_(task.parts_.plan->nodes.size()) {}
 
@@ -43,6 +48,7 @@ class Task::Builder final : public Wiring, public StoreBoundsProvider {
   DynamicSinks& dynamic_sinks() override { return *task_.dynamic_sinks_; }
   ProcessorHost& processor_host() override { return task_; }
   StoreBounds& store_bounds() override { return task_.store_bounds_; }
+  ReleasePauses& release_pauses() override { return task_.pauses_; }
   Timestamp& operator_time(std::string_view name) override { return task_.times_.declare(name); }
   void add_timer(StreamTimer& timer) override { task_.timers_.push_back(&timer); }
   Node* node(NodeId id) override {
@@ -80,14 +86,10 @@ class Task::Builder final : public Wiring, public StoreBoundsProvider {
   std::vector<EmitterBase*> emitters_;
 };
 
-// The only place where a user's exception arrives that no node answered for. False: one did, and
-// the task has failed.
-template <class F>
-bool Task::run_users_code(F&& function) {
+void Task::fail_with_current_exception() {
   std::string what;
   try {
-    function();
-    return true;
+    throw;
   } catch (const std::exception& exception) {
     what = exception.what();
   } catch (...) {
@@ -100,13 +102,14 @@ bool Task::run_users_code(F&& function) {
                           "correct the function or the record and start the application again",
                           what)));
   }
-  return false;
 }
 
 Task::Task(TaskParts parts)
     : parts_(std::move(parts)),
       task_id_(parts_.id.to_string()),
       retry_(parts_.outages, "task " + task_id_),
+      pauses_(context_, store_bounds_, times_, *parts_.clock,
+              longest_piece(parts_.commit_interval_ms)),
       idle_(parts_.idle_advance_ms) {
   context_.set_serdes(parts_.serdes);
   context_.set_repartition_values(parts_.repartition_values);
@@ -153,9 +156,10 @@ void Task::make_order() {
   order_ = std::make_unique<TaskOrder>(
       fifos_, context_.late_records(),
       TaskOrder::Options{part.holds, part.releases, part.shares_time, writer});
+  pauses_.set_stamper(order_->stamper());
   if (part.releases) {
     releases_ = std::make_unique<ReleaseSchedule>(
-        *order_, context_,
+        *order_, context_, pauses_,
         [this](std::size_t step, Timestamp time) { advance(steps_[step], time); });
   }
 }
@@ -213,6 +217,11 @@ Status Task::prepare_outputs() {
 
 Status Task::init() {
   WEIR_TRY(prepare_outputs());
+  if (Status loaded = pauses_.load(); !loaded.ok()) {
+    return std::move(loaded).error().with_context("task " + task_id_);
+  }
+  has_work_ = has_work_ || is_releasing();
+  set_closing(pauses_.activity().is_closing);
   if (timer_time_ != nullptr) {
     fifos_.raise_stream_time(*timer_time_);
   }
@@ -274,6 +283,7 @@ Status Task::close() {
   run_users_code([&] {
     for (const Step& step : steps_) {
       if (step.node->is_open()) {
+        pauses_.forbid();
         flush_caches(true);  // a processor receives all its input before it is closed
         step.node->close();
       }
@@ -286,7 +296,7 @@ Status Task::close() {
 }
 
 bool Task::wants_commit() const {
-  return wants_commit_ || context_.awaits_commit() ||
+  return wants_commit_ || context_.awaits_commit() || continues_release() ||
          std::ranges::any_of(parts_.stores, &state::KeyValueStore::needs_early_commit);
 }
 
@@ -531,7 +541,14 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
   WEIR_TRY_ASSIGN(const std::size_t count, process_run(run));
   processed_.add(count);
   if (punctuates && !stream_punctuations_.empty() && count != 0) {
-    WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
+    if (pauses_.any()) {
+      rest_of_advance_ = [this] {
+        stream_punctuations_.punctuate(fifos_.stream_time());
+        return true;
+      };
+    } else {
+      WEIR_TRY(punctuate(stream_punctuations_, fifos_.stream_time()));
+    }
   }
   admit(run.partition);
   // The block may go now: what borrows from it was copied into the sinks' arenas.
@@ -541,7 +558,7 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
 Result<std::size_t> Task::process(std::size_t records_max) {
   std::size_t processed = 0;
   WEIR_TRY(is_paused_ ? resume() : Status());
-  while (processed < records_max && !is_paused_) {
+  while (processed < records_max && !is_paused_ && !is_releasing()) {
     WEIR_TRY_ASSIGN(const std::optional<PartitionGroup::Run> run,
                     next_run(records_max - processed));
     if (releases_ != nullptr) {
@@ -602,73 +619,6 @@ Result<std::size_t> Task::records_until_timer(std::span<const RecordView> record
   return count;
 }
 
-void Task::advance(const Step& step, Timestamp time) {
-  if (time >= 0 && !context_.failed()) {
-    Flow flow;
-    flow.record.timestamp = time;
-    flow.record.stream_time = fifos_.stream_time();
-    step.node->advance_time(time, flow);
-  }
-  flush(step, true);
-}
-
-bool Task::is_idle() const {
-  return !is_lagging_ && !is_paused_ && fifos_.empty() && held_records() == 0 &&
-         fifos_.stream_time() >= 0;
-}
-
-bool Task::awaits_quiet_upstream(MonotonicTime now) const {
-  return holds_input() && idle_.is_due(now) && !idle_.is_due(upstream_quiet_at_) && is_idle();
-}
-
-Status Task::advance_idle_time() {
-  if (!is_idle()) {
-    restart_idle_time();
-    return {};
-  }
-  const MonotonicTime now = holds_input() ? upstream_quiet_at_ : parts_.clock->monotonic();
-  const std::int64_t elapsed = context_.awaits_commit() ? 0 : idle_.take_elapsed(now);
-  if (elapsed == 0) {
-    return {};
-  }
-  const Timestamp time = add_or_max(fifos_.stream_time(), elapsed);
-  fifos_.raise_stream_time(time);
-  has_work_ = true;
-  WEIR_TRY(punctuate(stream_punctuations_, time));
-  run_users_code([&] {
-    fire_timers(time);
-    for (const Step& step : steps_) {
-      advance(step, time - step.timing.lag_ms);
-    }
-  });
-  WEIR_TRY(status_in("advancing idle time"));
-  return flush_sinks();
-}
-
-Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
-  has_work_ = true;
-  // The results of windows that have not ended are rightly in the future.
-  context_.future().set_limit(*parts_.clock, INT64_MAX);
-  run_users_code([&] {
-    if (releases_ != nullptr) {
-      releases_->advance_to(stamp_time);
-    } else if (order_ != nullptr) {
-      order_->advance_to({stamp_time, 0});
-    }
-    for (std::size_t i = 0; i < steps_.size(); ++i) {
-      const Step& step = steps_[i];
-      const Timestamp time = step.timing.stage == stage ? step.node->closing_time() : kNoTimestamp;
-      if (releases_ != nullptr) {
-        releases_->close(i, time, stamp_time);
-      }
-      advance(step, time);
-    }
-  });
-  context_.future().set_limit(*parts_.clock, parts_.ahead_max_ms.value_or(INT64_MAX));
-  WEIR_TRY(status_in("closing windows at the end of the input"));
-  return flush_sinks();
-}
-
 std::size_t Task::records_until_punctuation(std::span<const RecordView> records) const {
   const Timestamp due = stream_punctuations_.next_due();
   const auto reaches = [due](const RecordView& record) { return record.timestamp >= due; };
@@ -690,10 +640,10 @@ Status Task::punctuate(PunctuationQueue& queue, Timestamp now) {
 }
 
 Status Task::punctuate_wall_clock() {
-  if (idle_.is_enabled()) {
+  if (idle_.is_enabled() && !is_releasing()) {
     WEIR_TRY(advance_idle_time());
   }
-  if (wall_clock_punctuations_.empty()) {
+  if (wall_clock_punctuations_.empty() || is_releasing()) {
     return {};
   }
   WEIR_TRY(punctuate(wall_clock_punctuations_, parts_.clock->now()));
@@ -705,7 +655,11 @@ std::uint64_t Task::schedule(PunctuationType type, std::int64_t interval_ms,
                              std::function<void(Timestamp)> function) {
   const std::uint64_t id = next_punctuation_++;
   if (type == PunctuationType::kStreamTime) {
-    stream_punctuations_.schedule(id, start.value_or(0), interval_ms, std::move(function));
+    stream_punctuations_.schedule(id, start.value_or(0), interval_ms,
+                                  [this, punctuator = std::move(function)](Timestamp now) {
+                                    pauses_.finish();  // an earlier punctuator may have caused one
+                                    punctuator(now);
+                                  });
     context_.interrupt();  // the run that is under way did not know of it
   } else {
     wall_clock_punctuations_.schedule(id, start.value_or(parts_.clock->now() + interval_ms),
@@ -760,6 +714,7 @@ Status Task::flush_results() {
     }
   });
   store_bounds_.restore();
+  pauses_.save();
   WEIR_TRY(status_in("results left its stores"));
   return flush_sinks();
 }

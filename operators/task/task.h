@@ -7,6 +7,7 @@
 #include "operators/task/order_plan.h"
 #include "operators/task/partition_group.h"
 #include "operators/task/punctuation_queue.h"
+#include "operators/task/release_pauses.h"
 #include "operators/task/release_schedule.h"
 #include "operators/task/serde_outages.h"
 #include "operators/task/staged_records.h"
@@ -27,6 +28,7 @@
 
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -137,7 +139,7 @@ class Task final : private ProcessorHost {
   // Advances the event time of an idle task.
   Status punctuate_wall_clock();
   // The input has ended: the operators of this stage (see NodeTiming) release what they withhold.
-  // Results for ordered topics get stamps of `stamp_time`.
+  // Results for ordered topics get stamps of `stamp_time`. Requires: !continues_release().
   Status close_windows(std::uint32_t stage, Timestamp stamp_time = kNoTimestamp);
   // When the next of them is due, milliseconds since 1970; INT64_MAX: none.
   Timestamp next_wall_clock_punctuation() const { return wall_clock_punctuations_.next_due(); }
@@ -146,8 +148,10 @@ class Task final : private ProcessorHost {
   bool repeats_punctuation() const { return !stream_punctuations_.empty() && event_time() >= 0; }
   // A processor or a full store needs a commit.
   bool wants_commit() const;
-  // See StoreBounds.
-  bool has_overgrown_store() const { return store_bounds_.has_overgrown(); }
+  // A release needs another commit. After each commit, call continue_release() while this is true;
+  // the task does nothing else until then.
+  bool continues_release() const;
+  Status continue_release();
   // Empties the record caches, upstream stores first, and hands all output to the sink.
   Status flush_results();
 
@@ -209,6 +213,15 @@ class Task final : private ProcessorHost {
     NodeTiming timing;
   };
 
+  // How far close_windows() has come.
+  struct Closing {
+    std::uint32_t stage = 0;
+    Timestamp stamp_time = kNoTimestamp;
+    bool has_begun = false;
+    std::size_t step = 0;
+    std::optional<Timestamp> time = {};  // to which that step advances
+  };
+
   explicit Task(TaskParts parts);
   Status build();
   Result<std::unique_ptr<SinkBuffer>> make_sink(const std::string& topic_on_log);
@@ -220,8 +233,19 @@ class Task final : private ProcessorHost {
   void admit(std::size_t index);
   void pause(Error outage, std::size_t index, Offset offset);
   Status resume();
+  // The only place where a user's exception arrives that no node answered for. False: one did, and
+  // the task has failed.
   template <class F>
-  bool run_users_code(F&& function);
+  bool run_users_code(F&& function) {
+    try {
+      function();
+      return true;
+    } catch (...) {
+      fail_with_current_exception();
+      return false;
+    }
+  }
+  void fail_with_current_exception();
 
   // ProcessorHost
   std::uint64_t schedule(PunctuationType type, std::int64_t interval_ms,
@@ -247,6 +271,11 @@ class Task final : private ProcessorHost {
   bool is_idle() const;
   Status advance_idle_time();
   void advance(const Step& step, Timestamp time);
+  bool is_releasing() const;
+  Status continue_advance(std::string_view activity);
+  void set_closing(bool is_closing);
+  // Returns false if the task must commit before it is called again.
+  bool close_steps(Closing& closing);
   Status status_in(std::string_view activity) const;
   void flush(const Step& step, bool early);
   void flush_caches(bool early);
@@ -291,6 +320,10 @@ class Task final : private ProcessorHost {
   std::uint64_t next_punctuation_ = 1;
   std::vector<std::unique_ptr<StoreCache>> caches_;  // by store
   OperatorTimes times_;
+  ReleasePauses pauses_;
+  // What follows the paused releases. It returns false if it must be called again after a commit.
+  // A crash loses it: idle time, finish_input() and punctuators all start anew.
+  std::function<bool()> rest_of_advance_;
   // Unlike the restored stream time, it excludes records that were only queued. Null unless the
   // task has timers or idle time.
   Timestamp* timer_time_ = nullptr;

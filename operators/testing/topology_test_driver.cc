@@ -297,14 +297,19 @@ SerdeContext* TopologyTestDriver::serde_context(std::string_view topic, Side sid
 }
 
 Status TopologyTestDriver::State::commit(internal::Task& task) {
-  WEIR_TRY(task.flush_results());
   std::vector<internal::StoreLifecycle*> of_task;
   for (const state::KeyValueStore* store : task.stores()) {
     of_task.push_back(stores.at(store->options().name).get());
   }
-  WEIR_TRY(committer.commit(of_task, {}));
-  task.committed();
-  return {};
+  while (true) {
+    WEIR_TRY(task.flush_results());
+    WEIR_TRY(committer.commit(of_task, {}));
+    task.committed();
+    if (!task.continues_release()) {
+      return {};
+    }
+    WEIR_TRY(task.continue_release());
+  }
 }
 
 TopologyTestDriver::TopologyTestDriver(Topology topology, Options options)

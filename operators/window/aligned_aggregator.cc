@@ -22,6 +22,10 @@ bool AlignedAggregator::aggregate(ByteView key, Flow& flow) {
 
 void AlignedAggregator::add_to_windows(ByteView key, Timestamp first, Timestamp last, Flow& flow) {
   const Timestamp visible_from = can_lag() ? readable_from() : 0;
+  if (first < last && rows().may_be_checkpointed()) {
+    want_rows(key, first, last);
+    load_wanted();
+  }
   for (Timestamp start = first; start <= last; start += shape().advance_ms) {
     Entry* entry = checked(store_.find_or_load(key, start));
     const NullableBytes stored =
@@ -43,6 +47,44 @@ void AlignedAggregator::prefetch(std::span<const RecordView> records) {
   for (const std::uint64_t hash : hashes_) {
     rows().prefetch_entry(hash);
   }
+}
+
+void AlignedAggregator::load_rows(std::span<const RecordView> records) {
+  Pane pane = pane_;
+  for (const RecordView& record : records) {
+    const Timestamp time = record.timestamp;
+    if (record.key.is_null() || time < 0 || time > kWindowTimeMax) {
+      continue;
+    }
+    if (time < pane.from || time >= pane.to) {
+      pane = shape().pane_of(time);
+    }
+    want_rows(record.key.view(), std::max(pane.first_start, open_from()), pane.last_start);
+  }
+  load_wanted();
+}
+
+// A loaded row stays in memory until the next commit, so a batch takes little of the store's limit.
+void AlignedAggregator::want_rows(ByteView key, Timestamp first, Timestamp last) {
+  const std::size_t bytes_max = std::min<std::size_t>(rows().memory_limit() / 16, 256U << 10U);
+  for (Timestamp start = first;
+       start <= last && wanted_keys_.size() + (wanted_ends_.size() * sizeof(Entry)) < bytes_max;
+       start += shape().advance_ms) {
+    wanted_keys_.append(store_.row_key(key, start));
+    wanted_ends_.push_back(wanted_keys_.size());
+  }
+}
+
+void AlignedAggregator::load_wanted() {
+  wanted_.clear();
+  std::size_t begin = 0;
+  for (const std::size_t end : wanted_ends_) {
+    wanted_.push_back(ByteView(wanted_keys_).substr(begin, end - begin));
+    begin = end;
+  }
+  rows().load_many(wanted_).ignore("the lookup of the row reports it");
+  wanted_keys_.clear();
+  wanted_ends_.clear();
 }
 
 std::unique_ptr<WindowLogic> make_aligned_aggregator(const WindowParts& parts) {

@@ -22,6 +22,9 @@ class PaneCounter final : public AlignedAggregator {
     }
     Flow flow;
     for (std::size_t number = 0; number < sums_.size(); ++number) {
+      if (number % kSumsLoadedTogether == 0 && rows().may_be_checkpointed()) {
+        load_sums(number);
+      }
       prefetch_rows(number + (2 * kSumsAhead), &state::KeyValueStore::prefetch);
       prefetch_rows(number + kSumsAhead, &state::KeyValueStore::prefetch_entry);
       const Sum& sum = sums_[number];
@@ -40,6 +43,7 @@ class PaneCounter final : public AlignedAggregator {
 
  protected:
   void prefetch(std::span<const RecordView> /*records*/) override {}
+  void load_rows(std::span<const RecordView> /*records*/) override {}
 
   void add_to_windows(ByteView key, Timestamp first, Timestamp last, Flow& flow) override {
     const std::size_t number = keys_.find(key, last);
@@ -53,13 +57,14 @@ class PaneCounter final : public AlignedAggregator {
     sums_.push_back({first, last, weight(), flow.record.timestamp});
     const auto windows = static_cast<std::size_t>((last - first) / shape().advance_ms) + 1;
     row_bytes_ += windows * (sizeof(Entry) + key.size());
-    if (row_bytes_ > std::min(rows().options().hot_bytes_max / 4, kRowBytesMax)) {
+    if (row_bytes_ > std::min(rows().memory_limit() / 4, kRowBytesMax)) {
       flush_buffered(flow.record.stream_time, true);
     }
   }
 
  private:
   static constexpr std::size_t kSumsAhead = 2;
+  static constexpr std::size_t kSumsLoadedTogether = 32;
   static constexpr std::size_t kRowBytesMax = 1U << 30U;
 
   struct Sum {
@@ -68,6 +73,13 @@ class PaneCounter final : public AlignedAggregator {
     std::int64_t count = 0;
     Timestamp latest = 0;
   };
+
+  void load_sums(std::size_t first) {
+    for (std::size_t i = first; i < std::min(sums_.size(), first + kSumsLoadedTogether); ++i) {
+      want_rows(keys_.key(i), sums_[i].first, sums_[i].last);
+    }
+    load_wanted();
+  }
 
   void prefetch_rows(std::size_t number, void (state::KeyValueStore::*load)(std::uint64_t) const) {
     if (number >= sums_.size() || rows().entries() <= kRowsInCpuCache) {

@@ -1,11 +1,24 @@
 #include "operators/window/suppress_buffer.h"
 
+#include <weir/state/timed_store.h>
+
 namespace weir::internal {
 
 using state::KeyValueStore;
 
-SuppressBuffer::SuppressBuffer(KeyValueStore& store, StoreBounds& bounds, std::size_t initial_bytes)
-    : store_(store), bounds_(bounds), initial_bytes_(initial_bytes) {
+namespace {
+
+// The bytes sort as the updates do.
+std::string suppress_cursor(Timestamp buffer_time, ByteView key) {
+  std::string cursor(sizeof(Timestamp), '\0');
+  state::TimedStore::store_time(cursor.data(), buffer_time);
+  return cursor.append(key);
+}
+
+}  // namespace
+
+SuppressBuffer::SuppressBuffer(KeyValueStore& store, Release& release, std::size_t initial_bytes)
+    : store_(store), release_(release), initial_bytes_(initial_bytes) {
   changelog_headers_.add("v", ByteView("\3"));  // the version of the layout
 }
 
@@ -13,7 +26,9 @@ Status SuppressBuffer::load(Timestamp released_through) {
   WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
   for (; rows->valid(); rows->next()) {
     WEIR_TRY_ASSIGN(const BufferedUpdate update, BufferedUpdate::decode(rows->value(), headers_));
-    if (update.buffer_time <= released_through) {
+    if (update.buffer_time <= released_through &&
+        (!release_.is_paused() ||
+         suppress_cursor(update.buffer_time, rows->key()) < release_.cursor())) {
       taken_.emplace(rows->key());
     } else {
       order_.emplace(update.buffer_time, rows->key());
@@ -59,8 +74,23 @@ Status SuppressBuffer::read_row(ByteView key) {
   return {};
 }
 
+Result<bool> SuppressBuffer::is_due(ByteView key, Timestamp released_through) {
+  WEIR_TRY(read_row(key));
+  if (row_.empty()) {
+    return false;
+  }
+  WEIR_TRY_ASSIGN(const BufferedUpdate update, BufferedUpdate::decode(row_, headers_));
+  return update.buffer_time <= released_through;
+}
+
+// Each update has its own context, so only the stream time is kept.
+bool SuppressBuffer::pause(const Flow& cause) {
+  Flow kept;
+  kept.record.stream_time = cause.record.stream_time;
+  return release_.pause(kept, suppress_cursor(first_time(), order_.begin()->second));
+}
+
 Result<SuppressBuffer::Taken> SuppressBuffer::take_first(Timestamp released_through) {
-  bounds_.make_room();
   std::string key = std::move(order_.extract(order_.begin()).value().second);
   WEIR_TRY(read_row(key));
   WEIR_TRY_ASSIGN(const BufferedUpdate update, BufferedUpdate::decode(row_, headers_));

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/task/store_bounds.h"
+#include "operators/task/release_pauses.h"
 #include "operators/window/buffered_update.h"
 
 #include <weir/state/key_value_store.h>
@@ -22,12 +22,19 @@ namespace weir::internal {
 class SuppressBuffer {
  public:
   // `initial_bytes` are counted for an update that has no forwarded value.
-  SuppressBuffer(state::KeyValueStore& store, StoreBounds& bounds, std::size_t initial_bytes);
+  SuppressBuffer(state::KeyValueStore& store, Release& release, std::size_t initial_bytes);
 
-  // Rows with a buffer time up to `released_through` have been taken already.
+  // Rows with a buffer time up to `released_through` have been taken already, except for those
+  // from the cursor of a paused release on.
   Status load(Timestamp released_through);
   // A key that is buffered already keeps its buffer time and forwarded value.
   Status put(ByteView key, BufferedUpdate update);
+
+  // Whether the key has a row with a buffer time up to `released_through`.
+  Result<bool> is_due(ByteView key, Timestamp released_through);
+  // Pauses release() before the first update, if that is possible. Requires: size() > 0.
+  bool pause(const Flow& cause);
+  Release& release() { return release_; }
 
   struct Taken {
     std::string key;
@@ -51,7 +58,7 @@ class SuppressBuffer {
   }
 
   state::KeyValueStore& store_;
-  StoreBounds& bounds_;
+  Release& release_;
   std::size_t initial_bytes_;
   std::set<std::pair<Timestamp, std::string>> order_;
   std::set<std::string, std::less<>> taken_;  // keys whose rows are still in the store

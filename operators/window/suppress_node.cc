@@ -25,9 +25,12 @@ SuppressNodeBase::SuppressNodeBase(const NodeSlot& slot, Wiring& wiring,
       options_(options),
       sends_old_values_(slot.sends_old_values),
       released_through_(wiring.operator_time(slot.stores.front())),
-      buffer_(std::make_unique<SuppressBuffer>(wiring.store(slot.stores.front()).store(),
-                                               store_bounds_of(wiring),
-                                               initial_aggregate_bytes(options))) {}
+      buffer_(std::make_unique<SuppressBuffer>(
+          wiring.store(slot.stores.front()).store(),
+          release_pauses_of(wiring).declare(
+              slot, slot.stores.front(),
+              [this](ByteView /*cursor*/, Flow& cause) { check(release(cause)); }),
+          initial_aggregate_bytes(options))) {}
 
 SuppressNodeBase::~SuppressNodeBase() = default;
 
@@ -64,12 +67,20 @@ void SuppressNodeBase::hold(const SuppressedChange& change, Flow& flow) {
                                    add_or_max(released_through_ - time, options_.delay_ms),
                                    options_.delay_ms});
   }
-  check(buffer_->put(
-      change.key, {.context = flow.record,
-                   .forwarded_value = change.old_value,
-                   .old_value = change.old_value,
-                   .new_value = change.new_value,
-                   .buffer_time = options_.until_window_closes ? window_end(change.key) : time}));
+  const Timestamp buffer_time = options_.until_window_closes ? window_end(change.key) : time;
+  // Any other update sorts after those that are due, and the paused release reaches it in time.
+  if (buffer_->release().is_paused()) [[unlikely]] {
+    const Result<bool> is_due = buffer_->is_due(change.key, released_through_);
+    check(is_due.status());
+    if (buffer_time <= released_through_ || (is_due.ok() && *is_due)) {
+      buffer_->release().finish();
+    }
+  }
+  check(buffer_->put(change.key, {.context = flow.record,
+                                  .forwarded_value = change.old_value,
+                                  .old_value = change.old_value,
+                                  .new_value = change.new_value,
+                                  .buffer_time = buffer_time}));
   advance_time(time, flow);
   if (is_over_bound()) {
     const bool by_records = buffer_->size() > options_.records_max;
@@ -95,13 +106,22 @@ void SuppressNodeBase::advance_time(Timestamp time, Flow& flow) {
   if (time >= options_.delay_ms) {
     released_through_ = std::max(released_through_, time - options_.delay_ms);
   }
-  check(release(flow));
+  if (!buffer_->release().is_paused()) {
+    check(release(flow));
+  }
+  if (is_over_bound()) {
+    buffer_->release().finish();  // updates that are due do not count
+  }
 }
 
 Status SuppressNodeBase::release(const Flow& cause) {
+  buffer_->release().begin();
   while (
       buffer_->size() > 0 && !site_.task.failed() &&
       (buffer_->first_time() <= released_through_ || (options_.emits_early && is_over_bound()))) {
+    if (buffer_->release().should_pause() && !is_over_bound() && buffer_->pause(cause)) {
+      break;
+    }
     WEIR_TRY(release_first(cause));
   }
   return buffer_->delete_taken();

@@ -1,6 +1,7 @@
 #include "operators/window/window_aggregator.h"
 
 #include <weir/operators/internal/processor_host.h>
+#include <weir/state/row_key.h>
 
 #include <fmt/core.h>
 
@@ -12,7 +13,9 @@ namespace weir::internal {
 WindowAggregator::WindowAggregator(const WindowParts& parts)
     : site_(parts.site),
       cache_(parts.cache),
-      bounds_(parts.bounds),
+      release_(parts.pauses.declare(
+          parts.slot, fmt::format("{}:{}", parts.slot.stores.front(), parts.options.clock_number),
+          [this](ByteView cursor, Flow& cause) { emit_closed(cursor, cause); })),
       options_(parts.options),
       shape_(*parts.options.shape),
       input_(parts.input),
@@ -42,8 +45,8 @@ bool WindowAggregator::init() {
     }
   }
   // With a shorter grace period than in the previous run, windows may expire before their emission.
-  if (emits_on_close()) {
-    rows_.retain_from(open_from_);
+  if (emits_on_close() || release_.is_paused()) {
+    retain_unemitted();
   } else if (rows_.observed_time() < 0) {
     pending_from_ = INT64_MAX;
   }
@@ -67,6 +70,10 @@ bool WindowAggregator::process(ByteView key, Flow& flow) {
   // A record never belongs to a window that its own timestamp closes.
   if (time >= next_close_ && (follows_records_ || open_from_ < 0)) {
     advance_time(follows_records_ ? time : 0, flow);
+  }
+  if (release_.is_paused() && shape_.kind == WindowKind::kSession &&
+      time - shape_.size_ms < open_from_) [[unlikely]] {
+    release_.finish();  // the record may merge closed sessions
   }
   time_ = std::max(time_, time);
   is_late_ = false;
@@ -104,7 +111,11 @@ void WindowAggregator::drop_late(const Flow& flow) {
 void WindowAggregator::receive_run(std::span<const RecordView> records, Flow& flow,
                                    std::size_t& progress) {
   constexpr std::size_t kBatch = 32;
+  constexpr std::size_t kLoadedTogether = 128;
   for (progress = 0; progress < records.size() && !site_.task.stops_run(); ++progress) {
+    if (progress % kLoadedTogether == 0 && rows().may_be_checkpointed()) {
+      load_rows(records.subspan(progress, std::min(kLoadedTogether, records.size() - progress)));
+    }
     if (progress % kBatch == 0 && rows().entries() > kRowsInCpuCache) {
       prefetch(records.subspan(progress, std::min(kBatch, records.size() - progress)));
     }
@@ -223,33 +234,55 @@ void WindowAggregator::advance_time(Timestamp time, Flow& flow) {
   }
   time_ = std::max(time_, time);
   const Timestamp before = open_from_;
-  open_from_ = std::max(before, shape_.open_from(time));
+  const Timestamp after = std::max(before, shape_.open_from(time));
+  if (after > before) {
+    release_.finish();  // its results have the context of the record that closed them
+  }
+  open_from_ = after;
   next_close_ = shape_.closes_at(open_from_);
-  if (emits_on_close() && open_from_ > before) {
-    flush_buffered(flow.record.stream_time, true);
-    // The other inputs of a cogroup write windows that pending_from_ does not reflect.
-    emit_closed(options_.clock == WindowClock::kShared ? before : std::max(before, pending_from_),
-                flow);
-    rows_.retain_from(open_from_);
+  if (!emits_on_close() || after == before) {
+    return;
+  }
+  flush_buffered(flow.record.stream_time, true);
+  // The other inputs of a cogroup write windows that pending_from_ does not reflect.
+  const Timestamp from =
+      options_.clock == WindowClock::kShared ? before : std::max(before, pending_from_);
+  if (from < open_from_) {
+    emit_closed(state::row_keys_in({.from = std::max(from, state::kEarliestTime)}).from, flow);
+  } else {
+    retain_unemitted();
   }
 }
 
-void WindowAggregator::emit_closed(Timestamp from, const Flow& flow) {
-  if (from >= open_from_) {
-    return;
-  }
+// The scan reads the checkpoint without loading its rows into the store.
+void WindowAggregator::emit_closed(ByteView first_row, const Flow& flow) {
   Flow closing = flow;
   closing.source = nullptr;  // the record that closes a window is not to blame for its result
   pending_from_ = INT64_MAX;
-  check(rows_.scan({.from = from, .includes_expired = true}, [&](const state::TimedRow& row) {
-    if (row.time >= open_from_) {
+  release_.begin();
+  const auto scanned = rows().scan(first_row, std::nullopt);
+  check(scanned.status());
+  state::StoreIterator& found = **scanned;
+  for (; found.valid() && !site_.task.failed(); found.next()) {
+    state::TimedRow row = state::parse_row_key(rows_.schema().kind, found.key());
+    if (row.time >= open_from_ ||
+        (release_.should_pause() && can_resume_at(row) && release_.pause(flow, found.key()))) {
       pending_from_ = row.time;
-      return false;
+      break;
     }
-    bounds_.make_room();
+    row.value = found.value();
+    row.timestamp = found.timestamp();
     emit_final(row, closing);
-    return !site_.task.failed();
-  }));
+  }
+  check(found.status());
+  retain_unemitted();
+}
+
+void WindowAggregator::retain_unemitted() {
+  const ByteView next_row = release_.is_paused() ? release_.cursor() : ByteView();
+  rows_.retain_from(next_row.size() < sizeof(Timestamp)
+                        ? open_from_
+                        : state::TimedStore::load_time(next_row.data()));
 }
 
 Timestamp WindowAggregator::next_release_time() {

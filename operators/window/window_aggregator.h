@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/task/store_bounds.h"
+#include "operators/task/release_pauses.h"
 #include "operators/window/window_shape.h"
 
 #include <weir/operators/internal/window_node.h>
@@ -17,6 +17,8 @@ struct WindowParts {
   NodeSite site;
   StoreCache& cache;
   StoreBounds& bounds;
+  ReleasePauses& pauses;
+  const NodeSlot& slot;          // only for constructors
   const WindowOptions& options;  // owned by the plan
   WindowInput input;
   // Windows at lower positions are closed and, with Emit::kOnClose, emitted. It is committed in
@@ -54,10 +56,14 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   virtual bool aggregate(ByteView key, Flow& flow) = 0;
   // Announces records that aggregate() is about to receive.
   virtual void prefetch(std::span<const RecordView> /*records*/) {}
+  // The same, earlier, while rows may be only in the checkpoint.
+  virtual void load_rows(std::span<const RecordView> /*records*/) {}
   // Called for the rows of closed windows, ordered by position and key.
   virtual void emit_final(const state::TimedRow& row, const Flow& flow) {
     forward(row, {.key = row.key, .value = row.value}, flow);
   }
+  // Whether emit_final() can start at this row without having seen the earlier ones.
+  virtual bool can_resume_at(const state::TimedRow& /*row*/) const { return true; }
   void forward(const state::TimedRow& row, WindowResult result, Flow flow);
 
   // As in WindowTypes.
@@ -123,13 +129,14 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   bool forwards_delete(Timestamp position) const;
   void receive_raw(const RecordView& record, Flow& flow);
   void refuse_early_loss(const Flow& flow);
-  void emit_closed(Timestamp from, const Flow& flow);
+  void emit_closed(ByteView first_row, const Flow& flow);
+  void retain_unemitted();
   Timestamp last_closed_at() const;
   std::optional<Timestamp> oldest_open_position();
 
   NodeSite site_;
   StoreCache& cache_;
-  StoreBounds& bounds_;
+  Release& release_;  // its cursor is the key of the next row
   const WindowOptions& options_;
   const WindowShape& shape_;
   WindowInput input_;

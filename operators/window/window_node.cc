@@ -42,6 +42,8 @@ void WindowNodeBase::connect(const NodeSlot& slot, Wiring& wiring, const WindowO
       .site = site_,
       .cache = wiring.store(store),
       .bounds = store_bounds_of(wiring),
+      .pauses = release_pauses_of(wiring),
+      .slot = slot,
       .options = options,
       .input = input,
       .open_from = wiring.operator_time(fmt::format("{}:{}", store, options.clock_number)),

@@ -30,6 +30,12 @@ class WindowTop final : public AlignedAggregator {
     check(emit_candidate(row, flow));
   }
 
+  // Ranks are counted from the head row.
+  bool can_resume_at(const state::TimedRow& row) const override {
+    ByteView rest = row.key;
+    return take_bytes(rest).ok() && rest.empty();
+  }
+
  private:
   static constexpr std::size_t kCountsSize = 8;
   static constexpr std::uint32_t kRowsBeforePruningMin = 16;

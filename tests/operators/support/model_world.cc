@@ -40,7 +40,12 @@ AppOptions random_options(ModelWorld& world) {
   const char* modes[] = {"hot", "memory", "direct"};
   options.store_mode = modes[rng.below(3)];
   if (options.store_mode == modes[0] && rng.chance(1, 2)) {
-    options.store_hot_max_bytes = rng.between(1500, 5000);  // entries come and go
+    const std::int64_t bytes = rng.between(1500, 5000);  // entries come and go
+    if (bytes % 2 == 0) {
+      options.store_hot_max_bytes = bytes;
+    } else {
+      options.memory_max_bytes = 4 * bytes;
+    }
   }
   options.num_stream_threads = rng.between(1, 2);
   options.commit_interval_ms = rng.between(1, 80);

@@ -225,10 +225,13 @@ class WindowModel : public ::testing::TestWithParam<Scenario> {
     AppOptions options = world_.options("m");
     options.processing_guarantee = guarantee;
     options.store_mode = std::array{"hot", "hot", "memory", "direct"}[rng.below(4)];
-    if (options.store_mode == "hot" && rng.chance(1, 2)) {
-      options.store_hot_max_bytes = 500;
-    }
+    const bool is_small = options.store_mode == "hot" && rng.chance(1, 2);
     options.num_stream_threads = rng.between(1, 2);
+    if (is_small && options.num_stream_threads == 1) {
+      options.store_hot_max_bytes = 500;
+    } else if (is_small) {
+      options.memory_max_bytes = 4096;
+    }
     options.commit_interval_ms = rng.between(1, 80);
     options.checkpoint_interval_ms = rng.between(20, 300);
     // The cache changes which intermediate results a suppress sees.

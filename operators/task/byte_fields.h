@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string>
 
-// The fields of the joins' byte formats (docs/internals/formats/joins.md).
+// Big-endian fields, as in the formats of the joins (docs/internals/formats/joins.md).
 
 namespace weir::internal {
 
@@ -25,9 +25,9 @@ inline void append_with_length(NullableBytes bytes, std::string& out) {
 }
 
 // Reading past the end yields empty fields and makes status() fail.
-class JoinFieldReader {
+class ByteFieldReader {
  public:
-  explicit JoinFieldReader(ByteView bytes) : rest_(bytes) {}
+  explicit ByteFieldReader(ByteView bytes) : rest_(bytes) {}
 
   ByteView bytes(std::size_t size) {
     if (size > rest_.size()) {

@@ -1,0 +1,139 @@
+#include "operators/task/task.h"
+
+#include <algorithm>
+#include <utility>
+
+// The members of Task that advance time without a record, and continue that over several commits.
+
+namespace weir::internal {
+
+void Task::advance(const Step& step, Timestamp time) {
+  if (time >= 0 && !context_.failed()) {
+    Flow flow;
+    flow.record.timestamp = time;
+    flow.record.stream_time = fifos_.stream_time();
+    pauses_.drive(step.id, [&] { step.node->advance_time(time, flow); });
+  }
+  flush(step, true);
+}
+
+bool Task::is_releasing() const {
+  return pauses_.is_pending() || rest_of_advance_ != nullptr;
+}
+
+bool Task::continues_release() const {
+  return !pauses_.is_forbidden() &&
+         (rest_of_advance_ != nullptr || (pauses_.is_pending() && are_outputs_prepared_));
+}
+
+Status Task::continue_release() {
+  has_work_ = true;
+  run_users_code([&] {
+    pauses_.resume();
+    if (!pauses_.any()) {
+      const std::uint32_t entry = std::exchange(pauses_.activity().next_entry, UINT32_MAX);
+      if (releases_ != nullptr) {
+        releases_->continue_at(entry);
+      }
+    }
+  });
+  return continue_advance("releasing results");
+}
+
+Status Task::continue_advance(std::string_view activity) {
+  run_users_code([&] {
+    if (rest_of_advance_ != nullptr && !pauses_.is_pending() && rest_of_advance_()) {
+      rest_of_advance_ = nullptr;
+    }
+  });
+  if (pauses_.activity().is_closing && !is_releasing()) {
+    set_closing(false);
+  }
+  WEIR_TRY(status_in(activity));
+  return flush_sinks();
+}
+
+// The results of windows that have not ended are rightly in the future.
+void Task::set_closing(bool is_closing) {
+  pauses_.activity().is_closing = is_closing;
+  context_.future().set_limit(*parts_.clock,
+                              is_closing ? INT64_MAX : parts_.ahead_max_ms.value_or(INT64_MAX));
+}
+
+bool Task::is_idle() const {
+  return !is_lagging_ && !is_paused_ && fifos_.empty() && held_records() == 0 &&
+         fifos_.stream_time() >= 0;
+}
+
+bool Task::awaits_quiet_upstream(MonotonicTime now) const {
+  return holds_input() && idle_.is_due(now) && !idle_.is_due(upstream_quiet_at_) && is_idle();
+}
+
+Status Task::advance_idle_time() {
+  if (!is_idle()) {
+    restart_idle_time();
+    return {};
+  }
+  const MonotonicTime now = holds_input() ? upstream_quiet_at_ : parts_.clock->monotonic();
+  const std::int64_t elapsed = context_.awaits_commit() ? 0 : idle_.take_elapsed(now);
+  if (elapsed == 0) {
+    return {};
+  }
+  const Timestamp time = add_or_max(fifos_.stream_time(), elapsed);
+  fifos_.raise_stream_time(time);
+  has_work_ = true;
+  WEIR_TRY(punctuate(stream_punctuations_, time));
+  rest_of_advance_ = [this, time, step = std::size_t{0}]() mutable {
+    if (step == 0) {
+      fire_timers(time);
+      const auto is_due = [this](const StreamTimer* timer) { return timer->due() <= *timer_time_; };
+      if (context_.awaits_commit() && std::ranges::any_of(timers_, is_due)) {
+        return false;
+      }
+    }
+    for (; step < steps_.size() && !pauses_.any(); ++step) {
+      advance(steps_[step], time - steps_[step].timing.lag_ms);
+    }
+    return step == steps_.size();
+  };
+  return continue_advance("advancing idle time");
+}
+
+Status Task::close_windows(std::uint32_t stage, Timestamp stamp_time) {
+  has_work_ = true;
+  set_closing(true);
+  rest_of_advance_ = [this, closing = Closing{stage, stamp_time}]() mutable {
+    return close_steps(closing);
+  };
+  return continue_advance("closing windows at the end of the input");
+}
+
+bool Task::close_steps(Closing& closing) {
+  if (!closing.has_begun && releases_ != nullptr) {
+    releases_->advance_to(closing.stamp_time);
+    if (context_.awaits_commit()) {
+      return false;
+    }
+  } else if (!closing.has_begun && order_ != nullptr) {
+    order_->advance_to({closing.stamp_time, 0});
+  }
+  closing.has_begun = true;
+  for (; closing.step < steps_.size() && !pauses_.any(); ++closing.step) {
+    const Step& step = steps_[closing.step];
+    if (!closing.time.has_value()) {  // only once, because a timer that fires may set a later one
+      closing.time = step.timing.stage == closing.stage ? step.node->closing_time() : kNoTimestamp;
+    }
+    const Timestamp time = *closing.time;
+    if (releases_ != nullptr) {
+      releases_->close(closing.step, time, closing.stamp_time);
+    }
+    if (pauses_.any()) {
+      return false;
+    }
+    closing.time.reset();
+    advance(step, time);
+  }
+  return closing.step == steps_.size();
+}
+
+}  // namespace weir::internal
