@@ -90,8 +90,14 @@ Topology topology_of(Operator op, const Load& load) {
 constexpr std::uint64_t kSampleEvery = 100;
 using Sample = std::unordered_map<std::string, std::vector<Timestamp>>;
 
+// The timestamps are old, so retention would delete the records of a run that takes long.
+Status make_lasting_topic(Admin& admin, const std::string& name, const std::string& durability) {
+  return admin.create_topic({name, 1, {{"weir.durability", durability}, {"retention.ms", "-1"}}})
+      .status();
+}
+
 Result<Sample> send_input(Backend& log, const Load& load, std::uint64_t records) {
-  WEIR_TRY(make_topic(log.admin(), "in", "memory"));
+  WEIR_TRY(make_lasting_topic(log.admin(), "in", "memory"));
   WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, open_sink(log));
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic("in"));
   Rng rng(1);
@@ -169,7 +175,7 @@ Result<std::uint64_t> run_to_end(App& app) {
 Result<double> count_windows(Run& run, Operator op, const Load& load) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::EmbeddedLog> log, open_log(run.folder()));
   WEIR_TRY_ASSIGN(const Sample sample, send_input(*log, load, run.items()));
-  WEIR_TRY(make_topic(log->admin(), "out", "fsync"));
+  WEIR_TRY(make_lasting_topic(log->admin(), "out", "fsync"));
   AppOptions options;
   options.application_id = "bench";
   options.state_dir = log->state_directory();
