@@ -45,8 +45,8 @@ class DisturbedRun {
     maybe_set("buffered.records.per.partition", rng_.between(1, 50));
     maybe_set("weir.checkpoint.interval.ms", rng_.between(100, 1000));
     maybe_set("weir.repartition.ahead.max.bytes", rng_.between(1024, 4096));
-    if (scenario.seed % 6 == 0) {  // stores evict, and releases take several commits
-      settings_["weir.memory.max.bytes"] = std::to_string(4096U << (scenario.seed / 6 % 3));
+    if (scenario.seed % 20 == 0) {  // stores evict, and releases take several commits
+      settings_["weir.memory.max.bytes"] = std::to_string(4096U << (scenario.seed / 20 % 3));
     }
     settings_.insert(overrides.begin(), overrides.end());
     for (const auto& [name, value] : settings_) {

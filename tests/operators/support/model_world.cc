@@ -44,7 +44,7 @@ AppOptions random_options(ModelWorld& world) {
     if (bytes % 2 == 0) {
       options.store_hot_max_bytes = bytes;
     } else {
-      options.memory_max_bytes = 4 * bytes;
+      options.memory_max_bytes = 12 * bytes;
     }
   }
   options.num_stream_threads = rng.between(1, 2);

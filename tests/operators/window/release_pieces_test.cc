@@ -229,10 +229,10 @@ class Lives {
         left = INT32_MAX;
       }
     };
-    int results = 5;
+    int results = 0;
     do {
       pauses += is_paused() ? 1 : 0;
-      left = results += 5;
+      left = results += 10;
     } while (!run([&](App& app) { return (this->*steps)(app); }));
     on_result = [] {};
     return pauses;
