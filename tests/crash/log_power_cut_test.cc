@@ -76,6 +76,7 @@ class LogMachine {
   Ending planned() const { return planned_; }
   std::uint64_t changes() const { return files_.operations(); }
   const LogLedger& ledger() const { return ledger_; }
+  std::uint64_t saved_bytes() const { return saved_bytes_; }
 
  private:
   Status fault(MemoryFileSystem::Operation operation, const std::string& path);
@@ -104,6 +105,7 @@ class LogMachine {
 
   Rng rng_;
   const bool uniform_;  // batches of one size, so that one fits where another stood
+  const std::size_t uniform_records_ = draw(2) + 1;
   ManualClock clock_;
   MemoryFileSystem files_;
   std::uint64_t end_at_ = kNever;
@@ -115,6 +117,7 @@ class LogMachine {
   std::unique_ptr<log::LogDirectory> log_;
   std::map<TopicPartition, Offset> high_watermarks_;  // of this life
   std::int64_t next_number_ = 1;
+  std::uint64_t saved_bytes_ = 0;  // by flush marks
   bool is_over_ = false;
 };
 
@@ -140,6 +143,9 @@ log::LogDirectoryOptions LogMachine::options() {
   options.wal.total_bytes_max = kWalBytesMax;
   options.wal.checkpoint_bytes = kWalBytesMax / 4;
   options.wal.flush_by_file_max = rng_.chance(1, 2) ? 0 : 64;
+  // Nearly all batches are synced in their segments, or only the larger runs, or none.
+  options.wal.run_bytes_min = std::array<std::size_t, 4>{1, 1000, 3000, SIZE_MAX}[draw(4)];
+  options.wal.deferred_bytes_max = 6000;
   return options;
 }
 
@@ -183,6 +189,7 @@ void LogMachine::end(Ending ending) {
   files_.hold_submits(false);
   while (files_.run_submitted() > 0) {
   }
+  saved_bytes_ += log_ != nullptr ? log_->wal_metrics().saved_bytes : 0;
   log_.reset();
   if (ending == Ending::kKilled) {
     files_.process_crash();
@@ -301,9 +308,9 @@ std::vector<std::string> LogMachine::draw_names() {
   constexpr std::array<std::size_t, 8> kSizes = {0, 10, 10, 40, 40, 300, 900, 3000};
   std::vector<std::string> names;
   const int producer = static_cast<int>(draw(3));
-  for (std::size_t i = uniform_ ? 1 : draw(3) + 1; i > 0; --i) {
-    names.push_back(
-        record_name(uniform_ ? 900 : kSizes[draw(kSizes.size())], producer, next_number_++));
+  for (std::size_t i = uniform_ ? uniform_records_ : draw(3) + 1; i > 0; --i) {
+    names.push_back(record_name(uniform_ ? 900 / uniform_records_ : kSizes[draw(kSizes.size())],
+                                producer, next_number_++));
   }
   return names;
 }
@@ -317,7 +324,9 @@ void LogMachine::append(log::Partition& partition) {
     ASSERT_TRUE(builder.append(RecordRef{{}, ByteView(value), clock_.now(), {}}));
   }
   ledger_.trying(name, names);
-  const auto appended = partition.append(builder.seal());
+  log::AppendOptions how;
+  how.defers_sync = rng_.chance(1, 3);
+  const auto appended = partition.append(builder.seal(), how);
   if (appended.ok()) {
     ledger_.appended(name, appended->base_offset, appended->leader_epoch, names);
   } else if (is_refusal(appended.error())) {
@@ -522,6 +531,7 @@ struct Tally {
   std::uint64_t while_starting = 0;
   std::uint64_t closes = 0;
   std::uint64_t records = 0;
+  std::uint64_t with_flush_marks = 0;  // cases
 };
 
 class Case {
@@ -543,6 +553,7 @@ class Case {
     }
     EXPECT_TRUE(failed() || machine_.start());
     tally_.records += machine_.ledger().records_checked();
+    tally_.with_flush_marks += machine_.saved_bytes() > 0 ? 1U : 0U;
   }
 
  private:
@@ -648,9 +659,12 @@ TEST_P(LogPowerCut, LosesNothingPromisedWhereverItComes) {
       ASSERT_FALSE(HasFailure());
     }
   }
-  fmt::print("images={} power_cuts={} while_starting={} workloads={} closes={} records={}\n",
-             tally.images, tally.power_cuts, tally.while_starting, workloads, tally.closes,
-             tally.records);
+  fmt::print(
+      "images={} power_cuts={} while_starting={} workloads={} closes={} records={} "
+      "with_flush_marks={}\n",
+      tally.images, tally.power_cuts, tally.while_starting, workloads, tally.closes, tally.records,
+      tally.with_flush_marks);
+  EXPECT_GT(tally.with_flush_marks, 0U);
 }
 
 INSTANTIATE_TEST_SUITE_P(Shard, LogPowerCut, ::testing::Range(0, kShards));

@@ -161,10 +161,19 @@ class Machine {
       return;
     }
     const int partition = static_cast<int>(rng_.below(kPartitions));
+    // A burst is large enough to be synced in its segment: 768 bytes with this write-ahead log.
+    const bool is_burst = rng_.chance(1, 3);
+    for (int i = is_burst ? 3 : 1; i > 0 && !is_dead(); --i) {
+      send_one(sink, info->handle, transaction, partition, is_burst ? 260 : rng_.below(200));
+    }
+  }
+
+  void send_one(RecordSink& sink, SinkTopic topic, int transaction, int partition,
+                std::size_t padding) {
     const std::string value =
-        ledger_.record_name(transaction, partition) + std::string(rng_.below(200), 'x');
+        ledger_.record_name(transaction, partition) + std::string(padding, 'x');
     const RecordRef record{{}, ByteView(value), clock_.now(), {}};
-    const Status sent = sink.send(info->handle, PartitionId(partition), {&record, 1});
+    const Status sent = sink.send(topic, PartitionId(partition), {&record, 1});
     EXPECT_TRUE(sent.ok() || is_dead()) << sent.error().to_string();
     if (sent.ok()) {
       ledger_.sent(transaction, partition);

@@ -33,8 +33,8 @@ void BatchAccumulator::refresh_settings() {
 }
 
 Result<Partition::Appended> BatchAccumulator::write(const BatchBuilder::Producer& producer,
-                                                    AppendOrigin origin) {
-  return log_->append(builder_.seal(producer), origin);
+                                                    const AppendOptions& options) {
+  return log_->append(builder_.seal(producer), options);
 }
 
 Status BatchAccumulator::check_keys(std::span<const RecordRef> records) const {

@@ -40,7 +40,8 @@ class BatchAccumulator {
   // False if the batch is full. The first record always fits.
   bool add(const RecordRef& record) { return builder_.append(record); }
   // Appends the batch to the log and starts a new one, also on failure. Requires: !empty().
-  Result<Partition::Appended> write(const BatchBuilder::Producer& producer, AppendOrigin origin);
+  Result<Partition::Appended> write(const BatchBuilder::Producer& producer,
+                                    const AppendOptions& options);
   // Discards the batch.
   void clear();
   // Applies changed topic settings. Requires: empty().

@@ -130,13 +130,13 @@ Status EmbeddedSink::add(Target& target, const RecordRef& record) {
   if (target.batch.add(record)) [[likely]] {
     return {};
   }
-  WEIR_TRY(append(target));
+  WEIR_TRY(append(target, Batch::kFull));
   const bool taken = target.batch.add(record);
   WEIR_ASSERT(taken);  // the first record of a batch always fits
   return {};
 }
 
-Status EmbeddedSink::append(Target& target) {
+Status EmbeddedSink::append(Target& target, Batch batch) {
   WEIR_TRY(wait_for_room());
   const std::size_t bytes = target.batch.size_bytes();
   BatchBuilder::Producer producer;
@@ -147,7 +147,11 @@ Status EmbeddedSink::append(Target& target) {
     }
     producer = session_->stamp(target.batch.name(), target.batch.count());
   }
-  Result<Partition::Appended> appended = target.batch.write(producer, AppendOrigin::kSink);
+  AppendOptions how(AppendOrigin::kSink);
+  how.defers_sync = batch == Batch::kFull &&
+                    target.batch.settings().durability == DurabilityMode::kFsync &&
+                    deferral_.defers(bytes, directory_.clock().monotonic());
+  Result<Partition::Appended> appended = target.batch.write(producer, how);
   if (!appended.ok()) {
     failure_ = std::move(appended).error().with_context(
         fmt::format("append to {}", target.batch.name().to_string()));
@@ -211,7 +215,7 @@ void EmbeddedSink::append_all() {
   for (const auto& [topic, partition] : open_targets_) {
     Target& to = *topics_[topic].targets[static_cast<std::size_t>(partition.value())];
     if (failure_.ok() && !to.batch.empty()) {
-      append(to).ignore("failure_ keeps it");
+      append(to, Batch::kLast).ignore("failure_ keeps it");
     }
   }
 }

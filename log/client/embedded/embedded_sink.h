@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/client/common/batch_accumulator.h"
+#include "log/client/embedded/sync_deferral.h"
 #include "log/client/embedded/transaction_session.h"
 #include "log/directory/log_directory.h"
 
@@ -68,7 +69,8 @@ class EmbeddedSink : public RecordSink {
   Status send_now(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records);
   Status note_missing(Status status);
   Status add(Target& target, const RecordRef& record);
-  Status append(Target& target);
+  enum class Batch { kFull, kLast };
+  Status append(Target& target, Batch batch);
   Status add_to_transaction(const Target& target);
   void append_all();
   void forget_sent();
@@ -82,6 +84,7 @@ class EmbeddedSink : public RecordSink {
       open_targets_;  // with records since the last flush
   std::deque<Unacknowledged> unacknowledged_;
   std::size_t unacknowledged_bytes_ = 0;
+  SyncDeferral deferral_;
   Status failure_;  // of an append, until flush() reported it
   // What is missing in the open transaction, whoever was told of it: it can only be aborted.
   Status transaction_failure_;

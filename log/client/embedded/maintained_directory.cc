@@ -48,6 +48,8 @@ LogDirectoryOptions directory_options(const EmbeddedLogOptions& options) {
   directory.wal.file_bytes_max = std::max(options.wal_file_bytes_min, options.wal_file_bytes_max);
   directory.wal.total_bytes_max = options.wal_bytes_max;
   directory.wal.checkpoint_bytes = options.wal_bytes_max / 4;
+  // A small write-ahead log has less room for copies.
+  directory.wal.run_bytes_min = std::min(directory.wal.run_bytes_min, options.wal_bytes_max / 128);
   directory.open_files_max = options.open_files_max;
   directory.disk_reserve_bytes = options.disk_reserve_bytes;
   directory.producers.expiration_ms = options.producer_id_expiration_ms;

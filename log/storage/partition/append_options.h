@@ -27,6 +27,9 @@ struct AppendOptions {
   bool requires_min_isr = true;
   // Optional. A batch that exceeds it is refused with kRecordTooLarge.
   DecompressionBudget* decompression = nullptr;
+  // The sync may wait for further batches (Durability::Entry::is_deferred). The caller must follow
+  // up with an ordinary append or await_high_watermark().
+  bool defers_sync = false;
 
   AppendOptions() = default;
   AppendOptions(AppendOrigin who) : origin(who) {}  // NOLINT(google-explicit-constructor)

@@ -19,6 +19,7 @@ Status await_high_watermark(const std::shared_ptr<Partition>& partition, Offset 
   if (partition->offsets().high_watermark >= end) {
     return {};
   }
+  partition->start_deferred_sync();
   const auto notifier = std::make_shared<Notifier>();
   const WatermarkWaiter waiter(partition, notifier);
   const auto& clock = system_clock();  // a wait is real time, whatever the records' clock says

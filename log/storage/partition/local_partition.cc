@@ -5,6 +5,7 @@
 #include "log/storage/partition/disk_reserve.h"
 #include "log/storage/partition/follower_appender.h"
 #include "log/storage/partition/partition_metadata.h"
+#include "log/storage/wal/flush_marks.h"
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
@@ -35,6 +36,9 @@ Result<std::shared_ptr<Partition>> Partition::open(const Environment& environmen
   options.replicated &= !options.read_only;
   options.contiguous_segments |= options.replicated;
   WEIR_TRY_ASSIGN(const Truncation truncation, recover_truncation(environment.files, options));
+  if (options.wal_tail) {
+    options.recovery_point = std::max(options.recovery_point, take_flush_marks(*options.wal_tail));
+  }
   WEIR_TRY_ASSIGN(LoadedLog log, load_partition(environment, options));
   options.wal_tail.reset();
   auto partition =
@@ -220,6 +224,7 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
     }
     Durability::Entry entry{shared_from_this(), std::move(batch), header.next_offset(),
                             truncation_.generation};
+    entry.is_deferred = options.defers_sync;
     if (pending.group != nullptr) {
       pending.group->push_back(std::move(entry));
     } else {

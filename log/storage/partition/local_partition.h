@@ -58,6 +58,7 @@ class LocalPartition final : public ReplicaLog {
   Status replace_segments(const std::vector<std::shared_ptr<Segment>>& old,
                           const CleanedSegment& cleaned) override;
   Status flush() override;
+  void start_deferred_sync() override;
   Offset recovery_point() const override;
   void release_idle() override;
   using Partition::close;
@@ -86,7 +87,7 @@ class LocalPartition final : public ReplicaLog {
   Identity identity() const override { return {options_.topic_id, options_.name.partition}; }
   std::size_t unflushed_count() const override;
   Result<Unflushed> prepare_flush(FlushMode mode) override;
-  void on_flushed(Offset end) override;
+  bool on_flushed(Offset end) override;
   void on_durable(Offset end, std::uint32_t generation) override;
   void wake_waiters() override { notify_waiters(); }
   void on_durability_lost(const Error& error) override;

@@ -164,17 +164,20 @@ Status LocalPartition::add_transaction_indexes(const Segments& segments, Unflush
   return Status();
 }
 
-void LocalPartition::on_flushed(Offset end) {
+bool LocalPartition::on_flushed(Offset end) {
   Status written = write_checksums(end);
   if (!written.ok()) {
     // The recovery point stays: what a side-car says above it is not believed after a crash.
     WEIR_WARN("checksums not written, the next flush tries again partition={} error=\"{}\"",
               options_.name.to_string(), written.error().message());
-    return;
+    return false;
   }
   update_transaction_manifest();
+  // A failed write is reported to only one sync, which may be that of a concurrent sync_all().
+  const MutexLock appending(append_mutex_);
   const MutexLock lock(mutex_);
   mark_flushed(std::min(end, flush_limit_));
+  return !durability_lost_;
 }
 
 // Files alone do not make a group durable, nor what follows a record of another log: the other
@@ -271,6 +274,12 @@ Status LocalPartition::flush() {
   }
   notify_waiters();
   return flushed;
+}
+
+void LocalPartition::start_deferred_sync() {
+  if (environment_.durability != nullptr) {
+    environment_.durability->start_deferred();
+  }
 }
 
 void LocalPartition::release_idle() {

@@ -105,6 +105,8 @@ class Partition : public PartitionView,
   // Syncs all that was appended, so that flushed_producers() knows of it. Errors: kNoSpace; kIo
   // (the log refuses further appends).
   virtual Status flush() = 0;
+  // Starts the sync of batches that were appended with AppendOptions::defers_sync. Hold no lock.
+  virtual void start_deferred_sync() = 0;
   // Offset below which everything is synced.
   virtual Offset recovery_point() const = 0;
   // Gives back descriptors and memory when nothing was appended since the last call.

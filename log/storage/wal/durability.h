@@ -42,8 +42,9 @@ class DurableLog {
   // Writes side files, too, so that what is named here (or a sync of the disk) is all there is to
   // do. Errors: kIo, kNoSpace.
   virtual Result<Unflushed> prepare_flush(FlushMode mode) = 0;
-  // The files hold everything below `end`, durably. Moves the recovery point. Monotonic.
-  virtual void on_flushed(Offset end) = 0;
+  // The files hold everything below `end`, durably. Moves the recovery point. Monotonic. Returns
+  // false if recovery must not rely on this flush.
+  virtual bool on_flushed(Offset end) = 0;
 
   // Everything below `end` survives a power cut. Moves the durable end, unless the log was
   // truncated after the entry of that `generation` was added.
@@ -55,7 +56,7 @@ class DurableLog {
   virtual void on_durability_lost(const Error& error) = 0;
 };
 
-// Makes appended batches durable without a sync of their segments. Implemented by WriteAheadLog.
+// Makes appended batches durable, in the order of their appends. Implemented by WriteAheadLog.
 //
 // Threading: thread-safe. Calls DurableLog from the file system's completion thread or from the
 //            thread that calls start() or drain().
@@ -73,6 +74,9 @@ class Durability {
     // How often a replicated log has been truncated. A later generation voids this entry.
     std::uint32_t generation = 0;
     ByteView part = {};  // of `batch`, if that buffer holds more than this batch
+    // It may wait for further entries, so that they are synced together: until one that is not
+    // deferred, start_deferred(), drain(), a checkpoint, or the bound of deferred bytes.
+    bool is_deferred = false;
 
     ByteView bytes() const { return part.empty() ? batch.view() : part; }
   };
@@ -84,6 +88,8 @@ class Durability {
   // Starts what was added; what is added while work is under way is served together by the next
   // round. At the bound of waiting bytes it returns when there is room again. Hold no lock.
   virtual void start() = 0;
+  // Like start(), for the deferred entries. Does nothing if there are none.
+  virtual void start_deferred() = 0;
   // `log` has bytes in its files that the next checkpoint is to flush, though none were added.
   virtual void note_unflushed(std::shared_ptr<DurableLog> log) = 0;
   // Waits until everything added so far is durable or lost.

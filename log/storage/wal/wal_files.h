@@ -45,6 +45,7 @@ class WalFiles {
   // Frames below `sequence` are not needed any more. Extra small files are removed.
   Status trim(std::uint64_t sequence);
 
+  const std::shared_ptr<File>& active_file() const { return active_->file; }
   std::uint64_t generation() const { return generation_; }
   std::uint64_t wal_id() const { return wal_id_; }
   std::uint64_t total_bytes() const;

@@ -30,13 +30,15 @@ bool front_fits(const std::deque<WalQueued>& queue, std::size_t payload, std::si
 
 }  // namespace
 
-void WalFramer::take(std::deque<WalQueued>& queue, std::size_t payload_wish) {
+void WalFramer::take(std::deque<WalQueued>& queue, std::size_t payload_wish,
+                     std::size_t entries_max) {
   WEIR_ASSERT(!has_frame());
-  WEIR_ASSERT(!queue.empty());
+  WEIR_ASSERT(entries_max > 0 && entries_max <= queue.size());
   const std::size_t limit = std::min(payload_max_, payload_wish);
   payload_ = 0;
   split_done_ = 0;
-  while (!queue.empty() && (entries_.empty() || front_fits(queue, payload_, limit))) {
+  while (entries_.size() < entries_max &&
+         (entries_.empty() || front_fits(queue, payload_, limit))) {
     payload_ += framed_bytes(queue.front());
     entries_.push_back(std::move(queue.front()));
     queue.pop_front();

@@ -27,9 +27,9 @@ class WalFramer {
   // No frame has more than `payload_max` bytes behind its header.
   explicit WalFramer(std::size_t payload_max) : payload_max_(payload_max) {}
 
-  // Takes entries from the front, one at least and further ones up to `payload_wish` bytes.
-  // Requires: !has_frame().
-  void take(std::deque<WalQueued>& queue, std::size_t payload_wish);
+  // Takes entries from the front, one at least and further ones up to `payload_wish` bytes and
+  // `entries_max` entries. Requires: !has_frame().
+  void take(std::deque<WalQueued>& queue, std::size_t payload_wish, std::size_t entries_max);
   bool has_frame() const { return !entries_.empty(); }
   // What was taken and is not written to its end.
   const std::vector<WalQueued>& entries() const { return entries_; }

@@ -1,5 +1,6 @@
 #include "log/storage/wal/write_ahead_log.h"
 
+#include "log/storage/wal/flush_marks.h"
 #include "log/storage/wal/handover.h"
 #include "log/storage/wal/wal_files.h"
 #include "log/storage/wal/wal_framer.h"
@@ -17,6 +18,7 @@
 #include <iterator>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <unordered_set>
 #include <utility>
 #include <vector>
@@ -27,6 +29,9 @@ namespace {
 constexpr std::size_t kFrameBytes = 1U << 20U;
 constexpr std::size_t kLargeFrameBytes = 4U << 20U;
 constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
+// The flush of a run also writes the log's earlier batches, while all appends wait. If those exceed
+// the run by more than this factor, they are left to the next checkpoint and the run is copied.
+constexpr std::size_t kCopiedPerRunMax = 8;
 
 // By name rather than by address, so that a seeded simulation repeats.
 std::vector<std::shared_ptr<DurableLog>> in_name_order(
@@ -68,6 +73,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   Status admit();
   void add(std::span<Entry> entries, bool is_group);
   void start();
+  void start_deferred();
   void note_unflushed(std::shared_ptr<DurableLog> log) {
     const MutexLock lock(mutex_);
     unflushed_.insert(std::move(log));
@@ -88,11 +94,21 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
     std::uint32_t generation = 0;
   };
   enum class Step { kStarted, kIdle, kStalled, kLost };
+  enum class Work { kNone, kRuns, kFrame };
+  enum class Flusher { kDriver, kCheckpoint };
+  using FlushedEnds = std::unordered_map<const DurableLog*, Offset>;
 
   // --- The driver
   void run();
   Step write_next(const Handover& handover);
-  bool take_frame();
+  Step write_frame(const Handover& handover);
+  Work take_work();
+  void begin_round() WEIR_REQUIRES(mutex_);
+  WalRound round() WEIR_REQUIRES(mutex_) {
+    return {queue_.begin(), queue_.begin() + static_cast<std::ptrdiff_t>(round_entries_)};
+  }
+  void start_runs(const Handover& handover);
+  void flush_runs(const Status& started);
   void finish_write(const Status& status);
   std::size_t tell_durable(const std::vector<WalQueued>& whole);
   Step stall();
@@ -101,8 +117,13 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   bool begin_driving();
   // Frees files by a checkpoint. Whether the driver can go on.
   bool relieve();
-  Status flush(const std::vector<std::shared_ptr<DurableLog>>& logs);
-  enum class Loser { kDriver, kCheckpoint };
+  Result<FlushedEnds> flush(const std::vector<std::shared_ptr<DurableLog>>& logs, Flusher who);
+  Status write_checkpoint();
+  void make_all_due() WEIR_REQUIRES(mutex_) {
+    due_entries_ = queue_.size();
+    deferred_bytes_ = 0;
+  }
+  enum class Loser { kDriver, kFlush };
   void lose(const Error& error, Loser who = Loser::kDriver);
 
   FileSystem& disk_;
@@ -116,12 +137,18 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::uint32_t previous_crc_ = 0;
   bool begins_ = true;  // nothing was written since the start
   std::vector<Held> held_;
+  std::vector<std::shared_ptr<DurableLog>> runs_;  // to be flushed before this round's frames
 
   Mutex checkpoint_mutex_;  // one checkpoint at a time; taken before mutex_
 
   mutable Mutex mutex_;
   CondVar changed_;
   std::deque<WalQueued> queue_ WEIR_GUARDED_BY(mutex_);
+  // The queue starts with the rest of the current round, which is part of the entries that are due.
+  // The deferred ones follow.
+  std::size_t round_entries_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::size_t due_entries_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::size_t deferred_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   std::size_t waiting_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t added_ WEIR_GUARDED_BY(mutex_) = 0;    // entries
   std::uint64_t settled_ WEIR_GUARDED_BY(mutex_) = 0;  // durable or lost, and told
@@ -131,6 +158,11 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::atomic<bool> trouble_{false};                    // stalled or failed
   std::optional<Error> failure_ WEIR_GUARDED_BY(mutex_);
   std::unordered_set<std::shared_ptr<DurableLog>> unflushed_ WEIR_GUARDED_BY(mutex_);
+  // Of each log in unflushed_, what frames have taken since its last flush.
+  std::unordered_map<const DurableLog*, std::size_t> copied_bytes_ WEIR_GUARDED_BY(mutex_);
+  // A log takes one flush at a time. A checkpoint waits for the driver's; the driver never waits.
+  bool is_flushing_runs_ WEIR_GUARDED_BY(mutex_) = false;
+  bool is_checkpointing_ WEIR_GUARDED_BY(mutex_) = false;
   // Of the frame that is taken: a checkpoint may have flushed them, yet they wait for its write.
   std::vector<std::shared_ptr<DurableLog>> writing_ WEIR_GUARDED_BY(mutex_);
   std::uint64_t sequence_ WEIR_GUARDED_BY(mutex_) = 0;  // of the next frame
@@ -172,9 +204,15 @@ void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
     }
     ++added_;
     waiting_bytes_ += entry.bytes().size();
+    deferred_bytes_ += entry.bytes().size();
+    const bool is_due =
+        is_group || !entry.is_deferred || deferred_bytes_ >= options_.deferred_bytes_max;
     const bool goes_on = is_group && &entry != &entries.back();
     const bool follows = is_group && &entry != &entries.front();
     queue_.push_back({std::move(entry), goes_on, follows});
+    if (is_due) {
+      make_all_due();
+    }
   }
 }
 
@@ -189,10 +227,26 @@ void WriteAheadLog::Core::start() {
   }
 }
 
+void WriteAheadLog::Core::start_deferred() {
+  {
+    const MutexLock lock(mutex_);
+    if (due_entries_ == queue_.size()) {
+      return;
+    }
+    make_all_due();
+  }
+  start();
+}
+
 void WriteAheadLog::Core::drain() {
+  std::uint64_t end = 0;
+  {
+    const MutexLock lock(mutex_);
+    make_all_due();
+    end = added_;
+  }
   start();
   const MutexLock lock(mutex_);
-  const std::uint64_t end = added_;
   while (running_ && (settled_ < end || failure_)) {
     changed_.wait(mutex_);
   }
@@ -233,7 +287,7 @@ bool WriteAheadLog::Core::begin_driving() {
   bool stalled = false;
   {
     const MutexLock lock(mutex_);
-    if (running_ || failure_ || (queue_.empty() && !framer_.has_frame())) {
+    if (running_ || failure_ || (due_entries_ == 0 && !framer_.has_frame())) {
       return false;
     }
     stalled = stalled_;
@@ -303,9 +357,18 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handov
       return Step::kLost;
     }
   }
-  if (!take_frame()) {
+  const Work work = take_work();
+  if (work == Work::kNone) {
     return Step::kIdle;
   }
+  if (work == Work::kRuns) {
+    start_runs(handover);
+    return Step::kStarted;
+  }
+  return write_frame(handover);
+}
+
+WriteAheadLog::Core::Step WriteAheadLog::Core::write_frame(const Handover& handover) {
   WalFrameHeader header;
   header.wal_id = files_.wal_id();
   header.previous_crc = previous_crc_;
@@ -349,31 +412,98 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::write_next(const Handover& handov
   return Step::kStarted;
 }
 
-// Gives framer_ what goes out next. False when nothing waits; the driver has stopped then.
-bool WriteAheadLog::Core::take_frame() {
+// Fills runs_ or framer_. With kNone the driver has stopped.
+WriteAheadLog::Core::Work WriteAheadLog::Core::take_work() {
   if (framer_.has_frame()) {
-    return true;
+    return Work::kFrame;
   }
   const MutexLock lock(mutex_);
   WEIR_ASSERT(running_);
-  if (queue_.empty()) {
-    WEIR_ASSERT(failure_ || settled_ == added_);
-    WEIR_ASSERT(failure_ || waiting_bytes_ == 0);
+  if (due_entries_ == 0) {
+    WEIR_ASSERT(failure_ || settled_ + queue_.size() == added_);
+    WEIR_ASSERT(failure_ || waiting_bytes_ == deferred_bytes_);
     WEIR_ASSERT(failure_ || held_.empty());
     running_ = false;
     changed_.notify_all();
-    return false;
+    return Work::kNone;
   }
-  framer_.take(queue_, waiting_bytes_ > kLargeFrameFrom ? kLargeFrameBytes : kFrameBytes);
+  if (round_entries_ == 0) {
+    begin_round();
+    if (!runs_.empty()) {
+      return Work::kRuns;
+    }
+  }
+  framer_.take(queue_, waiting_bytes_ > kLargeFrameFrom ? kLargeFrameBytes : kFrameBytes,
+               round_entries_);
+  round_entries_ -= framer_.entries().size();
+  due_entries_ -= framer_.entries().size();
   const DurableLog* before = nullptr;
+  std::size_t* copied = nullptr;
   for (const WalQueued& queued : framer_.entries()) {
     const std::shared_ptr<DurableLog>& log = queued.entry.log;
     if (std::exchange(before, log.get()) != log.get()) {
       unflushed_.insert(log);
       writing_.push_back(log);
+      copied = &copied_bytes_[log.get()];
+    }
+    *copied += queued.entry.bytes().size();
+  }
+  return Work::kFrame;
+}
+
+void WriteAheadLog::Core::begin_round() {
+  round_entries_ = due_entries_;
+  if (waiting_bytes_ - deferred_bytes_ < options_.run_bytes_min) {
+    return;
+  }
+  for (WalRun& run : find_large_runs(round(), options_.run_bytes_min)) {
+    const auto copied = copied_bytes_.find(run.log.get());
+    if (copied == copied_bytes_.end() || copied->second <= kCopiedPerRunMax * run.saved_bytes) {
+      runs_.push_back(std::move(run.log));
     }
   }
-  return true;
+}
+
+// The driver may be on a thread that must not block. An empty write moves it to the file system's.
+void WriteAheadLog::Core::start_runs(const Handover& handover) {
+  IoRequest request;
+  request.kind = IoRequest::Kind::kWrite;
+  request.file = files_.active_file();
+  request.bytes.bytes = ByteView(buffer_.reserve(kWalBlockBytes), kWalBlockBytes).substr(0, 0);
+  disk_.submit(std::move(request), [self = shared_from_this(), handover](const Status& status) {
+    self->flush_runs(status);
+    if (handover.arrive()) {
+      self->run();
+    }
+  });
+}
+
+// During a checkpoint, or without disk space or descriptors, the runs are copied instead.
+void WriteAheadLog::Core::flush_runs(const Status& started) {
+  const std::vector<std::shared_ptr<DurableLog>> logs = std::exchange(runs_, {});
+  {
+    const MutexLock lock(mutex_);
+    if (is_checkpointing_ || failure_) {
+      return;
+    }
+    is_flushing_runs_ = true;
+  }
+  const Result<FlushedEnds> flushed =
+      started.ok() ? flush(logs, Flusher::kDriver) : started.error();
+  if (!flushed.ok() && !is_shortage(flushed.error().code())) {
+    lose(flushed.error(), Loser::kFlush);  // before a checkpoint can repeat the failed sync
+  }
+  const MutexLock lock(mutex_);
+  is_flushing_runs_ = false;
+  changed_.notify_all();
+  if (flushed.ok()) {
+    const std::size_t saved = replace_by_flush_marks(round(), *flushed);
+    waiting_bytes_ -= saved;
+    metrics_.saved_bytes += saved;
+    for (const auto& [log, end] : *flushed) {
+      copied_bytes_.erase(log);
+    }
+  }
 }
 
 void WriteAheadLog::Core::finish_write(const Status& status) {
@@ -465,8 +595,8 @@ WriteAheadLog::Core::Step WriteAheadLog::Core::stall() {
   return is_repeated && trim_ == 0 ? Step::kIdle : Step::kStalled;
 }
 
-// Called by the driver, or by a checkpoint while the driver may be at work: the driver then finds
-// failure_ when its write ends.
+// Stops the driver if that is the caller. After a failed flush, the driver finds failure_ at its
+// next step.
 void WriteAheadLog::Core::lose(const Error& error, Loser who) {
   std::vector<std::shared_ptr<DurableLog>> logs;
   Error lost(Errc::kIo,
@@ -487,6 +617,7 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
     logs.insert(logs.end(), writing_.begin(), writing_.end());
     unflushed_.clear();
     queue_.clear();
+    round_entries_ = due_entries_ = deferred_bytes_ = 0;
     waiting_bytes_ = 0;
   }
   WEIR_ERROR("write-ahead log lost error=\"{}\"", error.message());
@@ -501,21 +632,25 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
 
 // --- Checkpoints
 
-Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>& logs) {
+// Appends wait for the driver's flush, so it takes the shortest way and syncs no other files.
+Result<WriteAheadLog::Core::FlushedEnds> WriteAheadLog::Core::flush(
+    const std::vector<std::shared_ptr<DurableLog>>& logs, Flusher who) {
+  const bool is_background = who == Flusher::kCheckpoint;
   std::size_t count = 0;
   for (const auto& log : logs) {
     count += log->unflushed_count();
   }
-  const FlushMode mode = count > options_.flush_by_file_max && disk_.can_sync_disk(host_.log_folder)
-                             ? FlushMode::kByDisk
-                             : FlushMode::kByFile;
+  const FlushMode mode =
+      is_background && count > options_.flush_by_file_max && disk_.can_sync_disk(host_.log_folder)
+          ? FlushMode::kByDisk
+          : FlushMode::kByFile;
   std::vector<DurableLog::Unflushed> parts;
   parts.reserve(logs.size());
   for (const auto& log : logs) {
     WEIR_TRY_ASSIGN(DurableLog::Unflushed part, log->prepare_flush(mode));
     // At once, so that thousands of partitions do not keep their files open together.
     for (const std::shared_ptr<File>& file : part.files) {
-      WEIR_TRY(file->sync_in_background());
+      WEIR_TRY(is_background ? file->sync_in_background() : file->sync());
     }
     part.files.clear();
     parts.push_back(std::move(part));
@@ -531,18 +666,35 @@ Status WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>
       }
       Status status = disk_.sync_directory(folder);
       if (!status.ok() && status.error().code() != Errc::kNotFound) {  // the topic was deleted
-        return status;
+        return status.error();
       }
     }
   }
+  FlushedEnds ends;
   for (std::size_t i = 0; i < logs.size(); ++i) {
-    logs[i]->on_flushed(parts[i].end);
+    if (logs[i]->on_flushed(parts[i].end)) {
+      ends.emplace(logs[i].get(), parts[i].end);
+    }
   }
-  return Status();
+  return ends;
 }
 
 Status WriteAheadLog::Core::checkpoint() {
   const MutexLock one(checkpoint_mutex_);
+  {
+    const MutexLock lock(mutex_);
+    is_checkpointing_ = true;
+    while (is_flushing_runs_) {
+      changed_.wait(mutex_);
+    }
+  }
+  Status done = write_checkpoint();
+  const MutexLock lock(mutex_);
+  is_checkpointing_ = false;
+  return done;
+}
+
+Status WriteAheadLog::Core::write_checkpoint() {
   std::vector<std::shared_ptr<DurableLog>> logs;
   std::uint64_t mark = 0;
   {
@@ -554,13 +706,14 @@ Status WriteAheadLog::Core::checkpoint() {
     // What is being written is not told durable yet, and may stay above its log's recovery point.
     unflushed_.clear();
     unflushed_.insert(writing_.begin(), writing_.end());
+    copied_bytes_.clear();
     mark = std::min(sequence_, group_sequence_.value_or(sequence_));
     bytes_since_checkpoint_ = 0;
     checkpoint_asked_ = false;
   }
   // What is in frames below `mark` was in its log's file before: it is flushed now.
   const auto attempt = [&] {
-    Status status = flush(logs);
+    Status status = flush(logs, Flusher::kCheckpoint).status();
     return status.ok() && host_.write_recovery_points ? host_.write_recovery_points() : status;
   };
   Status done = attempt();
@@ -573,7 +726,7 @@ Status WriteAheadLog::Core::checkpoint() {
       unflushed_.insert(logs.begin(), logs.end());
     }
     if (!is_shortage(done.error().code())) {
-      lose(done.error(), Loser::kCheckpoint);
+      lose(done.error(), Loser::kFlush);
     }
     return done;
   }
@@ -624,6 +777,9 @@ void WriteAheadLog::add_group(std::vector<Entry> group) {
 void WriteAheadLog::start() {
   core_->start();
 }
+void WriteAheadLog::start_deferred() {
+  core_->start_deferred();
+}
 void WriteAheadLog::note_unflushed(std::shared_ptr<DurableLog> log) {
   core_->note_unflushed(std::move(log));
 }
@@ -631,6 +787,7 @@ void WriteAheadLog::drain() {
   core_->drain();
 }
 Status WriteAheadLog::checkpoint() {
+  core_->start_deferred();
   Status done = core_->checkpoint();
   core_->start();  // what waited for the room that it made
   return done;

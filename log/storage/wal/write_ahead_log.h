@@ -24,6 +24,10 @@ struct WalOptions {
   std::size_t checkpoint_bytes = 64U << 20U;
   // More files and folders than this are flushed by one sync of the disk.
   std::size_t flush_by_file_max = 64;
+  // A log with at least this much in one round is flushed instead of being copied into frames.
+  std::size_t run_bytes_min = 512U << 10U;
+  // Deferred entries are started when they reach this size.
+  std::size_t deferred_bytes_max = 8U << 20U;
 };
 
 // What the write-ahead log asks of the directory around it.
@@ -41,7 +45,8 @@ struct WalHost {
 // One write-ahead log for all `fsync` partitions of a data directory (docs/internals/formats/wal.md):
 // appended batches are collected while a write is under way and go out with the next one, so that
 // one durable write serves every partition. No timer: an idle log writes at once. Up to 1 MiB a
-// write, 4 MiB when more than 8 MiB wait.
+// write, 4 MiB when more than 8 MiB wait. A log with a large run of batches in a round is flushed
+// first, and the frames get only flush marks for them (log/storage/wal/flush_marks.h).
 //
 // Order:   entries of one log become durable in the order of add(); so do all of one group.
 // Failure: a failed write or flush is never tried again. Every log that has or will have entries
@@ -66,6 +71,7 @@ class WriteAheadLog final : public Durability {
   void add_each(std::span<Entry> entries) override;
   void add_group(std::vector<Entry> group) override;
   void start() override;
+  void start_deferred() override;
   void note_unflushed(std::shared_ptr<DurableLog> log) override;
   void drain() override;
 
@@ -81,6 +87,7 @@ class WriteAheadLog final : public Durability {
     std::uint64_t checkpoints = 0;
     std::uint64_t files = 0;
     std::uint64_t file_bytes = 0;
+    std::uint64_t saved_bytes = 0;  // of batches, replaced by flush marks
   };
   Metrics metrics() const;
 

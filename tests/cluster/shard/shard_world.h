@@ -58,6 +58,7 @@ struct ShardWorld : ::testing::Test {
     void add_each(std::span<Entry> /*entries*/) override {}
     void add_group(std::vector<Entry> /*group*/) override {}
     void start() override {}
+    void start_deferred() override {}
     void note_unflushed(std::shared_ptr<DurableLog> /*log*/) override {}
     void drain() override {}
   };

@@ -160,6 +160,7 @@ class Model {
     options.offsets_partitions = 1;
     options.wal = {
         .file_bytes_min = 16U << 10U, .file_bytes_max = 64U << 10U, .total_bytes_max = 256U << 10U};
+    options.wal.run_bytes_min = 30;  // the larger batches are synced in their segments
     Result<std::unique_ptr<LogDirectory>> opened = LogDirectory::open("data", options);
     ASSERT_TRUE(opened.ok()) << opened.error().to_string();
     log_ = *std::move(opened);

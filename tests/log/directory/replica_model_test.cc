@@ -64,7 +64,11 @@ class ReplicaModel {
         replica_(
             {{"segment.bytes", "1024"}, {"weir.durability", seed % 4 == 0 ? "memory" : "fsync"}},
             seed),
-        is_memory_(seed % 4 == 0) {}
+        is_memory_(seed % 4 == 0) {
+    if (seed % 3 != 0) {  // from the first restart on, the larger runs are synced in their segments
+      replica_.directory.wal.run_bytes_min = seed % 3 == 1 ? 1 : 300;
+    }
+  }
 
   void run(int steps) {
     for (int i = 0; i < steps && !::testing::Test::HasFailure(); ++i) {

@@ -34,11 +34,15 @@ class FakeLog : public DurableLog {
     dirty_ = false;
     return unflushed;
   }
-  void on_flushed(Offset end) override { flushed = end; }
+  bool on_flushed(Offset end) override {
+    flushed = end;
+    return confirms_flush;
+  }
   void on_durable(Offset end, std::uint32_t /*generation*/) override { durable = end; }
   void wake_waiters() override {}
   void on_durability_lost(const Error& error) override { lost = error.to_string(); }
 
+  bool confirms_flush = true;
   int rounds = 0;
   Offset durable;
   Offset flushed;
