@@ -12,6 +12,8 @@ namespace {
 
 constexpr std::size_t kBufferedRecordsMax = 32'768;
 constexpr std::uint64_t kRecordsPerServe = 1024;
+// After a larger transaction, throughput matters more than the latency of the next one.
+constexpr std::uint64_t kSmallRecordsMax = 100;
 constexpr Duration kGrowthPropagationMax = std::chrono::seconds(5);
 // The opaque value of a message is: sequence * kSinkTopicsMax + topic handle.
 constexpr std::uint64_t kSinkTopicsMax = 1U << 16U;
@@ -68,6 +70,7 @@ ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config)
   }
   if (!options.transactional_id.empty()) {
     spec.required["transactional.id"] = options.transactional_id;
+    spec.defaults["retry.backoff.ms"] = "20";  // also of offsets that meet CONCURRENT_TRANSACTIONS
     const int transaction_ms = to_ms(options.transaction_timeout);
     spec.required["transaction.timeout.ms"] = std::to_string(transaction_ms);
     limit_property(spec, config, "socket.timeout.ms", transaction_ms);
@@ -401,6 +404,11 @@ Status KafkaSink::require_transactional() const {
 
 Status KafkaSink::begin() {
   WEIR_TRY(require_transactional());
+  const bool was_small =
+      accepted_ - std::exchange(accepted_at_begin_, accepted_) <= kSmallRecordsMax;
+  if (was_small) {
+    transaction_->await_markers();
+  }
   WEIR_TRY(transaction_->begin());
   failure_ = Status();
   take_written();

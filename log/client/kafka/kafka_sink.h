@@ -59,6 +59,7 @@ class KafkaSink final : public RecordSink {
   std::vector<Topic> topics_;
   std::size_t batch_bytes_ = 0;
   std::uint64_t accepted_ = 0;
+  std::uint64_t accepted_at_begin_ = 0;  // of the last transaction
   std::size_t buffered_records_ = 0;
   std::size_t buffered_bytes_ = 0;
   Status failure_;  // of a delivery, until flush() reports it

@@ -3,6 +3,13 @@
 #include <fmt/core.h>
 
 namespace weir::log::kafka {
+namespace {
+
+// A longer transaction was ended by a commit interval, beside which a back-off does not matter.
+constexpr Duration kBriefTransactionMax = std::chrono::milliseconds(50);
+constexpr Duration kMarkerWaitMax = std::chrono::milliseconds(10);
+
+}  // namespace
 
 Transaction::~Transaction() {
   if (state_ == State::kOpen) {
@@ -75,6 +82,17 @@ Error Transaction::fail(Error error) {
   return failure_.error();
 }
 
+// The coordinator answers EndTxn after one write, and refuses the next transaction with
+// CONCURRENT_TRANSACTIONS until it has made two more: the markers and the completion. librdkafka
+// then backs off for a fixed 20 ms, after which more records wait and the next one is refused too.
+void Transaction::await_markers() const {
+  if (const Duration left = completion_.left(); left > Duration::zero()) {
+    Mutex mutex;
+    const MutexLock lock(mutex);
+    CondVar().wait_for(mutex, left);
+  }
+}
+
 Status Transaction::begin() {
   if (state_ == State::kCommitting || state_ == State::kAborting) {
     WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end(state_ == State::kCommitting));
@@ -96,6 +114,7 @@ Status Transaction::begin() {
   }
   WEIR_TRY(check(error, "begin"));
   state_ = State::kOpen;
+  began_at_ = system_clock().monotonic();
   failure_ = Status();
   unsent_offsets_ = Status();
   return {};
@@ -143,6 +162,7 @@ Status Transaction::check_can_end(bool commit) const {
 
 Result<TransactionOutcome> Transaction::end(bool commit) {
   const State ending = commit ? State::kCommitting : State::kAborting;
+  const MonotonicTime ending_at = system_clock().monotonic();
   Status status = check_alive();
   if (status.ok()) {
     WEIR_TRY(state_ == ending ? Status() : check_can_end(commit));
@@ -152,6 +172,10 @@ Result<TransactionOutcome> Transaction::end(bool commit) {
   }
   if (status.ok()) {
     state_ = State::kIdle;
+    if (const MonotonicTime now = system_clock().monotonic();
+        commit && now - began_at_ <= kBriefTransactionMax) {
+      completion_ = Deadline(std::min<Duration>(2 * (now - ending_at), kMarkerWaitMax));
+    }
     return commit ? TransactionOutcome::kCommitted : TransactionOutcome::kAborted;
   }
   if (is_retriable(status.error().code())) {

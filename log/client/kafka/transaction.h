@@ -18,6 +18,8 @@ class Transaction {
 
   // Fences earlier producers with the same id.
   Status init();
+  // Waits until the brokers have probably completed the last commit, if its transaction was brief.
+  void await_markers() const;
   Status begin();
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   Result<TransactionOutcome> end(bool commit);
@@ -38,6 +40,8 @@ class Transaction {
   const std::string id_;
   const Duration timeout_;
   State state_ = State::kIdle;
+  MonotonicTime began_at_{};
+  Deadline completion_{Duration::zero()};  // of the last commit, estimated
   Status failure_;
   Status unsent_offsets_;  // until send_offsets() is repeated successfully
 };
