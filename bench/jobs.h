@@ -30,6 +30,8 @@ std::vector<Case> word_count_cases();
 std::vector<Case> averages_cases();
 std::vector<Case> ordering_cases();
 std::vector<Case> latency_cases();
+// None unless the environment variable WEIR_BENCH_KAFKA has the bootstrap servers.
+std::vector<Case> kafka_latency_cases();
 std::vector<Case> query_cases();
 std::vector<Case> app_restart_cases();
 std::vector<Case> sessions_cases();

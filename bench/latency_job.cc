@@ -29,6 +29,7 @@ struct LatencyShape {
   int repartitions = 0;
   bool has_kafka_clients = false;
   bool is_stateless = false;  // and has a long commit interval
+  bool has_lanes = false;     // before the reduce
   double goal_ms = 0;
 };
 
@@ -40,6 +41,14 @@ Topology latest_send_times(const LatencyShape& shape) {
   for (int stage = 0; stage < shape.repartitions; ++stage) {
     times = times.select_key([](const std::string& key, std::int64_t) { return key + "+"; })
                 .repartition({.name = stage == 0 ? "first" : "second"});
+  }
+  if (shape.has_lanes) {
+    times = times.in_lanes(Lanes<std::string, std::int64_t, std::int64_t>{"lanes"},
+                           [](const Record<std::string, std::int64_t>& record, auto& lane) {
+                             lane.state() = record.value;
+                             lane.forward({.key = record.key, .value = record.value});
+                             return Outcome::ok();
+                           });
   }
   if (!shape.is_stateless) {
     times = times.group_by_key()
@@ -149,6 +158,7 @@ std::vector<Case> latency_cases() {
   return {latency_case("embedded.0", {.goal_ms = 5}),
           latency_case("embedded.1", {.repartitions = 1, .goal_ms = 5}),
           latency_case("embedded.2", {.repartitions = 2, .goal_ms = 10}),
+          latency_case("embedded.lanes", {.has_lanes = true, .goal_ms = 5}),
           latency_case("clients.0", {.has_kafka_clients = true, .goal_ms = 15}),
           latency_case("clients.stateless",
                        {.has_kafka_clients = true, .is_stateless = true, .goal_ms = 15})};

@@ -54,6 +54,8 @@ const std::array kJobs{
     Job{"join", "a stream-table join through App", join_cases},
     Job{"ordering", "event-time order after a repartition against arrival order", ordering_cases},
     Job{"latency", "from a producer to a consumer at 50 records/s", latency_cases},
+    Job{"kafka-latency", "the same on Kafka, against a bare transaction; only by scripts/bench",
+        kafka_latency_cases},
     Job{"queries", "latency of live queries under full load", query_cases},
     Job{"app-restart", "first output after a restart with 5 million keys", app_restart_cases},
     Job{"sessions", "lanes in memory: order per session with retries", sessions_cases},

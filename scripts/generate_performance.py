@@ -40,6 +40,7 @@ JOBS = {
     "avro": "--alone",
     "nexmark": "--one-thread",
     "kafka-streams": "",
+    "kafka-latency": "",
     "server": "",
     "share": "--records 2000000",
     "tiering": "--only replay --mebibytes 1024",
@@ -172,6 +173,18 @@ def costs(rows: list[tuple[str, str, str]]) -> str:
         for index, (job, metric, label) in enumerate(rows)])
 
 
+def kafka_latency() -> str:
+    programs = {"bare": "bare transaction", "count": "count", "count.exactly_once": "the same with `exactly_once_v2`",
+                "repartition": "repartition and count", "repartition.exactly_once": "the same with `exactly_once_v2`",
+                "lanes.exactly_once": "count in lanes with `exactly_once_v2`"}
+    rows = []
+    for name, label in programs.items():
+        median = Pair(Figure("kafka-latency", f"kafka.weir.{name}.p50"), Figure("kafka-latency", "kafka.weir.bare.p50"))
+        rows.append([label, str(median.weir), rounded(median.ratio(), 2),
+                     str(Figure("kafka-latency", f"kafka.weir.{name}.p99"))])
+    return table(["", "median", "ratio", "p99"], rows, "kafka-latency")
+
+
 def comparisons() -> dict[str, str]:
     queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
         "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
@@ -180,6 +193,7 @@ def comparisons() -> dict[str, str]:
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
         "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", {
             label: (streams(name), streams(name, "peak_rss")) for name, label in PIPELINES.items()}),
+        "kafka-latency": kafka_latency(),
         "server": against_kafka("server", {
             "start": "start to first response", "idle_rss": "idle memory", "peak_rss": "peak memory",
             **{f"{mode}.{metric}": f"{label}, `{mode}`" for metric, label in (
