@@ -1,6 +1,7 @@
 #include "operators/app/lanes_runner.h"
 
 #include "operators/app/lanes_setup.h"
+#include "operators/commit/guarantee.h"
 #include "operators/commit/state_directory.h"
 #include "operators/query/store_registry.h"
 #include "operators/upgrade/accepted_changes.h"
@@ -135,7 +136,8 @@ Status LanesRunner::open() {
                          .has_repartitioned_input = core_.is_repartition(options.topics.front()),
                          .accepts_split = accepts_split(core_.options(), lanes, options),
                          .status_dir = options.state_dir.empty() ? join_path(folder, group) : "",
-                         .files = &core_.environment().files};
+                         .files = &core_.environment().files,
+                         .allows_early_commits = lanes_commit_early(core_.options())};
   WEIR_TRY_ASSIGN(processor_,
                   open_sessions(core_.backend(), core_.environment().clock, std::move(options),
                                 lanes_handlers(lanes, dropped_), host));

@@ -14,7 +14,8 @@ constexpr Duration kCheckRetryMin = std::chrono::milliseconds(1);
 constexpr Duration kCheckRetryMax = std::chrono::milliseconds(100);
 constexpr Duration kCheckPollMax = std::chrono::seconds(1);
 constexpr Duration kCheckWarningInterval = std::chrono::seconds(10);
-// On a shared log a check takes several requests, which get at most a fifth of the thread's time.
+// On a shared log a check takes several requests, which get at most a fifth of the thread's time,
+// unless a few records wait for them and the thread has little else to do.
 constexpr Duration kSharedCheckPauseMin = std::chrono::milliseconds(2);
 constexpr int kSharedCheckPauseFactor = 4;
 // A reader that has processed so many records commits without waiting for the interval, because a
@@ -42,8 +43,9 @@ OrderDriver::Part::Part(const OrderBoard& board, std::size_t index)
       backlog(board.allowance_bytes()),
       readers(board, index) {}
 
-OrderDriver::OrderDriver(AppCore& core, std::size_t thread, std::function<void()> wake)
-    : core_(core), board_(core.order()), thread_(thread), wake_(std::move(wake)) {}
+OrderDriver::OrderDriver(AppCore& core, std::size_t thread, const ReleasePacer& pacer,
+                         std::function<void()> wake)
+    : core_(core), board_(core.order()), thread_(thread), pacer_(pacer), wake_(std::move(wake)) {}
 
 void OrderDriver::add(Task& task) {
   if (task.order() == nullptr) {
@@ -112,13 +114,15 @@ OrderDriver::Need OrderDriver::need() const {
 
 // Commits of other instances cannot be waited for, so a task that waits for long asks less often.
 MonotonicTime OrderDriver::due(Need need) const {
+  const bool is_urgent = need != Need::kPoll && pacer_.is_trickle(core_.now());
+  const MonotonicTime earliest = is_urgent ? recovered_at_ : std::max(recovered_at_, rested_at_);
   if (need == Need::kNow || board_.commits() != seen_commits_) {
-    return rested_at_;
+    return earliest;
   }
   const Duration slowed = (checked_at_ - progressed_at_) / 4;
   const Duration retry = need == Need::kPoll ? std::clamp(slowed, kCheckRetryMax, kCheckPollMax)
                                              : std::clamp(slowed, kCheckRetryMin, kCheckRetryMax);
-  return std::max(rested_at_, checked_at_ + retry);
+  return std::max(earliest, checked_at_ + retry);
 }
 
 Duration OrderDriver::limit(Duration timeout) const {
@@ -177,7 +181,7 @@ Status OrderDriver::check_parts(MonotonicTime began) {
   checked_at_ = core_.now();
   const Duration took = checked_at_ - began;
   if (has_failed) {
-    rested_at_ = checked_at_ + std::max(took, kCheckRetryMax);
+    recovered_at_ = checked_at_ + std::max(took, kCheckRetryMax);
   } else if (core_.backend().is_shared()) {
     rested_at_ = checked_at_ +
                  std::clamp(kSharedCheckPauseFactor * took, kSharedCheckPauseMin, kCheckRetryMax);

@@ -6,6 +6,8 @@
 #include "operators/app/reader_watch.h"
 #include "operators/task/task.h"
 
+#include <weir/runtime/release_pacer.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -24,8 +26,9 @@ namespace weir::internal {
 // Threading: confined to the thread.
 class OrderDriver {
  public:
-  // Borrows `core`. `wake` ends the thread's poll, and may be called from any thread.
-  OrderDriver(AppCore& core, std::size_t thread, std::function<void()> wake);
+  // Borrows `core` and the thread's `pacer`. `wake` ends its poll, and may be called from any thread.
+  OrderDriver(AppCore& core, std::size_t thread, const ReleasePacer& pacer,
+              std::function<void()> wake);
   ~OrderDriver() { clear(); }
   OrderDriver(const OrderDriver&) = delete;
   OrderDriver& operator=(const OrderDriver&) = delete;
@@ -82,6 +85,7 @@ class OrderDriver {
   AppCore& core_;
   OrderBoard& board_;
   const std::size_t thread_;
+  const ReleasePacer& pacer_;
   const std::function<void()> wake_;
   std::map<std::size_t, Part> parts_;  // by sub-topology
   bool is_waiting_ = false;
@@ -90,7 +94,8 @@ class OrderDriver {
   std::uint64_t seen_commits_ = 0;     // of the board, at the last check
   std::uint64_t served_requests_ = 0;  // likewise, at the last commit
   MonotonicTime checked_at_{};
-  MonotonicTime rested_at_{};      // no check before
+  MonotonicTime recovered_at_{};   // no check before, because one has failed
+  MonotonicTime rested_at_{};      // likewise, except for the records of a trickle
   MonotonicTime progressed_at_{};  // retries slow down from then on
 };
 

@@ -280,8 +280,10 @@ Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
   }
   WEIR_TRY(ranges.status());
   if (core_.backend().is_shared()) {  // the requests get at most a fifth of the thread's time
+    constexpr Duration kPauseMax = std::chrono::milliseconds(100);  // and the credit for idle time
     const MonotonicTime now = core_.now();
-    confirm_at_ = now + std::min<Duration>(4 * (now - began), std::chrono::milliseconds(100));
+    confirm_at_ =
+        std::min(std::max(confirm_at_, began - kPauseMax) + (5 * (now - began)), now + kPauseMax);
   }
   for (std::size_t i = 0; i < inputs.size(); ++i) {
     inputs[i]->earlier_end = std::exchange(inputs[i]->known_end, (*ranges)[i].end);

@@ -56,7 +56,9 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
       tasks_(core, registry, sampler_),
       inputs_(core),
       pacer_(std::chrono::milliseconds(core.options().commit_interval_ms),
-             std::chrono::milliseconds(core.options().transaction_timeout_ms)) {
+             std::chrono::milliseconds(core.options().transaction_timeout_ms)),
+      release_pacer_({.commits_early = threads_commit_early(core.plan(), core.options()),
+                      .is_shared_log = core.backend().is_shared()}) {
   const std::string labels = fmt::format("thread=\"{}\"", index);
   const auto add = [&](const char* name, const Counter& counter, std::string_view help) {
     metric_handles_.push_back(core.metrics_registry().add(name, labels, counter, help));

@@ -3,7 +3,6 @@
 #include "operators/app/app_core.h"
 #include "operators/app/commit_pacer.h"
 #include "operators/app/order_driver.h"
-#include "operators/app/release_pacer.h"
 #include "operators/app/runner.h"
 #include "operators/app/task_inputs.h"
 #include "operators/app/task_manager.h"
@@ -11,6 +10,7 @@
 #include "operators/commit/committer.h"
 
 #include <weir/runtime/lease_keeper.h>
+#include <weir/runtime/release_pacer.h>
 
 #include <memory>
 #include <optional>
@@ -77,10 +77,9 @@ class Worker final : public Runner {
   TaskSampler sampler_{core_, index_};
   TaskManager tasks_;
   TaskInputs inputs_;
-  OrderDriver order_{core_, index_, [this] { inputs_.wake(); }};
   CommitPacer pacer_;
-  ReleasePacer release_pacer_{
-      release_options(core_.plan(), core_.options(), core_.backend().is_shared())};
+  ReleasePacer release_pacer_;
+  OrderDriver order_{core_, index_, release_pacer_, [this] { inputs_.wake(); }};
   Timestamp busy_since_ = 0;  // wall-clock time, which the log uses for transaction timeouts
   std::optional<MonotonicTime> failing_since_;
   MonotonicTime retry_at_{};

@@ -5,6 +5,21 @@
 
 namespace weir::internal {
 
+bool threads_commit_early(const Plan& plan, const AppOptions& options) {
+  // A commit empties the record caches, which a chosen interval is meant to fill.
+  if (!plan.stores.empty()) {
+    return lanes_commit_early(options);
+  }
+  return options.early_commit != "never" &&
+         (!plan.repartition_topics.empty() || is_exactly_once(options));
+}
+
+bool lanes_commit_early(const AppOptions& options) {
+  return options.early_commit == "auto"
+             ? options.commit_interval_ms == AppOptions().commit_interval_ms
+             : options.early_commit == "always";
+}
+
 Committer::Options committer_options(const Plan& plan, const AppOptions& options,
                                      const std::string& transactional_id, bool is_shared_log) {
   const std::string& id = options.application_id;

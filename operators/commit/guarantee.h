@@ -17,6 +17,11 @@ inline bool reads_committed(const AppOptions& options) {
   return is_exactly_once(options) || options.isolation_level == "read_committed";
 }
 
+// Whether the stream threads commit before the interval ends when they have caught up.
+bool threads_commit_early(const Plan& plan, const AppOptions& options);
+// Whether lanes may do the same.
+bool lanes_commit_early(const AppOptions& options);
+
 Committer::Options committer_options(const Plan& plan, const AppOptions& options,
                                      const std::string& transactional_id, bool is_shared_log);
 

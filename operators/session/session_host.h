@@ -25,6 +25,7 @@ struct SessionHost {
   bool accepts_split = false;            // keep: in the application's weir.upgrade.accept
   std::string status_dir = {};           // for the status file; empty: the group's in state_dir
   FileSystem* files = nullptr;           // of status_dir
+  bool allows_early_commits = false;     // by the application's weir.commit.early
 };
 
 // Exactly one of the two is set.

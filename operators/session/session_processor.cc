@@ -18,6 +18,7 @@
 #include <weir/runtime/cpu_meter.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/release_pacer.h>
 
 #include <fmt/core.h>
 
@@ -45,8 +46,17 @@ class SessionProcessorImpl final : public SessionProcessor {
     if (has_transactions()) {
       lanes.writes_lane_map = true;  // what is committed ahead must be named until it is passed
     }
-    if (is_exactly_once() && lanes.commit_interval == SessionOptions().commit_interval) {
+    const bool has_default_interval = lanes.commit_interval == SessionOptions().commit_interval;
+    if (is_exactly_once() && has_default_interval) {
       lanes.commit_interval = kTransactionInterval;
+    }
+    const bool may_commit_early = shared_.host.application_id.empty()
+                                      ? has_default_interval
+                                      : shared_.host.allows_early_commits;
+    // Other outputs do not wait for a commit.
+    if (may_commit_early && has_transactional_outputs() && !shared_.options.outputs.empty()) {
+      release_pacer_.emplace(
+          ReleasePacer::Options{.commits_early = true, .is_shared_log = backend.is_shared()});
     }
   }
   // Handlers that still run are waited for.
@@ -150,6 +160,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   std::atomic<std::uint64_t> restored_{0};
   MetricsRegistry metrics_;
   CpuMeter cpu_;
+  std::optional<ReleasePacer> release_pacer_;
   std::optional<StatusFile> status_file_;
   Mutex mutex_;
   std::string failure_ WEIR_GUARDED_BY(mutex_);                         // of run_once()
@@ -353,6 +364,7 @@ Status SessionProcessorImpl::start() {
   parts.extractor = options().extractor;
   connect_partitions(parts);
   parts.lease = &shared_.lease;
+  parts.release_pacer = release_pacer_.has_value() ? &*release_pacer_ : nullptr;
   if (shared_.output_queue != nullptr) {
     parts.is_withholding = [this] { return shared_.output_queue->is_withholding(); };
   }

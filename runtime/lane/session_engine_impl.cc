@@ -2,6 +2,7 @@
 
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/release_pacer.h>
 #include <weir/runtime/session_settings.h>
 
 #include <fmt/core.h>
@@ -18,6 +19,8 @@ namespace {
 constexpr std::size_t kRefillBytesMax = 1U << 20U;
 // Nothing wakes the polling thread when the membership is confirmed.
 constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
+// An early commit waits so long for unfinished records, so that those of one fetch share it.
+constexpr Duration kUnfinishedWait = std::chrono::milliseconds(2);
 
 DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
                                  std::size_t lane_map_bytes_max) {
@@ -219,16 +222,19 @@ void SessionEngineImpl::apply_pauses() {
   }
   send_messages();
   // A report is worth a wake-up when the poll cannot find anything by itself.
-  wants_wakeup_.store(std::find(paused_.begin(), paused_.end(), true) != paused_.end() ||
-                          !commit_.empty() || dispatcher_.spilled() > 0 ||
-                          dispatcher_.holds_workers(),
-                      std::memory_order_release);
+  const bool may_commit_early =
+      parts_.release_pacer != nullptr && !parts_.release_pacer->is_busy(now());
+  wants_wakeup_.store(
+      may_commit_early || std::find(paused_.begin(), paused_.end(), true) != paused_.end() ||
+          !commit_.empty() || dispatcher_.spilled() > 0 || dispatcher_.holds_workers(),
+      std::memory_order_release);
 }
 
 void SessionEngineImpl::begin_commit(std::span<const std::uint32_t> only) {
   if (!flush_failure_.ok()) {
     return;
   }
+  is_commit_early_ = false;
   commit_ = dispatcher_.begin_commit(now(), only);
   if (commit_.empty()) {
     return;
@@ -262,10 +268,41 @@ CommitResult SessionEngineImpl::commit_result(const Status& status) const {
 
 Status SessionEngineImpl::step_commit() {
   WEIR_TRY(continue_commit());
-  if (commit_.empty() && dispatcher_.is_commit_due(now()) && lease_.is_held()) {
+  const std::uint64_t finished = dispatcher_.counters().terminal;
+  if (parts_.release_pacer != nullptr && finished != finished_at_commit_) {
+    parts_.release_pacer->observe(finished, now());
+    finished_since_ = finished_since_.value_or(now());
+  }
+  if (!commit_.empty() || !lease_.is_held()) {
+    return {};
+  }
+  const bool is_due = dispatcher_.is_commit_due(now());
+  if (is_due || until_early_commit() == Duration::zero()) {
     begin_commit({});
+    is_commit_early_ = !is_due;
+    finished_at_commit_ = finished;
+    finished_since_.reset();
   }
   return {};
+}
+
+// A few slow sessions do not delay the results of the others.
+Duration SessionEngineImpl::until_early_commit() const {
+  if (!finished_since_.has_value() || !commit_.empty() || !lease_.is_held()) {
+    return Duration::max();
+  }
+  std::uint64_t unfinished = 0;
+  for (std::uint32_t index = 0; index < assignment_.size(); ++index) {
+    if (!dispatcher_.is_assigned(assignment_[index]) || !parts_.source->at_end(index)) {
+      return Duration::max();
+    }
+    unfinished += dispatcher_.tracker(assignment_[index]).unfinished();
+  }
+  const PendingOutput output{.is_caught_up = unfinished <= ReleasePacer::kRecordsMax,
+                             .has_work = true};
+  const Duration wait = parts_.release_pacer->next(output, now()).wait;
+  return unfinished == 0 ? wait
+                         : std::max<Duration>(wait, *finished_since_ + kUnfinishedWait - now());
 }
 
 Status SessionEngineImpl::continue_commit() {
@@ -307,6 +344,9 @@ SessionEngineImpl::WrittenCommit SessionEngineImpl::write_commit() {
   Status status = offsets.empty() ? Status() : parts_.group->commit(offsets);
   const CommitResult result = commit_result(status);
   dispatcher_.finish_commit(result, now() - began);
+  if (is_commit_early_) {
+    parts_.release_pacer->released(began, now());
+  }
   ++(status.ok() ? commits_ : commit_failures_);
   bool is_worth_repeating = false;
   switch (result) {
@@ -460,7 +500,7 @@ Duration SessionEngineImpl::poll_timeout(Duration wanted) {
   if (!options_.has_threads) {
     return Duration::zero();
   }
-  Duration longest = options_.commit_interval;
+  Duration longest = std::min(options_.commit_interval, until_early_commit());
   if (!lease_.is_held() && !(assignment_.empty() && starting_.empty())) {
     longest = std::min(longest, kLeasePoll);
   } else if (const Duration left = lease_.remaining(); left > Duration::zero()) {

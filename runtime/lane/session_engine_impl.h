@@ -110,6 +110,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Status work_while_draining();
   // Advances the commit in flight, or begins one that is due.
   Status step_commit();
+  // The time until finished records are committed ahead of the interval, or Duration::max().
+  Duration until_early_commit() const;
   Status poll_records(Duration timeout);
   Status take_block(RecordBlock& block, MonotonicTime time);
   Result<std::vector<NullableBytes>> sessions_of(const RecordBlock& block,
@@ -175,6 +177,9 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   std::vector<NamedRecords> named_;   // by number; only with lane_map_bytes_max
   std::optional<SpillReader> spill_reader_;
   std::vector<PartitionCommit> commit_;  // being flushed or written
+  bool is_commit_early_ = false;
+  std::uint64_t finished_at_commit_ = 0;  // DispatchCounters::terminal when the last commit began
+  std::optional<MonotonicTime> finished_since_;  // when more had finished; needs a release pacer
   std::uint32_t flushes_left_ = 0;
   // Of the first flush that failed: what it lost may be below every later commit, so there is none.
   Status flush_failure_;

@@ -1,6 +1,8 @@
-#include "operators/app/release_pacer.h"
+#include "tests/operators/session/session_world.h"
 #include "tests/operators/support/embedded_log_world.h"
 #include "tests/support/succeeds.h"
+
+#include <weir/runtime/release_pacer.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -27,7 +29,7 @@ MonotonicTime at(int ms) {
 
 TEST(ReleasePacer, ReleasesNothingDuringABacklogOrWithoutOutput) {
   const ReleasePacer pacer({.commits_early = true});
-  EXPECT_EQ(pacer.next({.has_work = true, .is_buffered = true}, at(0)).action, Action::kNone);
+  EXPECT_EQ(pacer.next({.has_work = true, .is_buffered = true}, at(0)).action, Action::kNothing);
   EXPECT_EQ(pacer.next({.is_caught_up = true}, at(0)).wait, Duration::max());
   EXPECT_EQ(pacer.next(kWaiting, at(0)).action, Action::kCommit);
   EXPECT_EQ(ReleasePacer({.commits_early = false}).next(kWaiting, at(0)).action, Action::kFlush);
@@ -50,7 +52,7 @@ TEST(ReleasePacer, HeavyTrafficGetsOneFlushPerWindowAndNoEarlyCommit) {
 }
 
 TEST(ReleasePacer, SlowCommitsGetABurstAndThenTheirShareOfTheTime) {
-  ReleasePacer pacer({.commits_early = true, .cost_factor = 5});
+  ReleasePacer pacer({.commits_early = true, .is_shared_log = true});
   std::vector<int> starts;
   for (int ms = 0; ms < 200;) {
     const Duration wait = pacer.next(kWaiting, at(ms)).wait;
@@ -64,7 +66,7 @@ TEST(ReleasePacer, SlowCommitsGetABurstAndThenTheirShareOfTheTime) {
 
 TEST(ReleasePacer, ATrickleIsNotPacedOnASlowDisk) {
   const auto wait_after = [](std::uint64_t records) {
-    ReleasePacer pacer({.commits_early = true, .exempts_trickle = true});
+    ReleasePacer pacer({.commits_early = true});
     pacer.observe(records, at(0));
     pacer.released(at(0), at(200));
     return pacer.next(kWaiting, at(200)).wait;
@@ -72,6 +74,145 @@ TEST(ReleasePacer, ATrickleIsNotPacedOnASlowDisk) {
   EXPECT_EQ(wait_after(30), Duration::zero());
   EXPECT_EQ(wait_after(31), Ms(100));
   EXPECT_EQ(wait_after(0), Ms(100));  // the output of a punctuator
+}
+
+// The commits of ten seconds, each of which takes `took`, with a record every `gap`.
+int commits_on_a_cluster(Duration gap, Duration took) {
+  ReleasePacer pacer({.commits_early = true, .is_shared_log = true});
+  std::uint64_t committed = 0;
+  int commits = 0;
+  for (MonotonicTime now = at(0); now < at(10'000); now += std::chrono::microseconds(100)) {
+    const auto arrived = static_cast<std::uint64_t>((now - at(0)) / gap) + 1;
+    pacer.observe(arrived, now);
+    if (pacer.next({.is_caught_up = true, .has_work = arrived > committed}, now).wait ==
+        Duration::zero()) {
+      pacer.released(now, now + took);
+      now += took;
+      committed = arrived;
+      ++commits;
+    }
+  }
+  return commits;
+}
+
+TEST(ReleasePacer, EveryRecordOfATrickleGetsItsOwnCommitOnACluster) {
+  EXPECT_EQ(commits_on_a_cluster(Ms(20), Ms(15)), 500);
+}
+
+// The slack is the credit of one window, and the commits before the traffic has been counted.
+TEST(ReleasePacer, BoundsTheCommitsPerSecondOnACluster) {
+  EXPECT_NEAR(commits_on_a_cluster(Ms(4), Duration::zero()), 2'000, 25);  // 200 a second
+  EXPECT_NEAR(commits_on_a_cluster(Ms(2), Ms(10)), 200, 10);              // a fifth of the time
+  EXPECT_LE(commits_on_a_cluster(std::chrono::microseconds(500), Ms(1)), 31);
+}
+
+class EarlySessionCommit : public ::testing::Test {
+ protected:
+  void open(const SessionHandler& handler = testing::append,
+            Duration interval = SessionOptions().commit_interval) {
+    world_.create("in", 1);
+    world_.create("out", 1);
+    options_.group = "bots";
+    options_.topics = {"in"};
+    options_.outputs = {"out"};
+    options_.lanes.has_threads = false;
+    options_.lanes.commit_interval = interval;
+    options_.transaction = SessionTransaction::kBulk;
+    processor_ = SessionProcessor::open(*world_.backend, world_.clock, options_, handler).value();
+    world_.clock.advance(std::chrono::minutes(1));
+    send("first");  // committed at once in any case, because the interval is over
+    run(Ms(0));
+  }
+  void run(Ms time) {
+    world_.clock.advance(time);
+    for (int i = 0; i < 12; ++i) {
+      ASSERT_TRUE(succeeds(processor_->run_once(Duration::zero())));
+      world_.executor.run_ready();
+    }
+  }
+  void send(ByteView session, int copies = 1) {
+    world_.append({"in", PartitionId(0)}, session, "x", world_.clock.now(), copies);
+  }
+  std::uint64_t commits() const { return processor_->signals().commits; }
+
+  EmbeddedLogWorld world_;
+  SessionProcessorOptions options_ = [] {
+    SessionProcessorOptions options;
+    options.processing_guarantee = ProcessingGuarantee::kExactlyOnceV2;
+    return options;
+  }();
+  std::unique_ptr<SessionProcessor> processor_;
+};
+
+TEST_F(EarlySessionCommit, ReleasesEachReplyOfATrickleAndThenStaysIdle) {
+  open();
+  for (int i = 0; i < 2; ++i) {
+    send("k");
+    run(Ms(1));
+  }
+  EXPECT_EQ(world_.visible("out"), (Texts{"x", "x", "xx"}));
+  const std::uint64_t before = commits();
+  run(Ms(5'000));
+  EXPECT_EQ(commits(), before);
+}
+
+TEST_F(EarlySessionCommit, IsNotHeldBackByASessionThatRetries) {
+  options_.lanes.retry.backoff_base = std::chrono::seconds(10);
+  open([](const SessionRecord& record, SessionContext& context) {
+    return record.session.view() == "stuck" ? Outcome::retry(testing::broken())
+                                            : testing::append(record, context);
+  });
+  send("stuck");
+  send("k");
+  run(Ms(1));
+  EXPECT_EQ(world_.visible("out").size(), 1U);
+  run(Ms(2));
+  EXPECT_EQ(world_.visible("out").size(), 2U);
+}
+
+TEST_F(EarlySessionCommit, HeavyTrafficIsCommittedAtTheInterval) {
+  open();
+  const std::uint64_t before = commits();
+  for (int i = 0; i < 10; ++i) {
+    send(std::to_string(i), 101);
+    run(Ms(20));
+  }
+  EXPECT_EQ(commits(), before + 2);
+}
+
+TEST_F(EarlySessionCommit, AnExplicitIntervalIsKept) {
+  open(testing::append, Ms(500));
+  send("k");
+  run(Ms(499));
+  EXPECT_EQ(world_.visible("out").size(), 1U);
+  run(Ms(1));
+  EXPECT_EQ(world_.visible("out").size(), 2U);
+}
+
+TEST_F(EarlySessionCommit, OutputsThatNeedNoCommitCauseNone) {
+  options_.processing_guarantee = ProcessingGuarantee::kAtLeastOnce;
+  open();
+  const std::uint64_t before = commits();
+  send("k");
+  run(Ms(1));
+  EXPECT_EQ(world_.visible("out").size(), 2U);
+  EXPECT_EQ(commits(), before);
+}
+
+Topology lanes_and_a_reduce() {
+  StreamBuilder builder;
+  builder.from(kIn)
+      .in_lanes(Lanes<Text, Text, Text>{"lanes"},
+                [](const Record<Text, Text>& record, auto& lane) {
+                  lane.state() = lane.state().value_or("") + record.value;
+                  lane.forward({.key = record.key, .value = *lane.state()});
+                  return Outcome::ok();
+                })
+      .group_by_key()
+      .reduce(KvStore<Text, Text>{"joined"}, [](const Text& a, const Text& b) { return a + b; })
+      .to_stream()
+      .to(kOut);
+  return std::move(builder).build();
 }
 
 Topology copy() {
@@ -129,6 +270,15 @@ TEST_P(EarlyRelease, ARecordCrossesTwoRepartitionsWhileTheClockStandsStill) {
     run(Ms(1));
   }
   EXPECT_EQ(world_.visible("out"), (Texts{"a", "ab", "abc"}));
+}
+
+TEST_P(EarlyRelease, ARecordCrossesLanesWhileTheClockStandsStill) {
+  start(lanes_and_a_reduce());
+  for (const char* value : {"a", "b", "c"}) {
+    send(value);
+    run(Ms(1));
+  }
+  EXPECT_EQ(world_.visible("out"), (Texts{"a", "aab", "aababc"}));
 }
 
 TEST_P(EarlyRelease, StatelessOutputDoesNotWaitForALongInterval) {

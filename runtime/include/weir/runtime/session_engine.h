@@ -25,6 +25,12 @@
 
 namespace weir {
 
+/// @cond INTERNAL
+namespace internal {
+class ReleasePacer;
+}
+/// @endcond
+
 /// How an engine without a worker pool binds sessions to workers (see
 /// SessionEngine::Parts::make_writer).
 enum class SessionDispatch {
@@ -277,6 +283,10 @@ class SessionEngine {
     /// Called after the flush of a commit. True means that effects still wait for the lease, so the
     /// commit is repeated later.
     std::function<bool()> is_withholding = {};
+    /// @cond INTERNAL
+    // Brings commits forward at low traffic. If it is null, they follow the interval.
+    internal::ReleasePacer* release_pacer = nullptr;
+    /// @endcond
   };
 
   /// Creates an engine and joins the group. The objects that `parts` refers to must outlive the

@@ -5,15 +5,13 @@
 #include <chrono>
 #include <cstdint>
 
-namespace weir {
-struct AppOptions;
-}
+/// @file
+/// Internal: paces the commits that precede the end of the commit interval.
 
+/// @cond INTERNAL
 namespace weir::internal {
 
-struct Plan;
-
-// What a stream thread has produced that consumers cannot see yet.
+// What a stream thread or a session engine has produced that consumers cannot see yet.
 struct PendingOutput {
   bool is_caught_up = false;  // no record is ready, and none is left to fetch
   bool has_work = false;      // records were processed since the last commit
@@ -24,23 +22,22 @@ struct PendingOutput {
 // (docs/reference/guarantees.md#latency). Pure: the caller supplies the time.
 //
 // Bounds: above kRecordsMax records per kWindow there is no early commit, and one flush per
-//         kWindow. Releases take at most 1 / Options::cost_factor of the thread's time.
+//         kWindow. Above kTrickleRecordsMax, releases take at most half of the thread's time, or a
+//         fifth on a shared log. There, they are also kSharedSpacing apart on average.
 class ReleasePacer {
  public:
   static constexpr Duration kWindow = std::chrono::milliseconds(100);
   static constexpr std::uint64_t kRecordsMax = 100;
   static constexpr std::uint64_t kTrickleRecordsMax = 30;
+  static constexpr Duration kSharedSpacing = std::chrono::milliseconds(5);
 
   struct Options {
     bool commits_early = false;  // otherwise only the producer is flushed
-    // Up to kTrickleRecordsMax records per kWindow are released without a pause, even if the disk
-    // is so slow that this takes more than the share of time.
-    bool exempts_trickle = false;
-    int cost_factor = 2;
+    bool is_shared_log = false;
   };
-  enum class Action { kNone, kFlush, kCommit };
+  enum class Action { kNothing, kFlush, kCommit };
   struct Step {
-    Action action = Action::kNone;
+    Action action = Action::kNothing;
     Duration wait = Duration::max();  // until it is due
   };
 
@@ -48,6 +45,10 @@ class ReleasePacer {
 
   // `processed`: the records of the thread since it started.
   void observe(std::uint64_t processed, MonotonicTime now);
+  // Whether this or the previous window has more than kRecordsMax records.
+  bool is_busy(MonotonicTime now) const { return now < busy_until_; }
+  // Whether neither has more than kTrickleRecordsMax.
+  bool is_trickle(MonotonicTime now) const { return now >= trickle_from_; }
   Step next(const PendingOutput& output, MonotonicTime now) const;
   // Call after a step was carried out.
   void released(MonotonicTime began, MonotonicTime now);
@@ -59,12 +60,12 @@ class ReleasePacer {
   MonotonicTime window_start_{};
   std::uint64_t processed_ = 0;
   std::uint64_t processed_before_window_ = 0;
-  MonotonicTime busy_until_{};  // traffic counts as heavy
-  MonotonicTime rested_at_{};   // the time of earlier releases is paid off
+  std::uint64_t processed_before_release_ = 0;
+  MonotonicTime busy_until_{};
+  MonotonicTime trickle_from_{};
+  MonotonicTime rested_at_{};  // the time of earlier releases is paid off
   MonotonicTime released_at_{};
 };
 
-ReleasePacer::Options release_options(const Plan& plan, const AppOptions& options,
-                                      bool is_shared_log);
-
 }  // namespace weir::internal
+/// @endcond
