@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <array>
@@ -17,8 +18,8 @@ namespace weir {
 // 64-byte aligned, because a page for each header would double a 4 KiB block.
 //
 // Threading: thread-safe; one lock per size, held for a push or a pop.
-// Bounds:    at most kCachedBytesMax wait for reuse. At the bound a block of another size, in turn,
-//            is freed to make room, so that no size keeps the pool for itself.
+// Bounds:    kCachedBytesMax or 1/32 of the memory budget, if less, wait for reuse. At the bound a
+//            block of another size, in turn, is freed, so that no size keeps the pool for itself.
 class BufferPool {
  public:
   static constexpr std::size_t kCapacityMin = 4U << 10U;
@@ -51,6 +52,7 @@ class BufferPool {
   SharedBytes::Block* pop(std::size_t index) noexcept;
   bool make_room(std::size_t bytes, std::size_t index) noexcept;
 
+  const MemoryBudget& budget_ = MemoryBudget::process();
   std::array<SizeClass, kClasses> classes_;
   std::atomic<std::size_t> cached_bytes_{0};
   std::atomic<std::size_t> next_victim_{0};

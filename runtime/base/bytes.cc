@@ -4,7 +4,10 @@
 
 #include <bit>
 #include <limits>
+#include <memory>
 #include <new>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer)
@@ -14,6 +17,7 @@
 #define WEIR_ADDRESS_SANITIZER 1
 #endif
 #if defined(WEIR_ADDRESS_SANITIZER)
+#include <algorithm>
 #include <sanitizer/asan_interface.h>
 #endif
 
@@ -42,7 +46,26 @@ void set_accessible([[maybe_unused]] void* bytes, [[maybe_unused]] std::size_t s
 #endif
 }
 
+std::size_t pool_bytes_max(const MemoryBudget& budget) {
+  return std::min(BufferPool::kCachedBytesMax, budget.max_bytes() / 32);
+}
+
+// glibc reuses aligned blocks poorly and keeps their pages, which can take several times the memory
+// of the live blocks. Under a small budget, page faults are the lesser cost.
+void release_pages(void* memory, std::size_t capacity) noexcept {
+  constexpr std::size_t kReleasedBytesMin = 64U << 10U;
+  if (capacity < kReleasedBytesMin ||
+      pool_bytes_max(MemoryBudget::process()) == BufferPool::kCachedBytesMax) {
+    return;
+  }
+  static const auto page_bytes = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  if (std::align(page_bytes, page_bytes, memory, capacity) != nullptr) {
+    ::madvise(memory, capacity / page_bytes * page_bytes, MADV_DONTNEED);
+  }
+}
+
 void free_memory(void* memory, std::size_t capacity) noexcept {
+  release_pages(memory, capacity);
   ::operator delete(memory, alignment_of(capacity));
 }
 
@@ -114,9 +137,13 @@ SharedBytes::Block* BufferPool::pop(std::size_t index) noexcept {
 
 // Reserves `bytes` under the bound before the block is in its list, so the sum never passes it.
 bool BufferPool::make_room(std::size_t bytes, std::size_t index) noexcept {
+  const std::size_t cached_max = pool_bytes_max(budget_);
+  if (bytes > cached_max) {
+    return false;
+  }
   std::size_t cached = cached_bytes_.load(std::memory_order_relaxed);
   for (;;) {
-    if (cached + bytes <= kCachedBytesMax) {
+    if (cached + bytes <= cached_max) {
       if (cached_bytes_.compare_exchange_weak(cached, cached + bytes, std::memory_order_relaxed)) {
         return true;
       }

@@ -2,6 +2,7 @@
 #include "tests/support/sanitizer.h"
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <gtest/gtest.h>
 
@@ -108,7 +109,16 @@ TEST(BufferPool, GivesTheSameMemoryAgain) {
   EXPECT_TRUE(again.is_unique());
 }
 
+TEST(BufferPool, KeepsAThirtySecondOfASmallBudget) {
+  const MemoryBudget::Limit limit(64 << 20);
+  allocate_many(80, 1U << 20U).clear();
+
+  EXPECT_LE(BufferPool::instance().cached_bytes(), 2U << 20U);
+  EXPECT_GE(BufferPool::instance().cached_bytes(), 1U << 20U);
+}
+
 TEST(BufferPool, KeepsAtMostSixtyFourMebibytes) {
+  const MemoryBudget::Limit limit(std::int64_t{4} << 30);
   std::vector<SharedBytes> large = allocate_many(30, 4U << 20U);
   std::vector<SharedBytes> medium = allocate_many(1000, 64U << 10U);
   large.clear();
