@@ -5,6 +5,7 @@
 #include "log/storage/partition/retention_survey.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <fmt/format.h>
 
@@ -378,7 +379,10 @@ Status Cleaner::begin_pass(Candidate candidate) {
   CompactionPlan plan;
   plan.range = candidate.range;
   plan.now = clock_.now();
-  plan.map_bytes_max = options_.dedupe_buffer_bytes;
+  constexpr std::size_t kMapBytesMin = 1U << 20U;  // each pass rewrites the partition
+  plan.map_bytes_max =
+      std::min(options_.dedupe_buffer_bytes,
+               std::max(MemoryBudget::process().share(MemoryUse::kLog) / 4, kMapBytesMin));
   plan.seed = std::hash<Uuid>{}(candidate.target.topic_id) + ++passes_begun_;
   plan.aborted = std::move(survey.aborted);
   plan.may_lack_aborted = survey.may_lack_aborted;

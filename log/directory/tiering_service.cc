@@ -6,6 +6,7 @@
 #include "log/storage/tiering/tiering_rules.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <fmt/format.h>
 
@@ -57,10 +58,13 @@ TieringService::~TieringService() {
 Status TieringService::open() {
   WEIR_TRY(bucket_.open());
   const TieringOptions& options = context_.options.tiering;
+  constexpr std::size_t kTieredCacheBytesMin = 4U << 20U;
+  const std::size_t cache_bytes =
+      std::min(static_cast<std::size_t>(options.cache_bytes),
+               std::max(MemoryBudget::process().share(MemoryUse::kLog) / 4, kTieredCacheBytesMin));
   reader_ = std::make_shared<TieredReader>(
       bucket_.store(), context_.clock,
-      TieredReader::Options{static_cast<std::size_t>(options.cache_bytes), options.downloads,
-                            bucket_.was_used()});
+      TieredReader::Options{cache_bytes, options.downloads, bucket_.was_used()});
   if (!bucket_.store().ok()) {
     return {};
   }

@@ -6,6 +6,13 @@
 
 namespace weir::log {
 
+std::size_t producer_buffer_bytes(const ProducerOptions& options) {
+  constexpr std::size_t kProducerBufferBytesMin = 1U << 20U;
+  return std::min(
+      static_cast<std::size_t>(options.buffer_memory),
+      std::max(MemoryBudget::process().share(MemoryUse::kProduce) / 2, kProducerBufferBytesMin));
+}
+
 TopicPartitioner::Options partitioner_options(const ProducerOptions& options) {
   return {.kind = options.partitioner == Partitioner::kRoundRobin
                       ? TopicPartitioner::Kind::kRoundRobin
@@ -76,7 +83,7 @@ Error ProducerCore::buffer_stayed_full(const ProducerOptions& options) {
       Errc::kTimedOut,
       fmt::format(
           "buffer.memory ({} bytes) stayed full for max.block.ms ({}); the record was not taken",
-          options.buffer_memory, options.max_block_ms));
+          producer_buffer_bytes(options), options.max_block_ms));
 }
 
 Status ProducerCore::status_of(TransactionOutcome outcome, bool commit,

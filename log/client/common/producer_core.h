@@ -3,12 +3,15 @@
 #include "log/client/common/topic_partitioner.h"
 
 #include <weir/log/producer.h>
+#include <weir/runtime/memory_budget.h>
 
 namespace weir::log {
 
 // Numbers that ProducerOptions::parse() would reject. Errors: kInvalidConfig with every mistake.
 Status check_ranges(const ProducerOptions& options);
 
+// buffer.memory, or less under a small memory budget.
+std::size_t producer_buffer_bytes(const ProducerOptions& options);
 TopicPartitioner::Options partitioner_options(const ProducerOptions& options);
 // Runs the user's code, so no lock may be held. Errors: kHandlerThrew, kInvalidArgument.
 Result<PartitionId> call_partition_function(const PartitionFunction& function,

@@ -56,8 +56,7 @@ Status SinkProducer::note_missing(Status status) {
 }
 
 bool SinkProducer::has_room(const ProducerRecord& record) const {
-  return buffered_ == 0 ||
-         buffered_ + queued_size(record) <= static_cast<std::size_t>(options_.buffer_memory);
+  return buffered_ == 0 || buffered_ + queued_size(record) <= buffered_max_;
 }
 
 Status SinkProducer::wait_for_room(const ProducerRecord& record) {
@@ -132,8 +131,7 @@ Result<std::size_t> SinkProducer::send_together(std::span<const ProducerRecord> 
   const MutexLock lock(mutex_);
   WEIR_TRY(check_can_send());
   if (!has_room(records.front())) {
-    return Error(Errc::kExhausted,
-                 fmt::format("buffer.memory ({} bytes) is full", options_.buffer_memory));
+    return Error(Errc::kExhausted, fmt::format("buffer.memory ({} bytes) is full", buffered_max_));
   }
   WriteRound& round = open_round();
   std::size_t count = 0;
@@ -185,6 +183,7 @@ std::unique_ptr<WriteRound> SinkProducer::next_round() {
   }
   std::unique_ptr<WriteRound> round = std::move(queue_.front());
   queue_.pop_front();
+  charge_.set(buffered_);
   return round;
 }
 
@@ -226,6 +225,8 @@ void SinkProducer::run() {
       first_error_ = outcome;
     }
     buffered_ -= round->bytes;
+    charge_.set(buffered_);
+    buffered_max_ = producer_buffer_bytes(options_);
     ++finished_;
     progress_.notify_all();
   }

@@ -10,7 +10,7 @@ namespace weir::log {
 
 // A producer on the RecordSink of any backend. Senders fill one round while the producer's thread
 // writes the previous one.
-// Threading: as Producer. Bounds: buffer.memory.
+// Threading: as Producer. Bounds: producer_buffer_bytes().
 class SinkProducer final : public ProducerCore {
  public:
   static Result<std::unique_ptr<ProducerCore>> open(Backend& backend, ProducerOptions options);
@@ -73,6 +73,8 @@ class SinkProducer final : public ProducerCore {
   std::uint64_t urgent_ WEIR_GUARDED_BY(mutex_) = 0;
   std::uint64_t finished_ WEIR_GUARDED_BY(mutex_) = 0;
   std::size_t buffered_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::size_t buffered_max_ WEIR_GUARDED_BY(mutex_) = producer_buffer_bytes(options_);
+  MemoryCharge charge_ WEIR_GUARDED_BY(mutex_){MemoryUse::kProduce};  // buffered_, once per round
   State state_ WEIR_GUARDED_BY(mutex_);
   Status first_error_ WEIR_GUARDED_BY(mutex_);
   Status transaction_failure_ WEIR_GUARDED_BY(mutex_);  // it can only be aborted

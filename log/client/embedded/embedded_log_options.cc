@@ -58,6 +58,11 @@ const std::array kLogProperties{
                 .member = &EmbeddedLogOptions::transactional_id_expiration_ms,
                 .min = 1,
                 .doc = "How long a transactional id that is not used is known."},
+    LogProperty{
+        .name = "weir.memory.max.bytes",
+        .member = &EmbeddedLogOptions::memory_max_bytes,
+        .min = 0,
+        .doc = "Memory budget of the process; 0: half of the cgroup's limit or of the machine."},
     LogProperty{.name = "weir.scrub.bytes.per.second",
                 .member = &EmbeddedLogOptions::scrub_bytes_per_second,
                 .min = 0,

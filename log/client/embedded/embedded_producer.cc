@@ -137,7 +137,7 @@ Status EmbeddedProducer::check_record(const Open& open, const RecordRef& record,
 }
 
 bool EmbeddedProducer::has_room(std::size_t bytes) const {
-  return buffered_ == 0 || buffered_ + bytes <= static_cast<std::size_t>(options_.buffer_memory);
+  return buffered_ == 0 || buffered_ + bytes <= buffered_max_;
 }
 
 Status EmbeddedProducer::wait_for_room(std::size_t bytes) {
@@ -146,6 +146,9 @@ Status EmbeddedProducer::wait_for_room(std::size_t bytes) {
   const MonotonicTime deadline =
       clock.monotonic() + std::chrono::milliseconds(on_own_thread() ? 0 : options_.max_block_ms);
   while (!has_room(bytes)) {
+    if (std::cmp_less(buffered_max_, options_.buffer_memory)) {
+      seal_due(clock.monotonic(), true);  // linger.ms was chosen for a larger buffer
+    }
     notifier_->notify();
     const Duration left = deadline - clock.monotonic();
     if (left <= Duration::zero()) {
@@ -168,6 +171,7 @@ EmbeddedProducer::Sealed EmbeddedProducer::take_batch(Open& open) {
   batch.awaited = std::exchange(open.awaited, {});
   batch.delivery_end = open.delivery_end;
   unanswered_.insert(batch.number);
+  charge_.set(buffered_);
   return batch;
 }
 
@@ -391,6 +395,8 @@ void EmbeddedProducer::finish(const Finished& finished) {
       first_error_ = status;
     }
   }
+  charge_.set(buffered_);
+  buffered_max_ = producer_buffer_bytes(options_);
   progress_.notify_all();
 }
 
@@ -505,8 +511,7 @@ Result<std::size_t> EmbeddedProducer::send_together(std::span<const ProducerReco
     ++count;
   }
   if (!has_room(bytes)) {
-    return Error(Errc::kExhausted,
-                 fmt::format("buffer.memory ({} bytes) is full", options_.buffer_memory));
+    return Error(Errc::kExhausted, fmt::format("buffer.memory ({} bytes) is full", buffered_max_));
   }
   if (!target->batch.empty() &&
       target->batch.size_bytes() + bytes > target->batch.capacity_bytes()) {

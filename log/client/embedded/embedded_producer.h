@@ -141,6 +141,8 @@ class EmbeddedProducer final : public ProducerCore {
   std::uint64_t next_number_ WEIR_GUARDED_BY(mutex_) = 0;
   std::set<std::uint64_t> unanswered_ WEIR_GUARDED_BY(mutex_);  // numbers of sealed batches
   std::size_t buffered_ WEIR_GUARDED_BY(mutex_) = 0;            // bytes of open and sealed batches
+  std::size_t buffered_max_ WEIR_GUARDED_BY(mutex_) = producer_buffer_bytes(options_);
+  MemoryCharge charge_ WEIR_GUARDED_BY(mutex_){MemoryUse::kProduce};  // buffered_, once per batch
   Status first_error_ WEIR_GUARDED_BY(mutex_);
   bool closing_ WEIR_GUARDED_BY(mutex_) = false;
   MonotonicTime close_end_ WEIR_GUARDED_BY(mutex_){};

@@ -5,9 +5,20 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace weir::log {
+namespace {
+
+// The open batches of one topic get a quarter of the budget's share.
+std::size_t sink_batch_bytes(std::size_t wanted, std::size_t partitions) {
+  constexpr std::size_t kSinkBatchBytesMin = 4U << 10U;
+  const std::size_t share = MemoryBudget::process().share(MemoryUse::kProduce);
+  return std::min(wanted, std::bit_floor(std::max(share / 4 / partitions, kSinkBatchBytesMin)));
+}
+
+}  // namespace
 
 inline bool EmbeddedSink::Target::is_timely(Timestamp time) const {
   const PartitionSettings& settings = batch.settings();
@@ -37,9 +48,10 @@ Result<EmbeddedSink::Target*> EmbeddedSink::target(Topic& topic, PartitionId par
       return Error(Errc::kUnknownTopic,
                    fmt::format("topic {} was deleted and recreated; open it again", name.topic));
     }
+    const std::size_t batch_bytes = sink_batch_bytes(options_.batch_bytes, topic.targets.size());
     slot = std::make_unique<Target>(
-        Target{BatchAccumulator(std::move(log), options_.batch_bytes, options_.compression),
-               kNoOffset, kNoLeaderEpoch, false, INT64_MIN});
+        Target{BatchAccumulator(std::move(log), batch_bytes, options_.compression), kNoOffset,
+               kNoLeaderEpoch, false, INT64_MIN});
   }
   return slot.get();
 }
@@ -95,6 +107,7 @@ Status EmbeddedSink::send_now(SinkTopic topic, PartitionId partition,
   if (!to->open) {
     to->open = true;
     open_targets_.emplace_back(topic, partition);
+    open_charge_.set(open_charge_.bytes() + to->batch.capacity_bytes());
   }
   for (const RecordRef& record : records) {
     const bool is_plain = record.timestamp != kNoTimestamp && to->batch.is_small(record) &&
@@ -200,14 +213,19 @@ Status EmbeddedSink::wait_for_room() {
   return {};
 }
 
+void EmbeddedSink::forget_open() {
+  open_targets_.clear();
+  open_charge_.set(0);
+  unacknowledged_.clear();
+  unacknowledged_bytes_ = 0;
+}
+
 Status EmbeddedSink::take_failure() {
   Status failure = note_missing(std::exchange(failure_, Status()));
   for (const auto& [topic, partition] : open_targets_) {
     topics_[topic].targets[static_cast<std::size_t>(partition.value())].reset();  // open it anew
   }
-  open_targets_.clear();
-  unacknowledged_.clear();
-  unacknowledged_bytes_ = 0;
+  forget_open();
   return failure;
 }
 
@@ -240,9 +258,7 @@ Result<std::vector<FlushedPartition>> EmbeddedSink::flush() {
   if (!failure_.ok()) {
     return take_failure().error();
   }
-  open_targets_.clear();
-  unacknowledged_.clear();
-  unacknowledged_bytes_ = 0;
+  forget_open();
   return flushed;
 }
 
@@ -304,9 +320,7 @@ void EmbeddedSink::forget_sent() {
       target->open = false;
     }
   }
-  open_targets_.clear();
-  unacknowledged_.clear();
-  unacknowledged_bytes_ = 0;
+  forget_open();
 }
 
 }  // namespace weir::log

@@ -6,6 +6,7 @@
 #include "log/directory/log_directory.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <deque>
 #include <memory>
@@ -23,7 +24,8 @@ namespace weir::log {
 //
 // Threading: confined to one thread at a time.
 // Bounds:    batches that were appended but are not yet acknowledged hold at most
-//            SinkOptions::buffer_bytes_max before compression; then send() waits.
+//            SinkOptions::buffer_bytes_max before compression; then send() waits. Batches are smaller
+//            than SinkOptions::batch_bytes if one for each partition would strain the memory budget.
 // Cost:      a record that fits its topic only if it compresses is compressed by check() and by
 //            send() besides.
 class EmbeddedSink : public RecordSink {
@@ -73,6 +75,7 @@ class EmbeddedSink : public RecordSink {
   Status append(Target& target, Batch batch);
   Status add_to_transaction(const Target& target);
   void append_all();
+  void forget_open();
   void forget_sent();
   Status wait_for_room();
   Status take_failure();
@@ -81,7 +84,8 @@ class EmbeddedSink : public RecordSink {
   const SinkOptions options_;
   std::vector<Topic> topics_;
   std::vector<std::pair<SinkTopic, PartitionId>>
-      open_targets_;  // with records since the last flush
+      open_targets_;                               // with records since the last flush
+  MemoryCharge open_charge_{MemoryUse::kProduce};  // a batch for each of those
   std::deque<Unacknowledged> unacknowledged_;
   std::size_t unacknowledged_bytes_ = 0;
   SyncDeferral deferral_;

@@ -2,9 +2,12 @@
 
 #include "log/storage/partition/record_block.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 
 namespace weir::log {
@@ -13,6 +16,16 @@ namespace {
 // How often a read-only process looks at what the holder published: no wake-up crosses processes.
 constexpr auto kReadOnlyInterval = std::chrono::milliseconds(10);
 constexpr auto kBucketOutageInterval = std::chrono::milliseconds(100);
+
+// Reads shrink to one batch as the budget's share fills. Decoded records can take eight times their
+// stored size, and buffers come in powers of two.
+std::size_t read_bytes_within_budget() {
+  constexpr std::size_t kReadBytesMin = 16U << 10U;
+  const MemoryBudget& budget = MemoryBudget::process();
+  const std::size_t share = budget.share(MemoryUse::kFetch);
+  const std::size_t room = share - std::min(share, budget.used(MemoryUse::kFetch));
+  return std::bit_floor(std::max(room / 8, kReadBytesMin));
+}
 
 }  // namespace
 
@@ -229,7 +242,8 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
   std::size_t bytes = 0;
   std::size_t tried = 0;
   awaits_bucket_ = false;
-  for (; tried < assigned_.size() && bytes < options_.poll_bytes_max; ++tried) {
+  const std::size_t poll_bytes_max = std::min(options_.poll_bytes_max, read_bytes_within_budget());
+  for (; tried < assigned_.size() && bytes < poll_bytes_max; ++tried) {
     const auto index = static_cast<std::uint32_t>(next_);
     next_ = (next_ + 1) % assigned_.size();
     Assigned& assigned = assigned_[index];
@@ -248,8 +262,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
       }
       continue;
     }
-    const std::size_t bytes_max =
-        std::min(options_.partition_bytes_max, options_.poll_bytes_max - bytes);
+    const std::size_t bytes_max = std::min(options_.partition_bytes_max, poll_bytes_max - bytes);
     if (Status done = read(index, bytes_max, blocks, &bytes); !done.ok()) {
       WEIR_TRY(handle_read_error(index, std::move(done).error(), blocks));
     }

@@ -6,6 +6,7 @@
 #include "log/format/metadata/topic_defaults.h"
 
 #include <weir/log/embedded_log.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <atomic>
 #include <future>
@@ -51,6 +52,7 @@ class MaintainedDirectory {
   void stop_background();
 
   const EmbeddedLogOptions options_;
+  const MemoryBudget::Limit memory_limit_{options_.memory_max_bytes};
   RecoveryResult recovery_;
   TopicDefaultsChange given_defaults_;
   std::atomic<bool> awaits_defaults_ = false;

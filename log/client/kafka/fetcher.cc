@@ -77,6 +77,7 @@ void Fetcher::clear() {
     stop(feed);
   }
   feeds_.clear();
+  update_charge();
 }
 
 // librdkafka discards the partition's queued messages.
@@ -100,10 +101,25 @@ void Fetcher::seek(Feed& feed, Offset offset) {
   }
 }
 
+std::size_t Fetcher::buffer_bytes_max() const {
+  constexpr std::size_t kSmallBufferBytes = 32U << 10U;
+  return MemoryBudget::process().is_full(MemoryUse::kFetch) ? kSmallBufferBytes : buffer_bytes_max_;
+}
+
+// While records arrive, librdkafka refills its queue up to the limits of fetcher_spec().
+void Fetcher::update_charge() {
+  constexpr std::size_t kLibraryQueueBytes = 4U << 20U;
+  std::size_t bytes = 0;
+  for (const auto& [key, feed] : feeds_) {
+    bytes += feed.buffer.bytes();
+  }
+  charge_.set(bytes + std::min(bytes, kLibraryQueueBytes));
+}
+
 void Fetcher::start_if_needed(Feed& feed) {
   const PartitionBuffer& buffer = feed.buffer;
   if (feed.is_fetching || buffer.has_failed() || buffer.fetch_offset() == kNoOffset ||
-      buffer.bytes() > buffer_bytes_max_ / 2) {
+      buffer.bytes() > buffer_bytes_max() / 2) {
     return;
   }
   feed.is_fetching = rd_kafka_consume_start_queue(feed.topic.get(), feed.name.partition.value(),
@@ -117,8 +133,9 @@ void Fetcher::start_if_needed(Feed& feed) {
 Status Fetcher::collect() {
   if (const std::size_t queued = rd_kafka_queue_length(queue_.get()); queued > 0) {
     // A large fetch that will be read at once is no reason to stop, so this precedes the drain.
+    const std::size_t bytes_max = buffer_bytes_max();
     for (auto& [key, feed] : feeds_) {
-      if (feed.buffer.bytes() > buffer_bytes_max_) {
+      if (feed.buffer.bytes() > bytes_max) {
         stop(feed);
       }
     }
@@ -126,6 +143,7 @@ Status Fetcher::collect() {
     wake_broker_threads();
     update_progress();
   }
+  update_charge();
   if (next_topic_check_.expired()) {
     client_->serve();
     check_topics();

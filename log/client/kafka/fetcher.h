@@ -4,6 +4,7 @@
 #include "log/client/kafka/partition_buffer.h"
 
 #include <weir/log/isolation_level.h>
+#include <weir/runtime/memory_budget.h>
 
 namespace weir::log::kafka {
 
@@ -21,7 +22,8 @@ struct Feed {
 // Fills the buffers of partitions from one librdkafka consumer, outside any group.
 //
 // All partitions share one librdkafka queue, which bounds the prefetched data regardless of their
-// number. A partition whose buffer is full stops fetching until half of it has been read.
+// number. A partition whose buffer is full stops fetching until half of it has been read. The
+// buffers are smaller while the memory budget's share for fetches is used up.
 //
 // Threading: confined to its source. `on_data` runs on librdkafka's threads.
 class Fetcher {
@@ -47,6 +49,8 @@ class Fetcher {
   Fetcher() = default;
   static void stop(Feed& feed);
   static void fail(Feed& feed, Error error);
+  std::size_t buffer_bytes_max() const;
+  void update_charge();
   void drain(std::size_t count);
   void on_event(Feed& feed, const rd_kafka_message_t& event);
   void update_progress();
@@ -59,6 +63,7 @@ class Fetcher {
   std::unique_ptr<Client> client_;
   QueuePtr queue_;
   std::map<std::pair<const rd_kafka_topic_t*, std::int32_t>, Feed> feeds_;
+  MemoryCharge charge_{MemoryUse::kFetch};
   bool alert_pending_ = false;
   Deadline next_topic_check_{Duration::zero()};
 };

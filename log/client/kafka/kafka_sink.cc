@@ -14,6 +14,7 @@ constexpr std::size_t kBufferedRecordsMax = 32'768;
 constexpr std::uint64_t kRecordsPerServe = 1024;
 // After a larger transaction, throughput matters more than the latency of the next one.
 constexpr std::uint64_t kSmallRecordsMax = 100;
+constexpr std::size_t kMessageObjectBytes = 192;  // librdkafka's, approximately
 constexpr Duration kGrowthPropagationMax = std::chrono::seconds(5);
 // The opaque value of a message is: sequence * kSinkTopicsMax + topic handle.
 constexpr std::uint64_t kSinkTopicsMax = 1U << 16U;
@@ -258,6 +259,15 @@ Status KafkaSink::send_all(SinkTopic topic, PartitionId partition,
   return {};
 }
 
+// An owner that sets no limit has its own, and must not wait here.
+std::size_t KafkaSink::buffer_bytes_within_budget(const SinkOptions& options) {
+  constexpr std::size_t kBufferedBytesMin = 1U << 20U;
+  const std::size_t share = MemoryBudget::process().share(MemoryUse::kProduce);
+  return options.buffer_bytes_max == SIZE_MAX
+             ? SIZE_MAX
+             : std::min(options.buffer_bytes_max, std::max(share / 4, kBufferedBytesMin));
+}
+
 Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
   // batch.size applies to all topics, and librdkafka does not split a batch that is too large.
   const std::size_t limit = topic.limits.batch_bytes_max();
@@ -267,7 +277,7 @@ Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
   }
   const auto is_full = [&] {
     return buffered_records_ >= kBufferedRecordsMax ||
-           (buffered_records_ > 0 && buffered_bytes_ + bytes > options_.buffer_bytes_max);
+           (buffered_records_ > 0 && buffered_bytes_ + bytes > buffered_bytes_max_);
   };
   if (!is_full()) [[likely]] {
     return {};
@@ -312,6 +322,7 @@ Status KafkaSink::produce(SinkTopic topic, PartitionId partition, const RecordRe
   to.buffered_bytes += bytes;
   if (++accepted_ % kRecordsPerServe == 0) {
     client_->serve();  // frees delivered records
+    charge_.set(buffered_bytes_ + (buffered_records_ * kMessageObjectBytes));
   }
   return {};
 }
@@ -325,6 +336,9 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
   --buffered_records_;
   buffered_bytes_ -= bytes;
   topic.buffered_bytes -= bytes;
+  if (buffered_records_ == 0) {
+    charge_.set(0);
+  }
 
   Status status;
   if (message.err == kNoError) [[likely]] {

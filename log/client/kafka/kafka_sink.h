@@ -3,6 +3,8 @@
 #include "log/client/kafka/record_limits.h"
 #include "log/client/kafka/transaction.h"
 
+#include <weir/runtime/memory_budget.h>
+
 namespace weir::log::kafka {
 
 // A librdkafka producer. Without a transactional id it is created at the first send().
@@ -10,7 +12,8 @@ namespace weir::log::kafka {
 // After flush() times out, the records stay queued in order, and another flush() waits for them.
 //
 // Threading: confined to one thread at a time.
-// Bounds:    SinkOptions::buffer_bytes_max and 32,768 unacknowledged records; then send() waits.
+// Bounds:    SinkOptions::buffer_bytes_max, a quarter of the memory budget's share for producers
+//            and 32,768 unacknowledged records; then send() waits.
 class KafkaSink final : public RecordSink {
  public:
   static Result<std::unique_ptr<RecordSink>> create(std::shared_ptr<ClientContext> context,
@@ -38,6 +41,7 @@ class KafkaSink final : public RecordSink {
 
   KafkaSink(std::shared_ptr<ClientContext> context, TopicCatalog& catalog, SinkOptions options)
       : context_(std::move(context)), catalog_(catalog), options_(std::move(options)) {}
+  static std::size_t buffer_bytes_within_budget(const SinkOptions& options);
   Duration request_timeout() const;
   Status connect();
   void disconnect();
@@ -62,6 +66,8 @@ class KafkaSink final : public RecordSink {
   std::uint64_t accepted_at_begin_ = 0;  // of the last transaction
   std::size_t buffered_records_ = 0;
   std::size_t buffered_bytes_ = 0;
+  const std::size_t buffered_bytes_max_ = buffer_bytes_within_budget(options_);
+  MemoryCharge charge_{MemoryUse::kProduce};
   Status failure_;  // of a delivery, until flush() reports it
 };
 

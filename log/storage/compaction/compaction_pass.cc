@@ -191,6 +191,7 @@ Result<std::uint64_t> CompactionPass::map_one() {
       return damaged(mapped.error());
     }
     end = *mapped;
+    map_charge_.set(map_.size_bytes());
   }
   map_end_ = end;
   if (end < header->next_offset()) {  // full

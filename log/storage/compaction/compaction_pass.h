@@ -8,6 +8,8 @@
 #include "log/storage/segment/batch_scanner.h"
 #include "log/storage/segment/segment.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <functional>
 #include <memory>
 #include <optional>
@@ -86,6 +88,7 @@ class CompactionPass {
 
   // The first half.
   OffsetMap map_;
+  MemoryCharge map_charge_{MemoryUse::kLog};
   std::unique_ptr<CleanedTransactions> transactions_;
   Offset map_end_;
   // The second half.

@@ -45,6 +45,7 @@ void TailCache::push_slice(SharedSlice batch, const BatchHeader& header) {
     bytes_ -= entries_->front().counted;
     entries_->pop_front();
   }
+  charge_.set(bytes_);
 }
 
 bool TailCache::collect(Offset from, Offset limit, std::size_t bytes_max,
@@ -72,11 +73,13 @@ void TailCache::drop_below(Offset end) {
     bytes_ -= entries_->front().counted;
     entries_->pop_front();
   }
+  charge_.set(bytes_);
 }
 
 void TailCache::clear() {
   entries_.reset();
   bytes_ = 0;
+  charge_.set(0);
 }
 
 }  // namespace weir::log

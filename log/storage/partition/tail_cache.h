@@ -2,6 +2,8 @@
 
 #include "log/storage/partition/partition.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <deque>
 #include <optional>
 
@@ -40,6 +42,7 @@ class TailCache {
   std::optional<std::deque<Entry>> entries_;  // none while empty: a deque alone takes 576 bytes
   std::size_t bytes_ = 0;
   std::size_t bytes_max_;
+  MemoryCharge charge_{MemoryUse::kLog};
 };
 
 }  // namespace weir::log

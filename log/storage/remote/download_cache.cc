@@ -183,12 +183,14 @@ void DownloadCache::erase(Entries::iterator entry) {
   (is_unread ? reserved_bytes_ : evictable_bytes_) -= entry->second.bytes;
   (is_unread ? unread_ : evictable_).erase(entry->second.place);
   entries_.erase(entry);
+  charge_.set(reserved_bytes_ + evictable_bytes_);
 }
 
 void DownloadCache::evict() {
   while (reserved_bytes_ + evictable_bytes_ > bytes_max_ && !evictable_.empty()) {
     erase(entries_.find(evictable_.front()));
   }
+  charge_.set(reserved_bytes_ + evictable_bytes_);
 }
 
 std::optional<PieceDownload> DownloadCache::take_queued(const PieceKey& key) {

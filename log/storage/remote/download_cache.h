@@ -3,6 +3,7 @@
 #include "log/storage/remote/piece_download.h"
 #include "log/storage/remote/remote_reader.h"
 
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <deque>
@@ -109,6 +110,7 @@ class DownloadCache : public std::enable_shared_from_this<DownloadCache> {
   Waiters deferred_ WEIR_GUARDED_BY(mutex_);                 // for lack of room
   std::size_t reserved_bytes_ WEIR_GUARDED_BY(mutex_) = 0;   // pending and unread
   std::size_t evictable_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
+  MemoryCharge charge_ WEIR_GUARDED_BY(mutex_){MemoryUse::kLog};
   int running_ WEIR_GUARDED_BY(mutex_) = 0;
   bool closed_ WEIR_GUARDED_BY(mutex_) = false;
   RemoteReaderStats stats_ WEIR_GUARDED_BY(mutex_);

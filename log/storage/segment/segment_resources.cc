@@ -2,6 +2,10 @@
 
 #include "log/storage/segment/segment.h"
 
+#include <weir/runtime/memory_budget.h>
+
+#include <algorithm>
+
 namespace weir::log {
 
 void SegmentResources::opened(Segment& segment) {
@@ -41,7 +45,9 @@ bool SegmentResources::take_unused(std::uint64_t bytes) {
 
 bool SegmentResources::count_tail(std::size_t before, std::size_t after) {
   const std::size_t delta = after - before;  // wraps when it shrank, and so does the sum
-  return tail_bytes_.fetch_add(delta) + delta <= limits_.tail_bytes_max || after == 0;
+  const std::size_t bytes_max =
+      std::min(limits_.tail_bytes_max, MemoryBudget::process().share(MemoryUse::kLog) / 2);
+  return tail_bytes_.fetch_add(delta) + delta <= bytes_max || after == 0;
 }
 
 }  // namespace weir::log

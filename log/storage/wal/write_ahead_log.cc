@@ -7,6 +7,7 @@
 
 #include <weir/runtime/assert.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -150,6 +151,7 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   std::size_t due_entries_ WEIR_GUARDED_BY(mutex_) = 0;
   std::size_t deferred_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   std::size_t waiting_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
+  MemoryCharge waiting_charge_ WEIR_GUARDED_BY(mutex_){MemoryUse::kLog};
   std::uint64_t added_ WEIR_GUARDED_BY(mutex_) = 0;    // entries
   std::uint64_t settled_ WEIR_GUARDED_BY(mutex_) = 0;  // durable or lost, and told
   bool running_ WEIR_GUARDED_BY(mutex_) = false;
@@ -214,6 +216,7 @@ void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
       make_all_due();
     }
   }
+  waiting_charge_.set(waiting_bytes_);
 }
 
 void WriteAheadLog::Core::start() {
@@ -221,8 +224,10 @@ void WriteAheadLog::Core::start() {
     run();
   }
   tell_late_losers();
+  const std::size_t waiting_max =
+      std::min(options_.waiting_bytes_max, MemoryBudget::process().share(MemoryUse::kLog) / 4);
   const MutexLock lock(mutex_);
-  while (waiting_bytes_ > options_.waiting_bytes_max && running_) {
+  while (waiting_bytes_ > waiting_max && running_) {
     changed_.wait(mutex_);
   }
 }
@@ -537,6 +542,7 @@ void WriteAheadLog::Core::finish_write(const Status& status) {
       WEIR_ASSERT(waiting_bytes_ >= bytes);
       settled_ += whole.size();
       waiting_bytes_ -= bytes;
+      waiting_charge_.set(waiting_bytes_);
     }
     bytes_since_checkpoint_ += frame_bytes;
     ++metrics_.writes;
@@ -619,6 +625,7 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
     queue_.clear();
     round_entries_ = due_entries_ = deferred_bytes_ = 0;
     waiting_bytes_ = 0;
+    waiting_charge_.set(0);
   }
   WEIR_ERROR("write-ahead log lost error=\"{}\"", error.message());
   for (const std::shared_ptr<DurableLog>& log : logs) {

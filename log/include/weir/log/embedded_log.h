@@ -105,6 +105,9 @@ struct EmbeddedLogOptions {
   std::map<std::string, std::string> topic_defaults = {};
   /// Log settings that have no field above, by name. `weir config log` lists them.
   std::map<std::string, std::string> further_settings = {};
+  /// `weir.memory.max.bytes`: the `MemoryBudget` of the whole process while the log exists. With 0,
+  /// it is half of the memory that the process may use.
+  std::int64_t memory_max_bytes = 0;
 
   /// Applies log settings by name.
   ///
