@@ -188,6 +188,9 @@ class FetchWait final : public Wait {
 
   std::int16_t read_batches(Source& source) {
     if (!granted_) {
+      if (memory_.is_overdrawn()) {
+        return error::kNone;
+      }
       granted_ = memory_.grant(bytes_max_);
     }
     const std::size_t limit = std::min(byte_limit(source.asked.partition_max_bytes),

@@ -2,6 +2,8 @@
 
 #include "log/format/protocol/error_codes.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <algorithm>
 
 namespace weir::log::broker {
@@ -80,7 +82,9 @@ bool FetchSession::update(const protocol::FetchRequest& request) {
   }
   const std::size_t before = std::exchange(bytes_, bytes);
   const std::size_t total = budget_->bytes += bytes - before;  // it wraps around if this shrinks
-  return bytes < before || (bytes <= budget_->session_bytes_max && total <= budget_->bytes_max);
+  const std::size_t total_max =
+      std::min(budget_->bytes_max, MemoryBudget::process().share(MemoryUse::kConnections) / 8);
+  return bytes < before || (bytes <= budget_->session_bytes_max && total <= total_max);
 }
 
 std::vector<protocol::FetchRequest::Topic> FetchSession::topics() const {

@@ -1,5 +1,7 @@
 #include "log/server/socket/connection.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -104,8 +106,17 @@ void Connection::advance() {
     close(responses_.close_reason());
     return;
   }
-  const std::size_t bytes = request_.received_bytes() + responses_.bytes();
-  context_.owner.on_resized(std::exchange(buffered_bytes_, bytes), bytes);
+  const Size size{.buffered_bytes = request_.received_bytes() + responses_.bytes(),
+                  .allocated_bytes = request_.allocated_bytes() + responses_.allocated_bytes()};
+  context_.owner.on_resized(std::exchange(size_, size), size);
+}
+
+std::optional<MonotonicTime> Connection::awaits_client_since() const {
+  if (!responses_.output().empty()) {
+    return last_sent_;
+  }
+  const bool is_receiving = request_.allocated_bytes() > 0 && !request_.is_complete();
+  return is_receiving ? std::optional(last_received_) : std::nullopt;
 }
 
 void Connection::advance_later() {
@@ -239,6 +250,12 @@ Status Connection::dispatch(const SharedSlice& frame) {
     return Error(
         Errc::kExhausted,
         "unfinished requests exceed weir.server.buffer.bytes; check the speed of the disk");
+  }
+  if (submitted >
+      MemoryBudget::process().share(MemoryUse::kConnections) + context_.limits.request_bytes_max) {
+    return Error(Errc::kExhausted,
+                 "unfinished requests exceed their share of weir.memory.max.bytes; check the speed "
+                 "of the disk");
   }
   const auto charge = std::make_shared<RequestCharge>(submitted, frame.bytes.size());
   const ResponseQueue::Ticket ticket = responses_.reserve(frame.bytes.size());

@@ -26,11 +26,15 @@ struct AcceptedClient {
 // until it exists. A paused connection reads at most one more request.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
+  struct Size {
+    std::size_t buffered_bytes = 0;   // of unanswered requests and unsent responses
+    std::size_t allocated_bytes = 0;  // of the buffers that hold them
+  };
   class Owner {
    public:
     virtual ~Owner() = default;
-    // The connection's buffered_bytes() changed. The owner may close any connection in response.
-    virtual void on_resized(std::size_t before, std::size_t after) = 0;
+    // The connection's size() changed. The owner may close any connection in response.
+    virtual void on_resized(Size before, Size after) = 0;
     // `reason` is empty for an ordinary end.
     virtual void on_closed(Connection& connection, std::string_view reason) = 0;
     virtual bool is_short_of_memory() const = 0;
@@ -55,7 +59,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   const std::string& peer() const { return peer_; }
   bool is_attached() const { return client_.is_attached; }
-  std::size_t buffered_bytes() const { return buffered_bytes_; }
+  Size size() const { return size_; }
+  // Since when the client has not continued a request or read a response; nullopt if it need not.
+  std::optional<MonotonicTime> awaits_client_since() const;
 
  private:
   Status open_stream(Descriptor socket, const TlsContext* tls);
@@ -85,7 +91,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   ResponseQueue responses_;
   // The unanswered request, other than Produce, that later ones wait for.
   std::optional<ResponseQueue::Ticket> barrier_;
-  std::size_t buffered_bytes_ = 0;  // as last reported to the owner
+  Size size_;  // as last reported to the owner
   MonotonicTime started_{};
   MonotonicTime last_received_{};
   MonotonicTime last_sent_{};  // or when the output became non-empty

@@ -63,16 +63,49 @@ void ConnectionSet::drain() {
   }
 }
 
-void ConnectionSet::on_resized(std::size_t before, std::size_t after) {
-  buffered_bytes_ += after - before;  // modular, so it also subtracts
+void ConnectionSet::on_resized(Connection::Size before, Connection::Size after) {
+  buffered_bytes_ += after.buffered_bytes - before.buffered_bytes;  // modular, so it also subtracts
+  charge_.set(charge_.bytes() + after.allocated_bytes - before.allocated_bytes);
   // Pausing everyone instead would let a few stalled clients stop the server.
   while (buffered_bytes_ > context_.limits.total_bytes_max) {
     const std::shared_ptr<Connection> largest =
         std::ranges::max_element(open_, {}, [](const auto& entry) {
-          return entry.second->buffered_bytes();
+          return entry.second->size().buffered_bytes;
         })->second;
     largest->close("it holds the most memory and weir.server.buffer.bytes is exceeded");
   }
+  while (const std::shared_ptr<Connection> connection = next_to_close_for_budget()) {
+    connection->close(
+        "connections exceed their share of weir.memory.max.bytes, and this one is the slowest or "
+        "the largest");
+  }
+}
+
+// The largest connection does not count, so that the largest permitted request fits any budget.
+// The client that has stalled for longest goes first: under a small budget, it often holds no more
+// than a healthy one.
+std::shared_ptr<Connection> ConnectionSet::next_to_close_for_budget() const {
+  const std::size_t share = MemoryBudget::process().share(MemoryUse::kConnections);
+  if (charge_.bytes() <= share) {
+    return nullptr;
+  }
+  const Connection* largest = nullptr;
+  const Connection* slowest = nullptr;
+  MonotonicTime slowest_since = MonotonicTime::max();
+  for (const auto& [connection, owner] : open_) {
+    if (largest == nullptr ||
+        connection->size().allocated_bytes > largest->size().allocated_bytes) {
+      largest = connection;
+    }
+    if (const auto since = connection->awaits_client_since(); since && *since < slowest_since) {
+      slowest = connection;
+      slowest_since = *since;
+    }
+  }
+  if (largest == nullptr || charge_.bytes() - largest->size().allocated_bytes <= share) {
+    return nullptr;
+  }
+  return open_.at(slowest != nullptr ? slowest : largest);
 }
 
 void ConnectionSet::on_closed(Connection& connection, std::string_view reason) {
@@ -80,14 +113,16 @@ void ConnectionSet::on_closed(Connection& connection, std::string_view reason) {
     return;
   }
   --(connection.is_attached() ? attached_count_ : network_count_);
-  buffered_bytes_ -= connection.buffered_bytes();
+  buffered_bytes_ -= connection.size().buffered_bytes;
+  charge_.set(charge_.bytes() - connection.size().allocated_bytes);
   if (!reason.empty()) {
     report_drop(connection.peer(), reason);
   }
 }
 
 bool ConnectionSet::is_short_of_memory() const {
-  return buffered_bytes_ > context_.limits.total_bytes_max / 2;
+  return buffered_bytes_ > context_.limits.total_bytes_max / 2 ||
+         charge_.bytes() > MemoryBudget::process().share(MemoryUse::kConnections) / 2;
 }
 
 void ConnectionSet::report_drop(std::string_view peer, std::string_view reason) {

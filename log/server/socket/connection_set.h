@@ -2,6 +2,7 @@
 
 #include "log/server/socket/connection.h"
 
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/metrics.h>
 
 #include <atomic>
@@ -29,9 +30,10 @@ class ConnectionSet final : private Connection::Owner {
   void collect(std::vector<MetricSample>& samples) const;
 
  private:
-  void on_resized(std::size_t before, std::size_t after) override;
+  void on_resized(Connection::Size before, Connection::Size after) override;
   void on_closed(Connection& connection, std::string_view reason) override;
   bool is_short_of_memory() const override;
+  std::shared_ptr<Connection> next_to_close_for_budget() const;
   void report_drop(std::string_view peer, std::string_view reason);
   void schedule_sweep();
   std::vector<std::shared_ptr<Connection>> snapshot() const;
@@ -43,6 +45,7 @@ class ConnectionSet final : private Connection::Owner {
   std::atomic<std::size_t> network_count_{0};
   std::atomic<std::size_t> attached_count_{0};
   std::atomic<std::size_t> buffered_bytes_{0};
+  MemoryCharge charge_{MemoryUse::kConnections};  // the allocated bytes of all
   std::atomic<std::size_t> accepted_{0};
   std::atomic<std::size_t> dropped_{0};
   std::atomic<bool> is_draining_{false};

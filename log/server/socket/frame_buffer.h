@@ -22,6 +22,7 @@ class FrameBuffer {
   void trust_sizes() { trusts_sizes_ = true; }
 
   std::size_t received_bytes() const { return prefix_bytes_ + body_.size(); }
+  std::size_t allocated_bytes() const { return body_.capacity(); }
   bool is_complete() const { return size_ > 0 && body_.size() == size_; }
   // The frame without its size. Requires: is_complete().
   SharedSlice take();

@@ -39,6 +39,20 @@ void ResponseQueue::complete(Ticket ticket, Reply reply) {
   }
 }
 
+// Pieces of a response's header alternate with its records, and an empty piece of it comes last.
+std::size_t ResponseQueue::allocated_bytes() const {
+  std::size_t bytes = bytes_;
+  const char* header = nullptr;
+  const char* previous = nullptr;
+  for (auto piece = output_.rbegin(); piece != output_.rend(); ++piece) {
+    const char* const buffer = piece->owner.data();
+    bytes += buffer == header || buffer == previous ? 0 : piece->owner.capacity();
+    bytes -= piece->bytes.size();
+    (piece->bytes.empty() ? header : previous) = buffer;
+  }
+  return bytes;
+}
+
 void ResponseQueue::consume(std::size_t sent_bytes) {
   bytes_ -= sent_bytes;
   for (; !output_.empty() && output_.front().bytes.size() <= sent_bytes; output_.pop_front()) {

@@ -30,6 +30,8 @@ class ResponseQueue {
   bool is_empty() const { return slots_.empty() && output_.empty(); }
   // Of unanswered requests and unsent responses.
   std::size_t bytes() const { return bytes_; }
+  // The same, counting the whole buffers of which output() has parts.
+  std::size_t allocated_bytes() const;
   // Not empty once any reply has asked to close the connection.
   const std::string& close_reason() const { return close_reason_; }
 
