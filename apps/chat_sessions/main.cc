@@ -49,6 +49,9 @@ int run(int argc, char** argv) {
                  "Threads to which the pool grows while handlers block")
       ->check(CLI::Range(std::uint32_t{1}, std::uint32_t{4096}).description(""))
       ->capture_default_str();
+  app.add_option("--memory-max-bytes", options.memory_max_bytes,
+                 "weir.memory.max.bytes: memory budget of the process; 0 selects the default")
+      ->check(CLI::Range(std::int64_t{0}, std::int64_t{INT64_MAX}).description(""));
   app.add_option("--topic", options.topic,
                  "Input topic; answers go to TOPIC.answers and failed messages to TOPIC.dlq")
       ->capture_default_str();

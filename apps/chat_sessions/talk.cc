@@ -19,6 +19,7 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/endian.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
@@ -45,6 +46,7 @@ class Talk {
         bot_({.seed = options.seed, .fail_rate = options.fail_rate}, system_clock()) {}
 
   Status execute() {
+    const MemoryBudget::Limit memory_limit(options_.memory_max_bytes);
     std::map<std::string, std::string> no_settings;
     WEIR_TRY_ASSIGN(console_settings_, cli::take_console_settings(no_settings, options_.console));
     WEIR_TRY_ASSIGN(log_, cli::LogHandle::open(options_.common, cli::Access::kCreate));

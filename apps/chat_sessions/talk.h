@@ -23,6 +23,7 @@ struct TalkOptions {
   std::int32_t partitions = 4;
   std::uint32_t workers = 2;
   std::uint32_t workers_max = 64;
+  std::int64_t memory_max_bytes = 0;
   std::string topic = "chat";
   std::string group = "travel-bot";
   std::string guarantee = "at_least_once";  // or exactly_once_v2

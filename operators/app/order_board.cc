@@ -6,6 +6,7 @@
 
 #include <weir/operators/lanes.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <algorithm>
 #include <iterator>
@@ -104,8 +105,13 @@ std::vector<OrderStage> OrderBoard::stages(std::span<const std::size_t> sub_topo
 
 std::size_t OrderBoard::allowance_bytes() const {
   const std::int64_t writers = std::ranges::count(order_.parts, true, &OrderPlan::Part::stamps);
-  return static_cast<std::size_t>(options_.repartition_ahead_max_bytes /
-                                  std::max<std::int64_t>(writers, 1));
+  // Below this, the writers would do little but commit.
+  constexpr std::int64_t kThreadBytesMin = 256 << 10;
+  const auto share = static_cast<std::int64_t>(MemoryBudget::process().share(MemoryUse::kOrdering));
+  const std::int64_t of_thread = std::min(
+      options_.repartition_ahead_max_bytes,
+      std::max(share / std::max<std::int64_t>(options_.num_stream_threads, 1), kThreadBytesMin));
+  return static_cast<std::size_t>(of_thread / std::max<std::int64_t>(writers, 1));
 }
 
 Result<std::vector<OrderBoard::Times>> OrderBoard::read_times(

@@ -5,11 +5,32 @@
 
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <algorithm>
 #include <utility>
 
 namespace weir::internal {
+namespace {
+
+// The blocks of one partition from one poll. They are usually slices of one buffer, so they are
+// charged until the last of them is processed.
+struct ChargedFetch {
+  explicit ChargedFetch(MemoryUse use) : charge(use) {}
+
+  std::vector<std::shared_ptr<const void>> owners;
+  MemoryCharge charge;
+};
+
+std::size_t fetched_bytes(const RecordBlock& block) {
+  std::size_t bytes = block.records.capacity() * sizeof(RecordView);
+  for (const RecordView& record : block.records) {
+    bytes += record.key.size() + record.value.size() + record.headers.encoded().size();
+  }
+  return bytes;
+}
+
+}  // namespace
 
 InputProgress TaskInputs::Input::progress() const {
   InputProgress current =
@@ -199,8 +220,32 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
   return std::max(timeout, Duration::zero());
 }
 
+// An input without records is never paused, so every task can continue.
+std::size_t TaskInputs::buffered_records_max() const {
+  return MemoryBudget::process().is_full(MemoryUse::kFetch)
+             ? 0
+             : static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+}
+
+void TaskInputs::charge(std::span<RecordBlock> blocks) const {
+  std::shared_ptr<ChargedFetch> fetch;
+  std::uint32_t assignment = 0;
+  for (RecordBlock& block : blocks) {
+    if (block.records.empty()) {
+      continue;
+    }
+    const bool is_ordered = inputs_[block.assignment].ordered() != nullptr;
+    if (std::exchange(assignment, block.assignment) != block.assignment || fetch == nullptr) {
+      fetch = std::make_shared<ChargedFetch>(is_ordered ? MemoryUse::kOrdering : MemoryUse::kFetch);
+    }
+    fetch->charge.set(fetch->charge.bytes() + fetched_bytes(block) +
+                      (is_ordered ? block.records.size() * sizeof(Place) : 0));
+    fetch->owners.push_back(std::exchange(block.owner, fetch));
+  }
+}
+
 void TaskInputs::update_pauses() {
-  const auto limit = static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+  const std::size_t limit = buffered_records_max();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     const bool is_full = inputs_[i].is_full(limit);
     if (std::exchange(inputs_[i].paused, is_full) != is_full) {
@@ -212,6 +257,7 @@ void TaskInputs::update_pauses() {
 Status TaskInputs::poll(Duration timeout) {
   update_pauses();
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
+  charge(blocks);
   std::set<const Task*> received;
   for (RecordBlock& block : blocks) {
     if (Input& input = inputs_[block.assignment]; block.status.ok()) {
@@ -309,7 +355,7 @@ bool TaskInputs::is_at_end() const {
 }
 
 bool TaskInputs::is_exhausted() const {
-  const auto limit = static_cast<std::size_t>(core_.options().buffered_records_per_partition);
+  const std::size_t limit = buffered_records_max();
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     const Input& input = inputs_[i];
     if (!input.gone && !input.is_full(limit) && (input.paused || !source_->at_end(i))) {

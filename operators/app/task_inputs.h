@@ -18,7 +18,8 @@ namespace weir::internal {
 // offsets.
 //
 // Threading: confined to the thread, except wake().
-// Bounds:    a partition is paused above buffered.records.per.partition.
+// Bounds:    a partition is paused above buffered.records.per.partition, or with any record while
+//            the memory budget's share for fetches is used up.
 class TaskInputs {
  public:
   explicit TaskInputs(AppCore& core) : core_(core) {}
@@ -108,7 +109,9 @@ class TaskInputs {
                           const std::optional<CommittedOffset>& committed,
                           const PartitionOffsets& log);
   Duration poll_timeout(Duration timeout) const;
+  std::size_t buffered_records_max() const;
   void update_pauses();
+  void charge(std::span<RecordBlock> blocks) const;
   Status handle_bad_block(const RecordBlock& block);
   void mark_gone(Input& input);
   bool is_awaited(std::uint32_t index);

@@ -72,7 +72,7 @@ void PendingEffects::insert(Offset offset, RecordEffects effects) {
     }
   }
   state_bytes_.store(total, std::memory_order_relaxed);
-  bytes_.store(bytes() + kept.bytes(), std::memory_order_relaxed);
+  set_bytes(bytes() + kept.bytes());
 }
 
 void PendingEffects::forget(RecordEffects& effects) {
@@ -82,7 +82,20 @@ void PendingEffects::forget(RecordEffects& effects) {
       state_bytes_.store(state_bytes() - write.bytes(), std::memory_order_relaxed);
     }
   }
-  bytes_.store(bytes() - effects.bytes(), std::memory_order_relaxed);
+  set_bytes(bytes() - effects.bytes());
+}
+
+// The charge moves in steps, because the workers of all partitions share its counter.
+void PendingEffects::set_bytes(std::size_t bytes) {
+  constexpr std::size_t kStepBytes = 16U << 10U;
+  bytes_.store(bytes, std::memory_order_relaxed);
+  charge_.set(bytes / kStepBytes * kStepBytes);
+}
+
+bool PendingEffects::is_full(std::size_t bytes_max) const {
+  constexpr std::size_t kAlwaysAllowedBytes = 256U << 10U;
+  return bytes() >= bytes_max ||
+         (bytes() >= kAlwaysAllowedBytes && MemoryBudget::process().is_full(MemoryUse::kSessions));
 }
 
 bool PendingEffects::add(Offset offset, RecordEffects effects) {

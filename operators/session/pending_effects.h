@@ -2,6 +2,7 @@
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/finished_records.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <atomic>
@@ -66,7 +67,7 @@ struct CommitReach {
 // Effects of a partition's finished records until a transaction commits them.
 //
 // Threading: thread-safe: workers add and read, the polling thread takes.
-// Bounds:    none of its own; the engine throttles the partition according to bytes().
+// Bounds:    none of its own; the engine throttles the partition according to is_full().
 class PendingEffects {
  public:
   // Steps have negative keys, in the order in which they were added.
@@ -94,12 +95,15 @@ class PendingEffects {
   void settle(Records records);
 
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
+  // Whether it has reached `bytes_max`, or is large while the budget's share is used up.
+  bool is_full(std::size_t bytes_max) const;
   // Of the latest write of each key.
   std::size_t state_bytes() const { return state_bytes_.load(std::memory_order_relaxed); }
 
  private:
   void insert(Offset offset, RecordEffects effects) WEIR_REQUIRES(mutex_);
   void forget(RecordEffects& effects) WEIR_REQUIRES(mutex_);
+  void set_bytes(std::size_t bytes) WEIR_REQUIRES(mutex_);
   void take_steps(const CommitReach& reach, Records& taken) WEIR_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
@@ -110,6 +114,7 @@ class PendingEffects {
   std::uint64_t sealed_ WEIR_GUARDED_BY(mutex_) = 0;
   CommitReach taken_ WEIR_GUARDED_BY(mutex_){kNoOffset, {}};
   std::set<Offset> skipped_ WEIR_GUARDED_BY(mutex_);  // the newest 65,536
+  MemoryCharge charge_ WEIR_GUARDED_BY(mutex_){MemoryUse::kSessions};
   std::atomic<std::size_t> bytes_{0};
   std::atomic<std::size_t> state_bytes_{0};
 };

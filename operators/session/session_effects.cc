@@ -301,7 +301,7 @@ Status SessionEffects::promote(Scope scope) {
                              "it was dead-lettered and its effects are discarded",
                              offset.value(), partition.source.to_string()));
   }
-  if (has_pending && partition.pending.bytes() >= shared_.options.pending_bytes_max) {
+  if (has_pending && partition.pending.is_full(shared_.options.pending_bytes_max)) {
     overflow_ = attempt;
   }
   shared_.counters.outputs.fetch_add(outputs, std::memory_order_relaxed);

@@ -18,6 +18,7 @@
 #include <weir/runtime/cpu_meter.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/release_pacer.h>
 
 #include <fmt/core.h>
@@ -35,7 +36,9 @@ class SessionProcessorImpl final : public SessionProcessor {
  public:
   SessionProcessorImpl(Backend& backend, const Clock& clock, SessionProcessorOptions options,
                        SessionHandlers handlers, SessionHost host)
-      : backend_(backend), shared_(backend.admin(), clock) {
+      : memory_limit_(options.memory_max_bytes),
+        backend_(backend),
+        shared_(backend.admin(), clock) {
     shared_.handlers = std::move(handlers);
     shared_.host = std::move(host);
     shared_.options = std::move(options);
@@ -146,6 +149,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   Status note_input(const std::string& name);
   Status maintain_stores();
 
+  const MemoryBudget::Limit memory_limit_;
   Backend& backend_;
   SessionDirectory directory_;  // unused within an application
   SessionGuards guards_;
@@ -375,7 +379,7 @@ Status SessionProcessorImpl::start() {
   }
   if (has_transactions()) {
     parts.is_full = [this](std::uint32_t number) {
-      return shared_.partitions.get(number)->pending.bytes() >= options().pending_bytes_max;
+      return shared_.partitions.get(number)->pending.is_full(options().pending_bytes_max);
     };
     parts.lane_map_bytes_max = kLaneMapBytesMax;
   }

@@ -21,6 +21,10 @@ Status check_processor_options(const SessionProcessorOptions& given) {
     return Error(Errc::kInvalidConfig,
                  "replication_factor must be positive, or -1 for the broker's default");
   }
+  if (given.memory_max_bytes < 0) {
+    return Error(Errc::kInvalidConfig,
+                 "weir.memory.max.bytes must be positive, or 0 for the default");
+  }
   if (given.skips_applied && (!given.has_state || given.lanes.has_unordered_null_sessions)) {
     return Error(Errc::kInvalidConfig,
                  given.has_state ? "skips_applied keeps a mark for each session, and "

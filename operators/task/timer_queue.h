@@ -1,5 +1,7 @@
 #pragma once
 
+#include "operators/task/queue_memory.h"
+
 #include <weir/state/timed_store.h>
 
 #include <compare>
@@ -15,7 +17,7 @@ namespace weir::internal {
 // store is the only durable state; a heap holds copies of the earliest timers.
 //
 // Threading: confined to the store's thread. Nothing else may write to the store.
-// Bounds:    at `bytes_max` the heap drops its later half, which a scan reloads when it is due.
+// Bounds:    beyond QueueMemory, the heap drops its later half, which a scan reloads when it is due.
 class TimerQueue {
  public:
   static constexpr std::size_t kBytesMax = 16U << 20U;
@@ -27,7 +29,7 @@ class TimerQueue {
   };
 
   explicit TimerQueue(state::KeyValueStore& store, std::size_t bytes_max = kBytesMax)
-      : rows_(store), bytes_max_(bytes_max) {}
+      : rows_(store), memory_(bytes_max) {}
 
   // Call once, after the store is restored.
   Status load() { return refill(); }
@@ -51,7 +53,7 @@ class TimerQueue {
   Status refill();
 
   state::WindowByteStore rows_;
-  std::size_t bytes_max_;
+  QueueMemory memory_;
   std::size_t bytes_ = 0;
   std::vector<Timer> heap_;  // includes cancelled timers; none is above unloaded_
   Timer unloaded_;           // every timer below it is in the heap

@@ -22,6 +22,14 @@ constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
 // An early commit waits so long for unfinished records, so that those of one fetch share it.
 constexpr Duration kUnfinishedWait = std::chrono::milliseconds(2);
 
+// The other half of the share is for effects that wait for a transaction.
+std::uint64_t held_bytes_max(const SessionOptions& options) {
+  constexpr std::size_t kHeldBytesMin = 1U << 20U;
+  return std::min<std::uint64_t>(
+      options.buffer_bytes_max,
+      std::max(MemoryBudget::process().share(MemoryUse::kSessions) / 2, kHeldBytesMin));
+}
+
 DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t pools,
                                  std::size_t lane_map_bytes_max) {
   const bool is_spread = pools > 1 && options.dispatch == SessionDispatch::kSpread;
@@ -29,7 +37,7 @@ DispatchOptions dispatch_options(const SessionOptions& options, std::uint32_t po
           .mode = is_spread ? DispatchMode::kSpread : DispatchMode::kLocal,
           .has_unordered_null_sessions = options.has_unordered_null_sessions,
           .window_max = options.window_records_max,
-          .bytes_max = options.buffer_bytes_max,
+          .bytes_max = held_bytes_max(options),
           .spills_hot = options.hot == HotSession::kSpill,
           .spilled_max = options.spilled_records_max,
           .refill_records = std::max(1U, options.lane_records_max / 2),
@@ -465,6 +473,7 @@ Status SessionEngineImpl::run_once(Duration timeout) {
   if (is_closed_) {
     return Error(Errc::kClosed, "the session engine was closed");
   }
+  held_charge_.set(dispatcher_.bytes());
   WEIR_TRY(Status(poll_failure_));
   WEIR_TRY(parts_.group->poll());
   WEIR_TRY(std::exchange(callback_error_, {}));

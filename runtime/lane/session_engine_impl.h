@@ -9,6 +9,7 @@
 #include "runtime/lane/starting_partitions.h"
 
 #include <weir/runtime/lease_keeper.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/session_engine.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -165,6 +166,7 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   // A record that waited for the lease is not stuck.
   MonotonicTime gap_checks_from_ = MonotonicTime::min();
   Dispatcher dispatcher_;
+  MemoryCharge held_charge_{MemoryUse::kSessions};
   std::unique_ptr<RunningRecords> running_records_;  // the workers write to it; may be none
   std::vector<std::unique_ptr<LanePool>> pools_;
   std::vector<TopicPartition> names_;       // by the dispatcher's number

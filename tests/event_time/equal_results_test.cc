@@ -5,6 +5,8 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/size_of_run.h"
 
+#include <weir/runtime/memory_budget.h>
+
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
@@ -224,6 +226,15 @@ void check_seeds(std::uint64_t offset, std::uint64_t count, bool has_threads) {
 
 TEST(EqualResults, WithAnyInstancesStopsAndCrashes) {
   check_seeds(0, testing::rounds<std::uint64_t>(60, 2000), false);
+}
+
+// An input is then fetched only while it has no records that can be processed.
+TEST(EqualResults, WhileTheBudgetForFetchesIsUsedUp) {
+  MemoryCharge others(MemoryUse::kFetch);
+  others.set(MemoryBudget::process().share(MemoryUse::kFetch));
+  check_seeds(20'000, testing::rounds<std::uint64_t>(5, 500), false);
+  EXPECT_EQ(MemoryBudget::process().used(MemoryUse::kFetch), others.bytes());
+  EXPECT_EQ(MemoryBudget::process().used(MemoryUse::kOrdering), 0U);
 }
 
 // In these runs, finish_input() begins before the tasks of a departed instance have moved.

@@ -287,6 +287,9 @@ struct SessionProcessorOptions {
   std::map<std::string, std::string> serde_settings = {};
   /// The inputs and outputs for which serdes get no SerdeContext, such as repartition topics.
   std::vector<std::string> internal_topics = {};
+  /// `weir.memory.max.bytes`: the `MemoryBudget` of the whole process while the processor exists.
+  /// With 0, it is half of the memory that the process may use.
+  std::int64_t memory_max_bytes = 0;
 };
 
 /// The counters of a SessionProcessor.
