@@ -4,6 +4,8 @@
 #include "operators/query/store_registry.h"
 
 #include <weir/operators/store_reader.h>
+#include <weir/runtime/internal/temporary_directory.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/state/checkpoint_validity.h>
 
 #include <fmt/core.h>
@@ -24,7 +26,8 @@ ReadOnlyByteStore::Visitor reader_visitor(
 }  // namespace
 
 // Restores private copies of the store's partitions over the read-only checkpoints, and queries
-// them like those of a running application.
+// them like those of a running application. A partition whose changelog tail does not fit in memory
+// is restored over a copy of its checkpoint in a temporary database.
 class StoreReader::Impl {
  public:
   Impl(Backend& log, internal::StoreLocation location, const Options& options)
@@ -116,32 +119,100 @@ class StoreReader::Impl {
     return {};
   }
 
-  // Without a memory bound, the copy never writes a checkpoint.
-  Result<std::unique_ptr<state::KeyValueStore>> restore(const Part& part) const {
+  // The part of the memory budget for the tails.
+  static std::size_t tails_bytes_max() {
+    constexpr std::size_t kTailsBytesMin = 1U << 20U;
+    return std::max(MemoryBudget::process().max_bytes() / 4, kTailsBytesMin);
+  }
+
+  Result<std::unique_ptr<state::KeyValueStore>> restore(Part& part) {
+    // Without a memory bound of its own, the copy never writes to the read-only checkpoint.
+    WEIR_TRY_ASSIGN(auto copy, open_copy(part, SIZE_MAX / 4));
+    const std::size_t room = tails_bytes_max() - std::min(tails_bytes_max(), tails_bytes_);
+    WEIR_TRY_ASSIGN(const bool fits, apply_tail(part, *copy, room));
+    if (fits) {
+      tails_bytes_ += copy->bytes_used();
+      return copy;
+    }
+    copy.reset();
+    WEIR_TRY(move_to_scratch(part));
+    constexpr std::size_t kHotBytesMin = 1U << 20U;
+    WEIR_TRY_ASSIGN(copy,
+                    open_copy(part, std::max(tails_bytes_max() / parts_.size(), kHotBytesMin)));
+    WEIR_TRY(apply_tail(part, *copy, SIZE_MAX).status());
+    return copy;
+  }
+
+  Result<std::unique_ptr<state::KeyValueStore>> open_copy(const Part& part,
+                                                          std::size_t hot_bytes_max) const {
     const state::StoreOptions options{
         .name = rows_.name(),
         .mode = part.checkpoint == nullptr ? state::StoreMode::kMemory : state::StoreMode::kHot,
-        .hot_bytes_max = SIZE_MAX / 4,
+        .hot_bytes_max = hot_bytes_max,
         .schema = store().schema,
         .deletes_expired_rows = false,
         .yields_memory = false};
-    WEIR_TRY_ASSIGN(auto copy, state::KeyValueStore::open(options, part.checkpoint.get(), nullptr,
-                                                          system_clock()));
+    return state::KeyValueStore::open(options, part.checkpoint.get(), nullptr, system_clock());
+  }
+
+  // Returns false if the tail takes more than `room`. A short tail always fits.
+  Result<bool> apply_tail(const Part& part, state::KeyValueStore& copy, std::size_t room) const {
+    constexpr std::size_t kShortTailBytes = 256U << 10U;
+    const std::size_t empty_bytes = copy.bytes_used();
+    bool fits = true;
     const auto apply = [&](PartitionId /*partition*/, const RecordView& record) -> Result<bool> {
-      if (record.offset < part.end && !record.key.is_null()) {
-        WEIR_TRY(copy->restore({&record, 1}, state::StorePosition()));
+      if (record.offset >= part.end) {
+        return false;
       }
-      return record.offset < part.end;
+      state::StorePosition after;
+      after.next_offset = record.offset.next();
+      if (!record.key.is_null()) {
+        WEIR_TRY(copy.restore({&record, 1}, after));
+      }
+      fits = copy.bytes_used() <= std::max(room, empty_bytes + kShortTailBytes);
+      return fits;
     };
     if (part.start < part.end) {
       WEIR_TRY(internal::scan_committed(log_, part.changelog, part.start, apply).status());
     }
-    return copy;
+    return fits;
+  }
+
+  // Replaces the part's checkpoint by a writable copy.
+  Status move_to_scratch(Part& part) {
+    if (scratch_ == nullptr) {
+      WEIR_TRY_ASSIGN(const std::string path, scratch_directory_.emplace().create("weir-state"));
+      WEIR_TRY_ASSIGN(scratch_, state::open_rocksdb_checkpoints(posix_file_system(),
+                                                                join_path(path, "copy"), {}));
+    }
+    WEIR_TRY_ASSIGN(auto copy, scratch_->open_store(fmt::format("copy-{}", scratch_stores_++)));
+    if (part.checkpoint != nullptr) {
+      WEIR_TRY_ASSIGN(const auto position, part.checkpoint->position());
+      WEIR_TRY_ASSIGN(const auto rows, part.checkpoint->scan({}, std::nullopt));
+      bool is_first = true;
+      const auto next = [&](state::StoreChange& change) {
+        if (!std::exchange(is_first, false) && rows->valid()) {
+          rows->next();
+        }
+        if (rows->valid()) {
+          change = {rows->key(), rows->value()};
+        }
+        return rows->valid();
+      };
+      WEIR_TRY(copy->ingest(next, position.value_or(state::StorePosition())));
+      WEIR_TRY(rows->status());
+    }
+    part.checkpoint = std::move(copy);
+    return {};
   }
 
   Backend& log_;
   const internal::StoreLocation location_;
   std::unique_ptr<state::CheckpointDatabase> database_;
+  std::optional<internal::TemporaryDirectory> scratch_directory_;
+  std::unique_ptr<state::CheckpointDatabase> scratch_;
+  std::size_t scratch_stores_ = 0;
+  std::size_t tails_bytes_ = 0;  // of the copies over read-only checkpoints
   std::vector<Part> parts_;
   std::shared_ptr<internal::StoreRegistry> registry_;
   ReadOnlyByteStore rows_;

@@ -2,6 +2,7 @@
 
 #include <weir/operators/store_reader.h>
 #include <weir/runtime/endian.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -83,6 +84,22 @@ TEST(StoreReader, LaysTheChangelogsTailOverTheCheckpoint) {
 
   EXPECT_EQ(scan_all(*reader), count_words({"b a", "c a", "a", "z"}));
   EXPECT_EQ(load_be<std::int64_t>(reader->get("a").value()->value.data()), 3);
+}
+
+TEST(StoreReader, AppliesATailThatExceedsTheBudgetToACopyOfTheCheckpoint) {
+  ReaderWorld world;
+  std::vector<std::string> lines{"b a", "c a"};
+  world.run(lines, true);
+  std::vector<std::string> tail{"a"};
+  for (int i = 0; i < 400; ++i) {
+    tail.push_back(std::to_string(i) + std::string(10'000, 'x'));
+  }
+  world.run(tail, false);
+  lines.insert(lines.end(), tail.begin(), tail.end());
+  const MemoryBudget::Limit limit(1 << 20);
+
+  EXPECT_TRUE(scan_all(*world.open().value()) == count_words(lines));
+  EXPECT_GE(world.open().value()->tail_offsets(), 400);  // the original is unchanged
 }
 
 TEST(StoreReader, ScansFromTo) {
