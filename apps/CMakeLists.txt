@@ -1,8 +1,8 @@
 # The programs, one per folder, and apps/cli, which they share.
 
 # The part of apps/cli that scripts/demo needs. It must not use the server or an optional component.
-set(base_sources escape exit_codes input_file json_text output program result_view terminal text_decoder topic_reader
-  window_text)
+set(base_sources escape exit_codes input_file json_text output program result_view sorted_rows terminal text_decoder
+  topic_reader window_text)
 list(TRANSFORM base_sources REPLACE "^.+$" "${CMAKE_CURRENT_SOURCE_DIR}/cli/\\0.cc")
 add_library(weir_cli_base STATIC ${base_sources})
 weir_compile_fast(weir_cli_base)

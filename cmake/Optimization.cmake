@@ -18,7 +18,7 @@ set(weir_hot_sources
   "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
   "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
-  "^apps/cli/csv_reader" "^apps/averages/(date_text|pipeline|price|quote_|row_parser|window_pipeline)"
+  "^apps/cli/(csv_reader|sorted_rows)" "^apps/averages/(date_text|pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
 
 # Options, planning, administration, reports and messages. These patterns take precedence.

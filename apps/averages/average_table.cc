@@ -7,9 +7,15 @@
 
 #include <fmt/core.h>
 
+#include <iterator>
 #include <utility>
 
 namespace weir::averages {
+
+void AverageTable::clear_top() {
+  rows_.clear();
+  last_symbol_.reset();
+}
 
 Status AverageTable::load(const std::string& key, ByteView stored) {
   WEIR_TRY_ASSIGN(const Mean mean, Serde<Mean>::read(stored));
@@ -21,7 +27,7 @@ Status AverageTable::load(const std::string& key, ByteView stored) {
             cli::escaped(key)));
   }
   // Release 0.1 never repartitioned, so its state can hold a symbol in several partitions.
-  const bool is_split = rows_.contains(key);
+  const bool is_split = std::exchange(last_symbol_, key) == key;
   if (is_split && !std::exchange(has_warned_, true)) {
     cli::say(
         "averages: symbol '{}' is in several partitions, so the output topic has partial averages; "
@@ -29,26 +35,36 @@ Status AverageTable::load(const std::string& key, ByteView stored) {
         cli::escaped(key));
   }
   last_loaded_ = is_split ? merge(last_loaded_, mean) : mean;
-  rows_[key] = {average_text(last_loaded_), last_loaded_.count};
-  return {};
+  return put(key, {average_text(last_loaded_), last_loaded_.count});
 }
 
 Status AverageTable::update(const std::string& key, ByteView output) {
-  WEIR_TRY_ASSIGN(rows_[key], Serde<Average>::read(output));
+  WEIR_TRY_ASSIGN(const Average average, Serde<Average>::read(output));
+  return put(key, average);
+}
+
+Status AverageTable::put(const std::string& symbol, const Average& average) {
+  if (!top().has_value()) {
+    return add_line(symbol, line(symbol, average));
+  }
+  rows_[symbol] = average;
+  if (rows_.size() > top()) {
+    rows_.erase(std::prev(rows_.end()));
+  }
   return {};
 }
 
-std::string AverageTable::text(std::optional<std::size_t> top, cli::Format format) const {
+std::string AverageTable::line(const std::string& symbol, const Average& average) const {
+  return format() == cli::Format::kJson
+             ? fmt::format("{{\"symbol\":{},\"average\":{},\"count\":{}}}\n",
+                           cli::json_bytes(ByteView(symbol)), average.average, average.count)
+             : fmt::format("{}\t{}\t{}\n", cli::escaped(symbol), average.average, average.count);
+}
+
+std::string AverageTable::top_text() const {
   std::string text;
-  std::size_t shown = 0;
   for (const auto& [symbol, average] : rows_) {
-    if (top && shown++ >= *top) {
-      break;
-    }
-    text += format == cli::Format::kJson
-                ? fmt::format("{{\"symbol\":{},\"average\":{},\"count\":{}}}\n",
-                              cli::json_bytes(ByteView(symbol)), average.average, average.count)
-                : fmt::format("{}\t{}\t{}\n", cli::escaped(symbol), average.average, average.count);
+    text += line(symbol, average);
   }
   return text;
 }

@@ -9,18 +9,21 @@
 
 namespace weir::averages {
 
-// The latest average of each symbol.
+// The latest average of each symbol: symbol, tab, average, tab, number of quotes; in the order of
+// the symbols' bytes.
 class AverageTable : public cli::ResultTable {
  public:
-  void clear() override { rows_.clear(); }
   Status load(const std::string& key, ByteView stored) override;
   Status update(const std::string& key, ByteView output) override;
-
-  // Symbol, tab, average, tab, number of quotes; in the order of the symbols' bytes.
-  std::string text(std::optional<std::size_t> top, cli::Format format) const override;
+  std::string top_text() const override;
 
  private:
-  std::map<std::string, Average> rows_;
+  void clear_top() override;
+  Status put(const std::string& symbol, const Average& average);
+  std::string line(const std::string& symbol, const Average& average) const;
+
+  std::map<std::string, Average> rows_;  // the top rows
+  std::optional<std::string> last_symbol_;
   Mean last_loaded_;
   bool has_warned_ = false;
 };

@@ -12,35 +12,41 @@ std::size_t code_points(std::string_view text) {
       std::ranges::count_if(text, [](unsigned char byte) { return (byte & 0xc0U) != 0x80U; }));
 }
 
+std::string column_cell(const std::string& text) {
+  return text.empty() ? "-" : escaped(text);
+}
+
 }  // namespace
 
-void Columns::add(std::vector<std::string> row) {
-  std::ranges::transform(row, row.begin(), escaped);
+void Columns::add(Row row) {
+  measure(row);
   rows_.push_back(std::move(row));
+}
+
+void Columns::measure(const Row& row) {
+  for (std::size_t i = 0; i < widths_.size(); ++i) {
+    widths_[i] = std::max(widths_[i], code_points(column_cell(row[i])));
+  }
+}
+
+std::string Columns::line(const Row& row) const {
+  std::string text;
+  for (std::size_t i = 0; i < widths_.size(); ++i) {
+    const std::string cell = column_cell(row[i]);
+    text += cell;
+    if (i + 1 < widths_.size()) {
+      text.append(widths_[i] - std::min(widths_[i], code_points(cell)) + 2, ' ');
+    }
+  }
+  return text;
 }
 
 void Columns::print(Output& out) const {
   if (rows_.size() == 1) {
     return;
   }
-  const auto cell = [](const std::string& text) {
-    return text.empty() ? std::string_view("-") : std::string_view(text);
-  };
-  std::vector<std::size_t> widths(rows_.front().size());
-  for (const auto& row : rows_) {
-    for (std::size_t i = 0; i < widths.size(); ++i) {
-      widths[i] = std::max(widths[i], code_points(cell(row[i])));
-    }
-  }
-  for (const auto& row : rows_) {
-    std::string line;
-    for (std::size_t i = 0; i < widths.size(); ++i) {
-      line += cell(row[i]);
-      if (i + 1 < widths.size()) {
-        line.append(widths[i] - code_points(cell(row[i])) + 2, ' ');
-      }
-    }
-    out.line(line);
+  for (const Row& row : rows_) {
+    out.line(line(row));
   }
 }
 

@@ -4,6 +4,27 @@
 
 namespace weir::cli {
 
+void ResultTable::select(std::optional<std::size_t> top, Format format) {
+  top_ = top;
+  format_ = format;
+}
+
+void ResultTable::clear() {
+  lines_ = SortedRows();
+  clear_top();
+}
+
+Status ResultTable::print(Output& out) {
+  if (top_.has_value()) {
+    out.write(top_text());
+    return {};
+  }
+  return lines_.drain([&out](ByteView line) {
+    out.write(line);
+    return !out.broken();
+  });
+}
+
 Status ResultView::load() {
   table_.clear();
   if (table_.outlives_store()) {

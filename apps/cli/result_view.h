@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/output.h"
+#include "apps/cli/sorted_rows.h"
 #include "apps/cli/topic_reader.h"
 
 #include <weir/operators/store_reader.h>
@@ -13,19 +14,38 @@
 
 namespace weir::cli {
 
-// A program's results by key. Threading: confined to its owner.
+// A program's results by key.
+// Bounds:    with a maximum number of rows, it keeps about that many; otherwise those of SortedRows.
+// Threading: confined to its owner.
 class ResultTable {
  public:
   virtual ~ResultTable() = default;
-  virtual void clear() = 0;
+  // Call it before adding rows. `top`: the maximum number of rows.
+  void select(std::optional<std::size_t> top, Format format);
+  void clear();
   // Adds an entry of the store. Entries arrive in key order.
   virtual Status load(const std::string& key, ByteView stored) = 0;
-  // Applies a record of the output topic.
+  // Applies a record of the output topic. Requires: a maximum number of rows, or outlives_store().
   virtual Status update(const std::string& key, ByteView output) = 0;
-  // `top`: the maximum number of rows.
-  virtual std::string text(std::optional<std::size_t> top, Format format) const = 0;
+  // The selected rows. Requires: a maximum number of rows.
+  virtual std::string top_text() const = 0;
+  // Prints the selected rows, once.
+  Status print(Output& out);
   // Whether the store deletes rows that the table still shows.
   virtual bool outlives_store() const { return false; }
+
+ protected:
+  const std::optional<std::size_t>& top() const { return top_; }
+  Format format() const { return format_; }
+  // Without top(), every row goes here. It replaces an earlier one of the same rank.
+  Status add_line(ByteView rank, ByteView line) { return lines_.add(rank, line); }
+
+ private:
+  virtual void clear_top() = 0;
+
+  std::optional<std::size_t> top_;
+  Format format_ = Format::kText;
+  SortedRows lines_;
 };
 
 // Keeps a ResultTable equal to an application's store. The output topic only supplies live changes:

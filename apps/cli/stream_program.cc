@@ -18,6 +18,7 @@
 #include <weir/operators/app.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_settings.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <CLI/CLI.hpp>
@@ -39,6 +40,7 @@ constexpr auto kRedrawInterval = std::chrono::milliseconds(250);
 constexpr auto kDrainTime = std::chrono::seconds(60);
 constexpr auto kLingerTime = std::chrono::seconds(5);
 constexpr std::size_t kRowsOnTerminal = 20;
+constexpr const char* kMemorySetting = "weir.memory.max.bytes";
 
 class Run {
  public:
@@ -58,6 +60,7 @@ class Run {
       }
       bell_.ring();
     });
+    const MemoryBudget::Limit memory_limit(memory_max_bytes());
     if (!options_.from_dir.empty()) {
       WEIR_TRY(open_stored());
     }
@@ -76,6 +79,18 @@ class Run {
   bool lost_input() const { return losses_.ranges > 0; }
 
  private:
+  // The budget applies before the log is opened. read_app_options() reports invalid settings.
+  std::int64_t memory_max_bytes() const {
+    const auto settings = parse_pairs(options_.config);
+    if (!settings.ok() || !settings->contains(kMemorySetting)) {
+      return program_.defaults.memory_max_bytes;
+    }
+    const Result<AppOptions> parsed =
+        AppOptions::parse({{"application.id", options_.application_id},
+                           {kMemorySetting, settings->at(kMemorySetting)}});
+    return parsed.ok() ? parsed->memory_max_bytes : 0;
+  }
+
   Status open_stored() {
     WEIR_TRY_ASSIGN(stored_, log::StoredLog::open(options_.from_dir));
     std::vector<TopicPartition> partitions;
@@ -143,9 +158,9 @@ class Run {
     if (!ends_as_node) {
       return load_and_print();
     }
-    print();
+    const Status printed = print();
     linger();
-    return {};
+    return printed;
   }
 
   bool is_node() const { return options_.common.node.is_set(); }
@@ -179,6 +194,7 @@ class Run {
     if (!program_.table) {
       return {};
     }
+    program_.table->select(rows(), options_.common.format);
     view_.emplace(log_->backend(),
                   StoreReader::Options{state_dir, options_.application_id, program_.store},
                   options_.output, *program_.table, program_.window_end);
@@ -189,22 +205,24 @@ class Run {
   Status load_and_print() {
     Status loaded = view_ ? view_->load() : Status();
     if (loaded.ok()) {
-      print();
-    } else if (is_node() && is_retriable(loaded.error().code())) {
+      return print();
+    }
+    if (is_node() && is_retriable(loaded.error().code())) {
       say("{}: the results are stored, but too few nodes are left to show them\n", program_.name);
       return {};
     }
     return loaded;
   }
 
-  void print() {
+  Status print() {
     if (!view_) {
-      return;
+      return {};
     }
     if (stdout_is_terminal()) {
       show_picture({});
     }
-    Output().write(program_.table->text(rows(), options_.common.format));
+    Output out;
+    return program_.table->print(out);
   }
 
   // Keeps this node in the quorum while other instances may be about to finish.
@@ -402,7 +420,7 @@ class Run {
     }
     WEIR_TRY_ASSIGN(const bool changed, view_->update());
     if (changed) {
-      show_picture(program_.table->text(rows(), Format::kText));
+      show_picture(program_.table->top_text());
     }
     return {};
   }

@@ -8,9 +8,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
-#include <iterator>
-
 namespace weir::cli {
 
 Status WindowTable::load(const std::string& key, ByteView stored) {
@@ -45,14 +42,26 @@ Status WindowTable::put(const std::string& key, Result<Numbers> numbers) {
                              escaped(key)));
   }
   WEIR_TRY(numbers.status());
-  rows_[{key.substr(at + 1, slash - at - 1), key.substr(0, at), key.substr(slash + 1)}] =
-      std::move(*numbers);
+  Rows::value_type row{
+      {key.substr(at + 1, slash - at - 1), key.substr(0, at), key.substr(slash + 1)},
+      std::move(*numbers)};
+  if (!top().has_value()) {
+    const auto& [start, name, end] = row.first;
+    std::string rank;
+    append_sort_field(rank, name);
+    append_sort_field(rank, start);
+    return add_line(rank + end, line(row));
+  }
+  rows_.insert_or_assign(row.first, std::move(row.second));
+  if (rows_.size() > top()) {
+    rows_.erase(rows_.begin());
+  }
   return {};
 }
 
-std::string WindowTable::line(const Rows::value_type& row, Format format) const {
+std::string WindowTable::line(const Rows::value_type& row) const {
   const auto& [start, name, end] = row.first;
-  if (format != Format::kJson) {
+  if (format() != Format::kJson) {
     return fmt::format("{}\t{}\t{}\t{}\n", escaped(name), escaped(start), escaped(end),
                        fmt::join(row.second, "\t"));
   }
@@ -64,11 +73,10 @@ std::string WindowTable::line(const Rows::value_type& row, Format format) const 
   return json + "}\n";
 }
 
-std::string WindowTable::text(std::optional<std::size_t> top, Format format) const {
-  const auto count = static_cast<std::ptrdiff_t>(std::min(top.value_or(SIZE_MAX), rows_.size()));
+std::string WindowTable::top_text() const {
   std::map<std::string_view, std::string> by_name;
-  for (auto row = std::prev(rows_.end(), count); row != rows_.end(); ++row) {
-    by_name[std::get<1>(row->first)] += line(*row, format);
+  for (const Rows::value_type& row : rows_) {
+    by_name[std::get<1>(row.first)] += line(row);
   }
   std::string all;
   for (const auto& [name, lines] : by_name) {

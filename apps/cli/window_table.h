@@ -30,24 +30,24 @@ class WindowTable final : public ResultTable {
   WindowTable(Layout layout, TimeWindows windows, std::chrono::milliseconds grace)
       : layout_(std::move(layout)), windows_(std::move(windows)), grace_(grace) {}
 
-  void clear() override { rows_.clear(); }
   Status load(const std::string& key, ByteView stored) override;
   Status update(const std::string& key, ByteView output) override;
-  // `top` selects the latest windows.
-  std::string text(std::optional<std::size_t> top, Format format) const override;
+  // The top rows are the latest windows.
+  std::string top_text() const override;
   bool outlives_store() const override;
 
  private:
   using Rows = std::map<std::tuple<std::string, std::string, std::string>, Numbers>;
 
+  void clear_top() override { rows_.clear(); }
   bool is_of_other_size(const std::string& key) const;
   Status put(const std::string& key, Result<Numbers> numbers);
-  std::string line(const Rows::value_type& row, Format format) const;
+  std::string line(const Rows::value_type& row) const;
 
   Layout layout_;
   TimeWindows windows_;
   std::chrono::milliseconds grace_;
-  Rows rows_;  // by start, name and end
+  Rows rows_;  // the top rows, by start, name and end
 };
 
 }  // namespace weir::cli

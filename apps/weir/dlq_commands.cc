@@ -68,28 +68,45 @@ Status show(LogHandle& log, const CommonOptions& common, const DlqOptions& optio
   return {};
 }
 
+Columns::Row letter_row(const StoredDeadLetter& letter) {
+  return {std::to_string(letter.partition.partition.value()),
+          std::to_string(letter.record.offset.value()),
+          session_text(letter),
+          std::string(letter.reason),
+          std::string(letter.attempts),
+          report::source_text(letter),
+          redriven_text(letter),
+          printable(letter.error_message)};
+}
+
 Status list(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {
+  const auto for_each_letter = [&](const auto& visit) {
+    return read_dead_letters(log.backend(), options.topic, filter_of(options),
+                             [&](const StoredDeadLetter& letter) -> Status {
+                               visit(letter);
+                               return {};
+                             });
+  };
   Output out;
+  if (common.format == Format::kJson) {
+    return for_each_letter([&](const StoredDeadLetter& letter) {
+      out.line(report::json_text(report::dead_letter_json(letter)));
+    });
+  }
+  // The topic is read twice, so that the widths are known without keeping the rows.
   Columns columns(
       {"PARTITION", "OFFSET", "SESSION", "REASON", "ATTEMPTS", "SOURCE", "REDRIVEN", "ERROR"});
-  WEIR_TRY(read_dead_letters(log.backend(), options.topic, filter_of(options),
-                             [&](const StoredDeadLetter& letter) -> Status {
-                               if (common.format == Format::kJson) {
-                                 out.line(report::json_text(report::dead_letter_json(letter)));
-                               } else {
-                                 columns.add({std::to_string(letter.partition.partition.value()),
-                                              std::to_string(letter.record.offset.value()),
-                                              session_text(letter), std::string(letter.reason),
-                                              std::string(letter.attempts),
-                                              report::source_text(letter), redriven_text(letter),
-                                              printable(letter.error_message)});
-                               }
-                               return {};
-                             }));
-  if (common.format == Format::kText) {
-    columns.print(out);
+  bool has_rows = false;
+  WEIR_TRY(for_each_letter([&](const StoredDeadLetter& letter) {
+    columns.measure(letter_row(letter));
+    has_rows = true;
+  }));
+  if (!has_rows) {
+    return {};
   }
-  return {};
+  out.line(columns.heading());
+  return for_each_letter(
+      [&](const StoredDeadLetter& letter) { out.line(columns.line(letter_row(letter))); });
 }
 
 Status redrive(LogHandle& log, const CommonOptions& common, const DlqOptions& options) {

@@ -6,21 +6,31 @@
 #include <optional>
 #include <string>
 #include <unordered_map>
+#include <vector>
 
 namespace weir::word_count {
 
-// The latest count of each word.
+// The latest count of each word: count, tab, word; by count descending, then bytes ascending.
 class WordTable : public cli::ResultTable {
  public:
-  void clear() override { rows_.clear(); }
-  Status load(const std::string& key, ByteView stored) override { return update(key, stored); }
+  Status load(const std::string& key, ByteView stored) override;
   Status update(const std::string& key, ByteView output) override;
-
-  // Count, tab, word; by count descending, then bytes ascending.
-  std::string text(std::optional<std::size_t> top, cli::Format format) const override;
+  std::string top_text() const override;
 
  private:
-  std::unordered_map<std::string, std::int64_t> rows_;
+  struct Row {
+    std::int64_t count = 0;
+    std::string word;
+  };
+
+  void clear_top() override;
+  void put(const std::string& word, std::int64_t count);
+  std::vector<Row> top_rows() const;
+  std::string line(const std::string& word, std::int64_t count) const;
+
+  // Includes the top rows. Counts only grow, so a word that was dropped returns with an update.
+  std::unordered_map<std::string, std::int64_t> candidates_;
+  std::optional<Row> last_kept_;  // when the candidates were last reduced
 };
 
 }  // namespace weir::word_count

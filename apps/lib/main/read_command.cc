@@ -88,13 +88,14 @@ std::string columns_of(const std::string& json) {
   return fmt::format("{}", fmt::join(columns, "\t"));
 }
 
-void print_results(const FileRun& run, const internal::UserTopics& topics, cli::Format format) {
+Status print_results(OrderedRun& run, const internal::UserTopics& topics, cli::Format format) {
   cli::Output out;
-  for (const auto& [name, records] : run.outputs) {
+  for (auto& entry : run.outputs) {
+    const std::string& name = entry.first;
     const auto found = topics.outputs.find(name);
     const internal::UserTopic topic =
         found == topics.outputs.end() ? internal::UserTopic{"string", "string"} : found->second;
-    for (const FileRun::Output& record : records) {
+    WEIR_TRY(entry.second.drain([&](const FileRun::Output& record) {
       const std::string key = output_json(topic.key_layout, record.key);
       const std::string value = output_json(topic.value_layout, record.value);
       if (format == cli::Format::kJson) {
@@ -104,12 +105,14 @@ void print_results(const FileRun& run, const internal::UserTopics& topics, cli::
         out.line((run.outputs.size() > 1 ? name + "\t" : "") + columns_of(key) + "\t" +
                  columns_of(value));
       }
-    }
+      return !out.broken();
+    }));
   }
+  return {};
 }
 
-Result<FileRun> run_on_files(const Topology& topology, AppOptions defaults,
-                             const cli::StreamOptions& options, const ReadOptions& read) {
+Result<OrderedRun> run_on_files(const Topology& topology, AppOptions defaults,
+                                const cli::StreamOptions& options, const ReadOptions& read) {
   std::atomic<bool> stop{false};
   const cli::StopSignal signal([&stop] { stop = true; });
   defaults.num_stream_threads = options.threads;
@@ -123,14 +126,18 @@ Result<FileRun> run_on_files(const Topology& topology, AppOptions defaults,
 
 int run_read_command(const std::string& program, const Topology& topology, AppOptions defaults,
                      const cli::StreamOptions& options, const ReadOptions& read) {
-  const Result<FileRun> run = run_on_files(topology, std::move(defaults), options, read);
+  Result<OrderedRun> run = run_on_files(topology, std::move(defaults), options, read);
   if (!run.ok()) {
     // An invalid line is rejected input, not damage to stored data.
     const Errc code =
         run.error().code() == Errc::kCorrupt ? Errc::kInvalidRecord : run.error().code();
     return cli::report(program.c_str(), Error(code, cli::escaped(run.error().message())));
   }
-  print_results(*run, internal::user_topics(topology), options.common.format);
+  if (const Status printed =
+          print_results(*run, internal::user_topics(topology), options.common.format);
+      !printed.ok()) {
+    return cli::report(program.c_str(), printed.error());
+  }
   for (const auto& [reason, count] : run->dropped) {
     cli::say("{}: dropped {} with reason {}{}\n", program, cli::count_with_noun(count, "record"),
              reason, reason == "null_key" ? "; pass --key MEMBER to give the records keys" : "");

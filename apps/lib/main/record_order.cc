@@ -1,31 +1,77 @@
 #include "apps/lib/main/record_order.h"
 
+#include <weir/runtime/endian.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
 
 #include <fmt/core.h>
 
-#include <algorithm>
-#include <map>
-#include <tuple>
+#include <bit>
 #include <utility>
 
 namespace weir::main_program {
 namespace {
 
-std::vector<FileRun::Output> final_rows(std::vector<FileRun::Output> records) {
-  std::map<std::optional<std::string>, FileRun::Output> rows;
-  for (FileRun::Output& record : records) {
-    FileRun::Output& row = rows[record.key];
-    row = std::move(record);
-  }
-  records.clear();
-  for (auto& [key, row] : rows) {
-    if (row.value.has_value()) {
-      records.push_back(std::move(row));
+constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63U;
+
+void append_unsigned(std::string& bytes, std::uint64_t number) {
+  bytes.resize(bytes.size() + sizeof(number));
+  store_be(&bytes[bytes.size() - sizeof(number)], number);
+}
+
+void append_signed_rank(std::string& rank, std::int64_t number) {
+  append_unsigned(rank, static_cast<std::uint64_t>(number) ^ kSignBit);
+}
+
+// The nearest double, and the distance of a large integer from it.
+void append_number_rank(std::string& rank, const nlohmann::json& number) {
+  const double nearest = number.get<double>() + 0.0;  // turns -0 into 0
+  const auto bits = std::bit_cast<std::uint64_t>(nearest);
+  append_unsigned(rank, (bits & kSignBit) != 0 ? ~bits : bits | kSignBit);
+  append_signed_rank(rank, static_cast<std::int64_t>(number.get<long double>() - nearest));
+}
+
+// The bytes compare as nlohmann::json does: by type, numbers by value, and containers by element.
+// NOLINTNEXTLINE(misc-no-recursion): parse_json_document() limits the depth.
+void append_json_rank(std::string& rank, const nlohmann::json& value) {
+  if (value.is_null()) {
+    rank += '1';
+  } else if (value.is_boolean()) {
+    rank += value.get<bool>() ? "21" : "20";
+  } else if (value.is_number()) {
+    append_number_rank(rank += '3', value);
+  } else if (value.is_string()) {
+    cli::append_sort_field(rank += '6', value.get_ref<const std::string&>());
+  } else {
+    rank += value.is_object() ? '4' : '5';
+    for (auto element = value.begin(); element != value.end(); ++element) {
+      if (value.is_object()) {
+        cli::append_sort_field(rank += '1', element.key());
+      }
+      append_json_rank(rank, *element);
     }
+    rank += '0';
   }
-  return records;
+}
+
+// The size plus one, or 0 for null, and then the bytes.
+void append_nullable_field(std::string& row, const NullableBytes& field) {
+  append_unsigned(row, field.is_null() ? 0 : field.size() + 1);
+  row.append(field.view_or_empty());
+}
+
+std::uint64_t take_unsigned(ByteView& row) {
+  const auto number = load_be<std::uint64_t>(row.data());
+  row.remove_prefix(sizeof(number));
+  return number;
+}
+
+std::optional<std::string> take_nullable_field(ByteView& row) {
+  const std::uint64_t size = take_unsigned(row);
+  if (size == 0) {
+    return std::nullopt;
+  }
+  return std::string(std::exchange(row, row.substr(size - 1)).substr(0, size - 1));
 }
 
 }  // namespace
@@ -52,33 +98,36 @@ std::string output_json(std::string_view layout, const std::optional<std::string
       time_at(sizeof(Timestamp)), is_session ? "," + time_at(suffix) : "");
 }
 
-std::vector<FileRun::Output> ordered_output(std::vector<FileRun::Output> records,
-                                            const internal::UserTopic& topic) {
-  if (topic.is_table) {
-    records = final_rows(std::move(records));
+Status OrderedOutput::add(const RecordView& record) {
+  std::string rank;
+  if (!topic_.is_table) {
+    append_signed_rank(rank, record.timestamp);
   }
-  // JSON values compare numbers by value, and arrays by element.
-  std::vector<std::tuple<Timestamp, nlohmann::json, std::size_t>> order;
-  for (const FileRun::Output& record : records) {
-    Result<nlohmann::json> key =
-        internal::parse_json_document(output_json(topic.key_layout, record.key));
-    order.emplace_back(topic.is_table ? 0 : record.timestamp,
-                       key.ok() ? std::move(*key) : nlohmann::json(), order.size());
+  const Result<nlohmann::json> key =
+      internal::parse_json_document(output_json(topic_.key_layout, record.key.to_owned()));
+  const nlohmann::json null;
+  append_json_rank(rank, key.ok() ? *key : null);
+  if (!topic_.is_table) {
+    append_unsigned(rank, added_++);
+  } else if (!record.key.is_null()) {  // the rank is the row's identity
+    (rank += '1').append(record.key.view());
   }
-  std::ranges::sort(order, [](const auto& a, const auto& b) {
-    const auto& [a_time, a_key, a_index] = a;
-    const auto& [b_time, b_key, b_index] = b;
-    if (a_time != b_time) {
-      return a_time < b_time;
-    }
-    return a_key == b_key ? a_index < b_index : a_key < b_key;
+  std::string row;
+  append_nullable_field(row, record.key);
+  append_nullable_field(row, record.value);
+  append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
+  return rows_.add(rank, row);
+}
+
+Status OrderedOutput::drain(const std::function<bool(FileRun::Output)>& visit) {
+  return rows_.drain([&](ByteView row) {
+    FileRun::Output record;
+    record.key = take_nullable_field(row);
+    record.value = take_nullable_field(row);
+    record.timestamp = static_cast<Timestamp>(take_unsigned(row));
+    const bool is_deleted = topic_.is_table && !record.value.has_value();
+    return is_deleted || visit(std::move(record));
   });
-  std::vector<FileRun::Output> ordered;
-  ordered.reserve(order.size());
-  for (const auto& entry : order) {
-    ordered.push_back(std::move(records[std::get<std::size_t>(entry)]));
-  }
-  return ordered;
 }
 
 }  // namespace weir::main_program

@@ -1,12 +1,16 @@
 #pragma once
 
+#include "apps/cli/sorted_rows.h"
+
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
 
+#include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
+#include <utility>
 
 // The order and the form in which the results of a run on files are shown.
 
@@ -15,8 +19,21 @@ namespace weir::main_program {
 // A serialized key or value as JSON. A windowed key is an array of the key and its times.
 std::string output_json(std::string_view layout, const std::optional<std::string>& bytes);
 
-// See FileRun::outputs. `records` are in the order of each partition.
-std::vector<FileRun::Output> ordered_output(std::vector<FileRun::Output> records,
-                                            const internal::UserTopic& topic);
+// Puts the records of an output topic into the order of FileRun::outputs.
+// Bounds and errors: those of cli::SortedRows.
+class OrderedOutput {
+ public:
+  explicit OrderedOutput(internal::UserTopic topic) : topic_(std::move(topic)) {}
+
+  // Records arrive in the order of each partition.
+  Status add(const RecordView& record);
+  // Visits the records until `visit` returns false, and forgets them.
+  Status drain(const std::function<bool(FileRun::Output)>& visit);
+
+ private:
+  internal::UserTopic topic_;
+  cli::SortedRows rows_;
+  std::uint64_t added_ = 0;
+};
 
 }  // namespace weir::main_program

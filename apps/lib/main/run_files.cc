@@ -3,22 +3,19 @@
 #include "apps/cli/bell.h"
 #include "apps/cli/topic_reader.h"
 #include "apps/lib/main/file_records.h"
-#include "apps/lib/main/record_order.h"
 
 #include <weir/operators/internal/user_topics.h>
+#include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
 #include <chrono>
-#include <cstdlib>
-#include <filesystem>
+#include <iterator>
 #include <ranges>
-#include <system_error>
 
 namespace weir {
 namespace main_program {
@@ -32,7 +29,7 @@ class FileJob {
   FileJob(const Topology& topology, const std::atomic<bool>& stop, log::EmbeddedLog& log)
       : topology_(topology), topics_(internal::user_topics(topology)), stop_(stop), log_(log) {}
 
-  Result<FileRun> run(const std::vector<FileInput>& inputs, AppOptions options) {
+  Result<OrderedRun> run(const std::vector<FileInput>& inputs, AppOptions options) {
     WEIR_TRY(check(inputs));
     if (!options.dead_letter_topic.empty()) {
       topics_.outputs.emplace(options.dead_letter_topic, internal::UserTopic{});
@@ -53,17 +50,20 @@ class FileJob {
     if (topics_.has_stores && options.timestamp_after_max_ms < 0) {
       options.timestamp_after_max_ms = 3'600'000;
     }
-    FileRun results;
+    OrderedRun results;
     if (Status processed = process(std::move(options), results); !processed.ok()) {
       return locate(std::move(processed).error());
     }
     for (const auto& [name, topic] : topics_.outputs) {
-      WEIR_TRY_ASSIGN(results.outputs[name], read(name, topic));
+      OrderedOutput& output = results.outputs.try_emplace(name, topic).first->second;
+      WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log_, name));
+      WEIR_TRY(reader->update_to_end([&](const RecordView& record) { return output.add(record); }));
     }
     return results;
   }
 
  private:
+  // The first of the records that were read from consecutive lines.
   struct Origin {
     const FileInput* input = nullptr;
     std::uint64_t line = 0;
@@ -97,7 +97,11 @@ class FileJob {
         return Error(Errc::kInvalidArgument, "the rows of a table need keys; pass --key");
       }
       const PartitionId partition = key ? partition_for_key(*key, kPartitions) : PartitionId(0);
-      origins_[{input.topic, partition}].push_back({&input, line});
+      ++loaded_[{input.topic, partition}];
+      if (const Origin expected = origin_at(next_time_);
+          expected.input != &input || expected.line != line) {
+        origins_[next_time_] = {&input, line};
+      }
       return producer.send(log::ProducerRecord{input.topic,
                                                partition,
                                                key ? NullableBytes(*key) : NullableBytes(),
@@ -108,7 +112,7 @@ class FileJob {
     return read_file_records(input.path, topic.value_layout, stop_, send);
   }
 
-  Status process(AppOptions options, FileRun& results) {
+  Status process(AppOptions options, OrderedRun& results) {
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
     App app(topology_, std::move(options), log_, {system_clock(), posix_file_system(), *executor});
     WEIR_TRY(app.start());
@@ -131,87 +135,72 @@ class FileJob {
     return app.stop(std::chrono::seconds(60));
   }
 
+  // Of the record that was loaded with this timestamp.
+  Origin origin_at(Timestamp time) const {
+    const auto after = origins_.upper_bound(time);
+    if (after == origins_.begin()) {
+      return {};
+    }
+    const auto& [first_time, first] = *std::prev(after);
+    return {first.input, first.line + static_cast<std::uint64_t>(time - first_time)};
+  }
+
+  Result<Origin> origin_of(const TopicPartition& partition, Offset offset) const {
+    WEIR_TRY_ASSIGN(const auto source, log_.make_source({.poll_bytes_max = 1}));
+    WEIR_TRY(source->assign({partition}));
+    WEIR_TRY(source->seek(0, offset));
+    WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source->poll(Duration::zero()));
+    return blocks.empty() || blocks.front().records.empty()
+               ? Origin()
+               : origin_at(blocks.front().records.front().timestamp);
+  }
+
   // Adds the file and line of the input record that an error of a task names.
   Error locate(Error error) const {
     const std::string message = error.message();
-    for (const auto& [partition, origins] : origins_) {
+    for (const auto& [partition, count] : loaded_) {
       const std::string place = fmt::format(" at {} offset ", partition.to_string());
       const std::size_t found = message.find(place);
-      std::size_t offset = SIZE_MAX;
+      std::int64_t offset = INT64_MAX;
       if (found != std::string::npos) {
         std::from_chars(message.data() + found + place.size(), message.data() + message.size(),
                         offset);
       }
-      if (offset < origins.size()) {
-        const std::string& path = origins[offset].input->path;
+      const Result<Origin> origin =
+          offset < count ? origin_of(partition, Offset(offset)) : Origin();
+      if (origin.ok() && origin->input != nullptr) {
+        const std::string& path = origin->input->path;
         return std::move(error).with_context(
-            fmt::format("{}:{}", path == "-" ? "stdin" : path, origins[offset].line));
+            fmt::format("{}:{}", path == "-" ? "stdin" : path, origin->line));
       }
     }
     return error;
-  }
-
-  Result<std::vector<FileRun::Output>> read(const std::string& name,
-                                            const internal::UserTopic& topic) {
-    std::vector<FileRun::Output> records;
-    WEIR_TRY_ASSIGN(const auto reader, cli::TopicReader::open(log_, name));
-    WEIR_TRY(reader->update_to_end([&](const RecordView& record) {
-      records.push_back({record.key.to_owned(), record.value.to_owned(), record.timestamp});
-      return Status();
-    }));
-    return ordered_output(std::move(records), topic);
   }
 
   const Topology& topology_;
   internal::UserTopics topics_;
   const std::atomic<bool>& stop_;
   log::EmbeddedLog& log_;
-  std::map<TopicPartition, std::vector<Origin>> origins_;  // by offset
+  std::map<TopicPartition, std::int64_t> loaded_;  // the number of records
+  std::map<Timestamp, Origin> origins_;
   // A millisecond for each line, so that a billion lines are still in the past.
   Timestamp next_time_ = system_clock().now() - 1'000'000'000;
 };
 
-class TemporaryDirectory {
- public:
-  TemporaryDirectory() = default;
-  TemporaryDirectory(const TemporaryDirectory&) = delete;
-  TemporaryDirectory& operator=(const TemporaryDirectory&) = delete;
-  ~TemporaryDirectory() {
-    std::error_code ignored;
-    std::filesystem::remove_all(path_, ignored);
-  }
-
-  Result<std::string> create() {
-    std::error_code error;
-    std::string path = std::filesystem::temp_directory_path(error) / "weir-files-XXXXXX";
-    if (!error && ::mkdtemp(path.data()) == nullptr) {
-      error.assign(errno, std::generic_category());
-    }
-    if (error) {
-      return Error(Errc::kIo, fmt::format("cannot create a temporary directory: {}; set TMPDIR",
-                                          error.message()));
-    }
-    path_ = path;
-    return path;
-  }
-
- private:
-  std::string path_;
-};
-
 }  // namespace
 
-Result<FileRun> run_files_until(const Topology& topology, const std::vector<FileInput>& inputs,
-                                AppOptions options, const std::atomic<bool>& stop) {
+Result<OrderedRun> run_files_until(const Topology& topology, const std::vector<FileInput>& inputs,
+                                   AppOptions options, const std::atomic<bool>& stop) {
   if (!topology.status().ok()) {
     return topology.status().error();
   }
-  TemporaryDirectory directory;
-  WEIR_TRY_ASSIGN(const std::string path, directory.create());
+  internal::TemporaryDirectory directory;
+  WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-files"));
   log::EmbeddedLogOptions settings;
   settings.topic_defaults = {{"log.retention.ms", "-1"},
                              {"log.message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
                              {"log.roll.ms", "3155760000000000"}};
+  settings.memory_max_bytes = options.memory_max_bytes;
   settings.offsets_partitions = settings.transaction_partitions = 1;
   WEIR_TRY_ASSIGN(const auto log, log::EmbeddedLog::open(path + "/log", settings));
   options.application_id = options.application_id.empty() ? "files" : options.application_id;
@@ -219,7 +208,7 @@ Result<FileRun> run_files_until(const Topology& topology, const std::vector<File
   options.manual_stepping = false;
   options.auto_offset_reset = "earliest";
   options.idle_advance_ms = 0;
-  Result<FileRun> results = FileJob(topology, stop, *log).run(inputs, std::move(options));
+  Result<OrderedRun> results = FileJob(topology, stop, *log).run(inputs, std::move(options));
   log->close().ignore("the log is deleted");
   return results;
 }
@@ -229,7 +218,18 @@ Result<FileRun> run_files_until(const Topology& topology, const std::vector<File
 Result<FileRun> run_files(const Topology& topology, const std::vector<FileInput>& inputs,
                           AppOptions options) {
   const std::atomic<bool> never{false};
-  return main_program::run_files_until(topology, inputs, std::move(options), never);
+  WEIR_TRY_ASSIGN(main_program::OrderedRun run,
+                  main_program::run_files_until(topology, inputs, std::move(options), never));
+  FileRun results;
+  results.dropped = std::move(run.dropped);
+  for (auto& [name, output] : run.outputs) {
+    std::vector<FileRun::Output>& records = results.outputs[name];
+    WEIR_TRY(output.drain([&records](FileRun::Output record) {
+      records.push_back(std::move(record));
+      return true;
+    }));
+  }
+  return results;
 }
 
 }  // namespace weir

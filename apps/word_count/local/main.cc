@@ -53,11 +53,12 @@ Status count_input(log::EmbeddedLog& directory) {
 
 Status print_counts(log::EmbeddedLog& directory) {
   WordTable table;
+  table.select(kRowsShown, cli::Format::kText);
   cli::ResultView view(directory,
                        {directory.state_directory(), kApplicationId, store_name(Folding::kAscii)},
                        kOutput, table, {});
   WEIR_TRY(view.load());
-  cli::Output().write(table.text(kRowsShown, cli::Format::kText));
+  cli::Output().write(table.top_text());
   return {};
 }
 

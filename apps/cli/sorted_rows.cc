@@ -1,0 +1,198 @@
+#include "apps/cli/sorted_rows.h"
+
+#include <weir/runtime/endian.h>
+#include <weir/runtime/internal/temporary_directory.h>
+#include <weir/runtime/memory_budget.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+#include <utility>
+
+namespace weir::cli {
+namespace {
+
+constexpr std::size_t kRowHeaderBytes = 2 * sizeof(std::uint32_t);
+constexpr std::size_t kRunReadBytes = 16U << 10U;
+constexpr std::size_t kRunWriteBytes = 256U << 10U;
+
+std::size_t sort_buffer_bytes() {
+  return std::clamp<std::size_t>(MemoryBudget::process().share(MemoryUse::kOrdering), 64U << 10U,
+                                 32U << 20U);
+}
+
+struct EncodedRow {
+  const char* header = nullptr;
+
+  ByteView key() const { return {header + kRowHeaderBytes, load_be<std::uint32_t>(header)}; }
+  ByteView value() const { return {header + kRowHeaderBytes + key().size(), value_size()}; }
+  std::size_t value_size() const { return load_be<std::uint32_t>(header + sizeof(std::uint32_t)); }
+  std::size_t size() const { return kRowHeaderBytes + key().size() + value_size(); }
+};
+
+class RunReader {
+ public:
+  RunReader(File& file, std::uint64_t begin, std::uint64_t end)
+      : file_(&file), position_(begin), end_(end) {}
+
+  // Valid until next().
+  EncodedRow row() const { return {buffer_.data() + at_}; }
+  // Moves to the first or the next row. Returns false at the end.
+  Result<bool> next() {
+    at_ += buffer_.empty() ? 0 : row().size();
+    if (at_ == buffer_.size() && position_ == end_) {
+      return false;
+    }
+    WEIR_TRY(fill(kRowHeaderBytes));
+    WEIR_TRY(fill(row().size()));
+    return true;
+  }
+
+ private:
+  Status fill(std::size_t needed) {
+    const std::size_t kept = buffer_.size() - at_;
+    if (kept >= needed) {
+      return {};
+    }
+    const auto count = static_cast<std::size_t>(
+        std::min<std::uint64_t>(std::max(needed, kRunReadBytes) - kept, end_ - position_));
+    buffer_.erase(0, std::exchange(at_, 0));
+    buffer_.resize(kept + count);
+    WEIR_TRY_ASSIGN(const std::size_t read,
+                    file_->read_at(position_, std::span(buffer_).subspan(kept)));
+    if (read != count || buffer_.size() < needed) {
+      return Error(Errc::kIo,
+                   fmt::format("the temporary file {} was cut short; check TMPDIR", file_->path()));
+    }
+    position_ += count;
+    return {};
+  }
+
+  File* file_;
+  std::uint64_t position_;
+  std::uint64_t end_;
+  std::string buffer_;
+  std::size_t at_ = 0;
+};
+
+Result<std::shared_ptr<File>> open_unlinked_file() {
+  internal::TemporaryDirectory directory;
+  WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-sort"));
+  return posix_file_system().open(join_path(path, "runs"), OpenMode::kCreateNew);
+}
+
+}  // namespace
+
+void append_sort_field(std::string& key, ByteView field) {
+  for (const char byte : field) {
+    key += byte;
+    if (byte == '\0') {
+      key += '\1';
+    }
+  }
+  key.append(2, '\0');
+}
+
+Status SortedRows::add(ByteView key, ByteView value) {
+  const std::size_t bytes_max = sort_buffer_bytes();
+  const std::size_t used = buffer_.size() + (starts_.size() * sizeof(std::size_t));
+  if (!starts_.empty() && used + kRowHeaderBytes + key.size() + value.size() > bytes_max) {
+    if (Status written = write_run(); !written.ok()) {
+      return std::move(written).error().with_context("sort the results under TMPDIR");
+    }
+  }
+  buffer_.reserve(bytes_max);  // pages become resident as they are filled
+  std::array<char, kRowHeaderBytes> header{};
+  store_be(store_be(header.data(), static_cast<std::uint32_t>(key.size())),
+           static_cast<std::uint32_t>(value.size()));
+  starts_.push_back(buffer_.size());
+  buffer_.append(header.data(), header.size()).append(key).append(value);
+  return {};
+}
+
+// Of equal keys, the latest row sorts first and remains.
+void SortedRows::sort_buffer() {
+  const auto key_at = [this](std::size_t start) { return EncodedRow{&buffer_[start]}.key(); };
+  std::ranges::sort(starts_, [&](std::size_t a, std::size_t b) {
+    const int order = key_at(a).compare(key_at(b));
+    return order != 0 ? order < 0 : a > b;
+  });
+  const auto repeated = std::ranges::unique(starts_, {}, key_at);
+  starts_.erase(repeated.begin(), repeated.end());
+}
+
+Status SortedRows::write_run() {
+  if (file_ == nullptr) {
+    WEIR_TRY_ASSIGN(file_, open_unlinked_file());
+  }
+  sort_buffer();
+  std::uint64_t end = run_ends_.empty() ? 0 : run_ends_.back();
+  std::string piece;
+  for (const std::size_t start : starts_) {
+    piece.append(buffer_, start, EncodedRow{&buffer_[start]}.size());
+    if (piece.size() >= kRunWriteBytes || start == starts_.back()) {
+      WEIR_TRY(file_->write_at(end, piece));
+      end += piece.size();
+      piece.clear();
+    }
+  }
+  run_ends_.push_back(end);
+  buffer_.clear();
+  starts_.clear();
+  return {};
+}
+
+Status SortedRows::merge_runs(const Visitor& visit) const {
+  std::vector<RunReader> runs;
+  std::vector<std::size_t> heap;
+  for (std::size_t i = 0; i < run_ends_.size(); ++i) {
+    runs.emplace_back(*file_, i == 0 ? 0 : run_ends_[i - 1], run_ends_[i]);
+    WEIR_TRY_ASSIGN(const bool has_row, runs.back().next());
+    if (has_row) {
+      heap.push_back(i);
+    }
+  }
+  // Of equal keys, that of the latest run comes first.
+  const auto follows = [&runs](std::size_t a, std::size_t b) {
+    const int order = runs[a].row().key().compare(runs[b].row().key());
+    return order != 0 ? order > 0 : a < b;
+  };
+  std::ranges::make_heap(heap, follows);
+  std::optional<std::string> last_key;
+  while (!heap.empty()) {
+    std::ranges::pop_heap(heap, follows);
+    RunReader& run = runs[heap.back()];
+    if (const EncodedRow row = run.row(); !last_key.has_value() || *last_key != row.key()) {
+      last_key = row.key();
+      if (!visit(row.value())) {
+        break;
+      }
+    }
+    WEIR_TRY_ASSIGN(const bool has_row, run.next());
+    if (has_row) {
+      std::ranges::push_heap(heap, follows);
+    } else {
+      heap.pop_back();
+    }
+  }
+  return {};
+}
+
+Status SortedRows::drain(const Visitor& visit) {
+  SortedRows rows = std::exchange(*this, SortedRows());
+  if (rows.file_ != nullptr) {
+    WEIR_TRY(rows.write_run());
+    return rows.merge_runs(visit);
+  }
+  rows.sort_buffer();
+  for (const std::size_t start : rows.starts_) {
+    if (!visit(EncodedRow{&rows.buffer_[start]}.value())) {
+      break;
+    }
+  }
+  return {};
+}
+
+}  // namespace weir::cli

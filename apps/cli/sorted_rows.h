@@ -1,0 +1,43 @@
+#pragma once
+
+#include <weir/runtime/file_system.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+namespace weir::cli {
+
+// Appends a field to a sort key, so that keys compare field by field.
+void append_sort_field(std::string& key, ByteView field);
+
+// Sorts any number of rows by the bytes of their keys. A row replaces an earlier one with its key.
+//
+// Bounds:    the memory budget's share for ordering, and at most 32 MiB. Further rows go as sorted
+//            runs to an unlinked file under TMPDIR. Merging takes 16 KiB and one row for each run.
+// Errors:    those of that file.
+// Threading: confined to its owner.
+class SortedRows {
+ public:
+  // Returns false to end the visit.
+  using Visitor = std::function<bool(ByteView value)>;
+
+  Status add(ByteView key, ByteView value);
+  // Visits the values in the order of their keys, and forgets them.
+  Status drain(const Visitor& visit);
+
+ private:
+  void sort_buffer();
+  Status write_run();
+  Status merge_runs(const Visitor& visit) const;
+
+  std::string buffer_;               // rows, each behind the sizes of its key and value
+  std::vector<std::size_t> starts_;  // of those rows
+  std::shared_ptr<File> file_;       // as FileSystem returns it; null without runs
+  std::vector<std::uint64_t> run_ends_;
+};
+
+}  // namespace weir::cli
