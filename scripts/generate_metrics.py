@@ -31,6 +31,7 @@ SECTIONS = (
     ("Replication", "Only the nodes of a cluster report these, and only the active controller has `weir_controller_` "
      "gauges other than zero.\nA follower counts as in sync only if it has also fetched within "
      "`broker.session.timeout.ms`.", "weir_(replica|controller)_"),
+    ("Memory", "Every `/metrics` page reports the [budget](memory.md) of its process.", "weir_memory_"),
     ("Pipelines", "`App::metrics()` has these.", "weir_(app|task|operator|store|lanes_dropped)_"),
     ("Sessions", "A `SessionProcessor` has these, and so has an application with `in_lanes`.\nThe `kafka_` names are "
      "those of kafka_exporter.", ""),
@@ -52,6 +53,8 @@ LABELS = (
     ("weir_tiered_(segments|bytes|upload_lag_.*)", "topic partition"),
     ("weir_replica_(leader_bytes_in_total|fetcher_lag|fetcher_bytes_in_total)", "topic partition"),
     ("weir_(broker|server|log|wal|cleaner|scrub|tiered|replica|controller)_.*", ""),
+    ("weir_memory_max_bytes", ""),
+    ("weir_memory_used_bytes", "use"),
     ("weir_app_state", "application state"),
     ("weir_app_(rebalances|producer_errors)_total", ""),
     ("weir_app_.*", "thread"),

@@ -108,7 +108,9 @@ constexpr auto members(const AppSnapshot* /*of*/) {
       Member{"producerErrors", &T::producer_errors}, Member{"taskCounts", &T::task_counts},
       Member{"repartitionTopics", &T::repartition_topics}, Member{"warnings", &T::warnings},
       Member{"nodes", &T::operators}, Member{"tasks", &T::tasks}, Member{"threads", &T::threads},
-      Member{"stores", &T::stores}, Member{"lanes", &T::lanes});
+      Member{"stores", &T::stores}, Member{"lanes", &T::lanes},
+      Member{"memoryMaxBytes", &T::memory_max_bytes},
+      Member{"memoryUsedBytes", &T::memory_used_bytes});
 }
 
 template <class T>

@@ -3,6 +3,7 @@
 #include "operators/commit/guarantee.h"
 
 #include <weir/operators/lanes.h>
+#include <weir/runtime/memory_budget.h>
 
 #include <algorithm>
 #include <chrono>
@@ -194,6 +195,12 @@ AppSnapshot snapshot_of_tasks(AppCore& core) {
 AppSnapshot take_snapshot(AppCore& core, const StoreRegistry& stores) {
   AppSnapshot snapshot = snapshot_of_tasks(core);
   snapshot.stores = store_snapshots(core, stores);
+  const MemoryBudget& budget = MemoryBudget::process();
+  snapshot.memory_max_bytes = static_cast<std::int64_t>(budget.max_bytes());
+  for (std::size_t i = 0; i < kMemoryUses; ++i) {
+    const auto use = static_cast<MemoryUse>(i);
+    snapshot.memory_used_bytes.emplace(memory_use_name(use), budget.used(use));
+  }
   return snapshot;
 }
 

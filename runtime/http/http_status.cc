@@ -1,4 +1,7 @@
 #include <weir/runtime/http_status.h>
+#include <weir/runtime/memory_budget.h>
+
+#include <utility>
 
 namespace weir {
 
@@ -17,7 +20,9 @@ HttpAnswer metrics_answer(std::vector<MetricSample> samples) {
 }
 
 HttpAnswer metrics_answer(const MetricsRegistry& registry) {
-  return metrics_answer(registry.read());
+  std::vector<MetricSample> samples = registry.read();
+  MemoryBudget::process().collect(samples);
+  return metrics_answer(std::move(samples));
 }
 
 }  // namespace weir

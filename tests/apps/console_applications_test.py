@@ -67,6 +67,9 @@ class OwnProcess(ApplicationCase):
         self.assertEqual((topology["coverage"]["live"], topology["coverage"]["partial"]), (True, False))
         [store] = console.get("apps/word-count/stores")["stores"]
         self.assertEqual([owner["partitions"] for owner in store["owners"]], [[0, 1, 2, 3]])
+        [memory] = console.get("apps/word-count/stores")["memory"]
+        self.assertLess(0, int(memory["usedBytes"]["log"]))
+        self.assertLess(sum(map(int, memory["usedBytes"].values())), int(memory["maxBytes"]))
 
         path = "apps/word-count/stores/counts"
         self.assertEqual(rows(console.get(f"{path}?key=be")), {"be": "2"})

@@ -138,6 +138,7 @@ Result<Json> get_application_stores(Request& request) {
   WEIR_TRY_ASSIGN(const StatusHandle status, requested_application(request, Operation::kDescribe));
   Json json = report::application_heading_json(*status);
   json["stores"] = report::stores_json(*status, report::StoreDetail::kOwners);
+  json["memory"] = report::memory_json(*status);
   return json;
 }
 

@@ -204,6 +204,23 @@ Json stores_json(const ApplicationStatus& status, StoreDetail detail) {
   });
 }
 
+Json memory_json(const ApplicationStatus& status) {
+  Json budgets = Json::array();
+  for (const AppSnapshot* snapshot : status.snapshots()) {
+    if (snapshot->memory_max_bytes < 0) {
+      continue;
+    }
+    Json used = Json::object();
+    for (const auto& [use, bytes] : snapshot->memory_used_bytes) {
+      used[use] = wide_if_known(bytes);
+    }
+    budgets.push_back({{"instance", snapshot->instance_id},
+                       {"maxBytes", wide(snapshot->memory_max_bytes)},
+                       {"usedBytes", std::move(used)}});
+  }
+  return budgets;
+}
+
 Result<Json> look_up_store(const ApplicationSources& sources, const ApplicationStatus& status,
                            const StoreLookup& lookup) {
   const StoreSnapshot* store = find_store(status.graph(), lookup.store);

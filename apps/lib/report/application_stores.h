@@ -15,6 +15,8 @@ inline constexpr std::int64_t kLookupTailOffsetsMax = 500'000;
 enum class StoreDetail { kSizes, kOwners };
 // An array with each store. kOwners adds "owners" and "restoring".
 Json stores_json(const ApplicationStatus& status, StoreDetail detail);
+// An array with the memory budget of each instance that has reported one, and its uses.
+Json memory_json(const ApplicationStatus& status);
 
 struct StoreLookup {
   std::string store;

@@ -170,7 +170,8 @@ declare namespace Api {
     owners: { instance: string; address: string | null; local: boolean; partitions: number[] }[];
     restoring: { partition: number; instance: string; position: MaybeInt; end: MaybeInt; standby: boolean }[];
   }
-  interface Stores extends AboutApp { stores: Store[] }
+  interface Memory { instance: string; maxBytes: Int; usedBytes: Record<string, MaybeInt> }
+  interface Stores extends AboutApp { stores: Store[]; memory: Memory[] }
   interface Row {
     key: string; value: string | null; truncated: boolean; timestamp: MaybeInt; start?: MaybeInt; end?: MaybeInt;
   }

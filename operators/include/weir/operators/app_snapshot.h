@@ -158,6 +158,9 @@ struct AppSnapshot {
   std::vector<LanesSnapshot> lanes = {};             ///< The `in_lanes()` operators.
   /// The parts of the topology that probably give wrong results, as logged at the start.
   std::vector<std::string> warnings = {};
+  std::int64_t memory_max_bytes = -1;  ///< The `MemoryBudget` of the instance's process.
+  /// The bytes that each use takes of it, by `memory_use_name()`.
+  std::map<std::string, std::int64_t> memory_used_bytes = {};
 };
 
 /// Returns the value of `StoreSnapshot::kind` for a kind of store.

@@ -17,7 +17,8 @@ HttpAnswer health_answer(const std::vector<std::string>& problems);
 /// Returns the samples in the Prometheus text format.
 HttpAnswer metrics_answer(std::vector<MetricSample> samples);
 
-/// Returns the current samples of a registry in the Prometheus text format.
+/// Returns the current samples of a registry, and those of the process's MemoryBudget, in the
+/// Prometheus text format.
 HttpAnswer metrics_answer(const MetricsRegistry& registry);
 
 }  // namespace weir

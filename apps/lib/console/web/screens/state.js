@@ -71,6 +71,28 @@ function restoreCard({ restoring }) {
   }));
 }
 
+/** The uses of weir.memory.max.bytes, by their names in the API. */
+const MEMORY_USES = {
+  stores: "Hot tiers", rocksdb: "RocksDB", ordering: "Ordering", sessions: "Sessions", fetch: "Fetch",
+  produce: "Produce", log: "Log", connections: "Connections",
+};
+
+/** @param {Api.Stores} list */
+function memoryCard({ memory }) {
+  const share = (/** @type {Api.Memory} */ row) =>
+    Object.values(row.usedBytes).map(Number).reduce((sum, used) => sum + used, 0) / Number(row.maxBytes);
+  return memory.length > 0 && card("Memory budget", null, table({
+    id: "memory", rows: memory, key: (row) => row.instance, pageSize: 8,
+    columns: [
+      memory.length > 1 && textColumn("Instance", (row) => row.instance),
+      integerColumn("Budget", (row) => row.maxBytes, bytes),
+      { title: "Used", kind: "number", cell: (row) => meter(share(row), "info"), sort: share },
+      ...Object.entries(MEMORY_USES).map(([use, title]) =>
+        integerColumn(title, (/** @type {Api.Memory} */ row) => row.usedBytes[use], bytes)),
+    ],
+  }));
+}
+
 /** @param {Api.Store} store */
 function parametersOf({ kind }) {
   return ["key", "reverse", "instance", ...(kind === "keyValue" ? ["prefix", "from", "to"] : ["fromTime", "toTime"])];
@@ -189,6 +211,7 @@ export function stateScreen(application, storeName) {
     return [
       coverageNote(list.coverage),
       card(null, null, storeTable(list)),
+      storeName == null && memoryCard(list),
       store ? lookup(name, store) : list.stores.length > 0 && card(null, null, storeName == null
         ? empty("search", "Choose a store", "Then look up a key, a range of keys or the windows of a period.")
         : empty("search", "No such store", ["This application has no store named ", text(storeName), "."])),
