@@ -81,4 +81,14 @@ Offset take_flush_marks(WalTail& tail) {
   return end;
 }
 
+std::vector<std::shared_ptr<DurableLog>> in_name_order(
+    const std::unordered_set<std::shared_ptr<DurableLog>>& logs) {
+  std::vector<std::shared_ptr<DurableLog>> sorted(logs.begin(), logs.end());
+  std::ranges::sort(sorted, {}, [](const std::shared_ptr<DurableLog>& log) {
+    const DurableLog::Identity name = log->identity();
+    return std::pair(name.topic_id, name.partition);
+  });
+  return sorted;
+}
+
 }  // namespace weir::log

@@ -8,6 +8,7 @@
 #include <memory>
 #include <ranges>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 // A flush mark takes the place of a batch in the write-ahead log once the batch's segment has been
@@ -35,5 +36,10 @@ std::size_t replace_by_flush_marks(const WalRound& round,
 // Removes the marks from `tail` and returns the offset below which they prove the segments flushed;
 // 0 if there are none.
 Offset take_flush_marks(WalTail& tail);
+
+// The order in which logs are flushed: by name rather than by address, so that a seeded simulation
+// repeats.
+std::vector<std::shared_ptr<DurableLog>> in_name_order(
+    const std::unordered_set<std::shared_ptr<DurableLog>>& logs);
 
 }  // namespace weir::log

@@ -34,15 +34,8 @@ constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
 // the run by more than this factor, they are left to the next checkpoint and the run is copied.
 constexpr std::size_t kCopiedPerRunMax = 8;
 
-// By name rather than by address, so that a seeded simulation repeats.
-std::vector<std::shared_ptr<DurableLog>> in_name_order(
-    const std::unordered_set<std::shared_ptr<DurableLog>>& logs) {
-  std::vector<std::shared_ptr<DurableLog>> sorted(logs.begin(), logs.end());
-  std::ranges::sort(sorted, {}, [](const std::shared_ptr<DurableLog>& log) {
-    const DurableLog::Identity name = log->identity();
-    return std::pair(name.topic_id, name.partition);
-  });
-  return sorted;
+std::size_t queue_budget_bytes() {
+  return MemoryBudget::process().share(MemoryUse::kLog) / 4;
 }
 
 }  // namespace
@@ -208,7 +201,8 @@ void WriteAheadLog::Core::add(std::span<Entry> entries, bool is_group) {
     waiting_bytes_ += entry.bytes().size();
     deferred_bytes_ += entry.bytes().size();
     const bool is_due =
-        is_group || !entry.is_deferred || deferred_bytes_ >= options_.deferred_bytes_max;
+        is_group || !entry.is_deferred ||
+        deferred_bytes_ >= std::min(options_.deferred_bytes_max, queue_budget_bytes());
     const bool goes_on = is_group && &entry != &entries.back();
     const bool follows = is_group && &entry != &entries.front();
     queue_.push_back({std::move(entry), goes_on, follows});
@@ -224,8 +218,7 @@ void WriteAheadLog::Core::start() {
     run();
   }
   tell_late_losers();
-  const std::size_t waiting_max =
-      std::min(options_.waiting_bytes_max, MemoryBudget::process().share(MemoryUse::kLog) / 4);
+  const std::size_t waiting_max = std::min(options_.waiting_bytes_max, queue_budget_bytes());
   const MutexLock lock(mutex_);
   while (waiting_bytes_ > waiting_max && running_) {
     changed_.wait(mutex_);
@@ -504,6 +497,7 @@ void WriteAheadLog::Core::flush_runs(const Status& started) {
   if (flushed.ok()) {
     const std::size_t saved = replace_by_flush_marks(round(), *flushed);
     waiting_bytes_ -= saved;
+    waiting_charge_.set(waiting_bytes_);
     metrics_.saved_bytes += saved;
     for (const auto& [log, end] : *flushed) {
       copied_bytes_.erase(log);
