@@ -4,9 +4,22 @@
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
-#include <algorithm>
+#include <cstring>
 
 namespace weir::internal {
+namespace {
+
+// The last block overlaps the one before it. Requires: at least one block.
+template <std::size_t Block>
+void copy_in_blocks(std::string_view text, char* to) {
+  const std::size_t last = text.size() - Block;
+  for (std::size_t at = 0; at < last; at += Block) {
+    std::memcpy(to + at, text.data() + at, Block);
+  }
+  std::memcpy(to + last, text.data() + last, Block);
+}
+
+}  // namespace
 
 Error wrong_size(std::string_view type, std::size_t expected, std::size_t actual) {
   return Error(Errc::kCorrupt,
@@ -73,13 +86,15 @@ Result<bool> DefaultSerde<bool>::read(ByteView bytes) {
 }
 
 void append_element(NullableBytes element, std::string& out) {
-  write_length(element.is_null() ? 0 : element.size() + 1, out);
-  if (!element.is_null()) {
-    out += element.view();
+  std::size_t length = element.is_null() ? 0 : element.size() + 1;
+  for (; length >= 0x80; length >>= 7U) {
+    out.push_back(static_cast<char>(length | 0x80U));
   }
+  out.push_back(static_cast<char>(length));
+  out += element.view_or_empty();
 }
 
-Result<NullableBytes> take_element(ByteView& rest) {
+Result<NullableBytes> take_any_element(ByteView& rest) {
   std::uint64_t length = 0;
   const char* const end = rest.data() + rest.size();
   const char* const data = read_uvarint64(rest.data(), end, &length);
@@ -92,19 +107,25 @@ Result<NullableBytes> take_element(ByteView& rest) {
   return element;
 }
 
-void write_length(std::size_t length, std::string& out) {
-  char bytes[10];
-  const char* end = write_uvarint(bytes, length);
-  out.append(bytes, static_cast<std::size_t>(end - bytes));
-}
-
-bool MemberReader::fixed(char* out, std::size_t size) {
-  if (rest.size() < size) {
-    return false;
+// Not memcpy(): for a size with a known bound, g++ uses an instruction that is slow to start.
+void BufferedOutput::operator+=(std::string_view text) {
+  if (kCapacity - size_ < text.size()) [[unlikely]] {
+    flush().append(text);
+    return;
   }
-  std::copy_n(rest.data(), size, out);
-  rest.remove_prefix(size);
-  return true;
+  char* const to = buffer_.data() + size_;
+  size_ += text.size();
+  if (text.size() >= 32) {
+    copy_in_blocks<32>(text, to);
+  } else if (text.size() >= 8) {
+    copy_in_blocks<8>(text, to);
+  } else if (text.size() >= 4) {
+    copy_in_blocks<4>(text, to);
+  } else if (!text.empty()) {
+    to[0] = text.front();
+    to[text.size() / 2] = text[text.size() / 2];
+    to[text.size() - 1] = text.back();
+  }
 }
 
 bool MemberReader::length(std::size_t& out) {

@@ -178,6 +178,36 @@ TEST(AggregateSerde, ReadsBackWhatItWrote) {
   EXPECT_EQ(Serde<Sixteen>::read(bytes_of(all)).value(), all);
 }
 
+TEST(AggregateSerde, OverwritesEveryMemberOfAReusedValue) {
+  Order reused = order();
+  ASSERT_TRUE(Serde<Order>::read_into(bytes_of(Order{}), reused).ok());
+  EXPECT_EQ(reused, Order{});
+  ASSERT_TRUE(Serde<Order>::read_into(bytes_of(order()), reused).ok());
+  EXPECT_EQ(reused, order());
+}
+
+struct TextAndNumber {
+  std::string text;
+  std::int32_t number = 0;
+};
+
+// The sizes cross the limits of a one-byte length and of the writer's buffer.
+TEST(AggregateSerde, WritesTextsOfEverySizeAlsoAsElements) {
+  const auto varint = [](std::size_t n) {
+    return n < 128 ? std::string(1, static_cast<char>(n))
+                   : std::string{static_cast<char>(128 + (n % 128)), static_cast<char>(n / 128)};
+  };
+  std::string text;
+  for (; text.size() < 2100; text += static_cast<char>('a' + (text.size() % 23))) {
+    ASSERT_EQ(bytes_of(TextAndNumber{text, 7}),
+              "\x01" + varint(text.size()) + text + raw("\0\0\0\x07"));
+    const std::pair<std::string, std::int64_t> pair(text, 7);
+    const std::string bytes = varint(text.size() + 1) + text + raw("\x09\0\0\0\0\0\0\0\x07");
+    ASSERT_EQ(bytes_of(pair), bytes);
+    ASSERT_EQ((Serde<std::pair<std::string, std::int64_t>>::read(bytes).value()), pair);
+  }
+}
+
 TEST(AggregateSerde, RefusesEveryTruncationTrailingBytesAndOtherFormats) {
   const std::string bytes = bytes_of(order());
   for (std::size_t size = 0; size < bytes.size(); ++size) {

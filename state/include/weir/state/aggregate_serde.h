@@ -1,11 +1,13 @@
 #pragma once
 
 #include <weir/runtime/varint.h>
+#include <weir/state/buffered_output.h>
 #include <weir/state/serde.h>
 #include <weir/state/struct_traits.h>
 
 #include <array>
 #include <cstddef>
+#include <cstring>
 #include <limits>
 #include <tuple>
 #include <vector>
@@ -97,12 +99,22 @@ constexpr bool is_member() {
   }
 }
 
-void write_length(std::size_t length, std::string& out);
+inline void write_length(std::size_t length, BufferedOutput& out) {
+  constexpr std::size_t kVarintBytesMax = 10;
+  out.advance(write_uvarint(out.room(kVarintBytesMax), length));
+}
 
 // Cursor over an aggregate's bytes. Each read returns false once the bytes end too early.
 struct MemberReader {
   ByteView rest;
-  bool fixed(char* out, std::size_t size);
+  bool fixed(char* out, std::size_t size) {
+    if (rest.size() < size) {
+      return false;
+    }
+    std::memcpy(out, rest.data(), size);
+    rest.remove_prefix(size);
+    return true;
+  }
   // A length may not exceed the remaining bytes, so that corrupt data cannot allocate memory.
   bool length(std::size_t& out);
   bool bytes(ByteView& out);
@@ -116,20 +128,20 @@ using UnsignedOf = std::conditional_t<
                        std::conditional_t<Size == 4, std::uint32_t, std::uint64_t>>>;
 
 template <class T>
-void write_member(const T& value, std::string& out) {
+void write_member(const T& value, BufferedOutput& out) {
   if constexpr (std::is_same_v<T, bool>) {
-    out.push_back(value ? '\1' : '\0');
+    out += value ? '\1' : '\0';
   } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T>) {
-    char bytes[sizeof(T)];
+    char* const bytes = out.room(sizeof(T));
     store_be(bytes, std::bit_cast<UnsignedOf<sizeof(T)>>(value));
-    out.append(bytes, sizeof(bytes));
+    out.advance(bytes + sizeof(T));
   } else if constexpr (std::is_same_v<T, std::string>) {
     write_length(value.size(), out);
     out += value;
   } else if constexpr (std::is_same_v<T, Bytes>) {
     write_member(value.data, out);
   } else if constexpr (kIsOptional<T>) {
-    out.push_back(value.has_value() ? '\1' : '\0');
+    out += value.has_value() ? '\1' : '\0';
     if (value.has_value()) {
       write_member(*value, out);
     }
@@ -146,6 +158,13 @@ void write_member(const T& value, std::string& out) {
     std::apply([&out](const auto&... members) { (write_member(members, out), ...); },
                members_of(value));
   }
+}
+
+template <class T>
+void write_member(const T& value, std::string& out) {
+  BufferedOutput buffer(out);
+  write_member(value, buffer);
+  buffer.flush();
 }
 
 template <class T>
@@ -191,7 +210,8 @@ bool read_bytes(MemberReader& in, T& value) {
     return false;
   }
   if constexpr (std::is_same_v<T, std::string>) {
-    value = bytes;
+    value.clear();  // assign() would check for an overlap
+    value.append(bytes);
   } else if constexpr (std::is_same_v<T, Bytes>) {
     value.data = bytes;
   } else {
@@ -279,6 +299,7 @@ struct Serde<T> {
   /// @cond INTERNAL
   static constexpr bool kIsAggregate = true;
   static constexpr char kFormat = 1;
+  using InPlaceSerde = Serde;
   /// @endcond
 
   /// Returns the type layout, which an application records to detect a changed type.
@@ -286,21 +307,28 @@ struct Serde<T> {
 
   /// Appends the serialized value to `out`.
   static void write(const T& value, std::string& out) {
-    out.push_back(kFormat);
-    internal::write_member(value, out);
+    internal::BufferedOutput buffer(out);
+    buffer += kFormat;
+    internal::write_member(value, buffer);
+    buffer.flush();
   }
   /// Deserializes a value.
   ///
   /// Errors: `kCorrupt`.
   static Result<T> read(ByteView bytes) {
+    T value{};
+    WEIR_TRY(read_into(bytes, value));
+    return value;
+  }
+  /// Like `read()`, but overwrites a value that was read before and reuses its memory.
+  static Status read_into(ByteView bytes, T& value) {
     internal::MemberReader in{bytes};
     char format = 0;
-    T value{};
     if (!in.fixed(&format, 1) || format != kFormat || !internal::read_member(in, value) ||
         !in.rest.empty()) {
       return internal::damaged_aggregate(bytes);
     }
-    return value;
+    return {};
   }
 };
 

@@ -359,8 +359,33 @@ struct DefaultSerde<
 
 // An element of a container: its length + 1 as an unsigned varint (0 for null), then its bytes.
 void append_element(NullableBytes element, std::string& out);
+// The same for a value. `scratch` holds its bytes if they cannot be written directly.
+template <class T>
+void append_element_of(const T& value, std::string& out, std::string& scratch) {
+  if constexpr (std::is_same_v<T, std::string>) {
+    append_element(ByteView(value), out);
+  } else if constexpr (std::is_same_v<T, Bytes>) {
+    append_element(ByteView(value.data), out);
+  } else if constexpr (std::is_same_v<T, std::int64_t>) {
+    char bytes[1 + sizeof(T)] = {1 + sizeof(T)};
+    store_be(bytes + 1, value);
+    out.append(bytes, sizeof(bytes));
+  } else {
+    append_element(write_nullable<T>(value, scratch), out);
+  }
+}
+
+Result<NullableBytes> take_any_element(ByteView& rest);
 // Removes one element from the front of `rest`. Errors: kCorrupt.
-Result<NullableBytes> take_element(ByteView& rest);
+inline Result<NullableBytes> take_element(ByteView& rest) {
+  const std::size_t length = rest.empty() ? 0 : static_cast<unsigned char>(rest.front());
+  if (length == 0 || length >= 0x80 || length > rest.size()) {
+    return take_any_element(rest);
+  }
+  const ByteView element(rest.data() + 1, length - 1);
+  rest.remove_prefix(length);
+  return NullableBytes(element);
+}
 
 template <class T>
 Result<T> read_element(ByteView& rest) {
@@ -375,7 +400,7 @@ struct DefaultSerde<std::vector<T>> {
   static void write(const std::vector<T>& values, std::string& out) {
     std::string scratch;
     for (auto&& value : values) {
-      append_element(write_nullable<T>(value, scratch), out);
+      append_element_of<T>(value, out, scratch);
     }
   }
   static Result<std::vector<T>> read(ByteView bytes) {
@@ -395,7 +420,7 @@ struct DefaultSerde<std::set<T, Compare>> {
   static void write(const std::set<T, Compare>& values, std::string& out) {
     std::string scratch;
     for (const T& value : values) {
-      append_element(write_nullable(value, scratch), out);
+      append_element_of(value, out, scratch);
     }
   }
   static Result<std::set<T, Compare>> read(ByteView bytes) {
@@ -419,8 +444,8 @@ struct DefaultSerde<std::map<K, V, Compare>> {
   static void write(const std::map<K, V, Compare>& entries, std::string& out) {
     std::string scratch;
     for (const auto& [key, value] : entries) {
-      append_element(write_nullable(key, scratch), out);
-      append_element(write_nullable(value, scratch), out);
+      append_element_of(key, out, scratch);
+      append_element_of(value, out, scratch);
     }
   }
   static Result<std::map<K, V, Compare>> read(ByteView bytes) {
@@ -444,8 +469,8 @@ struct DefaultSerde<std::pair<A, B>> {
   }
   static void write(const std::pair<A, B>& value, std::string& out) {
     std::string scratch;
-    append_element(write_nullable(value.first, scratch), out);
-    append_element(write_nullable(value.second, scratch), out);
+    append_element_of(value.first, out, scratch);
+    append_element_of(value.second, out, scratch);
   }
   static Result<std::pair<A, B>> read(ByteView bytes) {
     ByteView rest = bytes;
@@ -466,8 +491,7 @@ struct DefaultSerde<std::tuple<T...>> {
   static std::string type_layout() { return compose_layout(kName, {layout_of<T>()...}); }
   static void write(const Tuple& value, std::string& out) {
     std::string scratch;
-    std::apply([&](const T&... part) { (append_element(write_nullable(part, scratch), out), ...); },
-               value);
+    std::apply([&](const T&... part) { (append_element_of(part, out, scratch), ...); }, value);
   }
   static Result<Tuple> read(ByteView bytes) { return read_after(bytes, bytes); }
 

@@ -25,6 +25,11 @@ class EmittingNode : public Node {
   Emitter<K, V> emitter_;
 };
 
+// Whether any value, even one that was changed or moved from, can be reused to read another.
+template <class T>
+concept OverwritesAllMembers =
+    requires { Serde<T>::kIsAggregate; } && ReadsInPlace<T> && std::is_default_constructible_v<T>;
+
 // Reads bytes; an error when they are no value of the type. Null is a value of an optional only.
 template <class T>
 Status decode_to(NullableBytes bytes, std::optional<T>& out) {
@@ -34,12 +39,20 @@ Status decode_to(NullableBytes bytes, std::optional<T>& out) {
       return {};
     }
   }
-  Result<PlainOf<T>> value = Serde<PlainOf<T>>::read(bytes.view());
-  if (!value.ok()) {
-    return std::move(value).error();
+  if constexpr (OverwritesAllMembers<T>) {
+    Status read = Serde<T>::read_into(bytes.view(), out.has_value() ? *out : out.emplace());
+    if (!read.ok()) {
+      out.reset();
+    }
+    return read;
+  } else {
+    Result<PlainOf<T>> value = Serde<PlainOf<T>>::read(bytes.view());
+    if (!value.ok()) {
+      return std::move(value).error();
+    }
+    out.emplace(std::move(value).value());
+    return {};
   }
-  out.emplace(std::move(value).value());
-  return {};
 }
 
 // Reads what the application itself has written; the task fails when it cannot be read.
