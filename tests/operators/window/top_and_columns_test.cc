@@ -184,6 +184,29 @@ TEST(DistinctCounts, StartAgainWhenTheirRowExpires) {
   EXPECT_EQ(driver.get(kStore, "k"), 1);
 }
 
+// Partial rows are searched while they are small, and indexed later.
+TEST(DistinctCounts, KeepEachValueOnceInPartialRowsOfEverySize) {
+  UpgradeWorld world;
+  world.send("ab");
+  Counts expected;
+  std::vector<std::pair<Text, Text>> records;
+  for (int size = 1; size <= 40; ++size) {
+    expected[std::to_string(size)] = size;
+    for (int i = 0; i < 3 * size; ++i) {
+      records.emplace_back(std::to_string(size), std::to_string(i % size));
+    }
+  }
+  StreamBuilder builder;
+  builder.from(kText)
+      .flat_map([&records](const Text& /*value*/) { return records; })
+      .group_by_key()
+      .pre_aggregate()
+      .count_distinct({"values"}, &itself)
+      .to_stream()
+      .to(UpgradeWorld::kOut);
+  EXPECT_EQ(world.run(std::move(builder).build()), expected);
+}
+
 TEST(DistinctCounts, SplitLargePartialRows) {
   UpgradeWorld world;
   world.send("ab");

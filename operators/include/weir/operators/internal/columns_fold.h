@@ -24,8 +24,16 @@ class PartialValues {
   void clear();
 
  private:
-  KeyNumbers values_;                   // tagged with the number of their partial row
+  // Searching a small row costs less than the cache misses of a lookup.
+  static constexpr std::size_t kSearchedBytesMax = 256;
+
+  // Both return where the value's bits are in `partial`, or its size if the value is new.
+  static std::size_t search(ByteView value, ByteView partial);
+  std::size_t find_or_index(ByteView value, std::size_t number, std::size_t end);
+
+  KeyNumbers values_;                   // of larger rows, tagged with the number of their row
   std::vector<std::uint32_t> offsets_;  // of their bits in it
+  std::size_t bytes_ = 0;               // of all values and their bits
 };
 
 // The Fold (pre_aggregation.h) of Columns.

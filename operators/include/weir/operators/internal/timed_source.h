@@ -63,6 +63,11 @@ class DecodedValues {
                                 return record.offset == slot->offset;
                               });
   }
+  void prefetch(std::size_t ahead) const {
+    if (head_ + ahead < tail_) {
+      __builtin_prefetch(slots_[head_ + ahead].get());
+    }
+  }
   void clear() { head_ = tail_; }
 
  private:
@@ -132,6 +137,12 @@ class TimedSourceReader final : public SourceReader<K, V> {
       consume_raw(*raw, records, flow, progress);
     } else {
       for (progress = 0; progress < records.size() && !this->site_.task.stops_run(); ++progress) {
+        // A task that merges or holds its inputs has read these records long ago.
+        constexpr std::size_t kAhead = 4;
+        decoded_.prefetch(kAhead);
+        if (progress + kAhead < records.size()) {
+          __builtin_prefetch(records[progress + kAhead].key.view_or_empty().data());
+        }
         this->consume_one(records[progress], decoded_.take(records[progress].offset), flow);
       }
     }
