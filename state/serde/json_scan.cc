@@ -1,5 +1,6 @@
 #include "state/serde/json_scan.h"
 
+#include "state/serde/json_labels.h"
 #include "state/serde/json_visitor.h"
 
 #include <weir/runtime/json_text.h>
@@ -15,20 +16,13 @@
 namespace weir::internal {
 namespace {
 
-template <class Word>
-Word word_at(const char* at) {
-  Word word = 0;
-  std::memcpy(&word, at, sizeof(word));
-  return word;
-}
-
-// Appends the digits that start the next eight bytes to `number`, and returns their count. A loop
-// over the digits would mispredict its end. Requires: little endian.
-[[gnu::always_inline]] inline int take_digits(const char* at, std::uint64_t& number) {
+// Appends the digits that start the eight bytes of `word` to `number`, and returns their count. A
+// loop over the digits would mispredict its end. Requires: little endian.
+[[gnu::always_inline]] inline int take_digits(std::uint64_t word, std::uint64_t& number) {
   constexpr std::uint64_t kEachByte = 0x0101'0101'0101'0101;
   static constexpr std::array<std::uint64_t, 9> kPowers{
       1, 10, 100, 1'000, 10'000, 100'000, 1'000'000, 10'000'000, 100'000'000};
-  std::uint64_t digits = word_at<std::uint64_t>(at) ^ (kEachByte * '0');
+  std::uint64_t digits = word ^ (kEachByte * '0');
   const std::uint64_t above_nine = (digits | (digits + (kEachByte * 0x76))) & (kEachByte * 0x80);
   const auto count = static_cast<unsigned>(std::countr_zero(above_nine)) / 8;
   if (count == 0) {
@@ -68,21 +62,13 @@ class JsonScanner {
  public:
   using Kind = JsonShape::Kind;
 
-  explicit JsonScanner(const char* end) : end_(end) {}
+  JsonScanner(const char* begin, const char* end) : begin_(begin), end_(end) {}
 
   [[gnu::always_inline]] const char* read(const char* at, const JsonShape& shape, void* value) {
     if (shape.kind == Kind::kInteger) {
       return read_integer(at, shape, value);
     }
-    if (shape.kind != Kind::kString) {
-      return read_other(at, shape, value);
-    }
-    std::string_view text;
-    at = scan_string(at, text);
-    if (at != nullptr) {
-      static_cast<std::string*>(value)->assign(text);
-    }
-    return at;
+    return shape.kind == Kind::kString ? read_string(at, value) : read_other(at, shape, value);
   }
 
   [[gnu::always_inline]] const char* skip_space(const char* at) const {
@@ -107,7 +93,7 @@ class JsonScanner {
     if (!is_at(at, '"')) {
       return nullptr;
     }
-    const char* last = find_json_special(at + 1, end_);
+    const char* last = find_json_special(begin_, at + 1, end_);
     if (!is_at(last, '"')) [[unlikely]] {
       last = end_of_utf8(last);
       if (last == nullptr) {
@@ -117,12 +103,29 @@ class JsonScanner {
     text = {at + 1, last};
     return last + 1;
   }
+  [[gnu::always_inline]] const char* read_string(const char* at, void* value) const {
+    std::string_view text;
+    at = scan_string(at, text);
+    if (at != nullptr) {
+      static_cast<std::string*>(value)->clear();  // assign() would check for an overlap
+      static_cast<std::string*>(value)->append(text);
+    }
+    return at;
+  }
   [[gnu::noinline]] const char* end_of_utf8(const char* first) const {
     const char* last = first;
     while (last != end_ && static_cast<signed char>(*last) < 0) {
-      last = find_json_special(last + 1, end_);
+      last = find_json_special(begin_, last + 1, end_);
     }
     return is_at(last, '"') && is_utf8({first, last}) ? last : nullptr;
+  }
+
+  // Has zeros for the bytes after the end. Requires: little endian, and a document of eight bytes.
+  [[gnu::always_inline]] std::uint64_t padded_word_at(const char* at) const {
+    if (end_ - at >= 8) [[likely]] {
+      return word_at<std::uint64_t>(at);
+    }
+    return word_at<std::uint64_t>(end_ - 8) >> 8U >> (8 * (7 - (end_ - at)));
   }
 
   // A fraction or exponent that follows is not a valid separator, so the caller gives up.
@@ -131,14 +134,15 @@ class JsonScanner {
     const char* const first = at + (is_negative ? 1 : 0);
     std::uint64_t magnitude = 0;
     at = first;
-    while (std::endian::native == std::endian::little && end_ - at >= 8) {
-      const int count = take_digits(at, magnitude);
-      at += count;
-      if (count < 8) {
-        break;
+    bool may_continue = true;
+    if (std::endian::native == std::endian::little && end_ - begin_ >= 8) [[likely]] {
+      at += take_digits(padded_word_at(first), magnitude);
+      if (at == first + 8) {
+        at += take_digits(padded_word_at(first + 8), magnitude);
       }
+      may_continue = at == first + 16;
     }
-    for (; is_digit_at(at); ++at) {
+    for (; may_continue && is_digit_at(at); ++at) {
       magnitude = (10 * magnitude) + static_cast<std::uint64_t>(*at - '0');
     }
     if (at == first || at - first > kDigitsMax || (*first == '0' && at - first > 1)) {
@@ -147,7 +151,7 @@ class JsonScanner {
     number = static_cast<std::int64_t>(is_negative ? 0 - magnitude : magnitude);
     return at;
   }
-  const char* skip_number(const char* at) const {
+  [[gnu::always_inline]] const char* skip_number(const char* at) const {
     std::int64_t whole = 0;
     at = scan_integer(at, whole);
     if (at == nullptr || !is_at(at, '.')) {
@@ -167,7 +171,8 @@ class JsonScanner {
     return at != nullptr && store_json_integer(number, shape, value) ? at : nullptr;
   }
 
-  const char* read_float(const char* at, const JsonShape& shape, void* value) const {
+  [[gnu::noinline]] const char* read_float(const char* at, const JsonShape& shape,
+                                           void* value) const {
     const char* const last = skip_number(at);
     double number = 0;
     // "-0" is an integer, which has no sign.
@@ -179,7 +184,8 @@ class JsonScanner {
     return last;
   }
 
-  const char* read_enum(const char* at, const JsonShape& shape, void* value) const {
+  [[gnu::noinline]] const char* read_enum(const char* at, const JsonShape& shape,
+                                          void* value) const {
     std::string_view name;
     at = scan_string(at, name);
     const auto found = std::ranges::find(shape.enumerators, name, &JsonEnumerator::name);
@@ -190,7 +196,7 @@ class JsonScanner {
     return at;
   }
 
-  const char* read_other(const char* at, const JsonShape& shape, void* value) {
+  [[gnu::noinline]] const char* read_other(const char* at, const JsonShape& shape, void* value) {
     switch (shape.kind) {
       case Kind::kObject:
         return read_members(at, shape, value);
@@ -238,45 +244,108 @@ class JsonScanner {
     return nullptr;
   }
 
-  // Returns the position of the member's value.
+  // Returns the position after the colon.
   [[gnu::always_inline]] const char* scan_name(const char* at, std::string_view& name) const {
     at = scan_string(at, name);
     if (at == nullptr) {
       return nullptr;
     }
     at = skip_space(at);
-    return is_at(at, ':') ? skip_space(at + 1) : nullptr;
+    return is_at(at, ':') ? at + 1 : nullptr;
   }
 
-  [[gnu::flatten]] const char* read_members(const char* first, const JsonShape& shape,
+  [[gnu::always_inline]] const char* read_target(const char* at, const JsonTarget& target,
+                                                 void* object) {
+    if (target.kind == JsonTarget::Kind::kInt64) {
+      std::int64_t number = 0;
+      at = scan_integer(at, number);
+      std::memcpy(target.in(object), &number, sizeof(number));
+      return at;
+    }
+    if (target.kind == JsonTarget::Kind::kString) {
+      return read_string(at, target.in(object));
+    }
+    return target.kind == JsonTarget::Kind::kNone ? skip(at)
+                                                  : read_member(at, *target.member, object);
+  }
+  [[gnu::noinline]] const char* read_member(const char* at, const JsonMember& member,
                                             void* object) {
-    const std::span<const JsonMember> members = shape.members;
-    if (members.size() >= kMembersMax) {
+    return read(at, member.shape(), member.locate(object));
+  }
+
+  // Follows the labels of earlier documents as far as they match.
+  [[gnu::flatten, gnu::noinline]] const char* read_members(const char* at, const JsonShape& shape,
+                                                           void* object) {
+    if (shape.members.size() >= kMembersMax || !is_at(at, '{') || depth_ == kDepthMax) {
       return nullptr;
     }
-    std::uint64_t missing = (std::uint64_t{1} << members.size()) - 1;
-    const char* const last = scan_items<'{', '}'>(first, [&](const char* at) -> const char* {
-      std::string_view name;
-      at = scan_name(at, name);
+    ++depth_;
+    ++at;
+    JsonReadLabel* last = nullptr;
+    for (JsonReadLabel* label = JsonReadLabel::find(shape.labels->read, at, end_); label != nullptr;
+         label = JsonReadLabel::find(label->next(), at, end_)) {
+      at = read_target(skip_space(at + label->size()), label->target(), object);
       if (at == nullptr) {
         return nullptr;
       }
-      for (std::size_t i = 0; i < members.size(); ++i) {
-        if (is_same_name(members[i].name, name)) {
-          missing &= ~(std::uint64_t{1} << i);
-          return read(at, members[i].shape(), members[i].locate(object));
+      last = label;
+    }
+    const bool is_complete = is_at(at, '}') && JsonReadLabel::missing_after(last, shape) == 0;
+    at = is_complete ? at + 1 : read_other_members(at, last, shape, object);
+    --depth_;
+    return at;
+  }
+
+  // Reads the members after `last` by their names, and learns the label of the first.
+  [[gnu::noinline]] const char* read_other_members(const char* const first, JsonReadLabel* last,
+                                                   const JsonShape& shape, void* object) {
+    std::uint64_t missing = JsonReadLabel::missing_after(last, shape);
+    const char* at = skip_space(first);
+    for (bool is_first = true; !is_at(at, '}'); is_first = false) {
+      if (!is_first || last != nullptr) {
+        if (!is_at(at, ',')) {
+          return nullptr;
         }
+        at = skip_space(at + 1);
       }
-      return skip(at);
-    });
-    for (; missing != 0; missing &= missing - 1) {
-      const JsonMember& member = members[static_cast<std::size_t>(std::countr_zero(missing))];
-      if (member.shape().kind != Kind::kOptional) {
+      std::string_view name;
+      if ((at = scan_name(at, name)) == nullptr) {
         return nullptr;
+      }
+      const JsonMember* const member = find_member(shape, name);
+      if (is_first) {
+        JsonReadLabel::learn(shape, last, {first, at}, member, object);
+      }
+      at = skip_space(at);
+      if ((at = member == nullptr ? skip(at) : read_member(at, *member, object)) == nullptr) {
+        return nullptr;
+      }
+      missing &=
+          member == nullptr ? missing : ~(std::uint64_t{1} << (member - shape.members.data()));
+      at = skip_space(at);
+    }
+    return clear_missing(missing, shape, object) ? at + 1 : nullptr;
+  }
+
+  static const JsonMember* find_member(const JsonShape& shape, std::string_view name) {
+    for (const JsonMember& member : shape.members) {
+      if (is_same_name(member.name, name)) {
+        return &member;
+      }
+    }
+    return nullptr;
+  }
+
+  // False unless all of these members are optional.
+  static bool clear_missing(std::uint64_t missing, const JsonShape& shape, void* object) {
+    for (; missing != 0; missing &= missing - 1) {
+      const JsonMember& member = shape.members[static_cast<std::size_t>(std::countr_zero(missing))];
+      if (member.shape().kind != Kind::kOptional) {
+        return false;
       }
       member.shape().clear(member.locate(object));
     }
-    return last;
+    return true;
   }
 
   [[gnu::noinline]] const char* read_elements(const char* first, const JsonShape& shape,
@@ -293,11 +362,36 @@ class JsonScanner {
   }
 
   [[gnu::always_inline]] const char* skip(const char* at) {
-    std::string_view text;
     if (is_at(at, '"')) {
-      return scan_string(at, text);
+      at = find_json_special(begin_, at + 1, end_);
+      return is_at(at, '"') ? at + 1 : skip_special_text(at);
     }
     return is_digit_at(at) ? skip_number(at) : skip_other(at);
+  }
+  // Skips the rest of a string, from its first special byte.
+  [[gnu::noinline]] const char* skip_special_text(const char* const first) const {
+    const char* at = first;
+    while (at != end_ && *at != '"') {
+      at = static_cast<signed char>(*at) < 0 ? at + 1 : skip_escape(at);
+      if (at == nullptr) {
+        return nullptr;
+      }
+      at = find_json_special(begin_, at, end_);
+    }
+    return at != end_ && is_utf8({first, at}) ? at + 1 : nullptr;
+  }
+  // Gives up at a surrogate, which is valid only in a pair.
+  const char* skip_escape(const char* at) const {
+    if (*at != '\\' || end_ - at < 2) {
+      return nullptr;
+    }
+    if (at[1] != 'u') {
+      return std::string_view("\"\\/bfnrt").find(at[1]) != std::string_view::npos ? at + 2
+                                                                                  : nullptr;
+    }
+    unsigned code = 0;
+    const bool is_hex = end_ - at >= 6 && std::from_chars(at + 2, at + 6, code, 16).ptr == at + 6;
+    return is_hex && (code < 0xd800 || code > 0xdfff) ? at + 6 : nullptr;
   }
   [[gnu::noinline]] const char* skip_other(const char* first) {
     switch (first == end_ ? '\0' : *first) {
@@ -305,7 +399,7 @@ class JsonScanner {
         return scan_items<'{', '}'>(first, [&](const char* at) {
           std::string_view name;
           at = scan_name(at, name);
-          return at == nullptr ? nullptr : skip(at);
+          return at == nullptr ? nullptr : skip(skip_space(at));
         });
       case '[':
         return scan_items<'[', ']'>(first, [&](const char* at) { return skip(at); });
@@ -320,6 +414,7 @@ class JsonScanner {
     }
   }
 
+  const char* const begin_;
   const char* const end_;
   int depth_ = 0;
 };
@@ -331,7 +426,7 @@ bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
     return false;
   }
   const char* const end = bytes.data() + bytes.size();
-  JsonScanner scanner(end);
+  JsonScanner scanner(bytes.data(), end);
   const char* const last = scanner.read(scanner.skip_space(bytes.data()), shape, value);
   return last != nullptr && scanner.skip_space(last) == end;
 }

@@ -14,20 +14,37 @@
 
 namespace weir::internal {
 
-// The first quote, backslash, control character or byte above 0x7f; `end` if there is none.
-[[gnu::always_inline]] inline const char* find_json_special(const char* at, const char* end) {
 #ifdef __SSE2__
-  // NOLINTBEGIN(portability-simd-intrinsics): the loop below is the portable form
-  for (; end - at >= 16; at += 16) {
-    const __m128i bytes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
-    const __m128i special = _mm_or_si128(_mm_or_si128(_mm_cmpeq_epi8(bytes, _mm_set1_epi8('"')),
-                                                      _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\'))),
-                                         _mm_cmplt_epi8(bytes, _mm_set1_epi8(' ')));
-    if (const auto mask = static_cast<unsigned>(_mm_movemask_epi8(special)); mask != 0) {
-      return at + std::countr_zero(mask);
+// NOLINTBEGIN(portability-simd-intrinsics): each caller has a portable form
+// A bit for each quote, backslash, control character and byte above 0x7f among 16 bytes.
+[[gnu::always_inline]] inline unsigned json_special_bits(const char* at) {
+  const __m128i bytes = _mm_loadu_si128(reinterpret_cast<const __m128i*>(at));
+  // Flipping this bit puts the quote directly above the control characters.
+  const __m128i flipped = _mm_xor_si128(bytes, _mm_set1_epi8(2));
+  return static_cast<unsigned>(
+      _mm_movemask_epi8(_mm_or_si128(_mm_cmpgt_epi8(_mm_set1_epi8(' ' + 1), flipped),
+                                     _mm_cmpeq_epi8(bytes, _mm_set1_epi8('\\')))));
+}
+// NOLINTEND(portability-simd-intrinsics)
+#endif
+
+// The first quote, backslash, control character or byte above 0x7f from `at`; `end` if there is
+// none. It may read all bytes from `begin`.
+[[gnu::always_inline]] inline const char* find_json_special([[maybe_unused]] const char* begin,
+                                                            const char* at, const char* end) {
+#ifdef __SSE2__
+  const auto bits_at = [](const char* first) {
+    return json_special_bits(first) | (json_special_bits(first + 16) << 16U);
+  };
+  for (; end - at >= 32; at += 32) {
+    if (const unsigned bits = bits_at(at); bits != 0) {
+      return at + std::countr_zero(bits);
     }
   }
-  // NOLINTEND(portability-simd-intrinsics)
+  if (end - begin >= 32) {
+    const std::uint64_t bits = bits_at(end - 32) | (std::uint64_t{1} << 32U);
+    return at + std::countr_zero(bits >> (32 - (end - at)));
+  }
 #endif
   while (at != end && static_cast<signed char>(*at) >= ' ' && *at != '"' && *at != '\\') {
     ++at;
@@ -60,8 +77,9 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
   return fits;
 }
 
-// Reads the most common documents in one pass. It gives up at any error, and at escapes, exponents,
-// maps, tuples and converted members: then it returns false, and `value` is partly overwritten.
+// Reads the most common documents in one pass. It gives up at any error, at exponents, maps, tuples
+// and converted members, and at escapes outside skipped values. Then it returns false, and `value`
+// is partly overwritten.
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
 
 }  // namespace weir::internal

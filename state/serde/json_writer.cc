@@ -1,7 +1,10 @@
+#include "state/serde/json_digits.h"
+#include "state/serde/json_labels.h"
 #include "state/serde/json_scan.h"
 #include "state/serde/json_visitor.h"
 
 #include <weir/runtime/json_text.h>
+#include <weir/state/buffered_output.h>
 #include <weir/state/json_document.h>
 #include <weir/state/json_shape.h>
 #include <weir/state/serde.h>
@@ -9,9 +12,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 #include <bit>
-#include <charconv>
 #include <chrono>
 #include <cmath>
 #include <cstring>
@@ -20,84 +21,30 @@
 namespace weir::internal {
 namespace {
 
-// Collects small pieces on the stack, because each append to a std::string is a call.
-class JsonOutput {
- public:
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): the buffer is written before it is read
-  explicit JsonOutput(std::string& out) : out_(out) {}
-
-  // Room for `count` bytes, at most 64. Call advance() with the end of what was written.
-  char* room(std::size_t count) {
-    if (buffer_.size() - size_ < count) [[unlikely]] {
-      flush();
+// Copies a string that needs neither escapes nor a check of its UTF-8; returns false for others.
+// It overwrites up to 16 bytes more than it copies.
+[[gnu::always_inline]] inline bool copy_plain_text(const std::string& text, char* to) {
+  const char* const from = text.data();
+  const std::size_t size = text.size();
+#if defined(__SSE2__) && defined(__GLIBCXX__)
+  constexpr std::size_t kBlock = 16;
+  if (size < kBlock && text.capacity() >= kBlock - 1) {
+    std::memcpy(to, from, kBlock);  // the buffer has a byte more than its capacity
+    return (json_special_bits(from) & ((1U << size) - 1)) == 0;
+  }
+  if (size >= kBlock) {
+    const std::size_t last = size - kBlock;
+    unsigned special = json_special_bits(from + last);
+    for (std::size_t at = 0; at < last; at += kBlock) {
+      special |= json_special_bits(from + at);
+      std::memcpy(to + at, from + at, kBlock);
     }
-    return buffer_.data() + size_;
+    std::memcpy(to + last, from + last, kBlock);
+    return special == 0;
   }
-  void advance(const char* end) { size_ = static_cast<std::size_t>(end - buffer_.data()); }
-  void operator+=(char byte) {
-    *room(1) = byte;
-    ++size_;
-  }
-  void operator+=(std::string_view text) {
-    if (buffer_.size() - size_ < text.size()) [[unlikely]] {
-      flush().append(text);
-    } else {
-      copy(text, buffer_.data() + size_);
-      size_ += text.size();
-    }
-  }
-  // Requires: the last byte was added alone.
-  void remove_trailing_comma() { size_ -= buffer_[size_ - 1] == ',' ? 1U : 0U; }
-  std::string& flush() { return out_.append(buffer_.data(), std::exchange(size_, 0)); }
-
- private:
-  // Not memcpy(): for a size with a known bound, g++ uses an instruction that is slow to start.
-  static void copy(std::string_view text, char* to) {
-    constexpr std::size_t kWord = 8;
-    if (text.size() < kWord) {
-      for (const char byte : text) {
-        *to++ = byte;
-      }
-      return;
-    }
-    const std::size_t last = text.size() - kWord;
-    for (std::size_t at = 0; at < last; at += kWord) {
-      std::memcpy(to + at, text.data() + at, kWord);
-    }
-    std::memcpy(to + last, text.data() + last, kWord);
-  }
-
-  std::string& out_;
-  std::size_t size_ = 0;
-  std::array<char, 1024> buffer_;
-};
-
-// The eight decimal digits of a number below 10^8, one in each byte, the first in the lowest.
-std::uint64_t decimal_digits(std::uint64_t number) {
-  const std::uint64_t fours = (number / 10'000) | (number % 10'000 << 32U);
-  const std::uint64_t hundreds = (fours * 10'486 >> 20U) & 0x0000'007f'0000'007fU;
-  const std::uint64_t twos = hundreds | ((fours - (100 * hundreds)) << 16U);
-  const std::uint64_t tens = (twos * 103 >> 10U) & 0x000f'000f'000f'000fU;
-  return tens | ((twos - (10 * tens)) << 8U);
-}
-
-// Writes eight digits at a time, and up to seven bytes beyond the end that it returns.
-char* put_decimal(std::uint64_t number, char* text) {
-  constexpr std::uint64_t kGroup = 100'000'000;
-  if (std::endian::native != std::endian::little || number >= kGroup * kGroup || number == 0) {
-    return std::to_chars(text, text + 20, number).ptr;
-  }
-  const auto put = [&text](std::uint64_t digits, unsigned skipped) {
-    digits = (digits >> (8 * skipped)) + 0x3030'3030'3030'3030U;
-    std::memcpy(text, &digits, sizeof(digits));
-    text += sizeof(digits) - skipped;
-  };
-  const std::uint64_t first = decimal_digits(number >= kGroup ? number / kGroup : number);
-  put(first, static_cast<unsigned>(std::countr_zero(first)) / 8);
-  if (number >= kGroup) {
-    put(decimal_digits(number % kGroup), 0);
-  }
-  return text;
+#endif
+  std::memcpy(to, from, size);
+  return find_json_special(from, from, from + size) == from + size;
 }
 
 // Appends the bytes that nlohmann::json::dump() gives for the same value. Every function returns
@@ -128,6 +75,8 @@ class ShapedJsonWriter {
         return write_optional(shape, value);
       case Kind::kConverted:
         return write_converted(shape, value);
+      case Kind::kObject:
+        return write_object(shape, value);
       default:
         return write_nested(shape, value);
     }
@@ -141,6 +90,8 @@ class ShapedJsonWriter {
   }
 
  private:
+  static constexpr std::size_t kSpareBytes = 18;  // the quotes, and what a copy overwrites
+
   [[gnu::cold, gnu::noinline]] bool fail(std::string problem) {
     problem_ = std::move(problem);
     return false;
@@ -163,13 +114,34 @@ class ShapedJsonWriter {
     }
   }
 
-  bool write_string(std::string_view text) {
+  // Returns the end of the quoted text, or null if it is not plain or does not fit the buffer.
+  [[gnu::always_inline]] char* put_plain_string(const std::string& text, char* at) const {
+    if (static_cast<std::size_t>(out_.end_of_room() - at) < text.size() + kSpareBytes ||
+        !copy_plain_text(text, at + 1)) [[unlikely]] {
+      return nullptr;
+    }
+    char* const last = at + 1 + text.size();
+    *at = '"';
+    *last = '"';
+    return last + 1;
+  }
+
+  bool write_string(const std::string& text) {
+    char* const end = put_plain_string(text, out_.room(kSpareBytes));
+    if (end == nullptr) {
+      return write_any_string(text);
+    }
+    out_.advance(end);
+    return true;
+  }
+
+  [[gnu::noinline]] bool write_any_string(std::string_view text) {
     out_ += '"';
     bool is_ascii = true;
     const char* const end = text.data() + text.size();
     const char* written = text.data();
-    for (const char* at = find_json_special(written, end); at != end;
-         at = find_json_special(at + 1, end)) {
+    for (const char* at = find_json_special(text.data(), written, end); at != end;
+         at = find_json_special(text.data(), at + 1, end)) {
       if (const auto byte = static_cast<unsigned char>(*at); byte >= 0x80) {
         is_ascii = false;
       } else {
@@ -184,13 +156,9 @@ class ShapedJsonWriter {
   }
 
   void write_integer(const JsonShape& shape, std::uint64_t bits) {
-    constexpr std::size_t kBytesMax = 32;
-    char* text = out_.room(kBytesMax);
-    if (shape.is_signed && static_cast<std::int64_t>(bits) < 0) {
-      *text++ = '-';
-      bits = 0 - bits;
-    }
-    out_.advance(put_decimal(bits, text));
+    char* const text = out_.room(kJsonNumberBytesMax);
+    out_.advance(shape.is_signed ? put_signed(static_cast<std::int64_t>(bits), text)
+                                 : put_unsigned(bits, text));
   }
 
   [[gnu::noinline]] void write_nanosecond_time(std::uint64_t bits) {
@@ -209,39 +177,33 @@ class ShapedJsonWriter {
                     (nanos % kPerSecond) + (rounds_down ? kPerSecond : 0));
   }
 
-  // std::to_chars chooses other digits for some numbers, which would move keys.
   bool write_float(double number) {
     if (!std::isfinite(number)) {
       return fail("is NaN or infinity");
     }
-    constexpr std::size_t kBytesMax = 64;
-    char* const text = out_.room(kBytesMax);
-    out_.advance(nlohmann::detail::to_chars(text, text + kBytesMax, number));
+    out_.advance(put_double(number, out_.room(kJsonNumberBytesMax)));
     return true;
   }
 
-  bool write_enum(const JsonShape& shape, std::uint64_t bits) {
+  [[gnu::noinline]] bool write_enum(const JsonShape& shape, std::uint64_t bits) {
     const auto found = std::ranges::find(shape.enumerators, bits, &JsonEnumerator::bits);
     if (found == shape.enumerators.end()) {
       return fail(fmt::format("is {}, which BOOST_DESCRIBE_ENUM does not list",
                               static_cast<std::int64_t>(bits)));
     }
-    return write_string(found->name);
+    return write_any_string(found->name);
   }
 
   bool write_optional(const JsonShape& shape, void* optional) {
-    std::optional<bool> is_written;
-    JsonVisitor visitor([&](void* /*key*/, void* value) {
-      return is_written.emplace(write(shape.element(), value));
-    });
-    shape.each(optional, visitor);
-    if (!is_written) {
-      out_ += "null";
+    void* const value = shape.peek(optional);
+    if (value != nullptr) {
+      return write(shape.element(), value);
     }
-    return is_written.value_or(true);
+    out_ += "null";
+    return true;
   }
 
-  bool write_converted(const JsonShape& shape, void* value) {
+  [[gnu::noinline]] bool write_converted(const JsonShape& shape, void* value) {
     try {
       write_json_document(shape.to_document(value), out_.flush(), depth_);
       return true;
@@ -251,45 +213,81 @@ class ShapedJsonWriter {
   }
 
   // Each element is followed by a comma. The closing bracket replaces the last one.
-  bool write_nested(const JsonShape& shape, void* value) {
+  [[gnu::noinline]] bool write_nested(const JsonShape& shape, void* value) {
     if (depth_ == kJsonDepthMax) {
       return fail("is nested too deeply");
     }
-    const bool has_string_keys = shape.kind == Kind::kMap && shape.key().kind == Kind::kString;
-    const bool is_object = has_string_keys || shape.kind == Kind::kObject;
+    const bool is_object = shape.kind == Kind::kMap && shape.key().kind == Kind::kString;
     out_ += is_object ? '{' : '[';
     ++depth_;
     bool is_written = false;
-    if (shape.kind == Kind::kObject || shape.kind == Kind::kTuple) {
-      is_written = write_members(shape, value);
+    if (shape.kind == Kind::kTuple) {
+      is_written = write_tuple(shape, value);
     } else {
-      is_written = has_string_keys ? write_entries(shape, value) : write_elements(shape, value);
+      is_written = is_object ? write_entries(shape, value) : write_elements(shape, value);
     }
     --depth_;
     if (!is_written) {
       return false;
     }
-    out_.remove_trailing_comma();
+    out_.remove_trailing(',');
     out_ += is_object ? '}' : ']';
     return true;
   }
 
-  [[gnu::flatten]] bool write_members(const JsonShape& shape, void* object) {
-    for (const JsonMember& member : shape.members) {
-      if (!member.name.empty()) {
-        out_ += '"';
-        out_ += member.name;
-        out_ += '"';
-        out_ += ':';
+  // The position stays in a register, except around the members that need a call.
+  [[gnu::noinline]] bool write_object(const JsonShape& shape, void* object) {
+    constexpr std::size_t kRoom = JsonWrittenLabel::kBytesMax + kJsonNumberBytesMax;
+    if (depth_ == kJsonDepthMax) {
+      return fail("is nested too deeply");
+    }
+    if (shape.members.empty()) {
+      out_ += '{';
+    }
+    char* at = out_.room(kRoom);
+    for (const JsonWrittenLabel& label :
+         std::span(written_labels_of(shape, object), shape.members.size())) {
+      std::memcpy(at, label.text.data(), label.text.size());
+      at += label.size;
+      char* end = nullptr;
+      if (label.target.kind == JsonTarget::Kind::kInt64) {
+        end = put_signed(word_at<std::int64_t>(static_cast<char*>(label.target.in(object))), at);
+      } else if (label.target.kind == JsonTarget::Kind::kString) {
+        end = put_plain_string(*static_cast<std::string*>(label.target.in(object)), at);
       }
-      const JsonShape& type = member.shape();
-      void* const value = member.locate(object);
-      if (type.kind == Kind::kInteger) {
-        write_integer(type, type.load(value));
-      } else if (!(type.kind == Kind::kString ? write_string(*static_cast<std::string*>(value))
-                                              : write(type, value))) {
-        return fail_within(member.name.empty() ? std::to_string(&member - shape.members.data())
-                                               : std::string(member.name));
+      if (end != nullptr && static_cast<std::size_t>(out_.end_of_room() - end) >= kRoom) {
+        at = end;
+        continue;
+      }
+      out_.advance(at);
+      if (!write_member(shape, label, object)) {
+        return false;
+      }
+      at = out_.room(kRoom);
+    }
+    *at = '}';
+    out_.advance(at + 1);
+    return true;
+  }
+
+  [[gnu::noinline]] bool write_member(const JsonShape& shape, const JsonWrittenLabel& label,
+                                      void* object) {
+    const JsonMember& member = *label.target.member;
+    if (label.size == 0) {
+      out_ += &member == shape.members.data() ? "{\"" : ",\"";
+      out_ += member.name;
+      out_ += "\":";
+    }
+    ++depth_;
+    const bool is_written = write(member.shape(), member.locate(object));
+    --depth_;
+    return is_written || fail_within(member.name);
+  }
+
+  bool write_tuple(const JsonShape& shape, void* tuple) {
+    for (const JsonMember& element : shape.members) {
+      if (!write(element.shape(), element.locate(tuple))) {
+        return fail_within(std::to_string(&element - shape.members.data()));
       }
       out_ += ',';
     }
@@ -306,7 +304,7 @@ class ShapedJsonWriter {
     shape.each(map, collector);
     std::ranges::sort(entries, {}, &Entry::first);
     for (const auto& [key, value] : entries) {
-      const bool is_key_written = write_string(key);
+      const bool is_key_written = write_any_string(key);
       out_ += ':';
       if (!is_key_written || !write(shape.element(), value)) {
         return fail_within(key);
@@ -338,7 +336,7 @@ class ShapedJsonWriter {
     return is_written || fail_within(std::to_string(count - 1));
   }
 
-  JsonOutput out_;
+  BufferedOutput out_;
   int depth_ = 0;
   std::string path_;
   std::string problem_;

@@ -161,7 +161,8 @@ template <class T, auto Pointer>
 constexpr JsonMember json_member(std::string_view name) {
   using Member = std::remove_reference_t<decltype(std::declval<T&>().*Pointer)>;
   return {name, json_shape_of<Member>,
-          [](void* object) -> void* { return &(static_cast<T*>(object)->*Pointer); }};
+          [](void* object) -> void* { return &(static_cast<T*>(object)->*Pointer); },
+          std::is_convertible_v<decltype(Pointer), Member T::*>};
 }
 
 template <class T, template <class...> class List, class... Described>
@@ -177,6 +178,9 @@ template <class T>
 inline constexpr auto kJsonMembers =
     json_members<T>(boost::describe::describe_members<T, boost::describe::mod_any_access |
                                                              boost::describe::mod_inherited>());
+
+template <class T>
+inline constinit JsonLabels json_labels;
 
 template <class T, std::size_t Index>
 void* locate_tuple_element(void* tuple) {
@@ -203,6 +207,10 @@ constexpr JsonShape json_optional_shape() {
   shape.engage = [](void* optional) -> void* {
     T& value = *static_cast<T*>(optional);
     return value.has_value() ? &*value : &value.emplace();
+  };
+  shape.peek = [](void* optional) -> void* {
+    T& value = *static_cast<T*>(optional);
+    return value.has_value() ? &*value : nullptr;
   };
   shape.add = [](void* optional, JsonElementVisitor& visitor) {
     return visitor.visit(nullptr, &static_cast<T*>(optional)->emplace());
@@ -303,7 +311,7 @@ constexpr JsonShape make_json_shape() {
   } else if constexpr (kIsTupleLike<T>) {
     return {.kind = Kind::kTuple, .members = kJsonTupleElements<T>};
   } else if constexpr (DescribedStruct<T>) {
-    return {.kind = Kind::kObject, .members = kJsonMembers<T>};
+    return {.kind = Kind::kObject, .members = kJsonMembers<T>, .labels = &json_labels<T>};
   } else if constexpr (!JsonContainer<T>) {
     return json_converted_shape<T>();
   } else if constexpr (requires { typename T::mapped_type; }) {

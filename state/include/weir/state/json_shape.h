@@ -5,6 +5,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include <atomic>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -33,6 +34,19 @@ struct JsonMember {
   std::string_view name;  // empty in a tuple
   JsonShapeOf shape = nullptr;
   void* (*locate)(void* object) = nullptr;
+  bool has_fixed_offset = false;  // not so in a virtual base
+};
+
+class JsonReadLabel;
+struct JsonWrittenLabel;
+
+// What the reader and the writer remember about the members of one type.
+//
+// Threading: shared by all threads.
+struct JsonLabels {
+  std::atomic<JsonReadLabel*> read = nullptr;
+  std::atomic<std::uint32_t> read_count = 0;
+  std::atomic<const JsonWrittenLabel*> written = nullptr;
 };
 
 struct JsonEnumerator {
@@ -90,6 +104,11 @@ struct JsonShape {
 
   // kOptional: returns the value, which is created if there is none.
   void* (*engage)(void* optional) = nullptr;
+  // kOptional: returns the value, or null.
+  void* (*peek)(void* optional) = nullptr;
+
+  // kObject.
+  JsonLabels* labels = nullptr;
 };
 
 // Whether a time is written as ISO 8601 text and never read from a number. The nanoseconds of
