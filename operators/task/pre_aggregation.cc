@@ -45,8 +45,10 @@ void CombinerCore::added(ByteView key, std::size_t number, FoldSpace space, cons
   Partial& partial = partials_[number];
   partial.timestamp = std::max(partial.timestamp, flow.record.timestamp);
   partial.is_full = space == FoldSpace::kPartialFull;
+  constexpr std::size_t kBytesPerPartial = 128;  // with its aggregate and unused capacity
+  const bool fits = memory_.allows((keys_.size() * kBytesPerPartial) + keys_.key_bytes());
   if (++records_ >= kRecordsMax || keys_.size() >= kKeysMax || keys_.key_bytes() >= kKeyBytesMax ||
-      space == FoldSpace::kAllFull) {
+      space == FoldSpace::kAllFull || !fits) {
     flush_buffered(flow.record.stream_time, true);
   }
 }

@@ -48,7 +48,9 @@ FoldSpace PartialValues::add(ByteView values, std::size_t number, std::string& p
       }
     }
   }
-  if (bytes_ >= kBytesMax) {
+  constexpr std::size_t kIndexBytesPerValue = 64;
+  if (!memory_.allows((2 * bytes_) + (offsets_.size() * kIndexBytesPerValue)) ||
+      bytes_ >= kBytesMax) {
     return FoldSpace::kAllFull;
   }
   return partial.size() >= kPartialBytesMax ? FoldSpace::kPartialFull : FoldSpace::kLeft;

@@ -13,7 +13,8 @@ namespace weir::internal {
 
 // Keeps each value once in the values of a PartialRow.
 //
-// Bounds: a partial row is full at kPartialBytesMax, and all of them together at kBytesMax.
+// Bounds: a partial row is full at kPartialBytesMax, and all of them together at kBytesMax or
+// when CombinerMemory refuses more.
 class PartialValues {
  public:
   static constexpr std::size_t kPartialBytesMax = 128U << 10U;
@@ -34,6 +35,7 @@ class PartialValues {
   KeyNumbers values_;                   // of larger rows, tagged with the number of their row
   std::vector<std::uint32_t> offsets_;  // of their bits in it
   std::size_t bytes_ = 0;               // of all values and their bits
+  CombinerMemory memory_;
 };
 
 // The Fold (pre_aggregation.h) of Columns.

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/combiner_memory.h>
 #include <weir/operators/internal/key_numbers.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
@@ -48,7 +49,8 @@ bool folds_nulls([[maybe_unused]] const Fold& fold) {
 // (docs/adr/0025-window-pre-aggregation.md).
 //
 // Threading: confined to the task.
-// Bounds:    flushed at each commit, and at kKeysMax keys, kKeyBytesMax or kRecordsMax records.
+// Bounds:    flushed at each commit, and at kKeysMax keys, kKeyBytesMax or kRecordsMax records, or
+//            when CombinerMemory refuses more.
 class CombinerCore : public Node {
  public:
   static constexpr std::size_t kKeysMax = 1U << 17U;
@@ -82,6 +84,7 @@ class CombinerCore : public Node {
   Headers marker_;
   KeyNumbers keys_;
   std::vector<Partial> partials_;
+  CombinerMemory memory_;
   Timestamp time_ = kNoTimestamp;  // the highest that was received
   std::size_t records_ = 0;
   std::uint64_t written_ = 0;
