@@ -19,6 +19,12 @@ if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/kafka_streams/pipelines.cc)
   target_link_libraries(kafka_pipelines PRIVATE weir::kafka weir::operators weir_warnings)
 endif()
 
+if(TARGET weir_main)
+  add_executable(large_state large_state/main.cc)
+  weir_compile_fast(large_state)
+  target_link_libraries(large_state PRIVATE weir::main Boost::headers weir_warnings)
+endif()
+
 if(WEIR_BUILD_TESTS)
   add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
   set_tests_properties(bench PROPERTIES LABELS rocksdb TIMEOUT 600 COST 1000)  # the longest one: it starts first

@@ -4,20 +4,33 @@
 
 #include <weir/operators/app.h>
 #include <weir/operators/stream_builder.h>
+#include <weir/runtime/murmur2.h>
 #include <weir/runtime/rng.h>
 
+#include <algorithm>
 #include <functional>
 
 // join: a stream with random keys is joined with a loaded table through App, and the results are
 // written to a topic. The baseline writes the same results without a lookup. In the other cases
-// the state exceeds the hot tier, and a stream-stream join pairs two records of each key.
+// the state exceeds the memory budget, and a stream-stream join pairs two records of each key.
 
 namespace weir::bench {
 namespace {
 
 using JoinTopic = Topic<std::string, std::string>;
 
-constexpr std::int64_t kSmallHotBytes = 16LL << 20;
+// The cold table has 2,000,000 rows of about 310 bytes in memory, which is ten times its budget.
+constexpr std::uint64_t kColdRows = 2'000'000;
+constexpr std::size_t kColdRowBytes = 200;
+constexpr std::int64_t kColdTableBudget = 60LL << 20;
+constexpr std::int64_t kColdPairsBudget = 32LL << 20;
+constexpr std::int32_t kColdPartitions = 4;
+
+struct JoinSetup {
+  std::int64_t memory_max_bytes = 0;
+  std::int32_t partitions = 1;
+  std::size_t row_bytes = 0;  // of the table's values, which are padded to it
+};
 
 std::string region_of(std::string_view customer) {
   return std::string("region-").append(customer);
@@ -29,8 +42,10 @@ Topology order_enrichment(bool joins) {
       builder.table_from(JoinTopic{"customers"}, KvStore<std::string, std::string>{"customers"});
   const auto orders = builder.from(JoinTopic{"orders"});
   const auto enriched =
-      joins ? orders.join(customers, [](const std::string& order,
-                                        const std::string& region) { return region + order; })
+      joins ? orders.join(customers,
+                          [](const std::string& order, const std::string& row) {
+                            return row.substr(0, row.find(' ')) + order;
+                          })
             : orders.map_values([](const std::string& key, const std::string& order) {
                 return region_of(key) + order;
               });
@@ -38,13 +53,14 @@ Topology order_enrichment(bool joins) {
   return std::move(builder).build();
 }
 
-Status send_customers(RecordSink& sink, std::uint64_t rows) {
+Status send_customers(RecordSink& sink, std::uint64_t rows, std::size_t row_bytes) {
   WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink.open_topic("customers"));
   for (std::uint64_t i = 0; i < rows; ++i) {
     const std::string key = std::to_string(i);
-    const std::string value = region_of(key);
+    std::string value = region_of(key);
+    value.resize(std::max(value.size(), row_bytes), ' ');
     const RecordRef record{ByteView(key), ByteView(value), system_clock().now(), {}};
-    WEIR_TRY(sink.send(topic.handle, PartitionId(0), {&record, 1}));
+    WEIR_TRY(sink.send(topic.handle, partition_for_key(key, topic.partitions), {&record, 1}));
   }
   return sink.flush().status();
 }
@@ -56,7 +72,7 @@ Status send_orders(RecordSink& sink, std::uint64_t orders, std::uint64_t rows) {
   for (std::uint64_t i = 0; i < orders; ++i) {
     const std::string key = std::to_string(rng.below(rows));
     const RecordRef record{ByteView(key), ByteView(":1"), now, {}};
-    WEIR_TRY(sink.send(topic.handle, PartitionId(0), {&record, 1}));
+    WEIR_TRY(sink.send(topic.handle, partition_for_key(key, topic.partitions), {&record, 1}));
   }
   return sink.flush().status();
 }
@@ -84,18 +100,18 @@ Status verify_enriched(Backend& log, std::uint64_t orders) {
 // Runs `prepare` while the application is paused, and measures the processing of what it sends last.
 using Preparation = std::function<Status(App&, RecordSink&)>;
 
-Status measure_join(Run& run, Topology topology, std::int64_t hot_bytes, std::uint64_t results,
+Status measure_join(Run& run, Topology topology, const JoinSetup& setup, std::uint64_t results,
                     const Preparation& prepare) {
   const std::unique_ptr<Executor> executor = make_asio_executor(1);
   WEIR_TRY_ASSIGN(const auto log, open_log(run.folder()));
-  for (const char* topic : {"customers", "orders", "enriched"}) {
-    WEIR_TRY(make_topic(log->admin(), topic, "fsync"));
-  }
+  WEIR_TRY(make_topic(log->admin(), "customers", "fsync", setup.partitions));
+  WEIR_TRY(make_topic(log->admin(), "orders", "fsync", setup.partitions));
+  WEIR_TRY(make_topic(log->admin(), "enriched", "fsync"));
   AppOptions options;
   options.application_id = "bench";
   options.state_dir = log->state_directory();
   options.manual_stepping = true;  // the application must pause while the orders are produced
-  options.store_hot_max_bytes = hot_bytes;
+  options.memory_max_bytes = setup.memory_max_bytes;
   App app(std::move(topology), options, *log, {system_clock(), posix_file_system(), *executor});
   WEIR_TRY_ASSIGN(const auto sink, open_sink(*log));
   WEIR_TRY(app.start());
@@ -106,11 +122,10 @@ Status measure_join(Run& run, Topology topology, std::int64_t hot_bytes, std::ui
   return verify_enriched(*log, results);
 }
 
-Status enrich_orders(Run& run, std::uint64_t rows, bool joins,
-                     std::int64_t hot_bytes = AppOptions().store_hot_max_bytes) {
-  return measure_join(run, order_enrichment(joins), hot_bytes, run.items(),
+Status enrich_orders(Run& run, std::uint64_t rows, bool joins, const JoinSetup& setup = {}) {
+  return measure_join(run, order_enrichment(joins), setup, run.items(),
                       [&](App& app, RecordSink& sink) -> Status {
-                        WEIR_TRY(send_customers(sink, rows));
+                        WEIR_TRY(send_customers(sink, rows, setup.row_bytes));
                         WEIR_TRY(step_until_drained(app));
                         return send_orders(sink, run.items(), rows);
                       });
@@ -133,7 +148,7 @@ Status send_pairs(RecordSink& sink, std::uint64_t pairs) {
 }
 
 template <class Bounds>
-Status pair_streams(Run& run, const Bounds& bounds, std::int64_t hot_bytes) {
+Status pair_streams(Run& run, const Bounds& bounds, std::int64_t budget) {
   StreamBuilder builder;
   builder.from(JoinTopic{"customers"})
       .join(builder.from(JoinTopic{"orders"}), bounds,
@@ -141,21 +156,20 @@ Status pair_streams(Run& run, const Bounds& bounds, std::int64_t hot_bytes) {
             {.name = "pairs"})
       .to(JoinTopic{"enriched"});
   const std::uint64_t pairs = run.items() / 2;
-  return measure_join(run, std::move(builder).build(), hot_bytes, pairs,
+  return measure_join(run, std::move(builder).build(), {.memory_max_bytes = budget}, pairs,
                       [&](App& /*app*/, RecordSink& sink) { return send_pairs(sink, pairs); });
 }
 
-void add_cold_case(std::vector<Case>& cases, const char* name,
-                   const std::function<Status(Run&, std::int64_t hot_bytes)>& join) {
+void add_cold_case(std::vector<Case>& cases, const char* name, std::int64_t budget,
+                   const std::function<Status(Run&, std::int64_t budget)>& join) {
   Case& one = cases.emplace_back();
   one.name = name;
   one.unit = "record";
   one.items = 1'000'000;
   one.counted = 200'000;
   one.rounds = 1;
-  one.contenders = {
-      {"weir", [join](Run& run) { return join(run, kSmallHotBytes); }},
-      {"in_memory", [join](Run& run) { return join(run, AppOptions().store_hot_max_bytes); }}};
+  one.contenders = {{"weir", [join, budget](Run& run) { return join(run, budget); }},
+                    {"in_memory", [join](Run& run) { return join(run, 0); }}};
 }
 
 }  // namespace
@@ -173,15 +187,18 @@ std::vector<Case> join_cases() {
     one.contenders = {{"weir", [rows](Run& run) { return enrich_orders(run, rows, true); }},
                       {"no_lookup", [rows](Run& run) { return enrich_orders(run, rows, false); }}};
   }
-  add_cold_case(cases, "stream-table.cold", [](Run& run, std::int64_t hot_bytes) {
-    return enrich_orders(run, 1'000'000, true, hot_bytes);
+  add_cold_case(cases, "stream-table.cold", kColdTableBudget, [](Run& run, std::int64_t budget) {
+    // A short run has a smaller table, and a budget to match.
+    const std::uint64_t rows = std::min(kColdRows, 2 * run.items());
+    const auto divisor = static_cast<std::int64_t>(std::min<std::uint64_t>(kColdRows / rows, 16));
+    return enrich_orders(run, rows, true, {budget / divisor, kColdPartitions, kColdRowBytes});
   });
-  add_cold_case(cases, "stream-stream.cold", [](Run& run, std::int64_t hot_bytes) {
+  add_cold_case(cases, "stream-stream.cold", kColdPairsBudget, [](Run& run, std::int64_t budget) {
     const std::chrono::hours hour(1);
-    return pair_streams(run, JoinWindows(hour, hour, Grace{hour}), hot_bytes);
+    return pair_streams(run, JoinWindows(hour, hour, Grace{hour}), budget);
   });
-  add_cold_case(cases, "forever.cold", [](Run& run, std::int64_t hot_bytes) {
-    return pair_streams(run, kJoinForever, hot_bytes);
+  add_cold_case(cases, "forever.cold", kColdPairsBudget, [](Run& run, std::int64_t budget) {
+    return pair_streams(run, kJoinForever, budget);
   });
   return cases;
 }

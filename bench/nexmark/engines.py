@@ -51,6 +51,17 @@ def peak_mebibytes(pid: int) -> float:
     return int(found[1]) / 1024 if found else 0
 
 
+def measure(command: list[str]) -> Usage:
+    start, peak = time.monotonic(), 0.0
+    pid = os.posix_spawn(command[0], command, os.environ)
+    while not (ended := os.wait4(pid, os.WNOHANG))[0]:
+        peak = max(peak, peak_mebibytes(pid))
+        time.sleep(0.005)
+    if code := os.waitstatus_to_exitcode(ended[1]):
+        sys.exit(f"{' '.join(command)} exited with code {code}")
+    return Usage(ended[2].ru_utime + ended[2].ru_stime, time.monotonic() - start, peak)
+
+
 def copy_durably(source: str, target: str) -> None:
     """Keeps the write-back of the copy out of the measured run."""
     shutil.copyfile(source, target)
@@ -74,14 +85,7 @@ class Weir:
         shutil.copytree(events / "data", self._data, copy_function=copy_durably)
         command = [str(self._programs / "nexmark"), query, "--data", str(self._data), "--until-end",
                    "--output", "result", "--threads", str(threads), "--config", *self._config]
-        start, peak = time.monotonic(), 0.0
-        pid = os.posix_spawn(command[0], command, os.environ)
-        while not (ended := os.wait4(pid, os.WNOHANG))[0]:
-            peak = max(peak, peak_mebibytes(pid))
-            time.sleep(0.005)
-        if code := os.waitstatus_to_exitcode(ended[1]):
-            sys.exit(f"nexmark: Weir's {query} exited with code {code}")
-        return Usage(ended[2].ru_utime + ended[2].ru_stime, time.monotonic() - start, peak)
+        return measure(command)
 
     def output(self) -> Iterator[bytes]:
         command = [str(self._programs / "weir"), "--data", str(self._data), "consume", "result"]

@@ -182,3 +182,15 @@ FROM bid;
 -- counts
 SELECT auction, COUNT(*) AS bids, millis(window_start) AS window_start
 FROM TUMBLE(TABLE timed_bid, DESCRIPTOR(ts), INTERVAL '10' SECOND) GROUP BY auction, window_start, window_end;
+
+-- count
+CREATE TEMPORARY TABLE visits (id STRING)
+WITH ('connector' = 'filesystem', 'format' = 'json', 'path' = '${input}/visits.jsonl');
+SELECT id, COUNT(*) AS visits FROM visits GROUP BY id;
+
+-- join
+CREATE TEMPORARY TABLE customers (id STRING, text STRING, PRIMARY KEY (id) NOT ENFORCED)
+WITH ('connector' = 'filesystem', 'format' = 'json', 'path' = '${input}/customers.jsonl');
+CREATE TEMPORARY TABLE orders (id STRING, text STRING)
+WITH ('connector' = 'filesystem', 'format' = 'json', 'path' = '${input}/orders.jsonl');
+SELECT o.id, SUBSTRING(c.text, 1, 8) || o.text AS text FROM orders o JOIN customers c ON o.id = c.id;

@@ -37,5 +37,8 @@
     <dependency>
       <groupId>org.apache.flink</groupId><artifactId>flink-connector-files</artifactId><version>${flink}</version>
     </dependency>
+    <dependency>
+      <groupId>org.apache.flink</groupId><artifactId>flink-statebackend-rocksdb</artifactId><version>${flink}</version>
+    </dependency>
   </dependencies>
 </project>

@@ -151,6 +151,9 @@ Status SpillFile::make_room(std::size_t bytes) {
 Status SpillFile::flush() {
   WEIR_TRY(buffer_.empty() ? Status() : file_->write_at(head_ - buffer_.size(), buffer_));
   buffer_.clear();
+  if (buffer_.capacity() > 2 * buffer_max_) {
+    buffer_.shrink_to_fit();
+  }
   return {};
 }
 

@@ -26,6 +26,8 @@ class SpillFile {
   void set_bytes_max(std::size_t bytes);
   // The memory in use.
   std::size_t bytes() const { return index_.bytes() + buffer_.size() + read_.size(); }
+  // Whether further rows would be dropped or displace others.
+  bool is_full() const { return !is_disk_usable_ || index_.is_full(); }
 
   // `hash` is KeyValueStore::hash() of the key.
   void prefetch(std::uint64_t hash) const { index_.prefetch(tag_of(hash)); }

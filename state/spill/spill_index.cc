@@ -17,6 +17,15 @@ void SpillIndex::set_bytes_max(std::size_t bytes) {
   }
 }
 
+bool SpillIndex::is_full() const {
+  return size_ >= bucket_count_ * kSpillRowsPerBucket && !can_grow();
+}
+
+// The limit varies a little all the time, which is no reason to move every slot.
+bool SpillIndex::can_grow() const {
+  return bucket_count_max_ > bucket_count_ + (bucket_count_ / 8);
+}
+
 std::array<SpillIndex::Bucket*, 2> SpillIndex::buckets_of(std::uint32_t tag) const {
   const auto at = [&](std::uint32_t bits) { return &buckets_[(bits * bucket_count_) >> 32U]; };
   return {at(tag), at(tag * 0x9E3779B1U)};
@@ -55,9 +64,7 @@ void SpillIndex::put(std::uint32_t tag, Place place) {
     slot->place = place;
     return;
   }
-  // The limit varies a little all the time, which is no reason to move every slot.
-  if (size_ >= bucket_count_ * kSpillRowsPerBucket &&
-      bucket_count_max_ > bucket_count_ + (bucket_count_ / 8)) {
+  if (size_ >= bucket_count_ * kSpillRowsPerBucket && can_grow()) {
     resize(std::min(bucket_count_max_, bucket_count_ + (bucket_count_ / 3) + 16));
   }
   insert({tag, place});

@@ -22,6 +22,8 @@ class SpillIndex {
   void set_bytes_max(std::size_t bytes);
   std::size_t bytes() const { return bucket_count_ * sizeof(Bucket); }
   std::size_t size() const { return size_; }
+  // Whether further tags are likely to displace others.
+  bool is_full() const;
 
   void prefetch(std::uint32_t tag) const;
   Place find(std::uint32_t tag) const;
@@ -42,6 +44,7 @@ class SpillIndex {
   // A tag is in one of two buckets, which lets the table fill almost completely.
   std::array<Bucket*, 2> buckets_of(std::uint32_t tag) const;
   Slot* slot_of(std::uint32_t tag) const;
+  bool can_grow() const;
   void insert(Slot slot);
   void resize(std::size_t bucket_count);
 

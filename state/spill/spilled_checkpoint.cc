@@ -19,6 +19,13 @@ void SpilledCheckpoint::copy(ByteView key, NullableBytes value) {
   }
 }
 
+bool SpilledCheckpoint::preload(ByteView key, ByteView value) {
+  has_preloaded_ = true;
+  copy(key, value);
+  const MutexLock lock(mutex_);
+  return !spill_.is_full();
+}
+
 void SpilledCheckpoint::forget() {
   const MutexLock lock(mutex_);
   spill_.clear();

@@ -24,6 +24,9 @@ class SpilledCheckpoint final : public CheckpointStore {
   // The first call starts the copying.
   void set_bytes_max(std::size_t bytes);
   bool is_active() const { return is_active_.load(std::memory_order_relaxed); }
+  // Copies a row that a scan has just read. Returns whether there is room for more.
+  bool preload(ByteView key, ByteView value);
+  bool has_preloaded() const { return has_preloaded_; }
   // The memory in use.
   std::size_t bytes() const { return bytes_.load(std::memory_order_relaxed); }
 
@@ -53,6 +56,7 @@ class SpilledCheckpoint final : public CheckpointStore {
   CheckpointStore& rows_;
   std::atomic<bool> is_active_{false};
   std::atomic<std::size_t> bytes_{0};
+  bool has_preloaded_ = false;  // confined to the store's thread
   Mutex mutex_;  // held during the file's I/O, because a write may overwrite what a read looks for
   SpillFile spill_ WEIR_GUARDED_BY(mutex_);
 };

@@ -67,7 +67,7 @@ void KeyValueStore::renew_lease() {
 // Starts copying rows to the spill file, whose index holds more rows for its memory than the table.
 void KeyValueStore::limit_spill() {
   if (spilled_checkpoints_ != nullptr) {
-    spilled_checkpoints_->set_bytes_max(memory_limit() / 2);
+    spilled_checkpoints_->set_bytes_max(memory_limit() / 3 * 2);
     spill_bytes_ = spilled_checkpoints_->bytes();
   }
 }
@@ -139,7 +139,6 @@ void KeyValueStore::evict(std::size_t eighths) {
     ++evicted;
   }
   if (evicted > 0) {
-    warm_from_.reset();
     metrics_.evictions.add(evicted);
     ++checkpoint_version_;
     index_->purge();

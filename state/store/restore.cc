@@ -1,3 +1,4 @@
+#include "state/spill/spilled_checkpoint.h"
 #include "state/store/checkpoint_job.h"
 #include "state/store/cold_rows.h"
 #include "state/store/ordered_index.h"
@@ -24,6 +25,7 @@ namespace {
 
 constexpr std::size_t kPrefetchAhead = 16;
 constexpr std::size_t kRewriteBatch = 256;
+constexpr std::size_t kPreloadedRowsPerCheck = 1024;
 
 }  // namespace
 
@@ -47,11 +49,14 @@ Status KeyValueStore::warm() {
 }
 
 // The checkpoint has the committed value of every key that is not resident. Each slice opens a new
-// scan, because rows that were read ahead would be stale after the next commit.
+// scan, because rows that were read ahead would be stale after the next commit. The rows
+// that do not fit go to the spill file.
 Status KeyValueStore::warm_some(std::size_t keys_max) {
   if (!is_warming()) {
     return {};
   }
+  SpilledCheckpoint* const spill = spilled_checkpoints_.get();
+  bool fits = metrics_.evictions.value() == 0 && (spill == nullptr || !spill->has_preloaded());
   const auto has_room = [&] {
     if (resident_bytes() > renew_at_ || is_above(7)) {
       renew_lease();
@@ -60,27 +65,40 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
   };
   WEIR_TRY_ASSIGN(const std::unique_ptr<CheckpointIterator> rows,
                   checkpoints_->scan(*warm_from_, std::nullopt));
-  for (; rows->valid() && keys_max > 0 && has_room(); rows->next(), --keys_max) {
+  std::optional<std::string> resume_at;
+  for (std::size_t count = 0; rows->valid(); rows->next(), ++count) {
+    if (count == keys_max) {
+      resume_at = rows->key();
+      break;
+    }
+    if (fits && !has_room()) {
+      WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
+                bytes_used(), memory_limit());
+      fits = false;
+      limit_spill();
+    }
+    if (!fits && count % kPreloadedRowsPerCheck == 0 && !has_room()) {
+      evict(6);  // the spill file's index grows
+    }
     const std::uint64_t key_hash = hash(rows->key());
-    if (lookup(rows->key(), key_hash) == nullptr) {
+    if (lookup(rows->key(), key_hash) != nullptr) {
+      continue;
+    }
+    if (fits) {
       WEIR_TRY_ASSIGN(Entry * entry, insert_stored(rows->key(), key_hash, rows->value()));
       --entry->touched;  // the open scope does not use it
       --uses_;
+    } else if (spill == nullptr || !spill->preload(rows->key(), rows->value())) {
+      break;
     }
   }
   WEIR_TRY(rows->status());
+  warm_from_ = std::move(resume_at);
   publish_metrics();
-  warm_from_.reset();
-  if (!rows->valid()) {
+  if (fits && !rows->valid()) {
     const internal::FairMutex::Lock latch(latch_);
     complete_ = true;
     cold_->clear();
-  } else if (keys_max == 0) {
-    warm_from_ = rows->key();
-  } else {
-    WEIR_INFO("store does not fit in memory store={} bytes={} bound={}", options_.name,
-              bytes_used(), memory_limit());
-    limit_spill();
   }
   return {};
 }

@@ -2,6 +2,7 @@
 
 #include "tests/state/store/changelog_sink.h"
 
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/testing/manual_clock.h>
 #include <weir/runtime/testing/manual_executor.h>
 #include <weir/runtime/testing/memory_file_system.h>
@@ -20,6 +21,7 @@ struct StoreCase {
   std::size_t hot_bytes_max = 1U << 30U;
   bool rocksdb = false;
   StoreSchema schema = {};
+  std::int64_t memory_max_bytes = 0;
 };
 
 // One store with all that it stands on; can crash and come back.
@@ -95,6 +97,7 @@ class StoreWorld {
   }
 
   StoreCase case_;
+  MemoryBudget::Limit memory_limit{case_.memory_max_bytes};
   weir::testing::ManualClock clock;
   weir::testing::ManualExecutor executor{clock};
   weir::testing::MemoryFileSystem files;

@@ -195,7 +195,8 @@ void run_timed_model(StoreKind kind, bool is_aligned = false) {
        {StoreCase{.name = "hot"}, StoreCase{.name = "spilling", .hot_bytes_max = 2048},
         StoreCase{.name = "rocksdb", .hot_bytes_max = 8192, .rocksdb = true},
         StoreCase{.name = "direct", .mode = StoreMode::kDirect},
-        StoreCase{.name = "memory", .mode = StoreMode::kMemory}}) {
+        StoreCase{.name = "memory", .mode = StoreMode::kMemory},
+        StoreCase{.name = "budget", .memory_max_bytes = 8192}}) {
     store_case.schema = {.kind = kind,
                          .retention_ms = TimedModel::kRetention,
                          .is_aligned = is_aligned,
