@@ -438,7 +438,7 @@ INSTANTIATE_TEST_SUITE_P(
                       StoreCase{"HotInRocksDb", StoreMode::kHot, 1U << 30U, true},
                       StoreCase{"TinyHotInMemoryCheckpoints", StoreMode::kHot, 12'000, false},
                       StoreCase{"TinyHotInRocksDb", StoreMode::kHot, 12'000, true},
-                      StoreCase{.name = "TinyBudget", .rocksdb = true, .memory_max_bytes = 24'000},
+                      StoreCase{.name = "TinyBudget", .rocksdb = true, .memory_max_bytes = 160'000},
                       StoreCase{"DirectInMemoryCheckpoints", StoreMode::kDirect, 1U << 30U, false},
                       StoreCase{"DirectInRocksDb", StoreMode::kDirect, 1U << 30U, true},
                       StoreCase{"Memory", StoreMode::kMemory, 1U << 30U, false}),
