@@ -19,8 +19,7 @@ void ExpiryQueue::written(ByteView key, Timestamp timestamp) {
   }
   order_.emplace_hint(order_.end(), timestamp, queued_.emplace(key, timestamp).first->first);
   bytes_ += key.size() + kQueuedKeyOverhead;
-  memory_.resized(bytes_);
-  while (memory_.is_exceeded_by(bytes_) && order_.size() > 1) {
+  while (!share_.allows(bytes_) && order_.size() > 1) {
     complete_before_ = order_.rbegin()->first;
     remove(*order_.rbegin());
   }
@@ -29,7 +28,6 @@ void ExpiryQueue::written(ByteView key, Timestamp timestamp) {
 std::string ExpiryQueue::remove(Item item) {
   order_.erase(item);
   bytes_ -= item.second.size() + kQueuedKeyOverhead;
-  memory_.resized(bytes_);
   return std::move(queued_.extract(queued_.find(item.second)).key());
 }
 

@@ -1,7 +1,6 @@
 #pragma once
 
-#include "operators/task/queue_memory.h"
-
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/state/key_value_store.h>
 
 #include <cstddef>
@@ -18,15 +17,15 @@ namespace weir::internal {
 // the first pop() scans the store.
 //
 // Threading: confined to the store's thread.
-// Bounds:    only the oldest keys are queued, within QueueMemory. The store is scanned again when
-//            the others are due.
+// Bounds:    only the oldest keys are queued, up to `bytes_max` or its part of the memory budget.
+//            The store is scanned again when the others are due.
 class ExpiryQueue {
  public:
   using Entry = state::KeyValueStore::Entry;
   static constexpr std::size_t kBytesMax = 128U << 20U;
 
   explicit ExpiryQueue(state::KeyValueStore& store, std::size_t bytes_max = kBytesMax)
-      : store_(store), memory_(bytes_max) {}
+      : store_(store), share_(bytes_max) {}
 
   // Call for each write of a value.
   void written(ByteView key, Timestamp timestamp);
@@ -48,7 +47,7 @@ class ExpiryQueue {
   Result<std::optional<Timestamp>> timestamp_of(ByteView key);
 
   state::KeyValueStore& store_;
-  QueueMemory memory_;
+  BufferShare share_;
   std::size_t bytes_ = 0;
   // A row may have been updated to a later time than the one at which it is queued.
   std::unordered_map<std::string, Timestamp, KeyHash, std::equal_to<>> queued_;

@@ -8,6 +8,13 @@
 
 namespace weir::internal {
 
+namespace {
+
+// An estimate for the entries of one key in all tables, with an aggregate of a dozen numbers.
+constexpr std::size_t kPartialBytes = 256;
+
+}  // namespace
+
 struct CombinerCore::Partial {
   Timestamp timestamp = kNoTimestamp;
   bool is_full = false;
@@ -45,10 +52,9 @@ void CombinerCore::added(ByteView key, std::size_t number, FoldSpace space, cons
   Partial& partial = partials_[number];
   partial.timestamp = std::max(partial.timestamp, flow.record.timestamp);
   partial.is_full = space == FoldSpace::kPartialFull;
-  constexpr std::size_t kBytesPerPartial = 128;  // with its aggregate and unused capacity
-  const bool fits = memory_.allows((keys_.size() * kBytesPerPartial) + keys_.key_bytes());
   if (++records_ >= kRecordsMax || keys_.size() >= kKeysMax || keys_.key_bytes() >= kKeyBytesMax ||
-      space == FoldSpace::kAllFull || !fits) {
+      space == FoldSpace::kAllFull ||
+      !share_.allows((keys_.size() * kPartialBytes) + keys_.key_bytes())) {
     flush_buffered(flow.record.stream_time, true);
   }
 }

@@ -85,7 +85,8 @@ void SinkBuffer::add(const SinkMark& mark, Timestamp timestamp, HeadersView head
                       .partition = partition,
                       .key_is_null = mark.key_is_null,
                       .value_is_null = mark.value_is_null});
-  if (++counts_[partition] >= records_max_ || bytes_.size() >= kBytesMax || alone) {
+  if (++counts_[partition] >= records_max_ || bytes_.size() >= kBytesMax || alone ||
+      !share_.allows(bytes_.size() + (entries_.size() * (sizeof(Entry) + sizeof(RecordRef))))) {
     writer_ = mark.writer == nullptr ? std::string_view() : mark.writer->name;
     flush(entries_.size() == 1 ? &flow : nullptr);
   }

@@ -37,7 +37,7 @@ Status TimerQueue::set(ByteView key, Timestamp time, Timestamp written_at) {
   WEIR_TRY(rows_.put(entry, ByteView(""), std::max<Timestamp>(written_at, 0)));
   if (Timer timer{time, std::string(key)}; timer < unloaded_) {
     push(std::move(timer));
-    if (memory_.is_exceeded_by(bytes_) && heap_.size() > 1) {
+    if (!share_.allows(bytes_) && heap_.size() > 1) {
       drop_later_half();
     }
   }
@@ -67,7 +67,6 @@ Status TimerQueue::cancel_all(ByteView key) {
 
 void TimerQueue::push(Timer timer) {
   bytes_ += queued_bytes(timer);
-  memory_.resized(bytes_);
   heap_.push_back(std::move(timer));
   std::ranges::push_heap(heap_, std::greater<>());
 }
@@ -82,7 +81,6 @@ void TimerQueue::drop_later_half() {
   for (const Timer& timer : heap_) {
     bytes_ += queued_bytes(timer);
   }
-  memory_.resized(bytes_);
 }
 
 Status TimerQueue::refill() {
@@ -91,7 +89,7 @@ Status TimerQueue::refill() {
   for (; rows->valid(); rows->next()) {
     const state::TimedRow row = state::parse_row_key(state::StoreKind::kWindow, rows->key());
     Timer timer{row.time, std::string(row.key)};
-    if (memory_.is_exceeded_by(2 * bytes_)) {
+    if (!share_.allows(2 * bytes_)) {
       unloaded_ = std::move(timer);
       return {};
     }
@@ -112,7 +110,6 @@ Result<std::optional<TimerQueue::Timer>> TimerQueue::pop(Timestamp limit) {
     Timer timer = std::move(heap_.back());
     heap_.pop_back();
     bytes_ -= queued_bytes(timer);
-    memory_.resized(bytes_);
     WEIR_TRY_ASSIGN(const bool was_set, cancel(timer.key, timer.time));
     if (was_set) {
       return std::optional(std::move(timer));

@@ -1,7 +1,6 @@
 #pragma once
 
-#include "operators/task/queue_memory.h"
-
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/state/timed_store.h>
 
 #include <compare>
@@ -17,7 +16,8 @@ namespace weir::internal {
 // store is the only durable state; a heap holds copies of the earliest timers.
 //
 // Threading: confined to the store's thread. Nothing else may write to the store.
-// Bounds:    beyond QueueMemory, the heap drops its later half, which a scan reloads when it is due.
+// Bounds:    at `bytes_max` or its part of the memory budget, the heap drops its later half, which
+//            a scan reloads when it is due.
 class TimerQueue {
  public:
   static constexpr std::size_t kBytesMax = 16U << 20U;
@@ -29,7 +29,7 @@ class TimerQueue {
   };
 
   explicit TimerQueue(state::KeyValueStore& store, std::size_t bytes_max = kBytesMax)
-      : rows_(store), memory_(bytes_max) {}
+      : rows_(store), share_(bytes_max) {}
 
   // Call once, after the store is restored.
   Status load() { return refill(); }
@@ -53,7 +53,7 @@ class TimerQueue {
   Status refill();
 
   state::WindowByteStore rows_;
-  QueueMemory memory_;
+  BufferShare share_;
   std::size_t bytes_ = 0;
   std::vector<Timer> heap_;  // includes cancelled timers; none is above unloaded_
   Timer unloaded_;           // every timer below it is in the heap

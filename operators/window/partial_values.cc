@@ -49,7 +49,7 @@ FoldSpace PartialValues::add(ByteView values, std::size_t number, std::string& p
     }
   }
   constexpr std::size_t kIndexBytesPerValue = 64;
-  if (!memory_.allows((2 * bytes_) + (offsets_.size() * kIndexBytesPerValue)) ||
+  if (!share_.allows((2 * bytes_) + (offsets_.size() * kIndexBytesPerValue)) ||
       bytes_ >= kBytesMax) {
     return FoldSpace::kAllFull;
   }

@@ -7,11 +7,12 @@ namespace weir::internal {
 // The better records came first and share this one's slice. They are therefore in every window that
 // it would be in, and have closed every window that it would close.
 bool TopFilter::admits(const TopInput& input, Timestamp timestamp) {
+  constexpr std::size_t kListBytes = 80;  // with its entries in keys_
   const TimeSlice& slice = slices_.of(timestamp);
   if (slice.from == slice.to) {
     return true;
   }
-  if (bytes_ + keys_.key_bytes() >= kBytesMax) {
+  if (!share_.allows(bytes_ + keys_.key_bytes() + (lists_.size() * kListBytes))) {
     keys_.clear();
     lists_.clear();
     bytes_ = 0;

@@ -114,7 +114,9 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
   lease.activity_ += static_cast<double>(new_uses);
   uses_since_plan_ += new_uses;
 
-  const std::size_t available = std::max(share / 8, share - std::min(share, pinned_bytes_));
+  // Operators charge their buffers to the same use.
+  const std::size_t fixed = budget_.used(MemoryUse::kStores) - yielding_bytes_;
+  const std::size_t available = std::max(share / 8, share - std::min(share, fixed));
   const std::size_t step = std::max(kLeaseStepMin, available / (16 * (yielding_.size() + 1)));
   if (!lease.yields_) {
     if (pinned_bytes_ > budget_.max_bytes() && !std::exchange(has_warned_, true)) {

@@ -14,7 +14,7 @@ namespace weir::internal {
 // Keeps each value once in the values of a PartialRow.
 //
 // Bounds: a partial row is full at kPartialBytesMax, and all of them together at kBytesMax or
-// when CombinerMemory refuses more.
+//         at their part of the memory budget.
 class PartialValues {
  public:
   static constexpr std::size_t kPartialBytesMax = 128U << 10U;
@@ -35,7 +35,7 @@ class PartialValues {
   KeyNumbers values_;                   // of larger rows, tagged with the number of their row
   std::vector<std::uint32_t> offsets_;  // of their bits in it
   std::size_t bytes_ = 0;               // of all values and their bits
-  CombinerMemory memory_;
+  BufferShare share_{SIZE_MAX};
 };
 
 // The Fold (pre_aggregation.h) of Columns.

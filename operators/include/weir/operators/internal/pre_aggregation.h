@@ -1,6 +1,6 @@
 #pragma once
 
-#include <weir/operators/internal/combiner_memory.h>
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/operators/internal/key_numbers.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
@@ -49,8 +49,8 @@ bool folds_nulls([[maybe_unused]] const Fold& fold) {
 // (docs/adr/0025-window-pre-aggregation.md).
 //
 // Threading: confined to the task.
-// Bounds:    flushed at each commit, and at kKeysMax keys, kKeyBytesMax or kRecordsMax records, or
-//            when CombinerMemory refuses more.
+// Bounds:    flushed at each commit, and at kKeysMax keys, kKeyBytesMax or kRecordsMax records, and
+//            at its part of the memory budget.
 class CombinerCore : public Node {
  public:
   static constexpr std::size_t kKeysMax = 1U << 17U;
@@ -84,7 +84,7 @@ class CombinerCore : public Node {
   Headers marker_;
   KeyNumbers keys_;
   std::vector<Partial> partials_;
-  CombinerMemory memory_;
+  BufferShare share_{SIZE_MAX};
   Timestamp time_ = kNoTimestamp;  // the highest that was received
   std::size_t records_ = 0;
   std::uint64_t written_ = 0;

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/operators/internal/flow.h>
 #include <weir/runtime/backend.h>
 #include <weir/runtime/record.h>
@@ -33,7 +34,8 @@ struct SinkMark {
 // Partition: masked murmur2 of the key's bytes (Kafka's default); records without a key stay on one
 //            partition from flush to flush and then move on.
 // Order:     records of one partition keep the order of add(), whichever node added them.
-// Bounds:    flushed when a partition has `records_max` records or the arena `kBytesMax` bytes.
+// Bounds:    flushed when a partition has `records_max` records, the arena has `kBytesMax` bytes,
+//            or it has reached its part of the memory budget.
 // Errors:    a record that the log refuses for what it is follows the production policy if it was
 //            sent alone, as those of `kAloneBytes` and more are under kContinue or with dead
 //            letters; else the task fails, as it does when a dead letter is refused.
@@ -110,6 +112,7 @@ class SinkBuffer {
   std::size_t records_max_;
   std::string bytes_;
   std::vector<Entry> entries_;
+  BufferShare share_{SIZE_MAX};
   std::vector<std::uint32_t> counts_;  // by partition
   std::vector<RecordRef> refs_;
   std::vector<std::uint32_t> starts_;

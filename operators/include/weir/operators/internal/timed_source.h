@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/operators/internal/source_node.h>
 
 #include <algorithm>
@@ -29,8 +30,8 @@ concept TimeFunction =
 
 // The values that were decoded for their timestamps, until their records are processed.
 //
-// Bounds: kValuesMax, and fewer for large values, because a slot keeps its memory. The value of a
-//         further record is decoded again.
+// Bounds: kValuesMax, and fewer for large values or a small memory budget, because a slot keeps its
+//         memory. The value of a further record is decoded again.
 template <class V>
 class DecodedValues {
  public:
@@ -39,8 +40,8 @@ class DecodedValues {
     if (head_ == tail_) {
       head_ = tail_ = 0;
     }
-    if ((tail_ - head_) * encoded_bytes > kBytesMax || (tail_ == slots_.size() && !make_room()))
-        [[unlikely]] {
+    if (!share_.allows((tail_ - head_) * (encoded_bytes + sizeof(Slot))) ||
+        (tail_ == slots_.size() && !make_room())) [[unlikely]] {
       return nullptr;
     }
     return &slots_[tail_]->value;
@@ -91,6 +92,7 @@ class DecodedValues {
   std::vector<std::unique_ptr<Slot>> slots_;
   std::size_t head_ = 0;
   std::size_t tail_ = 0;
+  BufferShare share_{kBytesMax};
 };
 
 template <class K, class V>

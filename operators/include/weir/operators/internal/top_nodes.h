@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/operators/internal/buffer_share.h>
 #include <weir/operators/internal/key_numbers.h>
 #include <weir/operators/internal/top_input.h>
 #include <weir/operators/internal/window_plan.h>
@@ -48,7 +49,7 @@ class TopList : public Node, private StoreCache::Emission {
 // Recognizes records that cannot reach the top, because this task has forwarded enough better ones
 // of the same key and time slice.
 //
-// Bounds: it forgets everything at kKeysMax keys or kBytesMax bytes.
+// Bounds: it forgets everything at kKeysMax keys, kBytesMax bytes or its part of the memory budget.
 class TopFilter {
  public:
   static constexpr std::size_t kKeysMax = 1U << 14U;
@@ -63,6 +64,7 @@ class TopFilter {
   std::vector<std::string> lists_;  // by number; those beyond keys_.size() are spare
   std::string scratch_;
   std::size_t bytes_ = 0;
+  BufferShare share_{kBytesMax};
 };
 
 template <class Key, class Value, class ResultKey>
