@@ -190,11 +190,13 @@ Topology pipeline(bool counts, const std::string& output) {
 Status run_tool(const std::vector<std::string>& words) {
   WEIR_TRY_ASSIGN(const auto log, log::EmbeddedLog::open(words[2], {}));
   if (words[1].starts_with("digest-")) {
-    return digest(*log, words[3], words[1] == "digest-table");
+    WEIR_TRY(digest(*log, words[3], words[1] == "digest-table"));
+  } else {
+    WEIR_TRY(generate(*log, words[1] == "generate-count",
+                      {std::stoull(words[3]), std::stoull(words[4]), std::stoull(words[5]),
+                       words.size() > 6 ? words[6] : ""}));
   }
-  return generate(*log, words[1] == "generate-count",
-                  {std::stoull(words[3]), std::stoull(words[4]), std::stoull(words[5]),
-                   words.size() > 6 ? words[6] : ""});
+  return log->close();
 }
 
 int run(int argc, char** argv) {
