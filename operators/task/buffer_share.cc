@@ -25,12 +25,15 @@ BufferShare::~BufferShare() {
   buffer_count().fetch_sub(1, std::memory_order_relaxed);
 }
 
+void BufferShare::reserve(std::size_t bytes) {
+  granted_ = std::max(granted_, std::min(bytes, bytes_max_));
+  charge_->set(granted_);
+}
+
 bool BufferShare::grow(std::size_t bytes) {
   const std::size_t share =
       MemoryBudget::process().max_bytes() / 8 / buffer_count().load(std::memory_order_relaxed);
-  const std::size_t limit = std::min(bytes_max_, std::max(share, kBufferBytesMin));
-  granted_ = std::max(granted_, std::min(limit, bytes + (bytes / 4)));
-  charge_->set(granted_);
+  reserve(std::min(std::max(share, kBufferBytesMin), bytes + (bytes / 4)));
   return bytes <= granted_;
 }
 

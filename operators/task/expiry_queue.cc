@@ -4,6 +4,8 @@ namespace weir::internal {
 namespace {
 
 constexpr std::size_t kQueuedKeyOverhead = 128;
+// Under a small budget, a smaller queue would make the cost of the scans quadratic.
+constexpr std::size_t kScannedRowsPerKeyMax = 64;
 
 }  // namespace
 
@@ -38,9 +40,12 @@ Timestamp ExpiryQueue::oldest() const {
 Status ExpiryQueue::scan() {
   WEIR_TRY_ASSIGN(const auto rows, store_.scan({}, std::nullopt));
   complete_before_ = INT64_MAX;
+  std::size_t all_bytes = 0;
   for (; rows->valid(); rows->next()) {
+    all_bytes += rows->key().size() + kQueuedKeyOverhead;
     written(rows->key(), rows->timestamp());
   }
+  share_.reserve(all_bytes / kScannedRowsPerKeyMax);
   return rows->status();
 }
 

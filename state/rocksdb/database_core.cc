@@ -60,11 +60,12 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   options.info_log = std::make_shared<QuietLogger>();
   // Its default depends on NDEBUG in the file that includes RocksDB's headers.
   options.info_log_level = rocksdb::InfoLogLevel::ERROR_LEVEL;
-  options.max_background_jobs = 2;
+  options.max_background_jobs = 3;  // one flush and two compactions
   // A reader beside a running owner opens all files at once: they may be removed later.
   options.max_open_files = settings.read_only ? -1 : open_tables_max();
   options.max_file_opening_threads = 2;
   options.write_buffer_size = 8U << 20U;
+  options.arena_block_size = 64U << 10U;  // each written column family takes at least one
   options.write_buffer_manager = std::make_shared<rocksdb::WriteBufferManager>(
       std::clamp<std::size_t>(cache.cache()->GetCapacity() / 2, 4U << 20U, 32U << 20U),
       cache.cache());
@@ -72,6 +73,9 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   // rewrites a row about half as often as leveled compaction does.
   options.compaction_style = rocksdb::kCompactionStyleUniversal;
   options.level0_file_num_compaction_trigger = 6;
+  // Runs accumulate during a long compaction, and a stop would affect every store.
+  options.level0_slowdown_writes_trigger = 100;
+  options.level0_stop_writes_trigger = 200;
   options.compaction_options_universal.size_ratio = 20;
   options.compaction_readahead_size = 128U << 10U;
   options.max_manifest_file_size = 4U << 20U;

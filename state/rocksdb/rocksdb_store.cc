@@ -6,6 +6,7 @@
 
 #include <fmt/core.h>
 #include <rocksdb/db.h>
+#include <rocksdb/snapshot.h>
 #include <rocksdb/sst_file_writer.h>
 #include <rocksdb/write_batch.h>
 
@@ -230,6 +231,9 @@ Status RocksDbStore::ingest_file(DatabaseCore& core, const std::function<bool(St
     rocksdb::IngestExternalFileOptions options;
     options.move_files = true;  // FileSystemAdapter::LinkFile() renames
     options.write_global_seqno = false;
+    // Forces a new sequence number. Otherwise RocksDB 7.8 may give the file that of older rows, if
+    // the database still has the shape of leveled compaction (facebook/rocksdb#12257).
+    const rocksdb::ManagedSnapshot snapshot(&core.db());
     built = to_status(core.db().IngestExternalFile(core.family(name_)->get(), {path}, options),
                       doing("ingest into"));
   }

@@ -45,6 +45,9 @@ SpilledRow spilled_header(ByteView bytes) {
 void SpillFile::set_bytes_max(std::size_t bytes) {
   buffer_max_ = std::min(kSpillBufferBytesMax, bytes / 16);
   index_.set_bytes_max(bytes - buffer_max_);
+  if (read_.size() > buffer_max_) {
+    std::string().swap(read_);
+  }
 }
 
 // Returns fewer bytes at the end of the file or after an error. A row is either wholly in the

@@ -12,7 +12,7 @@ constexpr std::size_t kSpillRowsPerBucket = 7;
 
 void SpillIndex::set_bytes_max(std::size_t bytes) {
   bucket_count_max_ = std::min<std::size_t>(bytes / sizeof(Bucket), UINT32_MAX / 8);
-  if (bucket_count_ > bucket_count_max_ + (bucket_count_max_ / 4)) {
+  if (bucket_count_ > bucket_count_max_ + (bucket_count_max_ / 8)) {
     resize(bucket_count_max_);
   }
 }

@@ -119,6 +119,7 @@ void KeyValueStore::remember(Status failure) {
 Status KeyValueStore::settle() {
   const std::shared_ptr<CheckpointJob> job = std::exchange(job_, nullptr);
   frozen_bytes_ = 0;
+  has_failed_checkpoint_ = !job->result().ok();
   for (std::size_t i = 0; i < job->entries().size(); ++i) {
     prefetch_behind(job->entries(), i);
     job->entries()[i]->flags |= kStored;

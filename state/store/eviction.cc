@@ -41,8 +41,9 @@ bool KeyValueStore::is_above(std::size_t eighths, std::size_t more) const {
 
 std::size_t KeyValueStore::refuse_above() const {
   constexpr std::size_t kSlack = 1U << 20U;
-  return options_.mode == StoreMode::kMemory ? options_.hot_bytes_max
-                                             : (2 * options_.hot_bytes_max) + kSlack;
+  return options_.mode == StoreMode::kMemory
+             ? options_.hot_bytes_max
+             : (2 * std::min(options_.hot_bytes_max, SIZE_MAX / 4)) + kSlack;
 }
 
 Error KeyValueStore::no_space() const {
@@ -65,9 +66,11 @@ void KeyValueStore::renew_lease() {
 }
 
 // Starts copying rows to the spill file, whose index holds more rows for its memory than the table.
+// With their tolerances, that index and the filters leave the table a quarter of the limit.
 void KeyValueStore::limit_spill() {
   if (spilled_checkpoints_ != nullptr) {
-    spilled_checkpoints_->set_bytes_max(memory_limit() / 3 * 2);
+    spilled_checkpoints_->set_bytes_max(
+        (memory_limit() - std::min(memory_limit(), cold_->bytes())) / 8 * 5);
     spill_bytes_ = spilled_checkpoints_->bytes();
   }
 }
@@ -108,13 +111,13 @@ void KeyValueStore::evict(std::size_t eighths) {
   if (job_ != nullptr) {
     return;
   }
-  limit_spill();
   const internal::FairMutex::Lock latch(latch_);
   const std::size_t filter_bytes_max = memory_limit() / 8;
   if (retention_ != nullptr) {
     cold_->forget_before(time_before(observed_time_, options_.schema.retention_ms));
   }
-  cold_->shrink_to(std::max(2 * filter_bytes_max, ColdRows::kBytesMin));
+  cold_->shrink_to(std::max(filter_bytes_max / 2 * 3, ColdRows::kBytesMin));
+  limit_spill();
   std::size_t evicted = 0;
   for (std::uint64_t steps = 0; steps < 2ULL * next_index_ && is_above(eighths); ++steps) {
     const std::uint32_t index = clock_hand_;
@@ -181,8 +184,8 @@ void KeyValueStore::relieve() {
 }
 
 void KeyValueStore::yield_memory() {
-  if (uses_ == uses_before_scope_ && scope_.empty() && pending_.empty() && failure_.ok() &&
-      lease_->is_recalled()) {
+  if (uses_ == uses_before_scope_ && scope_.empty() && pending_.empty() &&
+      !has_failed_checkpoint_ && lease_->is_recalled()) {
     relieve();
   }
 }

@@ -4,6 +4,7 @@
 
 #include <weir/state/key_value_store.h>
 
+#include <atomic>
 #include <cstdint>
 #include <span>
 #include <vector>
@@ -18,8 +19,8 @@ class OrderedIndex {
  public:
   using Entry = KeyValueStore::Entry;
 
-  // Nothing is kept before the first scan.
-  bool active() const { return active_; }
+  // Nothing is kept before the first scan. Needs no latch.
+  bool active() const { return active_.load(std::memory_order_relaxed); }
   // Starts keeping: forgets what it knew, the caller adds every entry.
   void activate();
   void add(Entry* entry) { fresh_.push_back(entry); }
@@ -58,7 +59,7 @@ class OrderedIndex {
   static Item item_of(Entry* entry);
   static bool before(const Item& a, const Item& b);
 
-  bool active_ = false;
+  std::atomic<bool> active_{false};
   std::uint64_t version_ = 0;
   std::vector<std::vector<Item>> runs_;
   std::vector<Entry*> fresh_;

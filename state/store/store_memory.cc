@@ -143,7 +143,10 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
 }
 
 bool StoreMemory::is_plan_outdated(const MemoryLease& lease, std::size_t available) const {
-  return planned_for_ == 0 || available < planned_for_ - (planned_for_ / 32) ||
+  const double uses_min = 4096 + (4 * static_cast<double>(yielding_.size()));  // pay for a plan
+  const bool has_woken = lease.activity_ > (2 * lease.planned_activity_) + uses_min;
+  return planned_for_ == 0 || (has_woken && !lease.is_satisfied_) ||
+         available < planned_for_ - (planned_for_ / 32) ||
          uses_since_plan_ > std::max(available / kBytesPerPlanningUse, 64 * yielding_.size()) ||
          (lease.is_satisfied_ && lease.bytes_ >= lease.planned_.load(std::memory_order_relaxed));
 }
@@ -161,6 +164,7 @@ void StoreMemory::plan(std::size_t available) {
   for (MemoryLease* lease : yielding_) {
     demands.push_back({lease->bytes_ + (lease->bytes_ / 4) + kLeaseStepMin, lease->activity_});
     lease->activity_ *= decay;
+    lease->planned_activity_ = lease->activity_;
   }
   const std::vector<std::size_t> planned = plan_store_memory(demands, planned_for_);
   for (std::size_t i = 0; i < planned.size(); ++i) {

@@ -56,6 +56,7 @@ class MemoryLease {
   std::size_t bytes_ = 0;
   std::uint64_t uses_ = 0;
   double activity_ = 0;
+  double planned_activity_ = 0;
   bool is_satisfied_ = true;  // the plan covers the demand that it was made for
 };
 

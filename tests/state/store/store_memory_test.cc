@@ -47,10 +47,11 @@ TEST(StoreMemoryPlan, MeetsModestDemandsAndDividesTheRestByActivity) {
 }
 
 TEST(StoreMemory, KeepsAStoreWithinTheBudgetAndLosesNoRow) {
-  StoreWorld world({.name = "", .rocksdb = true, .memory_max_bytes = kBudget});
-  EXPECT_LT(write_rows(world, 0, 20'000), kBudget);
-  EXPECT_LT(world.store->entries(), 5'000U);
-  for (int i = 0; i < 20'000; i += 41) {
+  StoreWorld world(
+      {.name = "", .hot_bytes_max = INT64_MAX, .rocksdb = true, .memory_max_bytes = 3 * kBudget});
+  EXPECT_LT(write_rows(world, 0, 40'000), 3 * kBudget);
+  EXPECT_LT(world.store->entries(), 20'000U);
+  for (int i = 0; i < 40'000; i += 41) {
     ASSERT_EQ(world.get(std::to_string(i)), "value of " + std::to_string(i));
   }
 }

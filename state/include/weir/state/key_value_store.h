@@ -117,7 +117,7 @@ class KeyValueStore {
  public:
   /// The opaque entry of one key, which occupies one cache line. Read it through the functions of
   /// the store. A pointer to it is valid until the next `promote()`, `drop()`, `restore()` or
-  /// `clear()`.
+  /// `clear()`. Unless the entry was written, `yield_memory()` also invalidates it.
   struct alignas(64) Entry {
     /// @cond INTERNAL
     // The timestamp and bytes of a value. `bytes` holds the value or a pointer to a HeapValue.
@@ -159,8 +159,8 @@ class KeyValueStore {
   void set_hot_bytes_max(std::size_t bytes) { options_.hot_bytes_max = bytes; }
   /// Returns the smaller of `hot_bytes_max` and the store's present allowance from the budget.
   std::size_t memory_limit() const { return std::min(options_.hot_bytes_max, allowance_); }
-  /// Returns memory that the budget has assigned to other stores, unless the commit scope has used
-  /// any key. `poll_checkpoint()` calls it.
+  /// Returns memory that the budget has assigned to other stores, if the commit scope is
+  /// unused. `poll_checkpoint()` and `begin_checkpoint()` call it.
   void yield_memory();
 
   /// Returns the hash of a key, for the functions that take one.
@@ -531,6 +531,7 @@ class KeyValueStore {
   std::shared_ptr<CheckpointJob>
       job_;         // shared with the executor's queue, which may keep it longer
   Status failure_;  // of a checkpoint that has not been polled
+  bool has_failed_checkpoint_ = false;  // the last one
 
   // Scans.
   std::unique_ptr<OrderedIndex> index_;   // filled by the first scan

@@ -24,6 +24,8 @@ class BufferShare {
 
   // Whether the buffer may have this size.
   bool allows(std::size_t bytes) { return bytes <= granted_ || grow(bytes); }
+  // Allows this size, up to `bytes_max`, even if it exceeds the buffer's part.
+  void reserve(std::size_t bytes);
 
  private:
   bool grow(std::size_t bytes);
