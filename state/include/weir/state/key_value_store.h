@@ -5,6 +5,7 @@
 #include <weir/runtime/executor.h>
 #include <weir/state/checkpoint_store.h>
 #include <weir/state/fair_mutex.h>
+#include <weir/state/key_hash.h>
 #include <weir/state/key_range.h>
 #include <weir/state/store_iterator.h>
 #include <weir/state/store_metrics.h>
@@ -164,7 +165,7 @@ class KeyValueStore {
   void yield_memory();
 
   /// Returns the hash of a key, for the functions that take one.
-  static std::uint64_t hash(ByteView key);
+  static std::uint64_t hash(ByteView key) { return internal::hash_key(key); }
   /// Starts loading the key's hash table slot into the CPU cache.
   void prefetch(std::uint64_t hash) const;
   /// Starts loading the key's entry into the CPU cache. Call it a few records after `prefetch()`,
@@ -602,54 +603,6 @@ class AttemptScope {
   std::vector<Write> writes_;                   // usually few, so searched linearly
   std::vector<KeyValueStore::Entry*> entries_;  // of the writes, once they are reserved
 };
-
-namespace internal {
-inline std::uint64_t load64(const char* bytes) {
-  std::uint64_t word = 0;
-  std::memcpy(&word, bytes, sizeof(word));
-  return word;
-}
-inline std::uint64_t load32(const char* bytes) {
-  std::uint32_t word = 0;
-  std::memcpy(&word, bytes, sizeof(word));
-  return word;
-}
-// Product of 64 x 64 bits, folded.
-inline std::uint64_t fold_multiply(std::uint64_t a, std::uint64_t b) {
-  __extension__ using Wide = unsigned __int128;
-  const Wide product = static_cast<Wide>(a) * b;
-  return static_cast<std::uint64_t>(product) ^ static_cast<std::uint64_t>(product >> 64U);
-}
-}  // namespace internal
-
-// Based on wyhash (Wang Yi, public domain): overlapping loads and folded multiplications.
-inline std::uint64_t KeyValueStore::hash(ByteView key) {
-  constexpr std::uint64_t kA = 0xa0761d6478bd642fULL;
-  constexpr std::uint64_t kB = 0xe7037ed1a0b428dbULL;
-  const char* bytes = key.data();
-  std::size_t size = key.size();
-  std::uint64_t seed = kA ^ size;
-  std::uint64_t a = 0;
-  std::uint64_t b = 0;
-  while (size > 16) {
-    seed =
-        internal::fold_multiply(internal::load64(bytes) ^ kB, internal::load64(bytes + 8) ^ seed);
-    bytes += 16;
-    size -= 16;
-  }
-  if (size >= 8) {
-    a = internal::load64(bytes);
-    b = internal::load64(bytes + size - 8);
-  } else if (size >= 4) {
-    a = internal::load32(bytes);
-    b = internal::load32(bytes + size - 4);
-  } else if (size > 0) {
-    a = static_cast<unsigned char>(bytes[0]) |
-        static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[size / 2])) << 8U |
-        static_cast<std::uint64_t>(static_cast<unsigned char>(bytes[size - 1])) << 16U;
-  }
-  return internal::fold_multiply(internal::fold_multiply(a ^ kB, b ^ seed), kA);
-}
 
 inline void KeyValueStore::prefetch(std::uint64_t hash) const {
   __builtin_prefetch(&slots_[(hash >> 32U) & slot_mask_]);
