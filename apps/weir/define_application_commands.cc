@@ -93,7 +93,7 @@ void define_app(CommandLine& line) {
   auto [downgrade_command, downgraded] =
       line.add(app,
                {"downgrade",
-                "Let Weir 0.2 run an application that has ordered records by event time",
+                "Let Weir 0.2 or 0.3 run an application that has used a newer plan format",
                 {"weir app downgrade orders", "weir app downgrade orders --execute"},
                 "The application must be stopped, with no unread records in repartition topics."},
                app_downgrade);

@@ -65,7 +65,8 @@ struct ApplicationPlan {
   std::vector<Lanes> lanes;                 ///< The lanes.
   /// Internal topics that may or may not exist: lane maps, and leftovers of an interrupted upgrade.
   std::vector<std::string> auxiliary_topics = {};
-  /// Whether it has ordered records by event time, so that version 0.2 needs a downgrade.
+  /// Whether it has ordered records by event time or may pause releases, so that an older version
+  /// needs a downgrade.
   bool is_ordered = false;
   /// The repartition topics that it currently orders by event time.
   std::vector<std::string> ordered_topics = {};
@@ -125,7 +126,7 @@ enum class DowngradeMode {
   kCheck,   ///< Only check the downgrade.
   kExecute  ///< Perform it.
 };
-/// Lets version 0.2 run an application that has ordered records by event time.
+/// Lets version 0.2 or 0.3 run an application that has ordered records or may pause releases.
 ///
 /// It lowers the format of the plan in the log and in this state directory
 /// (`docs/reference/upgrading.md`). It can be repeated, also for other state directories. Returns
