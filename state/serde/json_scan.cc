@@ -309,7 +309,8 @@ class JsonScanner {
         at = skip_space(at + 1);
       }
       std::string_view name;
-      if ((at = scan_name(at, name)) == nullptr) {
+      at = scan_name(at, name);
+      if (at == nullptr) {
         return nullptr;
       }
       const JsonMember* const member = find_member(shape, name);
@@ -317,7 +318,8 @@ class JsonScanner {
         JsonReadLabel::learn(shape, last, {first, at}, member, object);
       }
       at = skip_space(at);
-      if ((at = member == nullptr ? skip(at) : read_member(at, *member, object)) == nullptr) {
+      at = member == nullptr ? skip(at) : read_member(at, *member, object);
+      if (at == nullptr) {
         return nullptr;
       }
       missing &=
