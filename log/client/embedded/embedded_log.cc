@@ -36,7 +36,7 @@ Result<std::unique_ptr<RecordSink>> EmbeddedLog::make_sink(const SinkOptions& op
                                              options.transaction_timeout, options.block_max));
   }
   return std::unique_ptr<RecordSink>(
-      std::make_unique<EmbeddedSink>(*state_->directory, options, std::move(session)));
+      std::make_unique<EmbeddedSink>(*state_->maintained, options, std::move(session)));
 }
 
 Result<std::unique_ptr<Group>> EmbeddedLog::make_group(const std::string& group_id) {

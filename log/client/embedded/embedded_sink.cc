@@ -161,7 +161,7 @@ Status EmbeddedSink::append(Target& target, Batch batch) {
     producer = session_->stamp(target.batch.name(), target.batch.count());
   }
   AppendOptions how(AppendOrigin::kSink);
-  how.defers_sync = batch == Batch::kFull &&
+  how.defers_sync = batch == Batch::kFull && owner_.options().background &&
                     target.batch.settings().durability == DurabilityMode::kFsync &&
                     deferral_.defers(bytes, directory_.clock().monotonic());
   Result<Partition::Appended> appended = target.batch.write(producer, how);
@@ -169,6 +169,9 @@ Status EmbeddedSink::append(Target& target, Batch batch) {
     failure_ = std::move(appended).error().with_context(
         fmt::format("append to {}", target.batch.name().to_string()));
     return failure_;
+  }
+  if (how.defers_sync) {
+    owner_.sync_soon(target.batch.log());
   }
   target.end = appended->next_offset;
   target.epoch = appended->leader_epoch;

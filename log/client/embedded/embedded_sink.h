@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/client/common/batch_accumulator.h"
+#include "log/client/embedded/maintained_directory.h"
 #include "log/client/embedded/sync_deferral.h"
 #include "log/client/embedded/transaction_session.h"
 #include "log/directory/log_directory.h"
@@ -31,9 +32,12 @@ namespace weir::log {
 class EmbeddedSink : public RecordSink {
  public:
   // `session`: null without a transactional id.
-  EmbeddedSink(LogDirectory& directory, SinkOptions options,
+  EmbeddedSink(MaintainedDirectory& owner, SinkOptions options,
                std::unique_ptr<TransactionSession> session = nullptr)
-      : directory_(directory), options_(std::move(options)), session_(std::move(session)) {}
+      : owner_(owner),
+        directory_(owner.directory()),
+        options_(std::move(options)),
+        session_(std::move(session)) {}
 
   Result<SinkTopicInfo> open_topic(const std::string& name) override;
   Status check(SinkTopic topic, PartitionId partition, const RecordRef& record) override;
@@ -80,6 +84,7 @@ class EmbeddedSink : public RecordSink {
   Status wait_for_room();
   Status take_failure();
 
+  MaintainedDirectory& owner_;
   LogDirectory& directory_;
   const SinkOptions options_;
   std::vector<Topic> topics_;

@@ -1,5 +1,6 @@
 #include "log/client/embedded/maintained_directory.h"
 
+#include "log/client/embedded/sync_deferral.h"
 #include "log/directory/directory_coordinators.h"
 #include "log/directory/setting_tables.h"
 #include "log/storage/partition/default_settings.h"
@@ -15,6 +16,7 @@ namespace {
 
 // Bounds what a start after a crash has to read again.
 constexpr auto kCheckpointInterval = std::chrono::seconds(10);
+constexpr auto kUntilDeferredAppend = std::chrono::hours(24);
 
 GroupShardOptions group_options(const EmbeddedLogOptions& options, std::uint64_t seed) {
   GroupShardOptions result;
@@ -151,6 +153,7 @@ void MaintainedDirectory::start(bool has_coordinators) {
   Executor& executor = options_.executor == nullptr ? *own_executor_ : *options_.executor;
   using std::chrono::milliseconds;
   checkpoints_.start(executor, kCheckpointInterval);
+  deferred_syncs_.start(executor, kUntilDeferredAppend);
   if (options_.scrub_bytes_per_second > 0) {
     scrubber_.start(executor, milliseconds(options_.initial_task_delay_ms));
   }
@@ -175,6 +178,34 @@ Duration MaintainedDirectory::checkpoint() {
     WEIR_WARN("checkpoint failed error=\"{}\"", done.error().to_string());
   }
   return kCheckpointInterval;
+}
+
+void MaintainedDirectory::sync_soon(const std::shared_ptr<Partition>& log) {
+  {
+    const MutexLock lock(deferred_mutex_);
+    if (deferred_log_ != nullptr) {
+      return;
+    }
+    deferred_log_ = log;
+  }
+  deferred_syncs_.wake();
+}
+
+// The run that sync_soon() wakes only sets the timer. The next one starts the sync.
+Duration MaintainedDirectory::sync_deferred() {
+  std::shared_ptr<Partition> log;
+  {
+    const MutexLock lock(deferred_mutex_);
+    is_deferral_timed_ = deferred_log_ != nullptr && !is_deferral_timed_;
+    if (is_deferral_timed_) {
+      return SyncDeferral::kDelayMax;
+    }
+    log.swap(deferred_log_);
+  }
+  if (log != nullptr) {
+    log->start_deferred_sync();
+  }
+  return kUntilDeferredAppend;
 }
 
 Duration MaintainedDirectory::check_transactions() {
@@ -211,9 +242,11 @@ void MaintainedDirectory::stop_background() {
     }
   }
   for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,
-                                   &group_timers_, &checkpoints_}) {
+                                   &group_timers_, &deferred_syncs_, &checkpoints_}) {
     task->stop();
   }
+  const MutexLock lock(deferred_mutex_);
+  deferred_log_.reset();  // it must not outlive the directory
 }
 
 }  // namespace weir::log

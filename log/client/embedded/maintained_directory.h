@@ -36,6 +36,9 @@ class MaintainedDirectory {
   const TopicDefaultsChange& given_defaults() const { return given_defaults_; }
   bool awaits_defaults() const { return awaits_defaults_; }
   void note_defaults_stored() { awaits_defaults_ = false; }
+  // Call after a deferred append to `log`. Its sync starts within SyncDeferral::kDelayMax, even if
+  // nothing follows. Requires: options().background.
+  void sync_soon(const std::shared_ptr<Partition>& log);
   Status close();
 
  private:
@@ -45,6 +48,7 @@ class MaintainedDirectory {
   void start(bool has_coordinators);
   // These return the delay before their next run.
   Duration checkpoint();
+  Duration sync_deferred();
   Duration clean();
   Duration check_transactions();
   Duration check_offsets();
@@ -58,6 +62,12 @@ class MaintainedDirectory {
   std::atomic<bool> awaits_defaults_ = false;
   std::unique_ptr<Executor> own_executor_;
 
+  Mutex deferred_mutex_;
+  // Any log with deferred batches: starting its sync starts those of all logs.
+  std::shared_ptr<Partition> deferred_log_ WEIR_GUARDED_BY(deferred_mutex_);
+  bool is_deferral_timed_ WEIR_GUARDED_BY(deferred_mutex_) = false;
+
+  PeriodicTask deferred_syncs_{[this] { return sync_deferred(); }};
   PeriodicTask checkpoints_{[this] { return checkpoint(); }};
   PeriodicTask scrubber_{[this] { return directory_->scrub_step(); }};
   PeriodicTask cleaner_{[this] { return clean(); }};

@@ -4,6 +4,7 @@
 #include "log/format/record/segment_names.h"
 #include "log/format/record/sha256.h"
 #include "log/inspect/stored/stored_metadata.h"
+#include "log/storage/partition/marked_ends.h"
 #include "log/storage/partition/partition_folder.h"
 #include "log/storage/partition/partition_metadata.h"
 
@@ -105,6 +106,7 @@ class FolderReader {
     if (const std::string above = parent_path(out_.path);
         path_exists(files_, join_path(above, "meta.properties"))) {
       out_.checkpoints = LogCheckpoints::read(files_, above);
+      apply_flush_marks(files_, out_.checkpoints);
     }
     const std::string folder = last_part(out_.path);
     const TopicPartition name =
@@ -117,6 +119,7 @@ class FolderReader {
 
   Status take_directory() {
     out_.checkpoints = LogCheckpoints::read(files_, out_.path);
+    apply_flush_marks(files_, out_.checkpoints);
     for (const LogCheckpoints::Unreadable& file : out_.checkpoints.unreadable) {
       out_.notes.push_back(fmt::format("not used: {}", file.what));
     }

@@ -2,10 +2,10 @@
 #include "log/inspect/verify/findings.h"
 #include "log/inspect/verify/partition_check.h"
 #include "log/storage/partition/log_checkpoints.h"
+#include "log/storage/partition/marked_ends.h"
 #include "log/storage/partition/partition_folder.h"
 #include "log/storage/partition/partition_metadata.h"
 #include "log/storage/remote/remote_offsets.h"
-#include "log/storage/wal/flush_marks.h"
 #include "log/storage/wal/wal_reader.h"
 
 #include <weir/log/log_verify.h>
@@ -13,7 +13,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <map>
 #include <optional>
 #include <set>
 #include <utility>
@@ -83,7 +82,10 @@ class DirectoryCheck {
     for (const auto& [file, what] : facts_.unreadable) {
       own.damage(file, what);
     }
-    read_write_ahead_log(join_path(parent_path(path_), kWalFolder));
+    apply_flush_marks(files_, facts_);
+    const Result<WalContents> wal =
+        read_wal_files(files_, join_path(parent_path(path_), kWalFolder));
+    has_write_ahead_log_ = wal.ok() && !wal->files.empty();
     const std::string remote =
         join_path(join_path(parent_path(path_), kWalFolder), kRemoteOffsetsName);
     if (Result<RemoteCheckpoint> read = read_remote_checkpoint(files_, remote); read.ok()) {
@@ -93,37 +95,10 @@ class DirectoryCheck {
     }
   }
 
-  void read_write_ahead_log(const std::string& folder) {
-    const Result<WalContents> files = read_wal_files(files_, folder);
-    has_write_ahead_log_ = files.ok() && !files->files.empty();
-    if (facts_.clean || !has_write_ahead_log_) {
-      return;
-    }
-    Result<WalContents> wal = read_wal(files_, folder);
-    if (!wal.ok()) {
-      return;  // a running writer has removed a file; the recovery points suffice
-    }
-    for (auto& [name, tail] : wal->tails) {
-      // A truncation may have voided the marks.
-      const std::string truncation = join_path(
-          folder, fmt::format("truncations/{}-{}", name.first.to_string(), name.second.value()));
-      if (!path_exists(files_, truncation) && !path_exists(files_, truncation + ".pending")) {
-        marked_ends_[name] = take_flush_marks(tail);
-      }
-    }
-  }
-
-  Offset marked_end(const TopicPartition& name, const std::string& folder) const {
-    const Result<Uuid> id = topic_id_of(folder);
-    const auto found = id.ok() ? marked_ends_.find({*id, name.partition}) : marked_ends_.end();
-    return found == marked_ends_.end() ? Offset(0) : found->second;
-  }
-
   PartitionCheckOptions options_for(const TopicPartition& name, const std::string& folder) const {
     PartitionCheckOptions options;
     options.clean = facts_.clean;
-    options.recovery_point = std::max(
-        checkpointed(facts_.recovery_points, name).value_or(Offset(0)), marked_end(name, folder));
+    options.recovery_point = checkpointed(facts_.recovery_points, name).value_or(Offset(0));
     options.has_write_ahead_log = has_write_ahead_log_;
     options.contiguous_segments = facts_.written_only_by_weir;
     options.log_start = checkpointed(facts_.log_starts, name).value_or(Offset(0));
@@ -250,7 +225,6 @@ class DirectoryCheck {
   LogCheckpoints facts_;
   RemoteCheckpoint remote_;
   bool has_write_ahead_log_ = false;
-  std::map<std::pair<Uuid, PartitionId>, Offset> marked_ends_;  // by flush marks
   std::set<TopicPartition> folders_;
   VerifyTotals totals_;
 };

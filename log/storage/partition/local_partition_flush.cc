@@ -265,14 +265,31 @@ Status LocalPartition::sync_all(FlushMode mode) {
 
 Status LocalPartition::flush() {
   Status flushed;
+  std::optional<ProducersAt> synced;  // but above the recovery point
   {
     const MutexLock appending(append_mutex_);
     flushed = check_open();
     if (flushed.ok()) {
       flushed = sync_all(FlushMode::kByFile);
     }
+    if (flushed.ok() && !options_.replicated && environment_.durability != nullptr) {
+      const MutexLock lock(mutex_);
+      synced = captured_producers_;
+    }
   }
   notify_waiters();
+  // Transactional batches count only once the write-ahead log has them. Draining before the sync
+  // would not suffice, because a busy producer appends more in between.
+  if (synced) {
+    environment_.durability->drain();
+    const MutexLock lock(mutex_);
+    if (!durability_lost_ && synced->offset <= offsets_.durable_end()) {
+      recovery_point_ = std::max(recovery_point_, synced->offset);
+      if (!flushed_producers_ || flushed_producers_->offset < synced->offset) {
+        flushed_producers_ = std::move(synced);
+      }
+    }
+  }
   return flushed;
 }
 

@@ -18,9 +18,10 @@ namespace {
 constexpr std::string_view kTruncationMagic = "WEIRTRN1";
 constexpr std::size_t kTruncationCrcEnd = 12;
 constexpr std::size_t kTruncationBytes = 48;
+constexpr const char* kPendingTruncationSuffix = ".pending";
 
 std::string pending_truncation_path(const Partition::OpenOptions& log) {
-  return log.truncation_file + ".pending";
+  return log.truncation_file + kPendingTruncationSuffix;
 }
 
 std::string encode_truncation(const Truncation& truncation) {
@@ -141,6 +142,15 @@ std::string rebuild_marker_path(const Partition::OpenOptions& log) {
 
 std::string partial_repair_marker_path(const Partition::OpenOptions& log) {
   return log.truncation_file + ".repairing";
+}
+
+Result<std::uint32_t> read_truncation_generation(FileSystem& files,
+                                                 const std::string& truncation_file) {
+  WEIR_TRY_ASSIGN(const std::optional<Truncation> pending,
+                  read_truncation(files, truncation_file + kPendingTruncationSuffix));
+  WEIR_TRY_ASSIGN(const std::optional<Truncation> finished,
+                  read_truncation(files, truncation_file));
+  return pending.value_or(finished.value_or(Truncation())).generation;
 }
 
 Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions& log) {

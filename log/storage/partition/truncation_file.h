@@ -37,6 +37,11 @@ std::string rebuild_marker_path(const Partition::OpenOptions& log);
 // The same, but other damage remained, so the rebuild has to wait.
 std::string partial_repair_marker_path(const Partition::OpenOptions& log);
 
+// The generation of the last truncation, pending or finished; 0 if there was none. Writes nothing.
+// Errors: kCorrupt, kIo.
+Result<std::uint32_t> read_truncation_generation(FileSystem& files,
+                                                 const std::string& truncation_file);
+
 // Before a log is loaded: finishes a pending truncation, and removes from `log` what the last
 // truncation made void. Errors: kCorrupt, kIo.
 Result<Truncation> recover_truncation(FileSystem& files, Partition::OpenOptions& log);

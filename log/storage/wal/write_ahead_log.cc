@@ -1,5 +1,6 @@
 #include "log/storage/wal/write_ahead_log.h"
 
+#include "log/storage/wal/flush_logs.h"
 #include "log/storage/wal/flush_marks.h"
 #include "log/storage/wal/handover.h"
 #include "log/storage/wal/wal_files.h"
@@ -16,9 +17,9 @@
 #include <algorithm>
 #include <atomic>
 #include <deque>
+#include <functional>
 #include <iterator>
 #include <optional>
-#include <set>
 #include <unordered_map>
 #include <unordered_set>
 #include <utility>
@@ -30,6 +31,8 @@ namespace {
 constexpr std::size_t kFrameBytes = 1U << 20U;
 constexpr std::size_t kLargeFrameBytes = 4U << 20U;
 constexpr std::size_t kLargeFrameFrom = 8U << 20U;  // waiting bytes
+// Runs are synced one after another while all appends wait, so a round flushes only its largest.
+constexpr std::size_t kRunsPerRoundMax = 8;
 // The flush of a run also writes the log's earlier batches, while all appends wait. If those exceed
 // the run by more than this factor, they are left to the next checkpoint and the run is copied.
 constexpr std::size_t kCopiedPerRunMax = 8;
@@ -90,7 +93,6 @@ class WriteAheadLog::Core : public std::enable_shared_from_this<Core> {
   enum class Step { kStarted, kIdle, kStalled, kLost };
   enum class Work { kNone, kRuns, kFrame };
   enum class Flusher { kDriver, kCheckpoint };
-  using FlushedEnds = std::unordered_map<const DurableLog*, Offset>;
 
   // --- The driver
   void run();
@@ -454,7 +456,12 @@ void WriteAheadLog::Core::begin_round() {
   if (waiting_bytes_ - deferred_bytes_ < options_.run_bytes_min) {
     return;
   }
-  for (WalRun& run : find_large_runs(round(), options_.run_bytes_min)) {
+  std::vector<WalRun> runs = find_large_runs(round(), options_.run_bytes_min);
+  std::ranges::stable_sort(runs, std::greater(), &WalRun::saved_bytes);
+  for (WalRun& run : runs) {
+    if (runs_.size() == kRunsPerRoundMax) {
+      break;
+    }
     const auto copied = copied_bytes_.find(run.log.get());
     if (copied == copied_bytes_.end() || copied->second <= kCopiedPerRunMax * run.saved_bytes) {
       runs_.push_back(std::move(run.log));
@@ -476,7 +483,7 @@ void WriteAheadLog::Core::start_runs(const Handover& handover) {
   });
 }
 
-// During a checkpoint, or without disk space or descriptors, the runs are copied instead.
+// During a checkpoint, or if a shortage prevents their syncs, the runs are copied instead.
 void WriteAheadLog::Core::flush_runs(const Status& started) {
   const std::vector<std::shared_ptr<DurableLog>> logs = std::exchange(runs_, {});
   {
@@ -499,6 +506,7 @@ void WriteAheadLog::Core::flush_runs(const Status& started) {
     waiting_bytes_ -= saved;
     waiting_charge_.set(waiting_bytes_);
     metrics_.saved_bytes += saved;
+    bytes_since_checkpoint_ += saved;  // a start after a crash reads the runs too
     for (const auto& [log, end] : *flushed) {
       copied_bytes_.erase(log);
     }
@@ -634,8 +642,8 @@ void WriteAheadLog::Core::lose(const Error& error, Loser who) {
 // --- Checkpoints
 
 // Appends wait for the driver's flush, so it takes the shortest way and syncs no other files.
-Result<WriteAheadLog::Core::FlushedEnds> WriteAheadLog::Core::flush(
-    const std::vector<std::shared_ptr<DurableLog>>& logs, Flusher who) {
+Result<FlushedEnds> WriteAheadLog::Core::flush(const std::vector<std::shared_ptr<DurableLog>>& logs,
+                                               Flusher who) {
   const bool is_background = who == Flusher::kCheckpoint;
   std::size_t count = 0;
   for (const auto& log : logs) {
@@ -645,39 +653,7 @@ Result<WriteAheadLog::Core::FlushedEnds> WriteAheadLog::Core::flush(
       is_background && count > options_.flush_by_file_max && disk_.can_sync_disk(host_.log_folder)
           ? FlushMode::kByDisk
           : FlushMode::kByFile;
-  std::vector<DurableLog::Unflushed> parts;
-  parts.reserve(logs.size());
-  for (const auto& log : logs) {
-    WEIR_TRY_ASSIGN(DurableLog::Unflushed part, log->prepare_flush(mode));
-    // At once, so that thousands of partitions do not keep their files open together.
-    for (const std::shared_ptr<File>& file : part.files) {
-      WEIR_TRY(is_background ? file->sync_in_background() : file->sync());
-    }
-    part.files.clear();
-    parts.push_back(std::move(part));
-  }
-  if (mode == FlushMode::kByDisk) {
-    WEIR_TRY(disk_.sync_disk(host_.log_folder));
-  }
-  std::set<std::string> synced;
-  for (const DurableLog::Unflushed& part : parts) {
-    for (const std::string& folder : part.folders) {
-      if (!synced.insert(folder).second) {
-        continue;
-      }
-      Status status = disk_.sync_directory(folder);
-      if (!status.ok() && status.error().code() != Errc::kNotFound) {  // the topic was deleted
-        return status.error();
-      }
-    }
-  }
-  FlushedEnds ends;
-  for (std::size_t i = 0; i < logs.size(); ++i) {
-    if (logs[i]->on_flushed(parts[i].end)) {
-      ends.emplace(logs[i].get(), parts[i].end);
-    }
-  }
-  return ends;
+  return flush_logs(disk_, logs, {mode, is_background, host_.log_folder});
 }
 
 Status WriteAheadLog::Core::checkpoint() {

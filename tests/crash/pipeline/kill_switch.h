@@ -15,7 +15,7 @@ enum class Point {
   kAppend,            // a write to a partition's .log
   kRoll,              // a new .log is made
   kSync,              // a durable write of the write-ahead log
-  kFlush,             // a sync of a partition's .log, or of the disk, by a checkpoint of the log
+  kFlush,             // a sync of a partition's .log, or of the disk: a checkpoint or a large run
   kCheckpointFile,    // a checkpoint file of the log takes the place of the one before
   kChangelogWritten,  // commit: changelog handed to the sink, sink not flushed
   kSinkFlushed,       // commit: results and changelog durable, offsets not committed
