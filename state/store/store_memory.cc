@@ -6,6 +6,9 @@
 #include <cmath>
 #include <numeric>
 #include <utility>
+#ifdef __GLIBC__
+#include <malloc.h>
+#endif
 
 namespace weir::state {
 namespace {
@@ -18,6 +21,21 @@ constexpr double kCheckpointCopy = 0.75;
 constexpr double kBytesPerHalvingUse = 64;
 constexpr std::size_t kBytesPerPlanningUse = 512;
 constexpr std::size_t kLeaseStepMin = 1024;
+
+// glibc serves ever larger blocks from its heap, where rows then split the freed ones: the heap
+// grew to 1.8 times its contents. Mapping large blocks separately costs page faults, so it is only
+// done once a small budget has become tight.
+void limit_fragmentation([[maybe_unused]] std::size_t budget_bytes) {
+#ifdef __GLIBC__
+  if (budget_bytes >= (16U << 20U) && budget_bytes <= (std::size_t{2} << 30U)) {
+    // NOLINTBEGIN(concurrency-mt-unsafe): it locks the main arena, and sets single words
+    ::mallopt(M_MMAP_THRESHOLD, 64 << 10);
+    ::mallopt(M_MMAP_MAX, 16'384);  // far below vm.max_map_count
+    ::mallopt(M_TRIM_THRESHOLD, 1 << 20);
+    // NOLINTEND(concurrency-mt-unsafe)
+  }
+#endif
+}
 
 }  // namespace
 
@@ -107,7 +125,8 @@ void StoreMemory::account(MemoryLease& lease, std::size_t bytes) {
 }
 
 MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std::uint64_t uses) {
-  const std::size_t share = budget_.share(MemoryUse::kStores);
+  // The rest is for the gaps that evicted rows leave in the heap.
+  const std::size_t share = budget_.share(MemoryUse::kStores) / 10 * 9;
   const MutexLock lock(mutex_);
   account(lease, bytes);
   const std::uint64_t new_uses = uses - std::exchange(lease.uses_, uses);
@@ -131,6 +150,9 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
     planned_for_ = 0;
     lease.planned_.store(available, std::memory_order_relaxed);
     return {.allowance = available, .renew_at = bytes + step};
+  }
+  if (!std::exchange(was_tight_, true)) {
+    limit_fragmentation(budget_.max_bytes());
   }
   if (is_plan_outdated(lease, available)) {
     plan(available);
