@@ -57,8 +57,8 @@ class Job:
             return output_of(self._programs / "large_state", f"generate-{self._name}", self._data, self._size, start,
                              end, *([self._folder] if as_json else []))
         return output_of(self._programs / "nexmark", "generate", "--quiet", "--data", self._data, "--partitions", 32,
-                         "--events", self.total, "--skip", start, "--limit", end - start,
-                         *(["--json-dir", self._folder] if as_json else []))
+                         "--events", self.total,
+                         *(["--json-dir", self._folder] if as_json else ["--skip", start, "--limit", end - start]))
 
     def run(self, application: str, budget_bytes: int) -> Usage:
         program = (["nexmark", self._name, "--application-id", application, "--output", application]
