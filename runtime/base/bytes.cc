@@ -2,6 +2,7 @@
 
 #include <weir/runtime/bytes.h>
 
+#include <algorithm>
 #include <bit>
 #include <limits>
 #include <memory>
@@ -17,7 +18,6 @@
 #define WEIR_ADDRESS_SANITIZER 1
 #endif
 #if defined(WEIR_ADDRESS_SANITIZER)
-#include <algorithm>
 #include <sanitizer/asan_interface.h>
 #endif
 
