@@ -522,6 +522,11 @@ std::optional<std::int64_t> AppCore::ahead_max_ms(std::size_t sub_topology) cons
   return ahead_limits_[sub_topology];
 }
 
+bool AppCore::allows_pauses() const {
+  const MutexLock lock(mutex_);
+  return allows_pauses_;
+}
+
 Status AppCore::check_times() {
   AheadLimits limits = read_ahead_limits(plan(), options_, backend_.admin());
   if (!std::exchange(are_times_checked_, true)) {
@@ -581,6 +586,10 @@ Status AppCore::rebalance() {
   WEIR_TRY(stores_.retire_all());
   WEIR_TRY_ASSIGN(const RepartitionOrder order, peers_.agree_on_order());
   WEIR_TRY_ASSIGN(const InternalTopicManager::Prepared prepared, topics_->prepare(order));
+  {
+    const MutexLock lock(mutex_);
+    allows_pauses_ = prepared.allows_pauses;
+  }
   WEIR_TRY(load_states());
   WEIR_TRY(open_guards(prepared.topics));
   WEIR_TRY(check_times());

@@ -76,6 +76,7 @@ class AppCore {
   TaskWarnings& task_warnings() { return task_warnings_; }
   // See TaskParts. Valid once tasks are assigned.
   std::optional<std::int64_t> ahead_max_ms(std::size_t sub_topology) const;
+  bool allows_pauses() const;
   Backend& backend() { return backend_; }
   Environment& environment() { return environment_; }
   StateDirectory& directory() { return *directory_; }
@@ -245,6 +246,7 @@ class AppCore {
   std::uint64_t assigned_generation_ WEIR_GUARDED_BY(mutex_) = 0;
   std::vector<RecordedState> states_ WEIR_GUARDED_BY(mutex_);
   AheadLimits ahead_limits_ WEIR_GUARDED_BY(mutex_);
+  bool allows_pauses_ WEIR_GUARDED_BY(mutex_) = false;
   std::vector<Slot> slots_ WEIR_GUARDED_BY(mutex_);
   std::map<std::string, Uuid> known_inputs_ WEIR_GUARDED_BY(mutex_);
   std::set<std::string> missing_ WEIR_GUARDED_BY(mutex_);  // never made, or deleted

@@ -246,6 +246,7 @@ Result<bool> downgrade_application(Backend& log, FileSystem& files, const Applic
   }
   if (lowers_file) {
     in_file->is_ordered = false;
+    in_file->allows_pauses = false;
     WEIR_TRY(replace_file(files, plan_path(folder), internal::encode_recorded_plan(*in_file)));
   }
   return lowers_file || plan.is_ordered;

@@ -61,6 +61,11 @@ void mark_ordered(const Plan& plan, RecordedPlan& record) {
   }
 }
 
+bool may_withhold_results(const PlanStore& store) {
+  return store.is_buffer ||
+         (store.schema.is_timed() && store.schema.kind != state::StoreKind::kVersioned);
+}
+
 // Covers topics that the recorded plan does not describe correctly.
 Status check_repartition_sizes(const RecordedPlan& next, const KnownTopics& known,
                                const Migration& migration, const RecordedPlan& recorded) {
@@ -263,6 +268,12 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
 }
 
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {
+  // A member does not tell its version. Ask before load(): a member has already recorded its plan.
+  const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
+  std::optional<std::string> other;
+  if (wants_pauses) {
+    WEIR_TRY_ASSIGN(other, migrator_.find_other_instance());
+  }
   WEIR_TRY(migrator_.load());
   WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
   WEIR_TRY(check_outputs(known));
@@ -272,6 +283,7 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
+  next.allows_pauses = wants_pauses && !other.has_value();
   WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
@@ -281,7 +293,14 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
   WEIR_TRY(migrator_.apply(migration, std::move(next)));
   WEIR_TRY(create_topics(topics));
   WEIR_TRY_ASSIGN(known, list_topics());
-  return Prepared{std::move(topics), std::move(known)};
+  const bool allows_pauses = migrator_.recorded().allows_pauses;
+  if (other.has_value() && !allows_pauses) {
+    WEIR_WARN(
+        "a large release takes one commit, because a member may run version 0.3 or earlier; when "
+        "all instances are upgraded, stop them all and start them again application={} member={}",
+        options_.application_id, *other);
+  }
+  return Prepared{std::move(topics), std::move(known), allows_pauses};
 }
 
 bool InternalTopicManager::has_input_grown() const {

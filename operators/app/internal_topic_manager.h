@@ -18,6 +18,7 @@ class InternalTopicManager {
   struct Prepared {
     TopicPlan topics;
     KnownTopics known;
+    bool allows_pauses = false;  // see RecordedPlan
   };
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,
@@ -26,6 +27,7 @@ class InternalTopicManager {
 
   // Requires: no task of the application is open, and none of its transactions.
   // With RepartitionOrder::kEventTime, the recorded plan locks out versions without ordering.
+  // If no other instance runs, it also locks out those that cannot continue a paused release.
   // Errors: kUnknownTopic (an output) and kInvalidConfig, before anything is written; the log's.
   Result<Prepared> prepare(RepartitionOrder order);
   // Whether partitions were added to an input since prepare().

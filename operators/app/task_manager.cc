@@ -71,7 +71,8 @@ Status TaskManager::create(const TaskSpec& spec, RecordSink& sink) {
                                             : RepartitionValues::kAsRead,
                   .place = {.partition = spec.id.partition, .keys = &core_.key_samples()},
                   .ahead_max_ms = core_.ahead_max_ms(spec.id.sub_topology),
-                  .warnings = &core_.task_warnings()};
+                  .warnings = &core_.task_warnings(),
+                  .allows_pauses = core_.allows_pauses()};
   Owned& owned = restoring_.emplace_back(Owned{.spec = &spec});
   for (const std::string& name : core_.plan().sub_topologies[spec.id.sub_topology].stores) {
     WEIR_TRY_ASSIGN(StoreLifecycle * store, core_.stores().acquire({name, spec.id.partition}));

@@ -376,6 +376,7 @@ Status Worker::commit() {
       WEIR_TRY(task->continues_release() ? task->continue_release() : Status());
     }
     WEIR_TRY(commit_piece());
+    failing_since_.reset();  // a release that outlasts max.poll.interval.ms still makes progress
   }
   return {};
 }
@@ -404,6 +405,10 @@ Status Worker::commit_piece() {
 Status Worker::commit_last() {
   if (tasks_.tasks().empty()) {
     return {};
+  }
+  // A task may have just loaded a paused release, which cannot continue once a processor is closed.
+  if (std::ranges::any_of(tasks_.tasks(), &Task::continues_release)) {
+    WEIR_TRY(commit());
   }
   for (Task* task : tasks_.tasks()) {
     WEIR_TRY(task->close());

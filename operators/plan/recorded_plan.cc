@@ -14,6 +14,7 @@ namespace {
 
 constexpr std::uint32_t kFormat = 1;
 constexpr std::uint32_t kOrderedFormat = 2;
+constexpr std::uint32_t kPausingFormat = 3;
 
 using File = operators::RecordedPlanFile;
 
@@ -138,7 +139,8 @@ std::string layout_or_serde(const std::string& layout, const std::string& serde)
 
 std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
-  file.set_format(plan.is_ordered ? kOrderedFormat : kFormat);
+  const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
+  file.set_format(plan.allows_pauses ? kPausingFormat : format);
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
     write_sub_topology(sub_topology, *file.add_sub_topologies());
@@ -190,13 +192,14 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
       !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Error(Errc::kCorrupt, "the recorded plan is damaged");
   }
-  if (file.format() != kFormat && file.format() != kOrderedFormat) {
-    return Error(file.format() > kOrderedFormat ? Errc::kUnsupported : Errc::kCorrupt,
+  if (file.format() < kFormat || file.format() > kPausingFormat) {
+    return Error(file.format() > kPausingFormat ? Errc::kUnsupported : Errc::kCorrupt,
                  fmt::format("the recorded plan has format {}; formats up to {} are known",
-                             file.format(), kOrderedFormat));
+                             file.format(), kPausingFormat));
   }
   RecordedPlan plan;
-  plan.is_ordered = file.format() == kOrderedFormat;
+  plan.is_ordered = file.format() >= kOrderedFormat;
+  plan.allows_pauses = file.format() == kPausingFormat;
   plan.application_id = file.application_id();
   for (const File::SubTopology& sub_topology : file.sub_topologies()) {
     plan.sub_topologies.push_back({strings(sub_topology.source_topics()),

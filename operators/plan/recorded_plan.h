@@ -76,6 +76,9 @@ struct RecordedPlan {
   bool is_ordered = false;
   // By changelog, oldest first: the layouts with Avro that some of its values may still have.
   std::map<std::string, std::vector<std::string>> earlier_layouts = {};
+  // Committed offsets may hold a paused release, whose remaining results version 0.3 would omit.
+  // Stored as format 3, which implies is_ordered and is cleared with it.
+  bool allows_pauses = false;
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;

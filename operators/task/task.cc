@@ -111,6 +111,7 @@ Task::Task(TaskParts parts)
       pauses_(context_, store_bounds_, times_, *parts_.clock,
               longest_piece(parts_.commit_interval_ms)),
       idle_(parts_.idle_advance_ms) {
+  pauses_.set_allowed(parts_.allows_pauses);
   context_.set_serdes(parts_.serdes);
   context_.set_repartition_values(parts_.repartition_values);
   context_.set_place(parts_.place);

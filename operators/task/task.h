@@ -61,6 +61,7 @@ struct TaskParts {
   // How far ahead of the clock the task's topics accept timestamps; nullopt if it has no use for time.
   std::optional<std::int64_t> ahead_max_ms = {};
   TaskWarnings* warnings = nullptr;  // null: none are logged
+  bool allows_pauses = true;         // every possible next owner can continue a paused release
 };
 
 // An instance of a sub-topology for one partition: typed nodes, FIFOs, stores, sinks.

@@ -1,6 +1,7 @@
 #include "operators/upgrade/downgrade.h"
 
 #include "operators/commit/log_scan.h"
+#include "operators/upgrade/offset_handover.h"
 #include "operators/upgrade/plan_comparison.h"
 
 #include <weir/runtime/commit_metadata.h>
@@ -47,6 +48,13 @@ Status remove_ordering_progress(Backend& log, const std::string& group) {
 }  // namespace
 
 Status check_drained(Backend& log, const RecordedPlan& plan) {
+  WEIR_TRY_ASSIGN(const bool is_paused, has_paused_release(log, plan));
+  if (is_paused) {
+    return Error(Errc::kLocked,
+                 fmt::format("application {} cannot be downgraded: it ended during a large "
+                             "release; nothing was changed. Run it and stop it cleanly",
+                             plan.application_id));
+  }
   for (const auto& [topic, groups] : groups_by_topic(plan)) {
     if (plan.find_repartition(topic) == nullptr) {
       continue;
@@ -71,6 +79,7 @@ Status downgrade_in_log(Backend& log, PlanRegistry& registry, RecordedPlan plan)
     WEIR_TRY(remove_ordering_progress(log, lanes.group));
   }
   plan.is_ordered = false;
+  plan.allows_pauses = false;
   return registry.put_plan(plan);
 }
 

@@ -7,7 +7,8 @@
 namespace weir::internal {
 
 // Version 0.2 would pass on the stamps of unread repartition records, and process again those that
-// lie above the committed offset but are finished. Errors: kLocked if there are any.
+// lie above the committed offset but are finished.
+// Errors: kLocked if there are any, or if a release is paused.
 Status check_drained(Backend& log, const RecordedPlan& plan);
 // Removes the ordering progress from the committed offsets, then lowers the format of the plan.
 // Requires: check_drained(), and no instance is running.

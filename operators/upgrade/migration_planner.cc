@@ -25,10 +25,26 @@ std::string repartition_remedy(const std::vector<std::string>& inputs) {
       fmt::join(inputs, ",repartition:"));
 }
 
+// A paused release is stored in the offsets of its inputs, under the name of a store.
+bool may_strand_release(const PlanChanges& changes) {
+  const auto is_displaced = [](const PlanChanges::State& change) {
+    return !change.after || change.after->name != change.before.name ||
+           !std::ranges::is_permutation(change.after->sources, change.before.sources);
+  };
+  return !changes.handovers.empty() || std::ranges::any_of(changes.states, is_displaced);
+}
+
 }  // namespace
 
 Result<Migration> MigrationPlanner::run() {
   const PlanChanges changes = compare_plans(before_, after_, parts_.plan.upgrades, parts_.accepted);
+  if (may_strand_release(changes)) {
+    WEIR_TRY_ASSIGN(const bool is_paused, has_paused_release(parts_.log, before_));
+    if (is_paused) {
+      conflicts_.emplace_back(
+          "a large release is incomplete; run the previous program and stop it cleanly");
+    }
+  }
   for (const PlanChanges::Repartition& change : changes.dropped_repartitions) {
     WEIR_TRY(drop_repartition(change));
   }

@@ -8,6 +8,9 @@
 
 namespace weir::internal {
 
+// Whether the committed offsets hold the rest of a large release, which only that plan can emit.
+Result<bool> has_paused_release(Backend& log, const RecordedPlan& plan);
+
 // Lanes read with their own group, so moving an operator can change the groups that read a topic.
 // The new groups continue where the previous ones stopped.
 //

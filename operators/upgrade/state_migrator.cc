@@ -372,7 +372,8 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
   keep_earlier_layouts(migration, next);
-  next.is_ordered = next.is_ordered || recorded_.is_ordered;
+  next.allows_pauses = next.allows_pauses || recorded_.allows_pauses;
+  next.is_ordered = next.is_ordered || recorded_.is_ordered || next.allows_pauses;
   next.obsolete_topics = lane_map_topics(recorded_);
   for (const std::string& topic : lane_map_topics(next)) {
     next.obsolete_topics.erase(topic);

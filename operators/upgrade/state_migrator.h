@@ -30,12 +30,12 @@ class StateMigrator {
   // another instance runs or its transaction is open.
   Result<Migration> check(const Plan& plan, const RecordedPlan& next);
   Status apply(const Migration& migration, RecordedPlan next);
+  // The client id of a group member in another instance.
+  Result<std::optional<std::string>> find_other_instance() const;
 
  private:
   Result<Migration> plan_migration(const Plan& plan, const RecordedPlan& next);
   bool changes_data(const Migration& migration, const RecordedPlan& next) const;
-  // The client id of a group member in another instance.
-  Result<std::optional<std::string>> find_other_instance() const;
   Status abort_open_transactions();
   Status end_unlisted_transactions();
   Status clear_checkpoints(const std::string& changelog);

@@ -2,6 +2,7 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/succeeds.h"
 
+#include <weir/operators/application_state.h>
 #include <weir/runtime/commit_metadata.h>
 #include <weir/runtime/memory_budget.h>
 
@@ -370,26 +371,57 @@ TEST(LargeAdvance, ByIdleTimeHasTheSameResults) {
   EXPECT_EQ(idle_results("hot"), idle_results("memory"));
 }
 
-TEST(LargeAdvance, RefusesAProgramWithoutThePausedOperator) {
-  const testing::CapturedLog quiet;
-  Lives lives(kScenarios[0], 40);
-  lives.options.store_hot_max_bytes = kSmallBytes;
-  lives.on_result = [&] {
-    if (lives.is_paused()) {
-      lives.dying->die_at(lives.dying->calls());
-    }
-  };
-  ASSERT_FALSE(lives.run([&](App& app) { return lives.drain(app); }));
+class KilledBetweenPieces : public ::testing::Test {
+ protected:
+  static constexpr int kKeys = 40;
 
+  void SetUp() override {
+    lives_.options.store_hot_max_bytes = kSmallBytes;
+    lives_.on_result = [this] {
+      if (lives_.is_paused()) {
+        lives_.dying->die_at(lives_.dying->calls());
+      }
+    };
+    ASSERT_FALSE(lives_.run([this](App& app) { return lives_.drain(app); }));
+    lives_.on_result = [] {};
+    world_.backend = &world_.memory;
+  }
+
+  testing::CapturedLog quiet_;
+  Lives lives_{kScenarios[0], kKeys};
+  ModelWorld& world_ = lives_.world();
+};
+
+TEST_F(KilledBetweenPieces, RefusesAProgramWithoutThePausedOperator) {
   StreamBuilder builder;
   copied(closed(builder.from(kIn), tens(), "renamed")).to(kOut);
-  lives.options.accepted_changes = "discard:w";
-  lives.world().backend = &lives.world().memory;
-  const auto app = lives.world().make_app(std::move(builder).build(), lives.options);
-  ASSERT_TRUE(succeeds(app->start()));
-  const Status refused = lives.drain(*app);
+  AppOptions changed = lives_.options;
+  changed.accepted_changes = "discard:w";
+  const Status refused = world_.make_app(std::move(builder).build(), changed)->start();
   ASSERT_FALSE(refused.ok());
   EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("run the previous program"));
+
+  lives_.run_to_end();
+  EXPECT_EQ(lives_.results().size(), 2U * kKeys);
+}
+
+TEST_F(KilledBetweenPieces, LocksOutEarlierVersions) {
+  const ApplicationFolder folder{lives_.options.state_dir, "m"};
+  // Version 0.3 refuses a plan whose field 1 is above 2.
+  const auto format = [&] {
+    return read_file(world_.files, lives_.options.state_dir + "/m/plan.binpb").value().substr(0, 2);
+  };
+  const auto downgrade = [&] {
+    return downgrade_application(world_.memory, world_.files, folder, DowngradeMode::kExecute);
+  };
+  const Result<bool> refused = downgrade();
+  ASSERT_FALSE(refused.ok());
+  EXPECT_THAT(refused.error().message(), ::testing::HasSubstr("during a large release"));
+
+  lives_.run_to_end();
+  EXPECT_EQ(format(), "\x08\x03");
+  EXPECT_TRUE(succeeds(downgrade().status()));
+  EXPECT_EQ(format(), "\x08\x01");
 }
 
 }  // namespace
