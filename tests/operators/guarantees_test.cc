@@ -336,6 +336,7 @@ TEST_P(Guarantees, ASkippedOversizedResultDoesNotAbortTheTransaction) {
 }
 
 TEST_P(Guarantees, CanBeChangedAfterACrash) {
+  options_.early_commit = "never";  // the first commit must follow the three steps
   produce({"a", "a"});
   auto app = start(lanes_then_count());
   step(*app, 3);
