@@ -81,7 +81,7 @@ class Client {
                            const std::atomic<bool>* cancel = nullptr);
 
   // Runs pending error and delivery callbacks.
-  void serve(Duration timeout = Duration::zero()) const { rd_kafka_poll(handle_, to_ms(timeout)); }
+  void serve() const { rd_kafka_poll(handle_, 0); }
   // Whether a topic was reported missing or forbidden since the last call.
   bool take_topic_alert() { return topic_alert_.exchange(false); }
   // kUnauthorized while brokers reject this client's login.

@@ -143,7 +143,6 @@ Status Fetcher::collect() {
     wake_broker_threads();
     update_progress();
   }
-  update_charge();
   if (next_topic_check_.expired()) {
     client_->serve();
     check_topics();

@@ -44,13 +44,14 @@ class Fetcher {
   bool has_queued() const { return rd_kafka_queue_length(queue_.get()) > 0; }
   // Moves what librdkafka has fetched into the buffers.
   Status collect();
+  // Reports the size of the buffers to the memory budget.
+  void update_charge();
 
  private:
   Fetcher() = default;
   static void stop(Feed& feed);
   static void fail(Feed& feed, Error error);
   std::size_t buffer_bytes_max() const;
-  void update_charge();
   void drain(std::size_t count);
   void on_event(Feed& feed, const rd_kafka_message_t& event);
   void update_progress();

@@ -284,7 +284,8 @@ Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
   }
   const Deadline deadline(options_.block_max);
   do {
-    client_->serve(deadline.left());
+    // A flush overrides linger.ms. It is short, because it would wait for all records.
+    rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, 5));
     WEIR_TRY(client_->check_login());
   } while (is_full() && !deadline.expired());
   return is_full()

@@ -111,6 +111,9 @@ std::vector<RecordBlock> KafkaSource::take_blocks() {
     // librdkafka does not expose the last stable offset of a fetch.
     block.last_stable_offset = feed.reached_end ? feed.buffer.fetch_offset() : block.high_watermark;
   }
+  for (const auto& fetcher : fetchers_) {
+    fetcher->update_charge();  // the caller accounts for the blocks
+  }
   return blocks;
 }
 
