@@ -17,6 +17,8 @@ std::size_t byte_limit(std::int32_t value) {
 }
 
 constexpr std::int16_t kTopicIdsSince = 13;
+// Nothing announces that a response has been sent, so a fetch that waits for memory polls.
+constexpr Duration kMemoryRetryInterval = std::chrono::milliseconds(10);
 
 class FetchWait final : public Wait {
  public:
@@ -27,6 +29,7 @@ class FetchWait final : public Wait {
         session_(std::move(session)),
         is_incremental_(!FetchSession::is_full(request)),
         memory_(memory),
+        clock_(call.session.waits.clock()),
         bytes_min_(byte_limit(request.min_bytes)),
         bytes_max_(
             std::min({bytes_max, byte_limit(request.max_bytes), call.frame.fetch_bytes_max})),
@@ -54,6 +57,8 @@ class FetchWait final : public Wait {
     bytes_ = 0;
     discarded_bytes_ = 0;
     granted_.reset();
+    is_expired_ = is_expired;
+    retry_at_ = MonotonicTime::max();
     for (Source& source : sources_) {
       source.taken = {};
       if (const std::int16_t code = read(source); code != error::kNone) {
@@ -75,10 +80,12 @@ class FetchWait final : public Wait {
       session_->finish(response_, is_incremental_);
     }
     Reply reply = responder_.encode(response_);
-    memory_.count(reply.frame.front().owner, bytes_);
+    memory_.count(reply.frame.front().owner, bytes_, clock_.monotonic());
     responder_.send(std::move(reply));
     return true;
   }
+
+  MonotonicTime retry_at() const override { return retry_at_; }
 
  private:
   struct Source {
@@ -188,7 +195,8 @@ class FetchWait final : public Wait {
 
   std::int16_t read_batches(Source& source) {
     if (!granted_) {
-      if (memory_.is_overdrawn()) {
+      if (const MonotonicTime now = clock_.monotonic(); memory_.is_overdrawn(now, !is_expired_)) {
+        retry_at_ = now + kMemoryRetryInterval;
         return error::kNone;
       }
       granted_ = memory_.grant(bytes_max_);
@@ -247,6 +255,7 @@ class FetchWait final : public Wait {
   const std::shared_ptr<FetchSession> session_;
   const bool is_incremental_;
   FetchMemory& memory_;
+  const Clock& clock_;
   const std::size_t bytes_min_;
   const std::size_t bytes_max_;
   const bool is_committed_;
@@ -259,6 +268,8 @@ class FetchWait final : public Wait {
   std::size_t bytes_ = 0;
   std::size_t discarded_bytes_ = 0;  // of batches that were read and did not fit
   std::optional<std::size_t> granted_;
+  bool is_expired_ = false;
+  MonotonicTime retry_at_ = MonotonicTime::max();
 };
 
 }  // namespace

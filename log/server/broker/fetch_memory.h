@@ -1,13 +1,14 @@
 #pragma once
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/clock.h>
 #include <weir/runtime/memory_budget.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <algorithm>
 #include <atomic>
+#include <chrono>
 #include <cstddef>
-#include <utility>
 #include <vector>
 
 namespace weir::log::broker {
@@ -21,50 +22,65 @@ class FetchMemory {
 
   explicit FetchMemory(std::size_t bytes_max) : bytes_max_(bytes_max) {}
 
-  // How many of `wanted` bytes a response may have.
+  // How many of `wanted` bytes a response may have. One response takes at most a quarter of what
+  // the budget allows for all, and one that is too small to be counted is always granted.
   std::size_t grant(std::size_t wanted) {
-    const std::size_t bytes_max = std::min(bytes_max_, budget_share() / 4);
+    const std::size_t pool = budget_share() / 4;
+    const std::size_t bytes_max = std::min(bytes_max_, pool);
     if (used_.load() + wanted > bytes_max) {
       const MutexLock lock(mutex_);
       release_sent();
     }
-    return std::min(wanted, bytes_max - std::min(bytes_max, used_.load()));
+    const std::size_t left = bytes_max - std::min(bytes_max, used_.load());
+    return std::min(wanted, std::max(std::min(left, pool / 4), kCountedBytesMin - 1));
   }
 
-  // Whether not even one batch may be read. This passes by itself: the transport closes connections
-  // at a lower total, so the excess is responses that have not reached it yet.
-  bool is_overdrawn() {
-    const std::size_t bytes_max = budget_share() / 2 * 3;
-    if (used_.load() <= bytes_max) {
+  // Whether not even one batch may be read. Stalled clients cannot prolong this:
+  // - A fetch that can wait does so while recent responses take half of the share.
+  // - Any fetch is refused above the total at which the transport closes connections. The excess is
+  //   responses that have not reached the transport yet.
+  bool is_overdrawn(MonotonicTime now, bool can_wait) {
+    const std::size_t half = budget_share() / 2;
+    if (used_.load() <= half) {
       return false;
     }
     const MutexLock lock(mutex_);
     release_sent();
     std::size_t largest = 0;
-    for (const auto& [header, bytes] : responses_) {
-      largest = std::max(largest, bytes);
+    std::size_t recent = 0;
+    for (const Response& response : responses_) {
+      largest = std::max(largest, response.bytes);
+      recent += now - response.created < kRecentAgeMax ? response.bytes : 0;
     }
-    return used_.load() - largest > bytes_max;
+    return (can_wait && recent > half) || used_.load() - largest > 3 * half;
   }
 
-  void count(const SharedBytes& header, std::size_t bytes) {
+  void count(const SharedBytes& header, std::size_t bytes, MonotonicTime now) {
     if (bytes >= kCountedBytesMin) {
       const MutexLock lock(mutex_);
       release_sent();
-      responses_.emplace_back(header, bytes);
+      responses_.push_back({header, bytes, now});
       used_ += bytes;
     }
   }
 
  private:
+  static constexpr Duration kRecentAgeMax = std::chrono::seconds(1);
+
+  struct Response {
+    SharedBytes header;
+    std::size_t bytes = 0;
+    MonotonicTime created{};
+  };
+
   static std::size_t budget_share() {
     return MemoryBudget::process().share(MemoryUse::kConnections);
   }
 
   void release_sent() WEIR_REQUIRES(mutex_) {
-    std::erase_if(responses_, [this](const auto& response) {
-      const bool is_sent = response.first.is_unique();
-      used_ -= is_sent ? response.second : 0;
+    std::erase_if(responses_, [this](const Response& response) {
+      const bool is_sent = response.header.is_unique();
+      used_ -= is_sent ? response.bytes : 0;
       return is_sent;
     });
   }
@@ -72,7 +88,7 @@ class FetchMemory {
   const std::size_t bytes_max_;
   std::atomic<std::size_t> used_{0};
   Mutex mutex_;
-  std::vector<std::pair<SharedBytes, std::size_t>> responses_ WEIR_GUARDED_BY(mutex_);
+  std::vector<Response> responses_ WEIR_GUARDED_BY(mutex_);
 };
 
 }  // namespace weir::log::broker

@@ -64,7 +64,7 @@ bool ShareExchange::try_complete(bool /*is_expired*/) {
     return false;
   }
   Reply reply = encode_(responder_, std::move(results_));
-  memory_.count(reply.frame.front().owner, bytes_);
+  memory_.count(reply.frame.front().owner, bytes_, clock_.monotonic());
   responder_.send(std::move(reply));
   return true;
 }

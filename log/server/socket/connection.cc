@@ -71,9 +71,10 @@ void Connection::close(std::string_view reason) {
 
 void Connection::close_if_expired(MonotonicTime now) {
   const ConnectionLimits& limits = context_.limits;
-  const bool is_receiving = request_.received_bytes() > 0 && !request_.is_complete();
+  const bool is_paused = request_.is_complete() || may_defer_body();
+  const bool is_receiving = request_.received_bytes() > 0 && !is_paused;
   // A paused connection is not read, so the end of its input would go unnoticed.
-  const bool may_expire = responses_.is_empty() || request_.is_complete();
+  const bool may_expire = responses_.is_empty() || is_paused;
   if (broker_ == nullptr && now - started_ > limits.authentication_timeout) {
     close("not authenticated within weir.authentication.timeout.ms");
   } else if (is_receiving && now - last_received_ > limits.stall_timeout) {
@@ -176,7 +177,8 @@ Status Connection::receive() {
     if (request_.is_complete() && may_dispatch() && !awaits_quota()) {
       WEIR_TRY(dispatch(request_.take()));
     }
-    if (request_.is_complete() || has_input_ended_) {
+    if (request_.is_complete() || has_input_ended_ ||
+        (may_defer_body() && context_.owner.is_short_of_memory())) {
       return {};
     }
     const Result<std::size_t> count = stream_->read(request_.space());
@@ -207,6 +209,11 @@ bool Connection::may_dispatch() const {
          (sasl_ == nullptr && !barrier_ && responses_.pending() < kPipelinedRequestsMax &&
           responses_.bytes() < context_.limits.connection_bytes_max &&
           !context_.owner.is_short_of_memory());
+}
+
+// The size of a request is always read, so that the end of the input is noticed.
+bool Connection::may_defer_body() const {
+  return request_.received_bytes() > 0 && request_.allocated_bytes() == 0 && !responses_.is_empty();
 }
 
 bool Connection::awaits_quota() {

@@ -23,7 +23,8 @@ struct AcceptedClient {
 // One client: authenticates it, passes its requests to the broker and sends the responses in order.
 // Threading: confined to the loop's thread. Callbacks from other threads hold it weakly.
 // Bounds: only Produce requests are pipelined, because the size of any other response is unknown
-// until it exists. A paused connection reads at most one more request.
+// until it exists. A paused connection reads at most one more request, and only its size
+// while memory is short.
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   struct Size {
@@ -71,6 +72,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   Status send();
   Status receive();
   bool may_dispatch() const;
+  // Whether the next request has no buffer yet, and an earlier one will resume the connection.
+  bool may_defer_body() const;
   // Whether a quota delays the next request. If so, the connection resumes by itself.
   bool awaits_quota();
   Status dispatch(const SharedSlice& frame);

@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::size_t kWarningsPerWindow = 10;
 constexpr Duration kWarningWindow = std::chrono::seconds(10);
+// A client that has made progress within this time is not stalled.
+constexpr Duration kStallMin = std::chrono::seconds(1);
 
 // Leaves a quarter of the process's descriptors for the log's files.
 std::size_t descriptors_for_connections() {
@@ -91,7 +93,7 @@ std::shared_ptr<Connection> ConnectionSet::next_to_close_for_budget() const {
   }
   const Connection* largest = nullptr;
   const Connection* slowest = nullptr;
-  MonotonicTime slowest_since = MonotonicTime::max();
+  MonotonicTime slowest_since = context_.clock.monotonic() - kStallMin;
   for (const auto& [connection, owner] : open_) {
     if (largest == nullptr ||
         connection->size().allocated_bytes > largest->size().allocated_bytes) {

@@ -1,6 +1,8 @@
 #include "tests/server/broker/broker_fixture.h"
 #include "tests/support/hex.h"
 
+#include <weir/runtime/memory_budget.h>
+
 namespace weir::log::broker_test {
 namespace {
 
@@ -161,6 +163,36 @@ TEST_P(BrokerRecords, UnsentResponsesShrinkLaterFetches) {
   unsent = {};
   client.sync();
   EXPECT_EQ(client.fetch(fetch_request("lines", 0)).records.size_bytes(), 2 * batch.size());
+}
+
+TEST_F(StandaloneRecords, AFetchWaitsWhileRecentResponsesTakeHalfOfTheShare) {
+  const std::string batch = batch_of({std::string(70'000, 'x')});
+  client.produce("lines", batch);
+  const MemoryBudget::Limit limit(1 << 20);  // half of the share is less than two batches
+  wire::FetchRequest request = fetch_request("lines", 0);
+  request.max_wait_ms = 3'600'000;
+  const MonotonicTime start = system_clock().monotonic();
+  const Reply stalled = client.send(request).reply.get();
+  const Reply also_stalled = client.send(request).reply.get();
+  auto waiting = client.send(request);
+  // A fetch that cannot wait is served.
+  EXPECT_EQ(connect().fetch(fetch_request("lines", 0)).records.size_bytes(), batch.size());
+  EXPECT_EQ(waiting.get().responses.at(0).partitions.at(0).records.size_bytes(), batch.size());
+  EXPECT_GE(system_clock().monotonic() - start, std::chrono::seconds(1));
+}
+
+TEST_F(StandaloneRecords, OneFetchTakesASixteenthOfTheShareOr64KiB) {
+  const std::string batch = batch_of({std::string(30'000, 'x')});
+  for (int i = 0; i < 8; ++i) {
+    client.produce("lines", batch);
+  }
+  const auto batches = [&](std::int64_t budget) {
+    const MemoryBudget::Limit limit(budget);
+    return client.fetch(fetch_request("lines", 0)).records.size_bytes() / batch.size();
+  };
+  EXPECT_EQ(batches(64 << 20), 8U);
+  EXPECT_EQ(batches(8 << 20), 4U);
+  EXPECT_EQ(batches(1 << 20), 2U);
 }
 
 TEST_P(BrokerRecords, FetchErrorsHaveKafkasCodes) {

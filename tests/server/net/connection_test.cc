@@ -2,6 +2,9 @@
 #include "tests/support/captured_log.h"
 #include "tests/support/sanitizer.h"
 
+#include <weir/runtime/memory_budget.h>
+#include <weir/runtime/testing/manual_clock.h>
+
 #include <gmock/gmock.h>
 
 #include <atomic>
@@ -53,6 +56,20 @@ class ServerConnection : public net_testing::ServedLog {
   protocol::Records first_batch(const RawClient& client, const std::string& value) {
     append(*log_, value);
     return client.call(fetch_everything(), 4).responses.at(0).partitions.at(0).records;
+  }
+  // `clock` must outlive the log.
+  void open_with(const Clock& clock) {
+    log_ = EmbeddedLog::open(
+               scratch_.path("other"),
+               {.clock = &clock, .wal_file_bytes_min = 1U << 16U, .disk_reserve_bytes = 0})
+               .value();
+    ASSERT_TRUE(log_->admin().create_topic({.name = "t"}).ok());
+  }
+  // Returns when the server has read what it will of the bytes sent so far. Needs no broker.
+  static void await_reads(const std::string& address) {
+    const RawClient client(address);
+    client.send(size_prefix(0));
+    EXPECT_EQ(client.receive(), std::nullopt);
   }
   std::string warnings() {
     server_.reset();
@@ -174,10 +191,7 @@ TEST_F(ServerConnection, ClosesTheLargestHolderWhenMemoryIsExceeded) {
 
 TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
   static StoppableClock stoppable;  // outlives the log
-  log_ = EmbeddedLog::open(
-             scratch_.path("stalled"),
-             {.clock = &stoppable, .wal_file_bytes_min = 1U << 16U, .disk_reserve_bytes = 0})
-             .value();
+  open_with(stoppable);
   const std::string address =
       serve({{"socket.request.max.bytes", "10000"}, {"weir.server.buffer.bytes", "20000"}});
   stoppable.set_stopped(true);
@@ -190,6 +204,55 @@ TEST_F(ServerConnection, CountsTheUnfinishedRequestsOfClosedConnections) {
   }
   stoppable.set_stopped(false);
   EXPECT_THAT(warnings(), HasSubstr("unfinished requests exceed weir.server.buffer.bytes"));
+}
+
+TEST_F(ServerConnection, PausesPipeliningProducersWhileMemoryIsShort) {
+  static StoppableClock stoppable;  // outlives the log
+  open_with(stoppable);
+  const std::string address = serve();
+  const std::string request = request_bytes(
+      produce_request(first_batch(RawClient(address), std::string(30'000, 'x')), -1), 3);
+  // The share of 1 MiB holds one request of each producer, but not two.
+  const MemoryBudget::Limit limit(4 << 20);
+  stoppable.set_stopped(true);
+  std::vector<RawClient> producers;
+  for (int i = 0; i < 22; ++i) {
+    producers.emplace_back(address).send(request + request);
+    await_reads(address);
+  }
+  stoppable.set_stopped(false);
+  for (const RawClient& producer : producers) {
+    EXPECT_TRUE(producer.receive().has_value() && producer.receive().has_value());
+  }
+}
+
+TEST_F(ServerConnection, ClosesAStalledClientOrElseTheLargestAboveTheShare) {
+  static weir::testing::ManualClock clock;  // outlives the log
+  open_with(clock);
+  const std::string address = serve();
+  const MemoryBudget::Limit limit(512 << 10);  // the share is 128 KiB
+  const auto start_request = [&](std::size_t size) {
+    RawClient client(address);
+    client.send(size_prefix(size) + std::string("\0\x12\0\0\0\0\0\x07\xff\xff", 10));
+    await_reads(address);
+    return client;
+  };
+  const RawClient oldest = start_request(100);
+  clock.advance(std::chrono::milliseconds(1));
+  const RawClient second = start_request(100);
+  clock.advance(std::chrono::milliseconds(1));
+  const RawClient largest = start_request(64 << 10);
+  std::vector<RawClient> others;
+  for (int i = 0; i < 4; ++i) {
+    others.push_back(start_request(32 << 10));
+  }
+  EXPECT_EQ(largest.receive(), std::nullopt);
+  oldest.send(std::string(90, '\0'));
+  EXPECT_TRUE(oldest.receive().has_value());
+
+  clock.advance(std::chrono::seconds(2));
+  others.push_back(start_request(64 << 10));
+  EXPECT_EQ(second.receive(), std::nullopt);
 }
 
 TEST_F(ServerConnection, ClosesAConnectionThatStaysPausedBehindAFetch) {
