@@ -73,8 +73,9 @@ TEST(SimulatedCompaction, AReplicaThatMissedTombstonesCopiesThePartitionAgain) {
 }
 
 TEST(SimulatedCompaction, AReplicaThatMissedAnAbortMarkerCopiesThePartitionAgain) {
-  for (const bool plants_bug : {false, true}) {
-    Scenario run(hasty_shape());
+  // Returns the violated invariant and the failure.
+  const auto play = [](bool plants_bug, std::uint64_t seed) {
+    Scenario run(hasty_shape(), seed);
     run.create_orders({1, 2, kAway}, expiring_deletions(0));
     SimTransactor& transactor =
         run.work.transactors.emplace_back(run.work.clients, "t0", std::vector{kOrders});
@@ -95,10 +96,16 @@ TEST(SimulatedCompaction, AReplicaThatMissedAnAbortMarkerCopiesThePartitionAgain
       hide_old_records(run);
     }
     const std::string& failure = run.finish();
-    EXPECT_EQ(run.simulation.violated_invariant(),
-              plants_bug ? "a transaction ends alike on every replica" : "")
-        << failure;
+    return std::pair(std::string(run.simulation.violated_invariant()), failure);
+  };
+  const auto [invariant, failure] = play(false, 1);
+  EXPECT_EQ(invariant, "") << failure;
+  // Whether the planted bug leaves a trace depends on the schedule.
+  std::string caught;
+  for (std::uint64_t seed = 2; seed <= 6 && caught.empty(); ++seed) {
+    caught = play(true, seed).first;
   }
+  EXPECT_EQ(caught, "a transaction ends alike on every replica");
 }
 
 TEST(SimulatedCompaction, TheOffsetsTopicIsCopiedAgainToo) {

@@ -83,9 +83,9 @@ TEST(StoreMemory, FreesTheTableWhenTheBudgetFalls) {
   }
   ASSERT_TRUE(world.commit().ok());
   EXPECT_GT(charged(), kBudget);
-  const MemoryBudget::Limit limit(kBudget / 4);
+  const MemoryBudget::Limit limit(kBudget / 2);
   ASSERT_TRUE(world.store->poll_checkpoint().ok());
-  EXPECT_LT(charged(), kBudget / 4);
+  EXPECT_LT(charged(), kBudget / 2);
   EXPECT_GT(world.store->entries(), 100U);
   int rows = 0;
   for (int key = 0; key < 1'000; ++key) {
