@@ -44,7 +44,7 @@ Status WindowTable::put(const std::string& key, Result<Numbers> numbers) {
   WEIR_TRY(numbers.status());
   Rows::value_type row{
       {key.substr(at + 1, slash - at - 1), key.substr(0, at), key.substr(slash + 1)},
-      std::move(*numbers)};
+      std::move(numbers).value()};
   if (!top().has_value()) {
     const auto& [start, name, end] = row.first;
     std::string rank;

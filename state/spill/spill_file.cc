@@ -27,6 +27,7 @@ constexpr std::uint64_t kSpillFileBytesMax = std::uint64_t{kOddLap - 2} * kSpill
 constexpr std::uint64_t kSpillFileBytesMin = 64U << 10U;
 constexpr std::size_t kSpillBufferBytesMax = 64U << 10U;
 constexpr std::size_t kDiskCheckBytes = 1U << 20U;
+constexpr std::uint64_t kSpareDiskBytes = std::uint64_t{8} << 30U;
 
 std::uint32_t spill_checksum(ByteView row) {
   return static_cast<std::uint32_t>(KeyValueStore::hash(row.substr(sizeof(SpilledRow::checksum))));
@@ -121,7 +122,8 @@ void SpillFile::put(ByteView key, std::uint64_t hash, NullableBytes value) {
 bool SpillFile::has_disk_space(std::size_t bytes) {
   if (bytes > unchecked_bytes_) {
     const Result<DiskSpace> space = place_.files->disk_space(parent_path(place_.path));
-    is_disk_usable_ = space.ok() && space->available_bytes >= space->capacity_bytes / 10;
+    is_disk_usable_ = space.ok() && space->available_bytes >=
+                                        std::min(space->capacity_bytes / 10, kSpareDiskBytes);
     unchecked_bytes_ = kDiskCheckBytes;
     if (!is_disk_usable_) {
       clear();

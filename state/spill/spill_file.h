@@ -18,7 +18,7 @@ namespace weir::state {
 //
 // Threading: one thread at a time.
 // Bounds:    memory as set; on disk three times the size of the rows in the index, at most 32 GiB,
-//            and nothing while less than a tenth of the disk is free.
+//            and nothing while the free space is below both 8 GiB and a tenth of the disk.
 class SpillFile {
  public:
   explicit SpillFile(ScratchPlace place) : place_(std::move(place)) {}

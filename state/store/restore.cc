@@ -12,6 +12,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <string>
@@ -26,6 +27,15 @@ namespace {
 constexpr std::size_t kPrefetchAhead = 16;
 constexpr std::size_t kRewriteBatch = 256;
 constexpr std::size_t kPreloadedRowsPerCheck = 1024;
+
+bool has_preloaded(const SpilledCheckpoint* spill) {
+  return spill != nullptr && spill->has_preloaded();
+}
+
+// Returns whether there is room for more rows.
+bool preload(SpilledCheckpoint* spill, const CheckpointIterator& row) {
+  return spill != nullptr && spill->preload(row.key(), row.value());
+}
 
 }  // namespace
 
@@ -56,9 +66,9 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
     return {};
   }
   SpilledCheckpoint* const spill = spilled_checkpoints_.get();
-  bool fits = metrics_.evictions.value() == 0 && (spill == nullptr || !spill->has_preloaded());
+  bool fits = metrics_.evictions.value() == 0 && !has_preloaded(spill);
   const auto has_room = [&] {
-    if (resident_bytes() > renew_at_ || is_above(7)) {
+    if (resident_bytes() > std::min(renew_at_, allowance_ / 8 * 7)) {
       renew_lease();
     }
     return !is_above(7);
@@ -88,7 +98,7 @@ Status KeyValueStore::warm_some(std::size_t keys_max) {
       WEIR_TRY_ASSIGN(Entry * entry, insert_stored(rows->key(), key_hash, rows->value()));
       --entry->touched;  // the open scope does not use it
       --uses_;
-    } else if (spill == nullptr || !spill->preload(rows->key(), rows->value())) {
+    } else if (!preload(spill, *rows)) {
       break;
     }
   }

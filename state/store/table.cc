@@ -369,12 +369,13 @@ void KeyValueStore::reclaim_deleted() {
 void KeyValueStore::compact() {
   const internal::FairMutex::Lock latch(latch_);
   resize_slots(std::max(kSlotsMin, std::bit_ceil((live_entries_ * 8 / 5) + 1)));
-  std::uint32_t last = next_index_;
+  std::uint32_t last = next_index_ - 1;
   for (const std::uint32_t hole : free_) {
     if (hole >= live_entries_) {
       continue;
     }
-    while ((entry_at(--last)->flags & kLive) == 0) {
+    while ((entry_at(last)->flags & kLive) == 0) {
+      --last;
     }
     Entry& from = *entry_at(last);
     Entry& to = *entry_at(hole);
@@ -391,10 +392,11 @@ void KeyValueStore::compact() {
   }
   next_index_ = static_cast<std::uint32_t>(live_entries_);
   clock_hand_ = 0;
-  for (std::size_t page = pages_.size(); page-- > 0 && page * kPageEntries >= next_index_;) {
-    if (pages_[page] == page_memory_.back().data()) {
+  for (std::size_t count = pages_.size(); count * kPageEntries >= next_index_ + kPageEntries;
+       --count) {
+    if (pages_[count - 1] == page_memory_.back().data()) {
       page_memory_.pop_back();
-      pages_.resize(page);
+      pages_.resize(count - 1);
     }
   }
   std::vector<std::uint32_t>().swap(free_);

@@ -13,7 +13,7 @@ EmbeddedLog::~EmbeddedLog() = default;
 Result<std::unique_ptr<EmbeddedLog>> EmbeddedLog::open(const std::string& path,
                                                        EmbeddedLogOptions options) {
   auto state = std::make_unique<State>();
-  WEIR_TRY_ASSIGN(state->maintained, MaintainedDirectory::open(path, options));
+  WEIR_TRY_ASSIGN(state->maintained, MaintainedDirectory::open(path, std::move(options)));
   state->directory = &state->maintained->directory();
   state->admin = std::make_unique<EmbeddedAdmin>(*state->directory);
   return std::unique_ptr<EmbeddedLog>(new EmbeddedLog(std::move(state)));

@@ -44,6 +44,7 @@ std::size_t ResponseQueue::allocated_bytes() const {
   std::size_t bytes = bytes_;
   const char* header = nullptr;
   const char* previous = nullptr;
+  // NOLINTNEXTLINE(modernize-loop-convert): it iterates in reverse
   for (auto piece = output_.rbegin(); piece != output_.rend(); ++piece) {
     const char* const buffer = piece->owner.data();
     bytes += buffer == header || buffer == previous ? 0 : piece->owner.capacity();

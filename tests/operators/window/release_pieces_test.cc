@@ -98,6 +98,7 @@ struct Scenario {
   std::int32_t partitions = 1;  // with several, a crash during finish_input() changes the order
   std::int64_t cache_bytes = 0;
 };
+// NOLINTNEXTLINE(readability-identifier-naming): GoogleTest's name
 void PrintTo(const Scenario& scenario, std::ostream* out) {
   *out << scenario.name;
 }
@@ -364,7 +365,8 @@ TEST(LargeAdvance, ByIdleTimeHasTheSameResults) {
     lives.options.store_hot_max_bytes = mode == Text("hot") ? kSmallBytes : 1 << 20;
     lives.options.idle_advance_ms = 100;
     lives.run([&](App& app) {
-      return step_until(lives.world(), app, [&] { return lives.results().size() >= 2 * kKeys; });
+      return step_until(lives.world(), app,
+                        [&] { return lives.results().size() >= std::size_t{2} * kKeys; });
     });
     return lives.results();
   };

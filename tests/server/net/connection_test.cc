@@ -243,6 +243,7 @@ TEST_F(ServerConnection, ClosesAStalledClientOrElseTheLargestAboveTheShare) {
   clock.advance(std::chrono::milliseconds(1));
   const RawClient largest = start_request(64 << 10);
   std::vector<RawClient> others;
+  others.reserve(4);
   for (int i = 0; i < 4; ++i) {
     others.push_back(start_request(32 << 10));
   }
