@@ -101,7 +101,10 @@ void StoreCache::flush(Timestamp stream_time, bool early) {
     }
     emission_->emit(*entry, sends_old_values_ ? forwarded_value(*entry) : NullableBytes(), flow);
     if (early && (can_delete_ || sends_old_values_)) {
-      emitted_early_.insert_or_assign(entry, state::KeyValueStore::value(*entry).to_owned());
+      // Without old values, it only matters whether there is one. A copy would double the store.
+      const NullableBytes value = state::KeyValueStore::value(*entry);
+      const NullableBytes kept = sends_old_values_ || value.is_null() ? value : ByteView("");
+      emitted_early_.insert_or_assign(entry, kept.to_owned());
     }
   }
 }

@@ -20,11 +20,13 @@ constexpr double kCheckpointCopy = 0.75;
 // Activity is halved after one use for each so many bytes, which is about one for each row.
 constexpr double kBytesPerHalvingUse = 64;
 constexpr std::size_t kBytesPerPlanningUse = 512;
+constexpr std::size_t kBytesPerTrimmingUse = 1024;
 constexpr std::size_t kLeaseStepMin = 1024;
 
 // glibc serves ever larger blocks from its heap, where rows then split the freed ones: the heap
 // grew to 1.8 times its contents. Mapping large blocks separately costs page faults, so it is only
-// done once a small budget has become tight.
+// done once a small budget has become tight. It is repeated, to return the pages that rows have
+// left to the spill files' indexes.
 void limit_fragmentation([[maybe_unused]] std::size_t budget_bytes) {
 #ifdef __GLIBC__
   if (budget_bytes >= (16U << 20U) && budget_bytes <= (std::size_t{2} << 30U)) {
@@ -33,6 +35,7 @@ void limit_fragmentation([[maybe_unused]] std::size_t budget_bytes) {
     ::mallopt(M_MMAP_MAX, 16'384);  // far below vm.max_map_count
     ::mallopt(M_TRIM_THRESHOLD, 1 << 20);
     // NOLINTEND(concurrency-mt-unsafe)
+    ::malloc_trim(0);
   }
 #endif
 }
@@ -132,6 +135,7 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
   const std::uint64_t new_uses = uses - std::exchange(lease.uses_, uses);
   lease.activity_ += static_cast<double>(new_uses);
   uses_since_plan_ += new_uses;
+  uses_since_trim_ += new_uses;
 
   // Operators charge their buffers to the same use.
   const std::size_t fixed = budget_.used(MemoryUse::kStores) - yielding_bytes_;
@@ -151,7 +155,8 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
     lease.planned_.store(available, std::memory_order_relaxed);
     return {.allowance = available, .renew_at = bytes + step};
   }
-  if (!std::exchange(was_tight_, true)) {
+  if (!std::exchange(was_tight_, true) || uses_since_trim_ > available / kBytesPerTrimmingUse) {
+    uses_since_trim_ = 0;
     limit_fragmentation(budget_.max_bytes());
   }
   if (is_plan_outdated(lease, available)) {

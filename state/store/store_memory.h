@@ -89,6 +89,7 @@ class StoreMemory {
   std::size_t pinned_bytes_ WEIR_GUARDED_BY(mutex_) = 0;
   std::size_t planned_for_ WEIR_GUARDED_BY(mutex_) = 0;  // 0: there is no plan
   std::uint64_t uses_since_plan_ WEIR_GUARDED_BY(mutex_) = 0;
+  std::uint64_t uses_since_trim_ WEIR_GUARDED_BY(mutex_) = 0;
   bool was_tight_ WEIR_GUARDED_BY(mutex_) = false;
   bool has_warned_ WEIR_GUARDED_BY(mutex_) = false;
 };
