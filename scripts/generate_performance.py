@@ -26,8 +26,8 @@ RESULTS = ROOT / "bench/results"
 # slowly for minutes after it has deleted many.
 JOBS = {
     "word-count": "--case 20k.fsync,1M.fsync,1M.fsync.exactly_once --records 10000000 --alone --no-instructions",
-    "windows": "--case tumbling.1k,tumbling.1M --alone",
-    "join": "--case stream-table.1M,stream-table.cold --alone --no-instructions",
+    "windows": "--case tumbling.1k,tumbling.1M,hopping-per-result.1M --alone --no-instructions",
+    "join": "--case stream-table.1M,stream-table.cold --no-instructions",
     "sessions": "--case b3.1.log --alone --no-instructions",
     "session-pool": "--case blocking.512 --alone",
     "latency": "--case embedded.0,clients.0 --records 250",
@@ -228,8 +228,10 @@ def own_costs() -> dict[str, str]:
             ("word-count", "1M.fsync.exactly_once.weir.cpu", "the same with `exactly_once_v2`"),
             ("windows", "tumbling.1k.weir.cpu", "count in tumbling windows, 1,000 keys"),
             ("windows", "tumbling.1M.weir.cpu", "the same with 1,000,000 keys"),
+            ("windows", "hopping-per-result.1M.weir.cpu_per_result", "the same in hopping windows, for each result"),
             ("join", "stream-table.1M.weir.cpu", "join with a table of 1,000,000 rows"),
-            ("join", "stream-table.cold.weir.cpu", "the same if the table exceeds the hot tier"),
+            ("join", "stream-table.cold.in_memory.cpu", "the same with 2,000,000 rows of 200 bytes"),
+            ("join", "stream-table.cold.weir.cpu", "the same with a budget of a tenth of that table"),
             ("sessions", "b3.1.log.weir.cpu", "dispatch to one of 1,000 sessions, from a `memory` topic")]),
         "other": costs([
             ("latency", "embedded.0.weir.p50", "input to result at 50 records/s, within the process: median"),
