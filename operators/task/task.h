@@ -323,7 +323,7 @@ class Task final : private ProcessorHost {
   OperatorTimes times_;
   ReleasePauses pauses_;
   // What follows the paused releases. It returns false if it must be called again after a commit.
-  // A crash loses it: idle time, finish_input() and punctuators all start anew.
+  // It is not persisted: after a crash, idle time, finish_input() and punctuators restart.
   std::function<bool()> rest_of_advance_;
   // Unlike the restored stream time, it excludes records that were only queued. Null unless the
   // task has timers or idle time.
