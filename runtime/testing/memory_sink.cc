@@ -52,13 +52,21 @@ class Sink final : public RecordSink {
     WEIR_TRY(check_open_for_send());
     const Place place{topic, partition};
     WEIR_TRY_ASSIGN(Partition * target, find(place));
-    const std::size_t message_bytes_max = log_.find_topic(topics_[topic].name)->message_bytes_max;
+    const Topic& stored = *log_.find_topic(topics_[topic].name);
+    const std::size_t message_bytes_max = stored.message_bytes_max;
 
     std::size_t first = 0;
     std::size_t batch_size = 0;
     for (std::size_t i = 0; i < records.size(); ++i) {
       const std::size_t size = encoded_size(records[i]);
-      if (Status legal = check_record(place, records[i], size, message_bytes_max); !legal.ok()) {
+      Status legal = check_record(place, records[i], size, message_bytes_max);
+      if (legal.ok() && stored.place(records[i].key, partition) != partition) {
+        legal = Error(Errc::kInvalidRecord,
+                      fmt::format("a key does not belong in partition {} of topic {}, which has "
+                                  "grown to {} partitions; open the topic again",
+                                  partition.value(), stored.name, stored.partitions.size()));
+      }
+      if (!legal.ok()) {
         WEIR_TRY(take(place, *target, records.subspan(first, i - first)));
         return legal;
       }
@@ -87,7 +95,9 @@ class Sink final : public RecordSink {
     std::vector<FlushedPartition> flushed;
     flushed.reserve(ends.size());
     for (const auto& [place, end] : ends) {
-      flushed.push_back({place.first, place.second, end, LeaderEpoch(0)});
+      const Result<Partition*> target = find(place);
+      flushed.push_back({place.first, place.second, end,
+                         target.ok() ? (*target)->leader_epoch() : LeaderEpoch(0)});
     }
     return flushed;
   }
@@ -259,11 +269,30 @@ class Sink final : public RecordSink {
                                          });
   }
 
+  // A transaction is appended when it commits, and thus above the cuts of a growth that it spans.
+  // Its keys must then go to their new partitions. Returns false if none has moved.
+  bool append_moved_keys(const Buffered& buffered) WEIR_REQUIRES(log_.mutex) {
+    Topic& topic = *log_.find_topic(topics_[buffered.place.first].name);
+    const PartitionId sent_to = buffered.place.second;
+    if (std::ranges::all_of(buffered.batch->records, [&](const RecordView& record) {
+          return topic.place(record.key, sent_to) == sent_to;
+        })) {
+      return false;
+    }
+    for (const RecordView& record : buffered.batch->records) {
+      const RecordRef copy{record.key, record.value, record.timestamp, record.headers};
+      topic.partitions[static_cast<std::size_t>(topic.place(record.key, sent_to).value())].append(
+          Batch::encode({&copy, 1}, record.timestamp));
+    }
+    return true;
+  }
+
   // Requires: can_commit().
   void commit_transaction() WEIR_REQUIRES(log_.mutex) {
     for (Buffered& buffered : buffered_) {
       Partition& target = *find(buffered.place).value();
-      const Offset end = target.append(std::move(buffered.batch));
+      const Offset end =
+          append_moved_keys(buffered) ? target.log_end : target.append(std::move(buffered.batch));
       if (unflushed_.contains(buffered.place)) {
         written_[buffered.place] = end;
       }

@@ -27,6 +27,10 @@ enum class KeyHash : std::uint8_t {
 std::string_view name_of(KeyHash hash);
 std::optional<KeyHash> parse_key_hash(std::string_view name);
 PartitionId place_key(KeyHash hash, ByteView key, std::int32_t partitions);
+// False for a key that producers with this hash send to any partition.
+inline bool is_hashed(KeyHash hash, NullableBytes key) {
+  return !key.is_null() && (hash == KeyHash::kMurmur2 || key.size() > 0);
+}
 
 enum class GrowthPhase : std::uint8_t {
   kAnnounced,  // the new partitions refuse records, and their parents accept every key
@@ -65,6 +69,8 @@ struct GrownTopic {
   std::int32_t partitions = 0;
   std::optional<KeyHash> hash;
   TopicGrowth growth;
+  // A growth whose command ended before it recorded the cuts. It counts as one by other tools.
+  std::optional<GrowthStep> abandoned = {};
 };
 
 // Reads the topic's settings or, on a log that cannot store them, the topic of growth records. On
@@ -73,7 +79,7 @@ struct GrownTopic {
 Result<GrownTopic> describe_growth(Backend& log, const std::string& topic);
 
 // The number of families into which a new reader divides the topic: the partition count before the
-// oldest ordered growth that still has records below a cut. Partition p is in family p % count.
+// oldest known growth that may still have records below a cut. Partition p is in family p % count.
 Result<std::int32_t> family_count(Backend& log, const std::string& topic);
 
 }  // namespace weir::internal
