@@ -3,7 +3,6 @@
 #include "operators/upgrade/placement_survey.h"
 
 #include <weir/runtime/json_text.h>
-#include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
 
@@ -16,17 +15,24 @@ namespace {
 constexpr std::int32_t kSampledRecords = 16'384;
 constexpr std::int32_t kSampledPerPartitionMin = 64;
 
+std::int32_t families_of(const UnreadInput& input) {
+  return input.families > 0 ? input.families : input.topic.partitions;
+}
+
 }  // namespace
 
 Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input) {
   const TopicDescription& topic = input.topic;
   WEIR_TRY_ASSIGN(const std::vector<Offset> from,
                   resume_offsets(log.admin(), input.group, topic.name, input.uncommitted));
+  const std::int32_t families = families_of(input);
   std::string found;
   const auto check = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
-    const PartitionId home =
-        record.key.is_null() ? partition : partition_for_key(record.key.view(), topic.partitions);
-    if (home != partition) {
+    if (record.key.is_null() || (input.hash == KeyHash::kCrc32 && !has_placement(record.key))) {
+      return true;
+    }
+    const PartitionId home = place_key(input.hash, record.key.view(), topic.partitions);
+    if (home.value() % families != partition.value() % families) {
       found = fmt::format(
           "key {} has unread records in partition {} of topic {}, but with {} partitions it "
           "belongs to partition {}",
@@ -42,6 +48,7 @@ Result<std::string> find_split_key(Backend& log, const UnreadInput& input) {
   const TopicDescription& topic = input.topic;
   WEIR_TRY_ASSIGN(const std::vector<Offset> from,
                   resume_offsets(log.admin(), input.group, topic.name, input.uncommitted));
+  const std::int32_t families = families_of(input);
   std::unordered_map<std::string, PartitionId> seen;
   std::string found;
   std::int32_t remaining = 0;
@@ -49,7 +56,7 @@ Result<std::string> find_split_key(Backend& log, const UnreadInput& input) {
     const PartitionId first = has_placement(record.key)
                                   ? seen.emplace(record.key.view(), partition).first->second
                                   : partition;
-    if (first != partition) {
+    if (first.value() % families != partition.value() % families) {
       found = fmt::format("key {} has records in partitions {} and {} of topic {}",
                           json_bytes(record.key), first.value(), partition.value(), topic.name);
     }
