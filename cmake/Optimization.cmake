@@ -27,7 +27,7 @@ set(weir_cold_sources
   "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/(examples|console_demo)/"
   "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|finding|group_|log_|offset_|session_|topic_)"
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
-  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_delete)_command)"
+  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_(delete|grow))_command)"
   "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
   "^log/server/broker/(acl_handler|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
   "^log/server/security/(certificate_subject|principal_mapper|user_)"

@@ -46,7 +46,7 @@ Result<TopicSettings> read_settings(const std::string& topic, TopicConfig config
                                     std::vector<std::string> problems = {}) {
   const std::string hash_name = config[weir::internal::kKeyHashSetting];
   const auto key_hash = weir::internal::parse_key_hash(hash_name);
-  if (!key_hash && !hash_name.empty()) {
+  if (!key_hash && !hash_name.empty() && hash_name != "none") {
     problems.push_back(fmt::format("weir.key.hash is \"{}\"; use murmur2 or crc32", hash_name));
   }
   auto growth = weir::internal::TopicGrowth::parse(config[weir::internal::kGrowthSetting]);

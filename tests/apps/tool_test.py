@@ -45,6 +45,8 @@ VERBS = [
         (("lines",), ("--partitions", "--config")), (("lines", "--partitions", "1"), ("lines", "1", "2 to")),
         (("lines", "--config", "segment.bites=1"), ("segment.bites", "segment.bytes")),
         (("lines", "--config", "segment.ms=1", "--delete-config", "segment.ms"), ("segment.ms", "choose one"))]),
+    Verb("topic", "grow", good=("lines", "--partitions", "2"), without=("topic", "--help"), writes=True, wrong=[
+        (("lines",), ("--partitions",)), (("lines", "--partitions", "2", "--key-hash", "md5"), ("md5", "murmur2"))]),
     Verb("topic", "delete-records", good=("lines", "--partition", "0", "--before", "1"), writes=True,
          without=("topic", "--help"), wrong=[
              (("lines",), ("--partition",)), (("lines", "--partition", "0", "--before", "-2"), ("--before", "-1"))]),
