@@ -154,10 +154,10 @@ TEST(DistinctCounts, AreNotKeptWithoutTheirValues) {
 }
 
 TEST(DistinctCounts, DoNotMoveWithoutTheirValues) {
-  UpgradeWorld world;
+  UpgradeWorld world(2);
   world.send("abcd");
   world.run(distinct_counts_in("p"));
-  world.grow(2);
+  world.grow(3);
   world.send("abcd");
   for (const char* accepted : {"discard:p-distinct", "keep:p-distinct"}) {
     EXPECT_THAT(world.refusal(distinct_counts_in("p"), accepted),
