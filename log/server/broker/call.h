@@ -9,6 +9,7 @@
 #include "log/server/broker/wait_list.h"
 #include "log/server/broker/wire_errors.h"
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -29,13 +30,18 @@ struct Session {
           const Clock& clock, std::function<void()> wake)
       : client(std::move(peer)),
         access(directory, options, client),
+        started(clock.monotonic()),
         partitions(directory, mode),
         waits(clock, std::move(wake)) {}
 
   const ClientInfo client;
   const Authorizer access;
   const ConnectionNumber number = next_connection_number();
+  const MonotonicTime started;
   PartitionCache partitions;
+  // For ProducerReconnects: by topic id, the first partition that this connection may not write to.
+  std::map<Uuid, std::int32_t> written_topics;
+  bool must_reconnect = false;
   std::shared_ptr<FetchSession> fetch_session;    // may be null
   std::shared_ptr<backup::PinnedCut> backup_cut;  // may be null
   // Group and member ID of the members that leave when the connection closes.

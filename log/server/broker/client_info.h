@@ -1,6 +1,10 @@
 #pragma once
 
+#include <weir/runtime/clock.h>
+
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -19,6 +23,10 @@ struct ClientInfo {
   std::string listener = {};
   // Other spellings of a certificate's `principal`, which ACLs and super.users may use.
   std::vector<std::string> principal_aliases = {};
+  // After the given delay, ends the connection once the submitted requests are answered; later ones
+  // have no effect. It is thread-safe and does not block. May be null. Shared, so that others can
+  // refer to it weakly.
+  std::shared_ptr<const std::function<void(Duration)>> ask_to_reconnect = {};
 };
 
 }  // namespace weir::log
