@@ -79,8 +79,11 @@ Result<GrowthRecord> GrowthRecord::decode(const std::string& text) {
 
 Status write_growth_record(Backend& log, const std::string& topic, const GrowthRecord& record) {
   if (!log.admin().describe_topic(kGrowthTopic).ok()) {
+    // All readers depend on it, and a cluster's default is often a single replica.
+    WEIR_TRY_ASSIGN(const TopicDescription grown, log.admin().describe_topic(topic));
+    const std::int32_t replicas = grown.replication_factor > 1 ? grown.replication_factor : -1;
     const Result<TopicDescription> created =
-        log.admin().create_topic({kGrowthTopic, 1, {{"cleanup.policy", "compact"}}});
+        log.admin().create_topic({kGrowthTopic, 1, {{"cleanup.policy", "compact"}}, replicas});
     if (!created.ok() && created.error().code() != Errc::kTopicExists) {
       return created.error();
     }
