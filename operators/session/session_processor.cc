@@ -331,6 +331,8 @@ void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
   parts.on_epoch = [this](std::uint32_t number, std::uint32_t epoch) {
     shared_.partitions.get(number)->epoch = epoch;
   };
+  parts.on_fence = [](std::uint32_t /*number*/, FencingToken /*token*/) {};
+  parts.group_offsets = [this] { return backend_.admin().group_offsets(options().group); };
   parts.on_released = [this](std::uint32_t number) { release_partition(number); };
 }
 
