@@ -571,9 +571,15 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known,
 Status AppCore::load_states() {
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> recorded, directory_->read_plan());
   std::vector<RecordedState> states = states_of(recorded.value_or(RecordedPlan()));
+  std::vector<std::string> task_changelogs;
   for (const RecordedState& state : states) {
     WEIR_TRY(check_offsets_exist(backend_, state.group, {state.changelog}));
+    if (state.group == options_.application_id) {
+      task_changelogs.push_back(state.changelog);
+    }
   }
+  warn_of_reset_offsets(backend_, options_.application_id, task_changelogs)
+      .ignore("the tasks report a log that cannot be read");
   const MutexLock lock(mutex_);
   states_ = std::move(states);
   return {};

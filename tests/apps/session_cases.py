@@ -271,6 +271,30 @@ def tool_sees_the_group_or_says_what_it_misses(fleet):
         "the status file has the session")
 
 
+def reset_applies_nothing_twice(fleet):
+    fleet.settings |= {"session.on.exhausted": "block"}
+    stuck, session = fleet.session("stuck", 0), fleet.session("s", 0)
+    reset = ("group", "reset", fleet.group, "--topic", fleet.input, "--partition", "0", "--execute")
+    fleet.file(f"down-{stuck}").touch()
+    fleet.send(stuck, session, session, session)
+    fleet.start("a")
+    fleet.await_event("end", [session])
+    fleet.stop("a")
+    fleet.weir(*reset, "--to-offset", "1")
+    fleet.start("a")
+    fleet.send(session)
+    fleet.await_event("end", [session])
+    fleet.stop("a")
+    # The default transaction of a processor commits nothing above a stuck record.
+    if (fleet.kind, fleet.guarantee) != EXACT_PROCESSOR:
+        assert fleet.handled(session) == [0, 1, 2, 3], fleet.handled(session)
+    first, *_, last = fleet.events("end", session)
+    assert first.generation < last.generation, (first, last)
+    for command in ((*reset, "--to-earliest"), ("group", "delete", fleet.group)):
+        refused = fleet.run(*command)
+        assert refused.returncode == 2 and "applied twice" in refused.stderr, refused
+
+
 # Each case, and the modes in which it runs without WEIR_TEST_FULL.
 CASES = {
     quarantine_outlasts_its_owner: [PROCESSOR, EXACT_LANES],
@@ -279,6 +303,7 @@ CASES = {
     new_owner_aborts_a_dead_transaction: [EXACT_PROCESSOR, EXACT_LANES],
     unstable_offset_delays_one_partition: [PROCESSOR, EXACT_LANES],
     tool_sees_the_group_or_says_what_it_misses: [PROCESSOR, LANES],
+    reset_applies_nothing_twice: [PROCESSOR, EXACT_LANES],
     closing_instance_warns_at_its_deadline: [PROCESSOR],
     outage_dead_letters_nothing: [PROCESSOR],
     poisoned_record_is_dead_lettered: [LANES],
