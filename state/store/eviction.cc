@@ -10,9 +10,6 @@
 #include <fmt/core.h>
 
 #include <algorithm>
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
 
 // Keeps a store within its limits: evicts rows, asks for commits and forces checkpoints.
 
@@ -24,7 +21,6 @@ constexpr std::size_t kListBytesPerEntry = 24;
 // An item of the OrderedIndex, with room for merging its runs.
 constexpr std::size_t kOrderBytesPerEntry = 40;
 constexpr std::size_t kCompactedBytesMin = 128U << 10U;
-constexpr std::size_t kTrimmedBytesMin = 2U << 20U;
 
 }  // namespace
 
@@ -170,12 +166,6 @@ void KeyValueStore::relieve() {
   if (job_ == nullptr &&
       free_.size() * sizeof(Entry) > std::max(kCompactedBytesMin, memory_limit() / 8)) {
     compact();
-#ifdef __GLIBC__
-    // Memory that is freed in one thread's arena is of no use to the stores of other threads.
-    if (before > resident_bytes() + std::max(kTrimmedBytesMin, before / 3)) {
-      ::malloc_trim(0);
-    }
-#endif
   }
   if (resident_bytes() != before) {
     renew_lease();

@@ -22,19 +22,28 @@ constexpr double kBytesPerHalvingUse = 64;
 constexpr std::size_t kBytesPerPlanningUse = 512;
 constexpr std::size_t kBytesPerTrimmingUse = 1024;
 constexpr std::size_t kLeaseStepMin = 1024;
+constexpr std::size_t kTunedBudgetMin = 16U << 20U;
 
 // glibc serves ever larger blocks from its heap, where rows then split the freed ones: the heap
 // grew to 1.8 times its contents. Mapping large blocks separately costs page faults, so it is only
-// done once a small budget has become tight. It is repeated, to return the pages that rows have
-// left to the spill files' indexes.
-void limit_fragmentation([[maybe_unused]] std::size_t budget_bytes) {
+// done once a small budget has become tight.
+void map_large_blocks([[maybe_unused]] std::size_t budget_bytes) {
 #ifdef __GLIBC__
-  if (budget_bytes >= (16U << 20U) && budget_bytes <= (std::size_t{2} << 30U)) {
+  if (budget_bytes >= kTunedBudgetMin && budget_bytes <= (std::size_t{2} << 30U)) {
     // NOLINTBEGIN(concurrency-mt-unsafe): it locks the main arena, and sets single words
     ::mallopt(M_MMAP_THRESHOLD, 64 << 10);
     ::mallopt(M_MMAP_MAX, 16'384);  // far below vm.max_map_count
     ::mallopt(M_TRIM_THRESHOLD, 1 << 20);
     // NOLINTEND(concurrency-mt-unsafe)
+  }
+#endif
+}
+
+// The pages that evicted rows have left are of no use to the spill files' indexes, or to the stores
+// of a thread with another arena.
+void return_free_pages([[maybe_unused]] std::size_t budget_bytes) {
+#ifdef __GLIBC__
+  if (budget_bytes >= kTunedBudgetMin) {
     ::malloc_trim(0);
   }
 #endif
@@ -113,7 +122,11 @@ MemoryLease::~MemoryLease() {
 }
 
 MemoryLease::Grant MemoryLease::renew(std::size_t bytes, std::uint64_t uses) {
-  return memory_.renew(*this, bytes, uses);
+  const Grant grant = memory_.renew(*this, bytes, uses);
+  if (std::exchange(must_trim_, false)) {  // outside the mutex, because it takes milliseconds
+    return_free_pages(memory_.budget_.max_bytes());
+  }
+  return grant;
 }
 
 bool MemoryLease::is_recalled() const {
@@ -129,7 +142,7 @@ void StoreMemory::account(MemoryLease& lease, std::size_t bytes) {
 
 MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std::uint64_t uses) {
   // The rest is for the gaps that evicted rows leave in the heap.
-  const std::size_t share = budget_.share(MemoryUse::kStores) / 10 * 9;
+  const std::size_t share = budget_.share(MemoryUse::kStores) / 5 * 4;
   const MutexLock lock(mutex_);
   account(lease, bytes);
   const std::uint64_t new_uses = uses - std::exchange(lease.uses_, uses);
@@ -155,9 +168,12 @@ MemoryLease::Grant StoreMemory::renew(MemoryLease& lease, std::size_t bytes, std
     lease.planned_.store(available, std::memory_order_relaxed);
     return {.allowance = available, .renew_at = bytes + step};
   }
-  if (!std::exchange(was_tight_, true) || uses_since_trim_ > available / kBytesPerTrimmingUse) {
+  if (!std::exchange(was_tight_, true)) {
+    map_large_blocks(budget_.max_bytes());
+  }
+  if (uses_since_trim_ > available / kBytesPerTrimmingUse) {
     uses_since_trim_ = 0;
-    limit_fragmentation(budget_.max_bytes());
+    lease.must_trim_ = true;
   }
   if (is_plan_outdated(lease, available)) {
     plan(available);

@@ -58,6 +58,8 @@ class MemoryLease {
   double activity_ = 0;
   double planned_activity_ = 0;
   bool is_satisfied_ = true;  // the plan covers the demand that it was made for
+
+  bool must_trim_ = false;  // confined to the store's thread
 };
 
 // Shares MemoryUse::kStores among the store partitions of a process. Only a store's own thread can
