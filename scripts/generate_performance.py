@@ -2,7 +2,7 @@
 """Writes the tables of docs/performance.md, its chart and the README's figures from the results in bench/results.
 
     generate_performance.py [--check]
-    generate_performance.py --record [JOB]...     first measures these jobs, or all, which takes about 25 minutes
+    generate_performance.py --record [JOB]...     first measures these jobs, or all, which takes about an hour
 """
 
 import datetime
@@ -39,6 +39,8 @@ JOBS = {
     "json": "--alone",
     "avro": "--alone",
     "nexmark": "--one-thread",
+    "second-thread": "",
+    "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
     "server": "",
@@ -185,12 +187,34 @@ def kafka_latency() -> str:
     return table(["", "median", "ratio", "p99"], rows, "kafka-latency")
 
 
+def large_state() -> str:
+    figure = functools.partial(Figure, "large-state")
+    heads = ["workload", "memory without a budget", "with it", "in a restore", "CPU per record: Weir",
+             figure("count.cpu").row()["against"], "ratio"]
+    return table(heads, [
+        [name, *(str(figure(f"{name}.{metric}")) for metric in ("unbounded.peak_rss", "peak_rss", "restore.peak_rss")),
+         *Pair(figure(f"{name}.cpu"), figure(f"{name}.flink.cpu")).cells()]
+        for name in ("count", "join", "q16", "q18")], "large-state")
+
+
+def second_thread() -> str:
+    gains = {name: Figure("second-thread", f"{name}.rate") for name in ["geometric_mean", *QUERIES]}
+    worst, *_, best = sorted(QUERIES, key=lambda query: gains[query].row()["ratio"])
+    labels = {"geometric_mean": "geometric mean of q0 to q22", best: f"best query ({best})",
+              worst: f"worst query ({worst})"}
+    return table(["", "with two threads", "gain"],
+                 [[label, str(gains[name]), rounded(gains[name].row()["ratio"], 2)] for name, label in labels.items()],
+                 "second-thread")
+
+
 def comparisons() -> dict[str, str]:
     queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
         "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
     return {
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
+        "large-state": large_state(),
+        "second-thread": second_thread(),
         "kafka-streams": cpu_and_memory("kafka-streams", "pipeline", {
             label: (streams(name), streams(name, "peak_rss")) for name, label in PIPELINES.items()}),
         "kafka-latency": kafka_latency(),
