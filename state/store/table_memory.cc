@@ -3,14 +3,18 @@
 #include <cstdint>
 #include <new>
 #include <sys/mman.h>
+#include <unistd.h>
 
 namespace weir::state::internal {
 namespace {
 
 constexpr std::align_val_t kLine{64};
 
+// The end of a table gets small pages. A huge page would be resident as a whole, and take up to
+// twice the memory that the budget counts.
 std::size_t whole_pages(std::size_t bytes) {
-  return (bytes + kHugePageBytes - 1) / kHugePageBytes * kHugePageBytes;
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  return (bytes + page - 1) / page * page;
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include "tests/state/store/store_world.h"
 
+#include <weir/state/table_memory.h>
 #include <weir/state/timed_store.h>
 
 #include <gtest/gtest.h>
@@ -9,6 +10,8 @@
 #include <array>
 #include <numeric>
 #include <string>
+#include <sys/mman.h>
+#include <unistd.h>
 
 namespace weir::state::store_memory_test {
 namespace {
@@ -137,6 +140,15 @@ TEST(StoreMemory, CountsAStoreThatCannotEvictAndRefusesNothing) {
   EXPECT_GT(charged(), 3'000U * 64);
   world.store.reset();
   EXPECT_EQ(charged(), 0U);
+}
+
+TEST(StoreMemory, ATableDoesNotTakeTheRestOfItsLastHugePage) {
+  const auto page = static_cast<std::size_t>(::sysconf(_SC_PAGESIZE));
+  const std::size_t bytes = internal::kHugePageBytes + page;
+  const internal::TableArray<char> table(bytes);
+  unsigned char is_resident = 0;
+  EXPECT_EQ(::mincore(table.data() + bytes - page, page, &is_resident), 0);
+  EXPECT_NE(::mincore(table.data() + bytes, page, &is_resident), 0) << "the next page is mapped";
 }
 
 }  // namespace
