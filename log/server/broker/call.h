@@ -23,6 +23,7 @@ class PinnedCut;
 namespace weir::log::broker {
 
 class FetchSession;
+struct TopicWriter;
 
 // The state of one connection. Threading: confined to the connection.
 struct Session {
@@ -30,18 +31,15 @@ struct Session {
           const Clock& clock, std::function<void()> wake)
       : client(std::move(peer)),
         access(directory, options, client),
-        started(clock.monotonic()),
         partitions(directory, mode),
         waits(clock, std::move(wake)) {}
 
   const ClientInfo client;
   const Authorizer access;
   const ConnectionNumber number = next_connection_number();
-  const MonotonicTime started;
   PartitionCache partitions;
-  // For ProducerReconnects: by topic id, the first partition that this connection may not write to.
-  std::map<Uuid, std::int32_t> written_topics;
-  bool must_reconnect = false;
+  // By topic id. Shared with ProducerNudges, which learns of a growth on another thread.
+  std::map<Uuid, std::shared_ptr<TopicWriter>> written_topics;
   std::shared_ptr<FetchSession> fetch_session;    // may be null
   std::shared_ptr<backup::PinnedCut> backup_cut;  // may be null
   // Group and member ID of the members that leave when the connection closes.

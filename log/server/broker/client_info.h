@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <vector>
 
@@ -23,10 +22,10 @@ struct ClientInfo {
   std::string listener = {};
   // Other spellings of a certificate's `principal`, which ACLs and super.users may use.
   std::vector<std::string> principal_aliases = {};
-  // After the given delay, ends the connection once the submitted requests are answered; later ones
-  // have no effect. It is thread-safe and does not block. May be null. Shared, so that others can
-  // refer to it weakly.
-  std::shared_ptr<const std::function<void(Duration)>> ask_to_reconnect = {};
+  // If the condition holds after the delay, ends the connection once the submitted requests are
+  // answered; later ones have no effect. It is thread-safe and does not block. May be empty.
+  using Disconnect = std::function<void(Duration, std::function<bool()>)>;
+  Disconnect disconnect_if = {};
 };
 
 }  // namespace weir::log

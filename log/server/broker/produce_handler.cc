@@ -2,7 +2,6 @@
 
 #include "log/format/record/batch_decoder.h"
 #include "log/format/record/compression.h"
-#include "log/format/record/key_check.h"
 #include "log/server/broker/async_reply.h"
 #include "log/server/broker/local_transactions.h"
 #include "log/server/broker/request_limits.h"
@@ -152,7 +151,7 @@ struct IncomingBatch {
 };
 
 struct Admission {
-  const ProducerReconnects& reconnects;
+  const ProducerNudges& nudges;
   std::set<const PartitionView*> seen = {};  // in this request
 };
 
@@ -166,9 +165,6 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   }
   if (!admission.seen.insert(opened->log.get()).second) {
     return repeated_item();
-  }
-  if (!admission.reconnects.admit(call.session, *opened->log)) {
-    return outcome_of(not_open_yet(opened->log->options().name));
   }
   // With acks=all, the append reports the missing replicas.
   if (request.acks != -1 && opened->is_cut_off()) {
@@ -186,6 +182,11 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   batch.header = *header;
   if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
     return {error::kUnsupportedCompressionType};
+  }
+  if (Outcome nudge =
+          admission.nudges.admit(call.session, *batch.partition, *header, batch.bytes.bytes);
+      !nudge.ok()) {
+    return nudge;
   }
   if (!header->is_transactional() || header->is_control()) {
     return {};
@@ -239,7 +240,7 @@ class BatchAppender {
       return explain(appended.error(), batch, {.decompressed_bytes_max = used});
     }
     if (appended->has_misplaced_key) {
-      ProducerReconnects::on_misplaced_key(session_, ProducerReconnects::Verdict::kAccepted);
+      ProducerNudges::on_misplaced_key(session_, *batch.partition);
     }
     batch.result->base_offset = appended->base_offset.value();
     batch.result->log_append_time_ms = appended->log_append_time;
@@ -293,7 +294,7 @@ class BatchAppender {
     Outcome outcome = outcome_of(failure);
     // Clients do not refresh their metadata after this error.
     if (failure.code() == Errc::kInvalidRecord && settings.placement.enforced > 0) {
-      ProducerReconnects::on_misplaced_key(session_, ProducerReconnects::Verdict::kRefused);
+      ProducerNudges::on_misplaced_key(session_, *batch.partition);
     }
     const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
     if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
@@ -421,7 +422,7 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
 ProduceHandler::ProduceHandler(LogDirectory& directory, const BrokerOptions& options)
     : transactions_(transaction_api(directory, options)),
       audit_(directory.producer_audit()),
-      reconnects_(directory) {}
+      nudges_(directory) {}
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (request.acks >= -1 && request.acks <= 1) {
@@ -430,7 +431,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
   appender.response().throttle_time_ms = call.frame.throttle_time_ms;
   std::vector<IncomingBatch> unverified;
-  Admission admission{reconnects_};
+  Admission admission{nudges_};
   const bool allows_transaction =
       !request.transactional_id ||
       call.access.allows_transaction(Operation::kWrite, *request.transactional_id);

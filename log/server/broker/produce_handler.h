@@ -2,7 +2,7 @@
 
 #include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
-#include "log/server/broker/producer_reconnects.h"
+#include "log/server/broker/producer_nudges.h"
 
 namespace weir::log::broker {
 
@@ -17,7 +17,7 @@ class ProduceHandler {
  private:
   const std::shared_ptr<TransactionApi> transactions_;
   ProducerAudit& audit_;
-  const ProducerReconnects reconnects_;
+  const ProducerNudges nudges_;
 };
 
 }  // namespace weir::log::broker

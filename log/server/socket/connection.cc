@@ -109,14 +109,14 @@ void Connection::ask_to_reconnect() {
 }
 
 void Connection::connect_to_broker() {
-  client_.ask_to_reconnect = std::make_shared<const std::function<void(Duration)>>(
-      [loop = &context_.loop, weak = weak_from_this()](Duration delay) {
-        loop->post_after(delay, [weak] {
-          if (const std::shared_ptr<Connection> self = weak.lock()) {
-            self->ask_to_reconnect();
-          }
-        });
-      });
+  client_.disconnect_if = [loop = &context_.loop, weak = weak_from_this()](
+                              Duration delay, std::function<bool()> condition) {
+    loop->post_after(delay, [weak, holds = std::move(condition)] {
+      if (const std::shared_ptr<Connection> self = weak.lock(); self != nullptr && holds()) {
+        self->ask_to_reconnect();
+      }
+    });
+  };
   broker_ = context_.services.broker().connect(client_);
   if (!client_.is_attached) {
     throttle_.emplace(context_.services.new_throttle(client_.principal));

@@ -4,12 +4,11 @@
 
 #include <weir/runtime/testing/manual_clock.h>
 
-namespace weir::log::producer_reconnects_test {
+namespace weir::log::idle_producers_test {
 
 using net_testing::RawClient;
 using net_testing::request_bytes;
 
-constexpr std::int16_t kNotEnoughReplicas = 19;
 constexpr std::int16_t kInvalidRecord = 87;
 
 // Kafka's murmur2 hash of "foobar" is even, so it moves from partition 0 of 2 to 2 of 4.
@@ -28,9 +27,9 @@ std::int16_t produce(const RawClient& client, const protocol::ProduceRequest& re
 }
 
 // The log's clock stands still, so a growth stays announced until complete_growth().
-class ProducerReconnects : public net_testing::ServedLog {
+class IdleProducers : public net_testing::ServedLog {
  protected:
-  ProducerReconnects() {
+  IdleProducers() {
     log_ = EmbeddedLog::open(
                scratch_.path("growing"),
                {.clock = &clock_, .wal_file_bytes_min = 1U << 16U, .disk_reserve_bytes = 0})
@@ -39,7 +38,7 @@ class ProducerReconnects : public net_testing::ServedLog {
     WEIR_ASSERT(log_->admin().create_topic({"plain", 2}).ok());
     address_ = serve();
   }
-  ~ProducerReconnects() override {
+  ~IdleProducers() override {
     server_.reset();
     log_.reset();
   }
@@ -56,43 +55,19 @@ class ProducerReconnects : public net_testing::ServedLog {
   std::string address_;
 };
 
-TEST_F(ProducerReconnects, AnAnnouncementEndsOnlyTheConnectionsOfTheTopicsProducers) {
-  const RawClient keyed(address_);
+TEST_F(IdleProducers, AnAnnouncementEndsOnlyTheConnectionsOfTheTopicsIdleProducers) {
+  const RawClient idle(address_);
   const RawClient plain(address_);
-  EXPECT_EQ(produce(keyed, moving_key_for(0)), 0);
+  EXPECT_EQ(produce(idle, moving_key_for(0)), 0);
   EXPECT_EQ(produce(plain, moving_key_for(0, "plain")), 0);
   ASSERT_TRUE(log_->admin().grow_topic("plain", 4).ok());
   ASSERT_TRUE(log_->admin().grow_topic("keyed", 4).ok());
-  EXPECT_EQ(keyed.receive(), std::nullopt);
-  EXPECT_TRUE(plain.is_served());
-}
-
-TEST_F(ProducerReconnects, ExactlyTheAnsweredBatchesAreStored) {
-  const RawClient client(address_);
-  EXPECT_EQ(produce(client, moving_key_for(0)), 0);
-  std::string burst;
-  for (int i = 0; i < 100; ++i) {
-    burst += request_bytes(moving_key_for(0), 8);
-  }
-  client.send(burst);
-  ASSERT_TRUE(log_->admin().grow_topic("keyed", 4).ok());
-  client.send(burst);
-  std::int64_t answered = 1;
-  while (client.receive()) {
-    ++answered;
-  }
-  client.send(burst);
+  EXPECT_EQ(idle.receive(), std::nullopt);
+  EXPECT_EQ(produce(plain, moving_key_for(0, "plain")), 0);
+  idle.send(request_bytes(moving_key_for(0), 8));
   complete_growth();
-  EXPECT_EQ(growth(), fmt::format("2>4:{}/0", answered));
-}
-
-TEST_F(ProducerReconnects, AConnectionThatAChildRefusedEndsWhenTheChildOpens) {
-  ASSERT_TRUE(log_->admin().grow_topic("keyed", 4).ok());
-  const RawClient early(address_);
-  EXPECT_EQ(produce(early, moving_key_for(2)), kNotEnoughReplicas);
-  complete_growth();
-  EXPECT_EQ(early.receive(), std::nullopt);
+  EXPECT_EQ(growth(), "2>4:1/0");
   EXPECT_EQ(produce(RawClient(address_), moving_key_for(0)), kInvalidRecord);
 }
 
-}  // namespace weir::log::producer_reconnects_test
+}  // namespace weir::log::idle_producers_test
