@@ -16,7 +16,7 @@ set(weir_hot_sources
   "^state/schemas/json_schema_(node|pattern\\.|validator)"
   "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
   "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
-  "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
+  "^operators/session/(session_(effects|rows|store|turns|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
   "^apps/cli/(csv_reader|sorted_rows)" "^apps/averages/(date_text|pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")

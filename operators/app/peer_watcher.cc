@@ -1,5 +1,6 @@
 #include "operators/app/peer_watcher.h"
 
+#include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
 
@@ -17,7 +18,9 @@ constexpr Duration kWatcherPollInterval = std::chrono::milliseconds(100);
 // The inputs of a store have equally many partitions, so the first by name is the lead topic.
 TopicPartition lead_of(const RecordedState& state, PartitionId partition, const GroupView& view) {
   const std::string input = std::ranges::min(state.sources);
-  const TopicPartition substitute{tasks_topic_name(state.group, input), partition};
+  const TopicPartition substitute{
+      state.is_lanes ? families_topic_of(state.group, input) : tasks_topic_name(state.group, input),
+      partition};
   return view.owner(substitute) == nullptr ? TopicPartition{input, partition} : substitute;
 }
 

@@ -468,7 +468,12 @@ Status SessionTransactions::expire_state() {
       continue;
     }
     WEIR_TRY_ASSIGN(std::vector<StateWrite> expired, owned.partition->state->find_expired());
-    WEIR_TRY(Quarantine::spare(*owned.partition, expired));
+    for (auto other = owned_.begin(); !expired.empty() && other != owned_.end(); ++other) {
+      const std::shared_ptr<SessionPartition>& relative = other->second.partition;
+      if (relative != nullptr && relative->state == owned.partition->state) {
+        WEIR_TRY(Quarantine::spare(*relative, expired));
+      }
+    }
     if (!expired.empty()) {
       parts.push_back(
           {source, owned.partition, *owned.stored, {}, owned.ahead, {}, std::move(expired)});

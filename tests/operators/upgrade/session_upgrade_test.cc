@@ -43,7 +43,7 @@ class GrownSessions : public ::testing::Test {
     return done.ok() ? "ok" : done.error().to_string();
   }
 
-  test::UpgradeWorld world;
+  test::UpgradeWorld world{2};  // so that three partitions are no multiple
   SessionProcessorOptions options;
   test::Counts counts;
 };
