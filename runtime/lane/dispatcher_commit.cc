@@ -295,13 +295,16 @@ std::vector<PartitionCommit> Dispatcher::begin_commit(MonotonicTime now,
                                                       std::span<const std::uint32_t> only) {
   WEIR_ASSERT(in_flight_.empty());
   last_begun_ = now;
-  bool leaves_changes = false;
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     if (!only.empty() && std::find(only.begin(), only.end(), number) == only.end()) {
-      leaves_changes =
-          leaves_changes ||
-          (is_assigned(number) && tracker(number).version() != partitions_[number].acked_version);
       continue;
+    }
+    // A claim restarts the interval only after a crash, when a commit of progress would clear the
+    // window's records too early.
+    const Partition& partition = partitions_[number];
+    const bool is_watched = partition.watch != nullptr && partition.watch->is_active();
+    if (only.empty() || !partition.awaits_claim() || is_watched) {
+      last_commit_ = now;
     }
     std::optional<PartitionCommit> commit = snapshot(number);
     if (commit.has_value()) {
@@ -309,7 +312,6 @@ std::vector<PartitionCommit> Dispatcher::begin_commit(MonotonicTime now,
       in_flight_.push_back(std::move(*commit));
     }
   }
-  last_commit_ = leaves_changes ? last_commit_ : now;
   return in_flight_;
 }
 
