@@ -3,10 +3,10 @@
 #include "operators/commit/session_keys.h"
 #include "operators/session/applied_mark.h"
 #include "operators/session/lane_stamps.h"
+#include "operators/session/output_queue.h"
 #include "operators/session/session_guards.h"
 
 #include <weir/runtime/logger.h>
-#include <weir/runtime/murmur2.h>
 #include <weir/runtime/session_hash.h>
 
 #include <fmt/core.h>
@@ -120,19 +120,21 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
                  fmt::format("there is no output {}: this session processor has {}", output,
                              shared_->outputs.size()));
   }
-  const std::int32_t partitions = shared_->outputs[output].partitions;
-  const PartitionId partition =
-      record.key.is_null()
-          ? PartitionId(static_cast<std::int32_t>(session_hash(attempt_.session.view_or_empty()) %
-                                                  static_cast<std::uint64_t>(partitions)))
-          : partition_for_key(record.key.view(), partitions);
   outputs_.push_back(
       {.topic = shared_->outputs[output].handle,
-       .partition = partition,
+       .partition = PartitionId(0),
        .key = record.key.to_owned(),
        .value = record.value.to_owned(),
        .timestamp = record.timestamp == kNoTimestamp ? this->record().timestamp : record.timestamp,
-       .headers = Headers(record.headers)});
+       .headers = Headers(record.headers),
+       .session_hash = record.key.is_null() ? session_hash(attempt_.session.view_or_empty()) : 0});
+  // An internal topic keeps its partition count, which is the number of the tasks that read it.
+  if (const SessionProcessorOptions& options = shared_->options;
+      std::ranges::count(options.internal_topics, options.outputs[output]) > 0) {
+    OutputRecord& added = outputs_.back();
+    added.partition = place_output(added, {shared_->outputs[output].partitions});
+    added.session_hash.reset();
+  }
   if (LaneStamps* stamps = shared_->host.stamps; stamps != nullptr) {
     stamps->stamp({partition_->source, attempt_.record->offset, attempt_.session.view_or_empty()},
                   outputs_.back().timestamp, record.key.size() + record.value.size(),

@@ -264,6 +264,9 @@ Status SessionProcessorImpl::open_outputs() {
 }
 
 Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPartition& partition) {
+  if (shared_.output_queue != nullptr) {
+    shared_.output_queue->refresh_topics();
+  }
   // Shared: a handler that outlives the hand-over still has it.
   auto opened = std::make_shared<SessionPartition>();
   opened->source = partition;

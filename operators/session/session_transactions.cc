@@ -171,9 +171,7 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
 Status SessionTransactions::send_outputs(const Part& part) {
   for (const auto& [offset, effects] : part.records) {
     for (const OutputRecord& output : effects.outputs) {
-      WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(output.topic, output.partition));
-      const RecordRef record = output.ref();
-      WEIR_TRY(producer_.committer().send(topic, output.partition, {&record, 1}));
+      WEIR_TRY(producer_.send(output));
     }
   }
   return {};

@@ -3,6 +3,7 @@
 #include "operators/plan/record_path.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/keyed_sink.h>
 
 #include <fmt/core.h>
 
@@ -134,12 +135,12 @@ Result<std::unique_ptr<Task>> Task::make(TaskParts parts) {
 }
 
 Result<std::unique_ptr<SinkBuffer>> Task::make_sink(const std::string& topic_on_log) {
-  Result<SinkTopicInfo> info = parts_.sink->open_topic(topic_on_log);
+  Result<KeyedTopic> info = KeyedTopic::open(*parts_.sink, topic_on_log);
   if (!info.ok()) {
     return std::move(info).error().with_context(
         fmt::format("output topic '{}' (create it before the application starts)", topic_on_log));
   }
-  return std::make_unique<SinkBuffer>(*parts_.sink, topic_on_log, *info, context_,
+  return std::make_unique<SinkBuffer>(*parts_.sink, topic_on_log, info->info(), context_,
                                       parts_.sink_records_max);
 }
 
