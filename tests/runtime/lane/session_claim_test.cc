@@ -285,6 +285,16 @@ TEST(GroupCrashes, ACleanHandoverIsNoCrash) {
   EXPECT_EQ(group.attempts_max, 1U);
 }
 
+Result<std::vector<PartitionOffset>> offsets_seen_by(const World& world,
+                                                     std::deque<World>& members) {
+  std::vector<PartitionOffset> offsets;
+  for (World& member : members) {
+    const PartitionId partition(&member == &world ? 0 : static_cast<int>(offsets.size()) + 1);
+    offsets.push_back({{"chat", partition}, commit_of(member, 0)});
+  }
+  return offsets;
+}
+
 // Members with one partition each, which see each other's commits. Returns the number of
 // dead-letter records after `sessions` of each have failed for 170 seconds.
 std::size_t letters_after_failures(const std::vector<int>& sessions, bool last_is_healthy = false) {
@@ -293,14 +303,7 @@ std::size_t letters_after_failures(const std::vector<int>& sessions, bool last_i
     World& world = members.emplace_back(without_threads(), 1);
     world.change_parts = [&members, &world](SessionEngine::Parts& parts) {
       claim_partitions(parts);
-      parts.group_offsets = [&members, &world]() -> Result<std::vector<PartitionOffset>> {
-        std::vector<PartitionOffset> offsets;
-        for (World& member : members) {
-          const PartitionId partition(&member == &world ? 0 : static_cast<int>(offsets.size()) + 1);
-          offsets.push_back({{"chat", partition}, commit_of(member, 0)});
-        }
-        return offsets;
-      };
+      parts.group_offsets = [&members, &world] { return offsets_seen_by(world, members); };
     };
     world.handlers.outcome = [&, is_healthy = last_is_healthy && members.size() == sessions.size()](
                                  const Attempt& attempt) {
