@@ -5,7 +5,7 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace weir::log {
@@ -125,11 +125,11 @@ std::string growth_setting_problem(const TopicImage& topic, const TopicConfig& a
 std::vector<Ancestor> ancestors_of(const weir::internal::TopicGrowth& growth,
                                    PartitionId partition) {
   std::vector<Ancestor> ancestors;
-  for (auto step = growth.steps.rbegin(); step != growth.steps.rend(); ++step) {
-    if (partition.value() >= step->from) {
-      partition = PartitionId(partition.value() % step->from);
+  for (const weir::internal::GrowthStep& step : std::views::reverse(growth.steps)) {
+    if (partition.value() >= step.from) {
+      partition = PartitionId(partition.value() % step.from);
       const auto slot = static_cast<std::size_t>(partition.value());
-      ancestors.push_back({partition, step->cuts.empty() ? Offset(INT64_MAX) : step->cuts[slot]});
+      ancestors.push_back({partition, step.cuts.empty() ? Offset(INT64_MAX) : step.cuts[slot]});
     }
   }
   return ancestors;

@@ -27,8 +27,7 @@ std::int16_t produce(const RawClient& client, const protocol::ProduceRequest& re
 }
 
 // The log's clock stands still, so a growth stays announced until complete_growth().
-class IdleProducers : public net_testing::ServedLog {
- protected:
+struct IdleProducers : net_testing::ServedLog {
   IdleProducers() {
     log_ = EmbeddedLog::open(
                scratch_.path("growing"),
