@@ -1,5 +1,6 @@
 #include "operators/app/input_families.h"
 
+#include "operators/upgrade/key_placement.h"
 #include "operators/upgrade/plan_comparison.h"
 
 #include <weir/runtime/internal/topic_growth.h>
@@ -14,8 +15,9 @@ namespace {
 
 class FamilyChooser {
  public:
-  FamilyChooser(const Plan& plan, const RecordedPlan& recorded, Backend& log, KnownTopics& known)
-      : plan_(plan), recorded_(recorded), log_(log), known_(known) {}
+  FamilyChooser(const Plan& plan, const RecordedPlan& recorded, const PlanRegistry& registry,
+                Backend& log, KnownTopics& known)
+      : plan_(plan), recorded_(recorded), registry_(registry), log_(log), known_(known) {}
 
   Status run(const std::set<std::string>& split) {
     for (const SubTopology& part : plan_.sub_topologies) {
@@ -97,6 +99,12 @@ class FamilyChooser {
       topic.families = 1;
     } else {
       WEIR_TRY_ASSIGN(topic.families, family_count(log_, name));
+      if (before == nullptr) {
+        WEIR_TRY_ASSIGN(const TopicDescription described, log_.admin().describe_topic(name));
+        WEIR_TRY_ASSIGN(topic.families,
+                        find_families_of_records(
+                            log_, described, registry_.partitions_min(described), topic.families));
+      }
     }
     return {};
   }
@@ -167,6 +175,7 @@ class FamilyChooser {
 
   const Plan& plan_;
   const RecordedPlan& recorded_;
+  const PlanRegistry& registry_;
   Backend& log_;
   KnownTopics& known_;
   std::set<std::string> has_state_;  // inputs whose count cannot change
@@ -174,9 +183,9 @@ class FamilyChooser {
 
 }  // namespace
 
-Status choose_families(const Plan& plan, const RecordedPlan& recorded,
+Status choose_families(const Plan& plan, const RecordedPlan& recorded, const PlanRegistry& registry,
                        const std::set<std::string>& split, Backend& log, KnownTopics& known) {
-  return FamilyChooser(plan, recorded, log, known).run(split);
+  return FamilyChooser(plan, recorded, registry, log, known).run(split);
 }
 
 }  // namespace weir::internal

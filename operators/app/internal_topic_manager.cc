@@ -12,6 +12,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -279,6 +280,12 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
   return {};
 }
 
+Result<TopicPlan> InternalTopicManager::divide_topics(const std::set<std::string>& split,
+                                                      KnownTopics& known) const {
+  WEIR_TRY(choose_families(plan_, migrator_.recorded(), migrator_.registry(), split, log_, known));
+  return plan_topics(plan_, options_.application_id, known, options_.internal_durability);
+}
+
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {
   // A member does not tell its version. Ask before load(): a member has already recorded its plan.
   const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
@@ -287,24 +294,35 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
     WEIR_TRY_ASSIGN(other, migrator_.find_other_instance());
   }
   WEIR_TRY(migrator_.load());
+  std::unique_ptr<MigrationLock> lock;
+  if (std::exchange(is_starting_, false)) {
+    WEIR_TRY_ASSIGN(lock, migrator_.lock_for_split());
+  }
   WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
   WEIR_TRY(check_outputs(known));
-  WEIR_TRY(choose_families(plan_, migrator_.recorded(), {}, log_, known));
-  WEIR_TRY_ASSIGN(TopicPlan topics,
-                  plan_topics(plan_, options_.application_id, known, options_.internal_durability));
+  std::set<std::string> split;
+  if (lock != nullptr) {
+    const auto record_with = [&](const std::set<std::string>& inputs) -> Result<RecordedPlan> {
+      KnownTopics divided = known;
+      WEIR_TRY_ASSIGN(const TopicPlan planned, divide_topics(inputs, divided));
+      return record_of(planned, divided);
+    };
+    WEIR_TRY_ASSIGN(split, migrator_.choose_splits(plan_, record_with));
+  }
+  WEIR_TRY_ASSIGN(TopicPlan topics, divide_topics(split, known));
   RecordedPlan next = record_of(topics, known);
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
   next.allows_pauses = wants_pauses && !other.has_value();
-  WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
+  WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
   WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
   WEIR_TRY(correct_settings(log_.admin(), next, known, migration, migrator_.recorded()));
   warn_of_deleted_changelogs(log_.admin(), next, known, migration, migrator_.recorded());
   WEIR_TRY(rewind_recreated_inputs(topics, known));
-  WEIR_TRY(migrator_.apply(migration, std::move(next)));
+  WEIR_TRY(migrator_.apply(migration, std::move(next), topics.internal_topics));
   WEIR_TRY(create_topics(topics));
   are_families_recorded_ = migrator_.recorded().reads_families;
   WEIR_TRY_ASSIGN(KnownTopics created, list_topics());

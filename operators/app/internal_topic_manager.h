@@ -42,6 +42,7 @@ class InternalTopicManager {
 
  private:
   Result<KnownTopics> list_topics() const;
+  Result<TopicPlan> divide_topics(const std::set<std::string>& split, KnownTopics& known) const;
   Status check_same_families(const RecordedPlan& next) const;
   Status check_outputs(const KnownTopics& known) const;
   Status rewind_recreated_inputs(const TopicPlan& topics, const KnownTopics& known) const;
@@ -54,6 +55,7 @@ class InternalTopicManager {
   StateDirectory& directory_;
   StateMigrator migrator_;
   bool are_families_recorded_ = false;
+  bool is_starting_ = true;  // only a start splits tasks
 };
 
 }  // namespace weir::internal

@@ -258,10 +258,6 @@ std::vector<TaskId> TopicPlan::task_ids() const {
   return ids;
 }
 
-std::string tasks_topic_name(std::string_view application_id, std::string_view input) {
-  return internal_topic_name(application_id, fmt::format("{}-tasks", input));
-}
-
 Result<TopicPlan> plan_topics(const Plan& plan, const std::string& application_id,
                               const KnownTopics& known, const std::string& durability) {
   return Planner(plan, application_id, known, durability).run();

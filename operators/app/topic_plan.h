@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/instances/tasks_topic.h"
 #include "operators/plan/plan.h"
 #include "operators/task/task_id.h"
 
@@ -34,10 +35,6 @@ struct TopicPlan {
 
   std::vector<TaskId> task_ids() const;
 };
-
-// An empty topic with one partition for each family of an input that has grown. The group assigns its
-// partitions in place of the input's, of which most stand for no task.
-std::string tasks_topic_name(std::string_view application_id, std::string_view input);
 
 // Partition counts and settings that the internal topics should have. Pure. A repartition topic
 // without an explicit count keeps its own, or takes that of the state that it feeds or of the topics

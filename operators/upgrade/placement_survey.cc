@@ -5,7 +5,6 @@
 
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/json_text.h>
-#include <weir/state/serde.h>
 
 #include <fmt/core.h>
 
@@ -22,12 +21,7 @@ NullableBytes key_with_state(const PlacementScope::Changelog& changelog, const R
   if (record.key.is_null() || record.value.is_null()) {
     return {};
   }
-  EntryOwner owner = entry_owner(changelog.kind, changelog.key_suffix, record);
-  if (changelog.has_paired_keys) {
-    ByteView pair = owner.key.view();
-    const Result<NullableBytes> first = take_element(pair);
-    owner.key = first.ok() ? *first : NullableBytes();
-  }
+  const EntryOwner owner = entry_owner(changelog.kind, changelog.key, record);
   return owner.is_value && has_placement(owner.key) ? owner.key : NullableBytes();
 }
 

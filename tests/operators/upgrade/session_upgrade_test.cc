@@ -82,6 +82,23 @@ TEST_F(GrownSessions, AreRefusedWithUnreadRecordsAndInANewGroup) {
   }
 }
 
+TEST_F(GrownSessions, SkipAppliedRecordsAfterASplit) {
+  ASSERT_EQ(run(), "ok");
+  world.grow(6);
+  world.send(kSessions);
+  ASSERT_EQ(run(), "ok");
+  options.accepted_changes = "split:in";
+  ASSERT_EQ(run(), "ok");
+  ASSERT_EQ(world.partitions("bots-in-session-changelog"), 6);
+  for (std::int32_t child = 2; child < 6; ++child) {
+    const PartitionOffset start{{"in", PartitionId(child)}, {Offset(0), kNoLeaderEpoch, {}}};
+    ASSERT_TRUE(world.memory.make_group("bots").value()->commit({&start, 1}).ok());
+  }
+  world.send(kSessions);
+  ASSERT_EQ(run(), "ok");
+  EXPECT_EQ(counts, each_has(kSessions, 3));
+}
+
 TEST_F(GrownSessions, AreNotInferredFromTheChangelogOfAnotherTopic) {
   world.make_topic("eu-orders", 1);
   world.send("z", 0, "eu-orders");

@@ -355,7 +355,7 @@ TEST(Upgrade, RefusesThePreviousProgramAfterAnInterruptedConversion) {
 TEST(Upgrade, RefusesBadSettingsAndLongIdsWithoutCreatingAFolder) {
   UpgradeWorld world;
   for (const char* bad : {"yes", "drop:x", "rename:a", "keep:", "keep:a,discard:a",
-                          "rename:a=c,rename:b=c", "repartition:other"}) {
+                          "rename:a=c,rename:b=c", "repartition:other", "split:other"}) {
     EXPECT_THAT(world.refusal(counter(), bad), HasSubstr("weir.upgrade.accept")) << bad;
   }
   world.id = Text(240, 'x');
