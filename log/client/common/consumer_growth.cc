@@ -122,15 +122,16 @@ Result<bool> ConsumerGrowth::is_new(const TopicPartition& partition) {
   }
   // The nearest ancestor with a committed offset tells whether the group has passed the growth.
   std::int32_t ancestor = partition.partition.value();
-  for (auto step = topic->steps.rbegin(); step != topic->steps.rend(); ++step) {
-    if (ancestor < step->from || ancestor >= step->to) {
+  for (std::size_t left = topic->steps.size(); left > 0; --left) {
+    const GrowthStep& step = topic->steps[left - 1];
+    if (ancestor < step.from || ancestor >= step.to) {
       continue;
     }
-    ancestor %= step->from;
+    ancestor %= step.from;
     WEIR_TRY_ASSIGN(const auto committed, committed_({partition.topic, PartitionId(ancestor)}));
     if (committed) {
-      return step->cuts.empty() ||
-             committed->offset <= step->cuts[static_cast<std::size_t>(ancestor)];
+      return step.cuts.empty() ||
+             committed->offset <= step.cuts[static_cast<std::size_t>(ancestor)];
     }
   }
   return false;

@@ -7,6 +7,19 @@
 // EmbeddedProducer: the records that wait for the growth of their topic.
 
 namespace weir::log {
+namespace {
+
+Error why_not_open(const Status& opened, const std::string& topic) {
+  if (!opened.ok()) {
+    return opened.error();
+  }
+  return {Errc::kTimedOut,
+          fmt::format("the new partitions of topic {} did not open within delivery.timeout.ms, and "
+                      "the record was not written; see its setting weir.growth",
+                      topic)};
+}
+
+}  // namespace
 
 EmbeddedProducer::Held EmbeddedProducer::Held::of(const RecordRef& record,
                                                   std::optional<PartitionId> partition,
@@ -94,8 +107,15 @@ void EmbeddedProducer::release_held(MonotonicTime now) {
   }
   refresh_topics();
   for (auto& [name, topic] : topics_) {
-    if (!topic.held.empty()) {
-      release_held(topic, name, now);
+    if (topic.held.empty()) {
+      continue;
+    }
+    release_held(topic, name, now);
+    // So flush() need only wait until nothing is held.
+    for (const std::unique_ptr<Open>& open : topic.partitions) {
+      if (open && !open->batch.empty()) {
+        seal(*open);
+      }
     }
   }
   charge_.set(buffered_);
@@ -114,12 +134,7 @@ void EmbeddedProducer::release_held(Topic& topic, const std::string& name, Monot
     Held record = std::move(topic.held.front());
     topic.held.pop_front();
     if (!is_open) {
-      fail_held(std::move(record), name,
-                !to.ok() ? to.error()
-                         : Error(Errc::kTimedOut,
-                                 fmt::format("{} did not open within delivery.timeout.ms, and the "
-                                             "record was not written; see weir.growth of the topic",
-                                             (*to)->name.to_string())));
+      fail_held(std::move(record), name, why_not_open(to.status(), name));
       continue;
     }
     const std::size_t later = topic.held.size();
@@ -131,12 +146,6 @@ void EmbeddedProducer::release_held(Topic& topic, const std::string& name, Monot
     }
     if (topic.held.size() != later) {
       break;  // refused: the topic has grown again
-    }
-  }
-  // So flush() need only wait until nothing is held.
-  for (const std::unique_ptr<Open>& open : topic.partitions) {
-    if (open && !open->batch.empty()) {
-      seal(*open);
     }
   }
 }

@@ -92,6 +92,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   bool must_resend() const { return !returned_.empty() || is_interrupted(); }
   std::map<std::string, KeyLayout> find_grown(const ReturnedRecords::BySequence& records);
   Status check_resend(const ReturnedRecord& record, const KeyLayout* grown);
+  Status resend(std::uint64_t sequence, ReturnedRecord& record, const KeyLayout* grown);
   void resend_returned();
 
   const std::shared_ptr<ClientContext> context_;

@@ -163,6 +163,29 @@ Status KafkaSink::check_resend(const ReturnedRecord& record, const KeyLayout* gr
   return {};
 }
 
+Status KafkaSink::resend(std::uint64_t sequence, ReturnedRecord& record, const KeyLayout* grown) {
+  WEIR_TRY(failure_);
+  WEIR_TRY(check_resend(record, grown));
+  Topic& to = topics_[record.topic];
+  if (!to.handle) {
+    WEIR_TRY(attach(to));
+  }
+  const RecordRef ref = record.ref();
+  const PartitionId chosen = record.partition.partition;
+  const PartitionId placed = to.is_keyed ? to.layout.place(ref.key, chosen) : chosen;
+  const Code code = enqueue(sequence, record.topic, chosen, placed, ref);
+  if (code == kNoError) {
+    return {};
+  }
+  if (!is_interrupted()) {
+    return client_->describe(code, "write to " + record.partition.to_string());
+  }
+  record.cause = ReturnedRecord::Cause::kUnsent;
+  record.partition.partition = placed;  // as it was reported to on_move_
+  returned_.add(sequence, record);
+  return {};
+}
+
 // Each call gives up or moves at least one record, or follows the failure of a batch.
 // Requires: nothing is buffered.
 void KafkaSink::resend_returned() {
@@ -178,25 +201,7 @@ void KafkaSink::resend_returned() {
   }
   for (auto& [sequence, record] : records) {
     const auto found = grown.find(record.partition.topic);
-    Topic& to = topics_[record.topic];
-    Status sent = failure_.ok()
-                      ? check_resend(record, found == grown.end() ? nullptr : &found->second)
-                      : failure_;
-    if (sent.ok() && !to.handle) {
-      sent = attach(to);
-    }
-    if (sent.ok()) {
-      const RecordRef ref = record.ref();
-      const PartitionId chosen = record.partition.partition;
-      const Code code = enqueue(sequence, record.topic, chosen,
-                                to.is_keyed ? to.layout.place(ref.key, chosen) : chosen, ref);
-      if (code != kNoError && is_interrupted()) {
-        record.cause = ReturnedRecord::Cause::kUnsent;
-        returned_.add(sequence, std::move(record));
-      } else if (code != kNoError) {
-        sent = client_->describe(code, "write to " + record.partition.to_string());
-      }
-    }
+    Status sent = resend(sequence, record, found == grown.end() ? nullptr : &found->second);
     if (!sent.ok()) {
       report({sequence, kNoOffset, record.timestamp, std::move(sent)});
     }
