@@ -161,6 +161,7 @@ class TaskInputs {
   Status update_gates();
   Status update_gate(Input& input);
   Status release_delayed(std::set<const Task*>& received);
+  void schedule_release();
   Status deliver_delayed(Input& input, std::set<const Task*>& received);
   void count_misplaced(const Input& input, std::span<const RecordView> records);
 

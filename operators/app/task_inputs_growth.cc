@@ -215,19 +215,21 @@ Status TaskInputs::release_delayed(std::set<const Task*>& received) {
       WEIR_TRY(deliver_delayed(input, received));
     }
   }
-  const auto waits = [](const Input& input) {
-    return !input.delayed.empty() && input.is_early(input.delayed.back());
-  };
-  if (!release_at_.has_value() && std::ranges::any_of(inputs_, waits)) {
-    // With manual stepping the clock may stand still, so the delay is one step.
-    release_at_ = core_.now() + (core_.options().manual_stepping ? Duration::zero() : kFamilyDelay);
-    for (Input& input : inputs_) {
-      if (waits(input)) {
-        input.next_released_end = std::max(input.readable_end, input.delayed.back().next_offset);
-      }
-    }
+  if (!release_at_.has_value()) {
+    schedule_release();
   }
   return {};
+}
+
+void TaskInputs::schedule_release() {
+  // With manual stepping the clock may stand still, so the delay is one step.
+  const Duration delay = core_.options().manual_stepping ? Duration::zero() : kFamilyDelay;
+  for (Input& input : inputs_) {
+    if (!input.delayed.empty() && input.is_early(input.delayed.back())) {
+      input.next_released_end = std::max(input.readable_end, input.delayed.back().next_offset);
+      release_at_ = core_.now() + delay;
+    }
+  }
 }
 
 Status TaskInputs::deliver_delayed(Input& input, std::set<const Task*>& received) {
