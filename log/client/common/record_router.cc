@@ -57,7 +57,7 @@ Result<RecordRouter::Route> RecordRouter::route(const ProducerRecord& record) {
                              topic.info.partitions - 1, chosen->value()));
   }
   WEIR_TRY(checker_->check(topic.info.handle, *chosen, encoded));
-  return Route{&found->first, *chosen, is_by_key};
+  return Route{&found->first, *chosen, is_by_key, topic.info.partitions};
 }
 
 void RecordRouter::observe(const Delays& delays) {

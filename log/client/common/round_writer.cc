@@ -85,6 +85,9 @@ Result<weir::internal::KeyLayout> RoundWriter::find_layout(Topic& topic, const s
 
 Status RoundWriter::prepare(Topic& topic, WriteRound::Entry& entry) {
   RecordRouter::Route& route = entry.route;
+  if (route.partitions < std::exchange(topic.routed_among, route.partitions)) {
+    topic = {};  // it was created again with fewer partitions
+  }
   if (route.is_by_key) {
     if (!topic.layout) {
       WEIR_TRY_ASSIGN(topic.layout, find_layout(topic, *route.topic));

@@ -51,6 +51,7 @@ class RoundWriter {
     SinkTopicInfo plain;                              // no partitions: not opened
     std::optional<weir::internal::KeyedTopic> keyed;  // only if the sink reports its moves
     std::optional<weir::internal::KeyLayout> layout;  // for the current round
+    std::int32_t routed_among = 0;
   };
 
   bool may_retry(const Status& status, MonotonicTime deadline) const;

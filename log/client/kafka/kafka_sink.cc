@@ -431,6 +431,7 @@ void KafkaSink::purge_abandoned() {
     rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
   } else if (is_interrupted() || (transaction_ && transaction_->requires_abort())) {
     rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE);  // requests in flight are answered
+    has_sequence_gap_ = has_sequence_gap_ || transaction_.has_value();
   }
 }
 

@@ -84,8 +84,13 @@ Error KafkaSink::explain(Error error) {
   if (is_refusal && !spans_growth_.has_value()) {
     spans_growth_ = false;
     for (Topic& topic : topics_) {
-      if (topic.is_keyed &&
-          watcher_.count(topic.name, PartitionWatcher::Age::kCurrent) > topic.layout.partitions) {
+      if (!topic.is_keyed) {
+        continue;
+      }
+      // If the broker does not answer, the repeated transaction will tell.
+      const Result<TopicInfo> info = catalog_.refresh(topic.name);
+      if (info.ok() ? info->description.partitions > topic.layout.partitions
+                    : is_retriable(info.error().code())) {
         topic.next_look = {};
         spans_growth_ = true;
       }

@@ -23,6 +23,9 @@ constexpr Duration kIdleProducerWait = std::chrono::milliseconds(500);
 constexpr Duration kNudgeIntervalMin = std::chrono::milliseconds(500);
 // After this time, a batch no longer counts as sent behind a refused one, which may never return.
 constexpr Duration kInFlightTimeMax = std::chrono::seconds(1);
+// An idempotent producer retries the batch or raises its epoch. librdkafka would take the success
+// of a later batch, which a quota can delay, for that of the refused one.
+constexpr Duration kIdempotentInFlightTimeMax = std::chrono::seconds(30);
 
 // Recognizes the retry of a batch. Without idempotence, librdkafka builds a new batch that begins
 // with the same record.
@@ -41,8 +44,13 @@ struct BatchIdentity {
     return identity;
   }
 
-  bool may_follow(const BatchIdentity& refused) const {
-    return producer == refused.producer && epoch == refused.epoch && *this != refused;
+  bool may_follow(const BatchIdentity& refused, Duration since) const {
+    if (producer != refused.producer || epoch != refused.epoch) {
+      return false;
+    }
+    return producer == kNoProducerId
+               ? *this != refused && since < kInFlightTimeMax
+               : sequence > refused.sequence && since < kIdempotentInFlightTimeMax;
   }
   friend bool operator==(const BatchIdentity&, const BatchIdentity&) = default;
 
@@ -173,8 +181,7 @@ Outcome ProducerNudges::admit(Session& session, const PartitionView& partition,
   const MonotonicTime now = session.waits.clock().monotonic();
   writer->is_idle = false;
   const BatchIdentity identity = BatchIdentity::of(header, batch);
-  if (has_earlier && identity.may_follow(earlier->second.batch) &&
-      now - earlier->second.time < kInFlightTimeMax) {
+  if (has_earlier && identity.may_follow(earlier->second.batch, now - earlier->second.time)) {
     return earlier->second.outcome;
   }
   writer->refusals.erase(log.name.partition);

@@ -56,6 +56,7 @@ TEST_F(Nudged, NoBatchOvertakesAnotherWhenAChildOpens) {
   EXPECT_EQ(admit(1, {"a"}, from(1)), kNotEnoughReplicas);
   EXPECT_EQ(admit(0, {"b"}), 0);  // it knows the new partition count
   ASSERT_TRUE(directory->finish_growth(GrowthService::Topics::kAll).ok());
+  clock.advance(milliseconds(5000));
   EXPECT_EQ(admit(1, {"a"}, from(2)), kNotEnoughReplicas);
   EXPECT_EQ(admit(1, {"a"}, from(0)), 0);
   EXPECT_EQ(admit(1, {"a"}, from(1)), 0);
