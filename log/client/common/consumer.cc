@@ -224,9 +224,6 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
   for (;;) {
     WEIR_TRY(poll_group());
     growth_->watch();
-    if (growth_->take_commit_request()) {
-      next_auto_commit_ = clock_.monotonic();
-    }
     auto_commit_if_due();
     const Status found = find_positions();
     // An open transaction decides where its reader goes on; what has a position is read meanwhile.
