@@ -118,7 +118,9 @@ std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader&
       decode_records(header, batch, limits, records, decompressed).ok()) {
     for (std::size_t i = 0; i < records.size() && errors.size() < kListedMax; ++i) {
       if (records[i].key.is_null()) {
-        errors.push_back({static_cast<std::int32_t>(i), "a compacted topic requires a key"});
+        ProduceResponse::RecordError& error = errors.emplace_back();
+        error.batch_index = static_cast<std::int32_t>(i);
+        error.batch_index_error_message = "a compacted topic requires a key";
       }
     }
   }
