@@ -33,9 +33,9 @@ Result<KeySample> sample_keys(Backend& log, const std::string& topic,
     const Offset end = offsets[i].high_watermark;
     Offset next = std::max(
         {offsets[i].log_start, end.plus(-kSampledRecords), i < cuts.size() ? cuts[i] : Offset(0)});
-    sampled += next < end ? 1 : 0;
+    sampled += next < end ? 1U : 0U;
     WEIR_TRY(scanner.scan(partitions[i], next, end, [&](const RecordView& record) {
-      sample.keys += record.key.is_null() ? 0 : 1;
+      sample.keys += record.key.is_null() ? 0U : 1U;
       for (const KeyHash hash : {KeyHash::kMurmur2, KeyHash::kCrc32}) {
         if (sample.fits(hash) && is_hashed(hash, record.key) &&
             place_key(hash, record.key.view(), grown.partitions) != partitions[i].partition) {
