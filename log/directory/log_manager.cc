@@ -35,6 +35,19 @@ SegmentResources::Limits limits_of(const LogDirectoryOptions& options, FileSyste
   return limits;
 }
 
+// The directory's holder can delete a segment that a reader has just listed.
+Result<std::shared_ptr<Partition>> open_beside_holder(const Partition::Environment& environment,
+                                                      Partition::OpenOptions options) {
+  constexpr int kRetriesMax = 5;
+  for (int retry = 0; options.read_only && retry < kRetriesMax; ++retry) {
+    Result<std::shared_ptr<Partition>> opened = Partition::open(environment, options);
+    if (opened.ok() || opened.error().code() != Errc::kNotFound) {
+      return opened;
+    }
+  }
+  return Partition::open(environment, std::move(options));
+}
+
 void report_recovery(const Partition& partition) {
   const RecoveryReport& report = partition.recovery();
   if (report.truncated_bytes > 0 || report.segments_removed > 0) {
@@ -229,7 +242,8 @@ Result<std::shared_ptr<Partition>> LogManager::open_partition(const TopicPartiti
     opened.slot = watermarks_->claim(topic.id, name.partition);
     options.watermark = opened.slot;
   }
-  Result<std::shared_ptr<Partition>> partition = Partition::open(environment(), std::move(options));
+  Result<std::shared_ptr<Partition>> partition =
+      open_beside_holder(environment(), std::move(options));
   if (!partition.ok()) {
     if (watermarks_) {
       watermarks_->release(opened.slot);
