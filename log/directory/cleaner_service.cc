@@ -131,7 +131,10 @@ std::shared_ptr<Partition> CleanerService::open(const TopicPartition& name) {
 // Of an ancestor without a replica here, nothing is known.
 bool CleanerService::has_older_values(const TopicPartition& name) {
   const Result<TopicImage> topic = cache_.topic(name.topic);
-  const auto growth = topic.ok() ? growth_of(topic->config) : topic.error();
+  if (!topic.ok()) {
+    return false;
+  }
+  const auto growth = growth_of(topic->config);
   return !growth.ok() ||
          std::ranges::any_of(ancestors_of(*growth, name.partition), [&](const Ancestor& ancestor) {
            const std::shared_ptr<Partition> log = open({name.topic, ancestor.partition});

@@ -50,7 +50,7 @@ bool Replica::extend_leadership(const MetadataDelta::Changed& metadata, Monotoni
   const PartitionImage& next = metadata.state;
   // Only a growth raises the epoch like this. A coordinator relies on the end of its view.
   if (!leader_ || next.leader != state().leader || next.leader_epoch != epoch().next() ||
-      next.replicas != state().replicas || log_->options().internal ||
+      next.replicas != state().replicas || next.isr != state().isr || log_->options().internal ||
       !view_->extend_leadership(next.leader_epoch).ok()) {
     return false;
   }
