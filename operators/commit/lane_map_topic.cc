@@ -14,8 +14,7 @@ namespace weir::internal {
 
 namespace {
 
-// Added to a checksum. Version 0.3, which would ignore such a map, then refuses it.
-constexpr std::int64_t kEarlierMap = std::int64_t{1} << 32;
+constexpr const char* kChecksum = "session-lane-map";
 // The last map is a few records from the end, but for aborted transactions.
 constexpr std::int64_t kLookBack = 64;
 constexpr std::int64_t kLookBackGrowth = 32;
@@ -49,18 +48,9 @@ std::string lane_map_topic_of(const std::string& group, const std::string& topic
 std::string take_lane_map(CommitMetadata& metadata) {
   std::string map = std::exchange(metadata.lane_map, {});
   if (!map.empty()) {
-    metadata.processors[kLaneMapChecksumEntry] = crc32c(map);
+    metadata.processors[kChecksum] = crc32c(map);
   }
   return map;
-}
-
-bool refer_to_earlier_lane_map(CommitMetadata& metadata) {
-  const auto checksum = metadata.processors.find(kLaneMapChecksumEntry);
-  if (checksum == metadata.processors.end()) {
-    return false;
-  }
-  checksum->second = checksum->second % kEarlierMap + kEarlierMap;
-  return true;
 }
 
 Status put_lane_map_back(Backend& log, const std::string& group, const TopicPartition& partition,
@@ -69,13 +59,13 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
   if (!metadata.ok()) {
     return {};  // of another program: there is no map
   }
-  const auto checksum = metadata->processors.extract(kLaneMapChecksumEntry);
+  const auto checksum = metadata->processors.extract(kChecksum);
   if (checksum.empty()) {
     return {};
   }
   const TopicPartition maps{lane_map_topic_of(group, partition.topic), partition.partition};
   WEIR_TRY_ASSIGN(std::optional<std::string> map, last_map(log, maps));
-  if (!map.has_value() || crc32c(*map) != checksum.mapped() % kEarlierMap) {
+  if (!map.has_value() || crc32c(*map) != checksum.mapped()) {
     return Error(
         Errc::kCorrupt,
         fmt::format("the lane map of {} at offset {} is not in {}: records above the offset that "
@@ -85,9 +75,6 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
   }
   metadata->lane_map = *std::move(map);
   committed.metadata = encode_commit_metadata(*metadata);
-  if (checksum.mapped() >= kEarlierMap) {
-    committed = move_up(committed, committed);
-  }
   return {};
 }
 

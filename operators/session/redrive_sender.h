@@ -1,7 +1,6 @@
 #pragma once
 
 #include "operators/session/redrive_lock.h"
-#include "operators/session/redrive_placement.h"
 
 #include <weir/operators/dead_letters.h>
 
@@ -26,8 +25,7 @@ inline bool can_reach_session(const StoredDeadLetter& letter) {
 class RedriveSender {
  public:
   // `log` outlives it. Nothing is written or created before open().
-  RedriveSender(Backend& log, std::string topic)
-      : log_(log), topic_(std::move(topic)), placement_(log) {}
+  RedriveSender(Backend& log, std::string topic) : log_(log), topic_(std::move(topic)) {}
 
   // Locks the topic until the sender is destroyed. Read its marks only after this call.
   Status open();
@@ -50,7 +48,6 @@ class RedriveSender {
 
   Backend& log_;
   std::string topic_;
-  RedrivePlacement placement_;
   Uuid topic_id_;
   std::unique_ptr<RedriveLock> lock_;  // outlives the sink
   std::unique_ptr<RecordSink> sink_;

@@ -2,7 +2,6 @@
 
 #include "operators/commit/state_topics.h"
 #include "operators/plan/plan.h"
-#include "operators/upgrade/row_attribution.h"
 
 #include <weir/operators/app.h>
 
@@ -17,7 +16,8 @@ struct PlacementScope {
   struct Changelog {
     std::string topic;
     ChangelogKind kind = ChangelogKind::kStore;
-    RecordKeyPlace key = {};
+    std::size_t key_suffix = 0;
+    bool has_paired_keys = false;  // as in PlanStore
   };
   enum class Keys {
     kOfRecords,

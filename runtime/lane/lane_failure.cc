@@ -1,7 +1,5 @@
 #include "runtime/lane/lane_shard.h"
 
-#include <weir/runtime/assert.h>
-
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -63,7 +61,7 @@ constexpr Duration kOutageReportInterval = std::chrono::minutes(1);
       return letter.id == id;
     });
   }
-  if (entry->second.successes.has_value() && !outage_.are_many(--retrying_)) {
+  if (entry->second.successes.has_value() && --retrying_ < OutageDetector::kSessionsMin) {
     outage_.end();
   }
   failures_.erase(entry);
@@ -109,15 +107,13 @@ bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
   node.failures = static_cast<std::uint16_t>(std::min(node.failures + 1, 0xffff));
   bool is_exhausted =
       options_.retry.is_exhausted(node.attempts() - entry.excused, now - entry.counted_since);
-  bool is_unrelieved = false;
   if (const Duration wait_max = options_.retry.outage_wait(); wait_max > Duration::zero()) {
     const auto before = std::exchange(entry.successes, outage_.successes());
     retrying_ += before.has_value() ? 0U : 1U;
-    const OutageDetector::FailedAttempt attempt{.sessions = retrying_,
-                                                .is_first = before != entry.successes,
-                                                .would_exhaust = is_exhausted};
-    outage_.note_failure(attempt, now);
-    is_unrelieved = outage_.is_unrelieved(attempt);
+    outage_.note_failure({.sessions = retrying_,
+                          .is_first = before != entry.successes,
+                          .would_exhaust = is_exhausted},
+                         now);
     if (outage_.is_outage() && now - entry.first < wait_max) {
       entry.excused = node.failures;
       entry.counted_since = now;
@@ -127,8 +123,7 @@ bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
   }
   // The next owner is told only of the failures that count.
   report_.notes.push_back({lane.partition, node.epoch, node.seq,
-                           static_cast<std::uint16_t>(node.failures - entry.excused), false,
-                           is_unrelieved});
+                           static_cast<std::uint16_t>(node.failures - entry.excused)});
   return is_exhausted;
 }
 
@@ -204,8 +199,7 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
   }
   lane.state = LaneState::kSuspect;
   suspects_.push_back(index);
-  report_.suspects.push_back(
-      {lane.partition, nodes_[lane.head].epoch, nodes_[lane.head].record->offset});
+  ++report_.suspects;
   return false;
 }
 
@@ -215,17 +209,17 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
   }
   --turns_given_;
   suspect_ = {};
-  // One entry for each turn, because a commit may have named the record whose turn it is.
-  WEIR_ASSERT(!suspects_.empty());
-  const std::uint32_t index = suspects_.front();
-  suspects_.pop_front();
-  if (!lanes_.contains(index) || lanes_[index].state != LaneState::kSuspect) {
-    return false;  // it went with its partition
+  while (!suspects_.empty()) {
+    const std::uint32_t index = suspects_.front();
+    suspects_.pop_front();
+    if (lanes_.contains(index) && lanes_[index].state == LaneState::kSuspect) {
+      lanes_[index].current = pop_front(index);
+      run(index, attempt, now);
+      suspect_ = attempt.run;
+      return true;
+    }
   }
-  lanes_[index].current = pop_front(index);
-  run(index, attempt, now);
-  suspect_ = attempt.run;
-  return true;
+  return false;  // they went with their partitions
 }
 
 void LaneShard::report_suspects() {

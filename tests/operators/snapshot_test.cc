@@ -249,14 +249,14 @@ TEST_F(Snapshot, KeepsItsCountsAfterAFailure) {
   EXPECT_THAT(app_->snapshot().error, HasSubstr("bad value"));
 }
 
-TEST_F(Snapshot, CountsARebalanceWhenAnInputGrowsByNoMultiple) {
+TEST_F(Snapshot, CountsARebalanceWhenAnInputGrows) {
   builder_.from(kIn).to(kOut);
-  start(2);
+  start();
   send({at(1)});
   EXPECT_EQ(app_->snapshot().rebalances, 0);
-  ASSERT_TRUE(succeeds(world_.memory.admin().grow_topic("in", 3)));
+  ASSERT_TRUE(succeeds(world_.memory.admin().grow_topic("in", 2)));
   ASSERT_TRUE(
-      succeeds(step_until(world_, *app_, [&] { return app_->snapshot().tasks.size() == 3; })));
+      succeeds(step_until(world_, *app_, [&] { return app_->snapshot().tasks.size() == 2; })));
   send({at(2)});
 
   EXPECT_EQ(app_->snapshot().rebalances, 1);

@@ -118,9 +118,7 @@ std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader&
       decode_records(header, batch, limits, records, decompressed).ok()) {
     for (std::size_t i = 0; i < records.size() && errors.size() < kListedMax; ++i) {
       if (records[i].key.is_null()) {
-        ProduceResponse::RecordError& error = errors.emplace_back();
-        error.batch_index = static_cast<std::int32_t>(i);
-        error.batch_index_error_message = "a compacted topic requires a key";
+        errors.push_back({static_cast<std::int32_t>(i), "a compacted topic requires a key"});
       }
     }
   }
@@ -152,20 +150,15 @@ struct IncomingBatch {
   std::uint64_t verification = 0;  // not 0: the coordinator must confirm the transaction first
 };
 
-struct Admission {
-  const ProducerNudges& nudges;
-  std::set<const PartitionView*> seen = {};  // in this request
-};
-
 // Checks what can be checked before the append, and fills `batch`.
 Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
                     const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch,
-                    Admission& admission) {
+                    std::set<const PartitionView*>& seen) {
   Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
   if (!opened.ok()) {
     return outcome_of(opened.status());
   }
-  if (!admission.seen.insert(opened->log.get()).second) {
+  if (!seen.insert(opened->log.get()).second) {
     return repeated_item();
   }
   // With acks=all, the append reports the missing replicas.
@@ -185,11 +178,6 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
     return {error::kUnsupportedCompressionType};
   }
-  if (Outcome nudge =
-          admission.nudges.admit(call.session, *batch.partition, *header, batch.bytes.bytes);
-      !nudge.ok()) {
-    return nudge;
-  }
   if (!header->is_transactional() || header->is_control()) {
     return {};
   }
@@ -208,8 +196,7 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
 class BatchAppender {
  public:
   BatchAppender(const ProduceRequest& request, Call& call)
-      : session_(call.session),
-        acks_(request.acks),
+      : acks_(request.acks),
         transaction_version_(call.version >= kTransactionVersion2Since ? 2 : 0),
         timeout_ms_(request.timeout_ms),
         request_bytes_(call.frame.body.bytes.size()),
@@ -240,9 +227,6 @@ class BatchAppender {
                 "send it again"};
       }
       return explain(appended.error(), batch, {.decompressed_bytes_max = used});
-    }
-    if (appended->has_misplaced_key) {
-      ProducerNudges::on_misplaced_key(session_, *batch.partition);
     }
     batch.result->base_offset = appended->base_offset.value();
     batch.result->log_append_time_ms = appended->log_append_time;
@@ -294,10 +278,6 @@ class BatchAppender {
   Outcome explain(const Error& failure, const IncomingBatch& batch, const DecodeLimits& limits) {
     const PartitionSettings settings = batch.partition->settings();
     Outcome outcome = outcome_of(failure);
-    // Clients do not refresh their metadata after this error.
-    if (failure.code() == Errc::kInvalidRecord && settings.placement.enforced > 0) {
-      ProducerNudges::on_misplaced_key(session_, *batch.partition);
-    }
     const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
     if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
         size <= settings.max_message_bytes) {
@@ -310,7 +290,6 @@ class BatchAppender {
     return outcome;
   }
 
-  Session& session_;
   std::int16_t acks_;
   std::int16_t transaction_version_;
   std::int32_t timeout_ms_;
@@ -422,9 +401,7 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
 }  // namespace
 
 ProduceHandler::ProduceHandler(LogDirectory& directory, const BrokerOptions& options)
-    : transactions_(transaction_api(directory, options)),
-      audit_(directory.producer_audit()),
-      nudges_(directory) {}
+    : transactions_(transaction_api(directory, options)), audit_(directory.producer_audit()) {}
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (request.acks >= -1 && request.acks <= 1) {
@@ -433,7 +410,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
   appender.response().throttle_time_ms = call.frame.throttle_time_ms;
   std::vector<IncomingBatch> unverified;
-  Admission admission{nudges_};
+  std::set<const PartitionView*> seen;
   const bool allows_transaction =
       !request.transactional_id ||
       call.access.allows_transaction(Operation::kWrite, *request.transactional_id);
@@ -443,14 +420,14 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
     entry.name = topic.name;
     entry.partition_responses.reserve(topic.partition_data.size());  // the wait points into it
     const Outcome checked = check_topic(request, topic.name, call.access, allows_transaction);
-    const std::size_t seen_before = admission.seen.size();
+    const std::size_t seen_before = seen.size();
     for (const ProduceRequest::PartitionData& data : topic.partition_data) {
       ProduceResponse::PartitionResponse& result = entry.partition_responses.emplace_back();
       result.index = data.index;
       result.base_offset = -1;
       IncomingBatch batch{.result = &result};
       Outcome admitted =
-          checked.ok() ? admit_batch(request, topic.name, data, call, batch, admission) : checked;
+          checked.ok() ? admit_batch(request, topic.name, data, call, batch, seen) : checked;
       if (!admitted.ok()) {
         std::move(admitted).store_in(result);
       } else if (batch.verification != 0) {
@@ -459,7 +436,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
         appender.append(batch).store_in(result);
       }
     }
-    if (admission.seen.size() > seen_before) {  // the topic exists, and the client may write to it
+    if (seen.size() > seen_before) {  // the topic exists, and the client may write to it
       audit_.note_write(call.frame.client_id, call.session.client.host, topic.name, request.acks);
     }
   }

@@ -132,7 +132,7 @@ TEST(KeyPlacement, Crc32IsThatOfLibrdkafka) {
 
 TEST(KeyPlacement, AStaleProducerStopsTheApplicationUntilItRepartitions) {
   for (const Topology& program : {counter(), window_counter()}) {
-    PlacementWorld world(3);
+    PlacementWorld world(1);
     world.send(kKeys);
     std::unique_ptr<App> app = world.started(program);
     world.grow(kPartitions);
