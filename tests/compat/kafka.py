@@ -1,5 +1,7 @@
 """Apache Kafka 4.3.1 from its published jars: its command line tools, and a broker of one node."""
+import contextlib
 import os
+import random
 import re
 import shutil
 import signal
@@ -60,13 +62,15 @@ def dump(folder, files, *options):
 
 
 def free_ports(count):
-    sockets = [socket.socket() for _ in range(count)]
-    for one in sockets:
-        one.bind(("127.0.0.1", 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+    """Ports below the ephemeral range, which no connection of another test takes before the server has started."""
+    ports = []
+    for port in random.SystemRandom().sample(range(20000, 32768), 1000):
+        with socket.socket() as probe, contextlib.suppress(OSError):
+            probe.bind(("127.0.0.1", port))
+            ports.append(port)
+        if len(ports) == count:
+            return ports
+    raise AssertionError(f"found only {len(ports)} of {count} free ports")
 
 
 class Broker:
@@ -90,6 +94,7 @@ class Broker:
             "auto.create.topics.enable": "false", "log.cleaner.dedupe.buffer.size": 4194304,
             "log.retention.check.interval.ms": 86400000, "num.network.threads": 2, "num.io.threads": 4,
             "background.threads": 2,
+            "log.initial.task.delay.ms": 86400000,  # or the first retention check runs after 30 s
         }
         self.settings = os.path.join(folder, "server.properties")
         with open(self.settings, "w", encoding="utf-8") as file:
