@@ -25,6 +25,11 @@ if(TARGET weir_main)
   target_link_libraries(large_state PRIVATE weir::main Boost::headers weir_warnings)
 endif()
 
+# Only scripts/bench builds it.
+add_executable(growth_bench EXCLUDE_FROM_ALL growth/main.cc)
+weir_compile_fast(growth_bench)
+target_link_libraries(growth_bench PRIVATE weir::weir fmt::fmt weir_warnings)
+
 if(WEIR_BUILD_TESTS)
   add_test(NAME bench COMMAND ${WEIR_PYTHON} ${PROJECT_SOURCE_DIR}/tests/scripts/bench_test.py $<TARGET_FILE:weir_bench>)
   set_tests_properties(bench PROPERTIES LABELS rocksdb TIMEOUT 600 COST 1000)  # the longest one: it starts first

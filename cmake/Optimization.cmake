@@ -16,7 +16,7 @@ set(weir_hot_sources
   "^state/schemas/json_schema_(node|pattern\\.|validator)"
   "^state/avro/(binary|plan|shape_reader|shape_writer|value)"
   "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
-  "^operators/session/(session_(effects|rows|store|worker)|pending_effects|output_)"
+  "^operators/session/(session_(effects|rows|store|turns|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
   "^apps/cli/(csv_reader|sorted_rows)" "^apps/averages/(date_text|pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
@@ -27,7 +27,7 @@ set(weir_cold_sources
   "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/(examples|console_demo)/"
   "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|finding|group_|log_|offset_|session_|topic_)"
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
-  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_delete)_command)"
+  "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_(delete|grow))_command)"
   "^log/(backup/|server/(admin|shared)/|format/metadata/|inspect/dump/)"
   "^log/server/broker/(acl_handler|api_versions|config_|(backup|cluster|feature|log_dir|quota|reassignment|scram)_handler)"
   "^log/server/security/(certificate_subject|principal_mapper|user_)"

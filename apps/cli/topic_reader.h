@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/growth_source.h>
 
 #include <functional>
 #include <memory>
@@ -15,8 +16,8 @@ namespace weir::cli {
 Result<std::vector<RecordBlock>> poll_before(RecordSource& source, std::uint32_t assignment,
                                              Offset end);
 
-// Reads a topic from its start, all partitions, without what is not committed. Threading: confined
-// to its owner.
+// Reads the committed records of a topic from its start, each key's in order, also from partitions
+// that are added later. Threading: confined to its owner.
 class TopicReader {
  public:
   // `log` outlives the reader. Errors: kUnknownTopic.
@@ -31,12 +32,16 @@ class TopicReader {
                        Offset PartitionOffsets::* end = &PartitionOffsets::last_stable);
 
  private:
-  explicit TopicReader(Backend& log) : log_(log) {}
+  TopicReader(Backend& log, std::string topic) : log_(log), topic_(std::move(topic)) {}
+  Status add_partitions();
   Status deliver(const std::vector<RecordBlock>& blocks, const Take& take) const;
 
   Backend& log_;
+  const std::string topic_;
   std::vector<TopicPartition> partitions_;
-  std::unique_ptr<RecordSource> source_;
+  std::unique_ptr<internal::GrowthSource> source_;
+  std::int32_t known_partitions_ = 0;
+  MonotonicTime next_check_{};
 };
 
 }  // namespace weir::cli

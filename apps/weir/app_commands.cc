@@ -81,6 +81,12 @@ void print_text(Output& out, const AppReport& all) {
                          one.tasks, joined(one.source_topics), joined(one.sink_topics),
                          joined(one.stores)));
   }
+  for (const auto& [sub_topology, split] : all.splits) {
+    out.line(
+        fmt::format("Sub-topology {} can have {} tasks: start it with "
+                    "weir.upgrade.accept=split:{}",
+                    sub_topology, split.tasks, split.topic));
+  }
   Columns stores({"STORE", "KEY", "VALUE", "CHANGELOG"});
   for (const ApplicationPlan::Store& store : all.plan.stores) {
     stores.add({store.name, store.key_layout, store.value_layout, store.changelog_topic});

@@ -22,7 +22,9 @@ namespace {
 // How often an idle follower checks its topic and its output.
 constexpr Duration kFollowInterval = std::chrono::milliseconds(200);
 constexpr Duration kFetchWait = std::chrono::milliseconds(10);
-// How often a follower, or a reader that receives nothing, asks a cluster about the topic.
+// How often a follower asks a cluster about the topic. Keys that have moved wait that long.
+constexpr Duration kClusterFollowInterval = std::chrono::milliseconds(500);
+// How often a reader that receives nothing does, and how long a retry waits.
 constexpr Duration kClusterCheckInterval = std::chrono::seconds(2);
 
 void wait_before_retry() {
@@ -87,6 +89,9 @@ class ConsumeRun final : private GroupListener {
 
  private:
   bool commits() const { return !settings_.group_id.empty() && settings_.auto_commit; }
+  Duration check_interval() const {
+    return options_.follow ? kClusterFollowInterval : kClusterCheckInterval;
+  }
   bool has_enough() const {
     return cannot_decode_ || (options_.max_messages && printed_ >= *options_.max_messages);
   }
@@ -216,7 +221,7 @@ class ConsumeRun final : private GroupListener {
       return {};
     }
     const Status checked = options_.follow ? follow_topic() : check_partitions();
-    next_check_ = system_clock().monotonic() + kClusterCheckInterval;
+    next_check_ = system_clock().monotonic() + check_interval();
     return waits_out(checked) ? Status() : checked;
   }
 
@@ -360,7 +365,7 @@ class ConsumeRun final : private GroupListener {
   log::ConsumerOffsets unprinted_;            // the first record that was polled but not printed
   std::map<TopicPartition, Offset> settled_;  // the start position, then the last commit
   MonotonicTime next_commit_ = system_clock().monotonic() + settings_.auto_commit_interval;
-  MonotonicTime next_check_ = system_clock().monotonic() + kClusterCheckInterval;
+  MonotonicTime next_check_ = system_clock().monotonic() + check_interval();
   std::uint64_t printed_at_check_ = 0;
   bool has_started_ = false;
   std::atomic<bool> stop_{false};

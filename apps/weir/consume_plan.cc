@@ -4,6 +4,9 @@
 #include "apps/cli/topic_reader.h"
 #include "apps/lib/report/offset_moves.h"
 
+#include <weir/runtime/internal/growth_source.h>
+#include <weir/runtime/internal/topic_growth.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -86,6 +89,34 @@ Status start_uncommitted_at_end(Admin& admin, const std::string& group, ConsumeP
   return {};
 }
 
+// The consumer holds an added partition until its ancestors have been read up to their cuts.
+Status fit_ends_to_cuts(Backend& backend, log::IsolationLevel isolation, ConsumePlan& plan) {
+  WEIR_TRY_ASSIGN(const internal::GrownTopic grown,
+                  internal::describe_growth(backend, plan.topic.name));
+  if (grown.growth.steps.empty() && !grown.abandoned) {
+    return {};  // saves a remote log another consumer
+  }
+  std::vector<Offset> starts;
+  std::vector<Offset> ends;
+  for (const auto& [partition, range] : plan.ranges) {
+    starts.push_back(range.start.value_or(Offset(0)));
+    ends.push_back(range.end);
+  }
+  const bool read_committed = isolation == log::IsolationLevel::kReadCommitted;
+  const auto at_end = [&ends](PartitionId parent) {
+    return ends[static_cast<std::size_t>(parent.value())];
+  };
+  WEIR_TRY_ASSIGN(const auto source,
+                  internal::GrowthSource::open(
+                      backend, plan.topic.name, starts,
+                      {.source = {.read_committed = read_committed}, .finished = at_end}));
+  WEIR_TRY(source->fit_ends(ends));
+  for (auto& [partition, range] : plan.ranges) {
+    range.end = ends[static_cast<std::size_t>(partition.partition.value())];
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<log::ConsumerOptions> consumer_options_of(const ConsumeOptions& options) {
@@ -146,6 +177,9 @@ Result<ConsumePlan> plan_consume(Backend& backend, const ConsumeOptions& options
   }
   if (options.latest || settings.auto_offset_reset == "latest") {
     WEIR_TRY(start_uncommitted_at_end(backend.admin(), settings.group_id, plan));
+  }
+  if (!options.follow && plan.ranges.size() > 1 && plan.failure.ok()) {
+    WEIR_TRY(fit_ends_to_cuts(backend, settings.isolation_level, plan));
   }
   return plan;
 }

@@ -1,4 +1,5 @@
 #include "apps/weir/command_line.h"
+#include "apps/weir/topic_grow_command.h"
 
 namespace weir::cli {
 namespace {
@@ -73,9 +74,10 @@ void define_topic_alter(CommandLine& line, CLI::App& topic) {
   auto [command, options] = line.add(
       topic,
       {"alter",
-       "Add partitions or change settings",
-       {"weir topic alter orders --partitions 8",
-        "weir topic alter orders --config retention.ms=86400000 --delete-config segment.ms"}},
+       "Change settings, or add partitions as Kafka does",
+       {"weir topic alter orders --config retention.ms=86400000 --delete-config segment.ms",
+        "weir topic alter logs --partitions 5"},
+       "For a topic with keys, use `weir topic grow`, which keeps them in order."},
       topic_alter);
   add_topic_name(command, options.name);
   command.add_option("--partitions", options.partitions, "New, larger number of partitions")
@@ -86,6 +88,31 @@ void define_topic_alter(CommandLine& line, CLI::App& topic) {
   repeatable(command.add_option("--delete-config", options.delete_config,
                                 "Setting to reset to its default"),
              "K");
+}
+
+void define_topic_grow(CommandLine& line, CLI::App& topic) {
+  auto [command, options] =
+      line.add(topic,
+               {"grow",
+                "Add partitions, and keep every key's order and state",
+                {"weir topic grow orders --partitions 8",
+                 "weir topic grow orders --partitions 8 --wait 300 --bootstrap-server kafka:9092"},
+                "Producers and applications keep running. After an interruption, run it again."},
+               topic_grow);
+  add_topic_name(command, options.name);
+  command.add_option("--partitions", options.partitions, "A multiple of the present number")
+      ->check(CLI::Range(1, kPartitionsMax))
+      ->required();
+  one_of(command.add_option("--key-hash", options.key_hash,
+                            "The producers' hash (default: found from the latest keys)"),
+         {"murmur2", "crc32"});
+  command
+      .add_option("--wait", options.wait_seconds,
+                  "On Kafka: seconds for which no producer must have used the old number")
+      ->check(CLI::Range(0, 3600))
+      ->capture_default_str();
+  command.add_flag("--force", options.force,
+                   "Trust --key-hash over the keys, and accept a name such as *-changelog");
 }
 
 void define_topic_delete_records(CommandLine& line, CLI::App& topic) {
@@ -111,6 +138,7 @@ void define_topic_commands(CommandLine& line) {
   define_topic_describe(line, topic);
   define_topic_delete(line, topic);
   define_topic_alter(line, topic);
+  define_topic_grow(line, topic);
   define_topic_delete_records(line, topic);
   auto [compact_command, compacted] = line.add(
       topic,

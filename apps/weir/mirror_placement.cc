@@ -12,7 +12,7 @@ bool asks_for_keys(const MirrorOptions& options) {
 }
 
 bool hashes_keys(const MirrorPosition& position) {
-  return position.key_partitions > 0 && !position.uses_modulo;
+  return position.key_partitions > 0 && !position.uses_modulo && !position.grows_with_source;
 }
 
 }  // namespace
@@ -44,8 +44,16 @@ PartitionId target_partition(const MirrorPosition& position, PartitionId from, N
   if (position.key_partitions == 0) {
     return from;
   }
-  if (position.uses_modulo || key.is_null()) {
+  if (!internal::is_hashed(position.key_hash.value_or(internal::KeyHash::kMurmur2), key)) {
     return PartitionId(from.value() % position.key_partitions);
+  }
+  if (position.key_hash) {
+    return internal::place_key(*position.key_hash, key.view(), position.key_partitions);
+  }
+  if (position.uses_modulo) {
+    const std::int32_t family =
+        position.families > 0 ? from.value() % position.families : from.value();
+    return PartitionId(family % position.key_partitions);
   }
   const std::string& delimiter = position.key_delimiter;
   const ByteView whole = key.view();

@@ -15,12 +15,27 @@ namespace {
 constexpr int kPositionVersion = 1;
 // Written only for a placement that a reader of version 1 would ignore.
 constexpr int kPlacementVersion = 2;
+// The same for a reader of version 2.
+constexpr int kGrowthVersion = 3;
+
+int version_of(const MirrorPosition& position) {
+  if (position.key_hash || position.families > 0) {
+    return kGrowthVersion;
+  }
+  return position.uses_modulo || !position.key_delimiter.empty() ? kPlacementVersion
+                                                                 : kPositionVersion;
+}
 
 Result<MirrorPosition> position_from_json(const nlohmann::json& json, Timestamp written_at) {
-  if (json.at("version") != kPositionVersion && json.at("version") != kPlacementVersion) {
+  const nlohmann::json& version = json.at("version");
+  const auto hash = json.value("keyHash", nlohmann::json());
+  MirrorPosition position;
+  position.key_hash =
+      hash.is_null() ? std::nullopt : internal::parse_key_hash(hash.get<std::string>());
+  if ((version != kPositionVersion && version != kPlacementVersion && version != kGrowthVersion) ||
+      (!hash.is_null() && !position.key_hash)) {
     return Error(Errc::kUnsupported, "a newer version wrote this mirror position; upgrade Weir");
   }
-  MirrorPosition position;
   WEIR_TRY_ASSIGN(position.source_id, Uuid::parse(json.at("sourceId").get<std::string>()));
   WEIR_TRY_ASSIGN(position.target_id, Uuid::parse(json.at("targetId").get<std::string>()));
   json.at("keyPartitions").get_to(position.key_partitions);
@@ -36,6 +51,9 @@ Result<MirrorPosition> position_from_json(const nlohmann::json& json, Timestamp 
   }
   position.uses_modulo = json.value("modulo", false);
   position.key_delimiter = json.value("keyDelimiter", std::string());
+  position.grows_with_source = json.value("growsWithSource", false);
+  position.families = json.value("families", 0);
+  position.grown_from = json.value("grownFrom", 0);
   for (const nlohmann::json& entry : json.value("tombstones", nlohmann::json::array())) {
     position.tombstones.push_back({Offset(entry.at(0).get<std::int64_t>()),
                                    Offset(entry.at(1).get<std::int64_t>()),
@@ -71,7 +89,7 @@ std::string MirrorPosition::encode() const {
     return Json::array({topic.cluster_id, topic.name, topic.id.to_string()});
   };
   return report::json_text(
-      {{"version", uses_modulo || !key_delimiter.empty() ? kPlacementVersion : kPositionVersion},
+      {{"version", version_of(*this)},
        {"sourceId", source_id.to_string()},
        {"targetId", target_id.to_string()},
        {"keyPartitions", key_partitions},
@@ -81,6 +99,10 @@ std::string MirrorPosition::encode() const {
        {"history", history ? Json(*history) : Json()},
        {"modulo", uses_modulo},
        {"keyDelimiter", key_delimiter},
+       {"keyHash", key_hash ? Json(std::string(internal::name_of(*key_hash))) : Json()},
+       {"growsWithSource", grows_with_source},
+       {"families", families},
+       {"grownFrom", grown_from},
        {"tombstones", report::array_of(tombstones, guarded)},
        {"origins", report::array_of(origins, upstream)}});
 }

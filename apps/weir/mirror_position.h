@@ -2,6 +2,7 @@
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/internal/history.h>
+#include <weir/runtime/internal/topic_growth.h>
 
 #include <optional>
 #include <string>
@@ -45,6 +46,11 @@ struct MirrorPosition {
   std::vector<Tombstones> tombstones;  // one for each of `partitions`
   std::vector<TopicIdentity> origins;  // the source, then the topics that are mirrored into it
   std::optional<internal::HistoryId> history;  // of the source, when the position was last checked
+  // If set, it places every key, because one of the topics has grown in order.
+  std::optional<internal::KeyHash> key_hash;
+  bool grows_with_source = false;  // numbers were kept until `key_hash` was set
+  std::int32_t families = 0;  // with `uses_modulo`: the source's count before it grew by a multiple
+  std::int32_t grown_from = 0;  // the source's earlier count while an added partition is held
 
   std::string encode() const;
   // `written_at` is the timestamp of the record. Errors: kCorrupt, kUnsupported.

@@ -16,9 +16,6 @@ MirrorPosition::Partition MirrorReader::Input::current() const {
 }
 
 std::optional<Offset> MirrorReader::Input::gap_in(const RecordBlock& next) const {
-  if (blocks.empty() && position.last == kNoOffset) {
-    return std::nullopt;
-  }
   Offset expected = blocks.empty() ? position.next : blocks.back().next_offset;
   if (next.next_offset.value() - expected.value() <= std::ssize(next.records)) {
     return std::nullopt;
@@ -43,17 +40,24 @@ void MirrorReader::Input::drop_finished_blocks() {
 
 Result<std::unique_ptr<MirrorReader>> MirrorReader::open(
     Backend& log, const std::string& topic, const std::vector<MirrorPosition::Partition>& from,
-    const std::vector<Offset>& ends, Options options) {
+    std::vector<Offset> ends, Options options) {
   std::unique_ptr<MirrorReader> reader(new MirrorReader(topic, std::move(options)));
-  std::vector<TopicPartition> partitions;
-  for (std::size_t i = 0; i < from.size(); ++i) {
-    partitions.push_back({topic, PartitionId(static_cast<std::int32_t>(i))});
-    reader->inputs_.push_back({from[i], ends[i]});
+  std::vector<Offset> starts;
+  for (const MirrorPosition::Partition& position : from) {
+    reader->inputs_.push_back({position, {}});
+    starts.push_back(position.next);
   }
-  WEIR_TRY_ASSIGN(reader->source_, log.make_source({.read_committed = true}));
-  WEIR_TRY(reader->source_->assign(std::move(partitions)));
-  for (std::uint32_t i = 0; i < from.size(); ++i) {
-    WEIR_TRY(reader->source_->seek(i, from[i].next));
+  const auto finished = [self = reader.get()](PartitionId partition) {
+    return self->inputs_[static_cast<std::size_t>(partition.value())].finished();
+  };
+  WEIR_TRY_ASSIGN(reader->source_, internal::GrowthSource::open(
+                                       log, topic, starts,
+                                       {.source = {.read_committed = true},
+                                        .known_partitions = reader->options_.known_partitions,
+                                        .finished = finished}));
+  WEIR_TRY(reader->source_->fit_ends(ends));
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    reader->inputs_[i].end = ends[i];
   }
   return reader;
 }
@@ -73,6 +77,7 @@ Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
       failed.push_back(index);
     }
   }
+  WEIR_TRY(source_->release());  // an empty block or a gap may have passed a cut
   Status delivered = deliver(take);
   WEIR_TRY(std::move(failure));  // first, because reading can continue after an error of `take`
   WEIR_TRY(std::move(delivered));
@@ -88,12 +93,17 @@ Result<bool> MirrorReader::read(Duration timeout, const Take& take) {
 
 void MirrorReader::pause_or_resume() {
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    if (options_.follows ? inputs_[i].blocks.empty() : inputs_[i].is_waiting()) {
+    if (options_.follows ? inputs_[i].blocks.empty() : inputs_[i].needs_block()) {
       source_->resume(i);
     } else {
       source_->pause(i);
     }
   }
+}
+
+// A merge that waited for a held partition would never reach its cut.
+bool MirrorReader::is_awaited(std::uint32_t index) const {
+  return inputs_[index].needs_block() && !source_->is_held(index);
 }
 
 Status MirrorReader::buffer(RecordBlock block) {
@@ -104,7 +114,10 @@ Status MirrorReader::buffer(RecordBlock block) {
                   [&](const RecordView& record) { return record.offset >= input.end; });
     block.next_offset = input.end;
   }
-  if (const std::optional<Offset> gap = input.gap_in(block)) {
+  // A tombstone matters only once an earlier record of its key may have been copied.
+  const bool may_delete = !input.blocks.empty() || input.position.last != kNoOffset ||
+                          static_cast<std::int32_t>(block.assignment) >= options_.first_added;
+  if (const std::optional<Offset> gap = input.gap_in(block); gap && may_delete) {
     WEIR_TRY(options_.check_gap(PartitionId(static_cast<std::int32_t>(block.assignment)), *gap));
   }
   input.blocks.push_back(std::move(block));
@@ -113,8 +126,10 @@ Status MirrorReader::buffer(RecordBlock block) {
 }
 
 Status MirrorReader::deliver(const Take& take) {
-  if (options_.merges && std::ranges::any_of(inputs_, &Input::is_waiting)) {
-    return {};
+  for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
+    if (options_.merges && is_awaited(i)) {
+      return {};
+    }
   }
   using Head = std::pair<Timestamp, std::size_t>;
   std::priority_queue<Head, std::vector<Head>, std::greater<>> heads;
@@ -137,7 +152,10 @@ Status MirrorReader::deliver(const Take& take) {
     }
     ++input.taken;
     input.drop_finished_blocks();
-    if (options_.merges && input.is_waiting()) {
+    // At a cut, the added partitions join the merge.
+    if (options_.merges &&
+        (input.needs_block() ||
+         input.finished() >= source_->awaited_cut(static_cast<std::uint32_t>(index)))) {
       break;
     }
     enqueue(index);

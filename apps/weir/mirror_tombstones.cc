@@ -61,6 +61,12 @@ Status TombstoneGuard::add_partition(Offset end, Timestamp now) {
   return {};
 }
 
+void TombstoneGuard::add_later_partition() {
+  const Timestamp caught_up_at =
+      std::ranges::min(saved_, {}, &MirrorPosition::Tombstones::caught_up_at).caught_up_at;
+  saved_.push_back({.caught_up_at = caught_up_at});
+}
+
 // The cleaner raises the horizon before it removes anything, so the horizon covers the fetch.
 Result<std::optional<TombstoneGuard::Finding>> TombstoneGuard::check(PartitionId partition,
                                                                      Offset gap) const {

@@ -28,6 +28,8 @@ class TombstoneGuard {
 
   // Begins to guard the next partition, which was at `end` at `now`.
   Status add_partition(Offset end, Timestamp now);
+  // Begins to guard a partition that was added after the copy began.
+  void add_later_partition();
   // Judges a gap that starts at `gap` and has just been fetched.
   Result<std::optional<Finding>> check(PartitionId partition, Offset gap) const;
   // Keeps check() from reporting the same removals again.

@@ -9,6 +9,7 @@
 
 #include <weir/log/stored_log.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/topic_growth.h>
 
 #include <fmt/core.h>
 
@@ -76,7 +77,7 @@ class SettingsCopy {
     for (const auto& [key, value] : source_) {
       if (key.starts_with("retention.") && value != "-1") {
         skip(key, value, "it could delete the copied records; set it with `weir topic alter`");
-      } else if (!key.starts_with(kCompression)) {
+      } else if (!key.starts_with(kCompression) && key != internal::kGrowthSetting) {
         WEIR_TRY(apply(key, value));
       }
     }
@@ -105,12 +106,14 @@ class SettingsCopy {
   const TopicConfig source_;
 };
 
-// Appends to the partition of the same number.
+// Appends to the partition of the same number. If either topic has grown in order, a record goes to
+// its key's partition instead, because cuts are offsets and cannot be copied.
 class Copier final : public Target {
  public:
   // Makes the topic if it is absent. Errors: kInvalidArgument (it has fewer partitions).
   static Result<std::unique_ptr<Target>> open(Backend& log, const std::string& topic,
-                                              const TopicDescription& source) {
+                                              const TopicDescription& source,
+                                              const internal::GrownTopic& grown) {
     const std::int32_t partitions = source.partitions;
     std::unique_ptr<Copier> copier(new Copier());
     Result<TopicDescription> there = log.admin().describe_topic(topic);
@@ -126,6 +129,18 @@ class Copier final : public Target {
                       topic, quantity(static_cast<std::uint64_t>(there->partitions), "partition"),
                       partitions, topic, partitions));
     }
+    WEIR_TRY_ASSIGN(const internal::GrownTopic target, internal::describe_growth(log, topic));
+    if (target.growth.is_in_progress()) {
+      return Error(Errc::kUnavailable,
+                   fmt::format("topic {} is growing; repeat the command when `weir topic grow` has "
+                               "finished",
+                               topic));
+    }
+    const internal::GrownTopic& placing = target.growth.steps.empty() ? grown : target;
+    if (!placing.growth.steps.empty()) {
+      copier->hash_ = placing.hash.value_or(internal::KeyHash::kMurmur2);
+      copier->partitions_ = placing.partitions;
+    }
     WEIR_TRY_ASSIGN(copier->sink_,
                     log.make_sink({.client_id = kProgram, .batch_bytes = kBatchBytes}));
     WEIR_TRY_ASSIGN(const SinkTopicInfo info, copier->sink_->open_topic(topic));
@@ -134,7 +149,10 @@ class Copier final : public Target {
   }
   Status take(const TopicPartition& from, const RecordView& record) override {
     const RecordRef copy{record.key, record.value, record.timestamp, record.headers};
-    Status sent = sink_->send(topic_, from.partition, {&copy, 1});
+    const PartitionId to = hash_ && internal::is_hashed(*hash_, record.key)
+                               ? internal::place_key(*hash_, record.key.view(), partitions_)
+                               : from.partition;
+    Status sent = sink_->send(topic_, to, {&copy, 1});
     return sent.ok() ? Status()
                      : std::move(sent).error().with_context(
                            fmt::format("{} offset {}", from.to_string(), record.offset.value()));
@@ -149,6 +167,8 @@ class Copier final : public Target {
   Copier() = default;
   std::unique_ptr<RecordSink> sink_;
   SinkTopic topic_ = 0;
+  std::optional<internal::KeyHash> hash_;  // if set, keys are placed among `partitions_`
+  std::int32_t partitions_ = 0;
   std::optional<SettingsCopy> settings_;  // only for a topic that was created here
 };
 
@@ -173,6 +193,7 @@ class Replay {
                                                            : log::IsolationLevel::kReadCommitted,
                          .on_loss = on_loss}));
     WEIR_TRY(choose_topic());
+    WEIR_TRY_ASSIGN(grown_, internal::describe_growth(*stored_, topic_.name));
     WEIR_TRY(choose_partitions());
     WEIR_TRY_ASSIGN(losses_, report_stored(kProgram, *stored_, partitions_, common_.quiet));
     return {};
@@ -192,6 +213,7 @@ class Replay {
   }
 
   const TopicDescription& topic() const { return topic_; }
+  const internal::GrownTopic& grown() const { return grown_; }
 
   int say_totals() const {
     const auto with_records = std::count_if(counts_.begin(), counts_.end(),
@@ -284,17 +306,35 @@ class Replay {
     return {};
   }
 
-  bool at_end() const {
-    for (std::uint32_t i = 0; i < ends_.size(); ++i) {
-      if (source_->position(i) < ends_[i]) {
-        return false;
+  // Resumes the oldest partitions that have records left, and pauses those that a later growth
+  // added. A key only ever moves to a newer partition, and stored partitions get no more records, so
+  // this keeps each key's order even where a bucket ends before a cut. Returns false at the end.
+  bool choose_next_partitions() {
+    std::uint32_t first = 0;
+    while (first < ends_.size() && source_->position(first) >= ends_[first]) {
+      ++first;
+    }
+    if (first == ends_.size()) {
+      return false;
+    }
+    std::int32_t limit = topic_.partitions;
+    for (const internal::GrowthStep& step : grown_.growth.steps) {
+      for (const std::int32_t count : {step.from, step.to}) {
+        limit = count > partitions_[first].partition.value() ? std::min(limit, count) : limit;
+      }
+    }
+    for (std::uint32_t i = first; i < ends_.size(); ++i) {
+      if (partitions_[i].partition.value() < limit) {
+        source_->resume(i);
+      } else {
+        source_->pause(i);
       }
     }
     return true;
   }
 
   Status copy(Target& target) {
-    while (!stop_ && !at_end()) {
+    while (!stop_ && choose_next_partitions()) {
       WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kReplayPollTimeout));
       for (const RecordBlock& block : blocks) {
         WEIR_TRY(block.status);
@@ -316,6 +356,7 @@ class Replay {
   std::unique_ptr<log::StoredLog> stored_;
   std::unique_ptr<RecordSource> source_;
   TopicDescription topic_;
+  internal::GrownTopic grown_;
   std::vector<TopicPartition> partitions_;
   std::optional<Timestamp> time_;  // to start at
   std::vector<Offset> ends_;
@@ -341,7 +382,7 @@ int replay(const CommonOptions& common, const ReplayOptions& options) {
   }
   const int code = with_log_for_transfer(common, Access::kCreate, [&](LogHandle& log) -> Status {
     WEIR_TRY_ASSIGN(const std::unique_ptr<Target> target,
-                    Copier::open(log.backend(), options.to, replay.topic()));
+                    Copier::open(log.backend(), options.to, replay.topic(), replay.grown()));
     return replay.run(*target);
   });
   return code == kOk ? replay.say_totals() : code;

@@ -8,6 +8,7 @@
 #include "apps/lib/report/topic_report.h"
 #include "apps/weir/cluster_commands.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/growth_driver.h"
 #include "apps/weir/report_access.h"
 
 #include <fmt/core.h>
@@ -67,6 +68,14 @@ void print_topic(const report::TopicReport& found, bool is_replicated, Output& o
                        config_text(topic.config)));
   if (!found.inherited.empty()) {
     out.line(fmt::format("  Inherited: {}", config_text(found.inherited)));
+  }
+  for (const weir::internal::GrowthStep& step : found.growths) {
+    std::string cuts;
+    for (const Offset cut : step.cuts) {
+      cuts += fmt::format("{}{}", cuts.empty() ? "\tCuts: " : ",", cut.value());
+    }
+    out.line(fmt::format("  Growth: {} to {}\tPhase: {}{}", step.from, step.to,
+                         report::phase_name(step.phase), cuts));
   }
   for (std::size_t i = 0; i < found.partitions.size(); ++i) {
     out.line(fmt::format("  Partition: {}{}", i, partition_text(found.partitions[i])));
@@ -144,11 +153,25 @@ void warn_of_capped_min_isr(const TopicDescription& topic) {
   }
 }
 
-void warn_of_moved_keys(const std::string& topic) {
+Status add_partitions(LogHandle& log, const std::string& name, std::int32_t partitions,
+                      OrderedGrowth ordered) {
+  WEIR_TRY_ASSIGN(TopicDescription topic, log.admin().describe_topic(name));
+  const auto hash = weir::internal::parse_key_hash(topic.config[weir::internal::kKeyHashSetting]);
+  if (hash && partitions > topic.partitions) {
+    return grow_in_order(log.backend(), {name, partitions, *hash}, {});
+  }
+  if (Status grown = log.admin().grow_topic(name, partitions, ordered); !grown.ok()) {
+    if (topic.config["weir.ordered"] == "true" && partitions > topic.partitions) {
+      say("{}: `weir topic grow` adds partitions and keeps the keys in order\n", kProgram);
+    }
+    return grown;
+  }
   say("{0}: warning: most keys of topic {1} now belong to another partition, and running producers "
       "use the old count until they refresh their metadata; restart them. If an application with "
-      "state then stops, start it with weir.upgrade.accept=repartition:{1}\n",
-      kProgram, topic);
+      "state then stops, start it with weir.upgrade.accept=repartition:{1}. `weir topic grow` adds "
+      "partitions and keeps the keys in order\n",
+      kProgram, name);
+  return {};
 }
 
 }  // namespace
@@ -242,9 +265,8 @@ int topic_alter(const CommonOptions& common, const TopicAlterOptions& options) {
       WEIR_TRY(admin.alter_topic(options.name, *config, options.delete_config));
     }
     if (options.partitions) {
-      WEIR_TRY(admin.grow_topic(options.name, *options.partitions,
-                                options.force ? OrderedGrowth::kForce : OrderedGrowth::kRefuse));
-      warn_of_moved_keys(options.name);
+      WEIR_TRY(add_partitions(log, options.name, *options.partitions,
+                              options.force ? OrderedGrowth::kForce : OrderedGrowth::kRefuse));
     }
     WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(options.name));
     Output out;

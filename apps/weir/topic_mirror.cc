@@ -1,6 +1,7 @@
 #include "apps/weir/topic_mirror.h"
 
 #include "apps/cli/history_config.h"
+#include "apps/weir/mirror_growth.h"
 #include "apps/weir/mirror_placement.h"
 
 #include <weir/runtime/murmur2.h>
@@ -180,11 +181,6 @@ Status TopicMirror::check_resumed_position(std::int64_t target_offsets,
         "the previous run was interrupted and may have left aborted records; read the topic with "
         "isolation.level=read_committed to skip them");
   }
-  if (position_.key_partitions > 0 && position_.key_partitions < target_.partitions) {
-    warn(fmt::format(
-        "the topic has grown; to keep each key in order, only its first {} partitions are written",
-        position_.key_partitions));
-  }
   return {};
 }
 
@@ -216,9 +212,39 @@ Status TopicMirror::check_source(std::optional<internal::HistoryId> history) {
 }
 
 Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
+  WEIR_TRY_ASSIGN(internal::GrownTopic grown,
+                  internal::describe_growth(context_.source, source_.name));
+  grown.partitions = source_.partitions;
+  WEIR_TRY(adapt_to_growth(grown, context_.target, target_.name, position_,
+                           [this](const std::string& message) { warn(message); }));
+  WEIR_TRY_ASSIGN(target_, context_.target.admin().describe_topic(target_.name));
+  WEIR_TRY(writer_->refresh_topic());
+  const std::int32_t first_added =
+      std::min(grown.growth.steps.empty() ? source_.partitions : grown.growth.steps.front().from,
+               position_.grown_from > 0 ? position_.grown_from : source_.partitions);
+  checks_partitioner_ =
+      checks_partitioner_ && !position_.key_hash && first_added == source_.partitions;
+  WEIR_TRY_ASSIGN(std::vector<Offset> ends, start_partitions(from_time));
+  const MirrorReader::Options options{
+      .merges = position_.key_partitions > 0,
+      .follows = context_.options.follow,
+      .known_partitions = position_.grown_from,
+      .first_added = first_added,
+      .check_gap = [this](PartitionId partition, Offset gap) { return check_gap(partition, gap); }};
+  WEIR_TRY_ASSIGN(reader_, MirrorReader::open(context_.source, source_.name, position_.partitions,
+                                              std::move(ends), options));
+  return {};
+}
+
+// Gives every partition of the source a position, and returns their ends.
+Result<std::vector<Offset>> TopicMirror::start_partitions(std::optional<Timestamp> from_time) {
   Admin& admin = context_.source.admin();
   const Timestamp now = system_clock().now();
   WEIR_TRY_ASSIGN(const auto all, offsets_of_topic(admin, source_));
+  while (!position_.partitions.empty() && position_.partitions.size() < all.size()) {
+    position_.partitions.push_back({Offset(0)});
+    tombstones_->add_later_partition();
+  }
   std::vector<Offset> ends;
   for (std::int32_t i = 0; i < source_.partitions; ++i) {
     const TopicPartition partition{source_.name, PartitionId(i)};
@@ -237,20 +263,7 @@ Status TopicMirror::start_reading(std::optional<Timestamp> from_time) {
     }
   }
   tombstones_->note_ends(ends, now);
-  const bool repartitions = position_.key_partitions > 0;
-  if (!repartitions && target_.partitions < source_.partitions) {
-    WEIR_TRY(context_.target.admin().grow_topic(target_.name, source_.partitions,
-                                                OrderedGrowth::kForce));
-    target_.partitions = source_.partitions;
-  }
-  WEIR_TRY(writer_->refresh_topic());
-  const MirrorReader::Options options{
-      .merges = repartitions,
-      .follows = context_.options.follow,
-      .check_gap = [this](PartitionId partition, Offset gap) { return check_gap(partition, gap); }};
-  WEIR_TRY_ASSIGN(reader_, MirrorReader::open(context_.source, source_.name, position_.partitions,
-                                              ends, options));
-  return {};
+  return ends;
 }
 
 Status TopicMirror::skip_deleted(const TopicPartition& partition, Offset log_start) {
@@ -310,15 +323,42 @@ Status TopicMirror::refresh() {
     position_.origins = std::move(origins);
     WEIR_TRY(commit());
   }
-  if (now.partitions <= source_.partitions) {
+  return {};
+}
+
+Status TopicMirror::follow_growth() {
+  WEIR_TRY_ASSIGN(const TopicDescription target,
+                  context_.target.admin().describe_topic(target_.name));
+  bool has_grown = target.id == target_.id && target.partitions > target_.partitions;
+  if (context_.options.follow) {
+    WEIR_TRY_ASSIGN(TopicDescription source, context_.source.admin().describe_topic(source_.name));
+    if (source.id == source_.id && source.partitions > source_.partitions) {
+      source_ = std::move(source);
+      has_grown = true;
+    }
+  }
+  if (!has_grown) {
     return {};
   }
-  source_ = now;
-  WEIR_TRY_ASSIGN(target_, context_.target.admin().describe_topic(target_.name));
-  return start_reading(std::nullopt);
+  WEIR_TRY(commit());
+  WEIR_TRY(start_reading(std::nullopt));
+  return commit();
 }
 
 Result<std::uint64_t> TopicMirror::step(Duration timeout) {
+  WEIR_TRY(follow_growth());
+  Result<std::uint64_t> copied = copy_and_commit(timeout);
+  if (!copied.ok() && copied.error().code() == Errc::kInvalidRecord) {
+    // A partition that was sealed meanwhile refuses the keys that have moved.
+    const Result<TopicDescription> now = context_.target.admin().describe_topic(target_.name);
+    if (now.ok() && now->partitions > target_.partitions) {
+      return Error(Errc::kUnavailable, fmt::format("target topic {} is growing", target_.name));
+    }
+  }
+  return copied;
+}
+
+Result<std::uint64_t> TopicMirror::copy_and_commit(Duration timeout) {
   WEIR_TRY_ASSIGN(const auto history, internal::history_of(context_.source.admin(), source_.name));
   if (history && history != position_.history) {
     WEIR_TRY(commit());
@@ -394,7 +434,11 @@ Error TopicMirror::explain_rejection(const Error& error, const RecordView& recor
 }
 
 Status TopicMirror::commit() {
-  position_.partitions = reader_->positions();
+  const std::vector<MirrorPosition::Partition> read = reader_->positions();
+  std::ranges::copy(read, position_.partitions.begin());
+  if (read.size() == position_.partitions.size() && !reader_->holds_partitions()) {
+    position_.grown_from = 0;
+  }
   tombstones_->advance(position_.partitions);
   return writer_->commit(position_);
 }

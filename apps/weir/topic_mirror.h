@@ -36,9 +36,9 @@ class TopicMirror {
                                                    const std::string& topic);
 
   // Copies and commits for a fraction of a second, waiting up to `timeout` for the first records.
-  // Returns the number of records.
+  // Follows the growth of both topics. Returns the number of records.
   Result<std::uint64_t> step(Duration timeout);
-  // Starts copying partitions that were added to the source, and repeats the check for cycles.
+  // Repeats the checks of the source and for cycles.
   Status refresh();
   // Commits what was written and records the clean stop.
   Status close();
@@ -59,7 +59,10 @@ class TopicMirror {
   Status check_resumed_position(std::int64_t target_offsets,
                                 std::optional<internal::HistoryId> history);
   Status check_source(std::optional<internal::HistoryId> history);
+  Status follow_growth();
+  Result<std::uint64_t> copy_and_commit(Duration timeout);
   Status start_reading(std::optional<Timestamp> from_time);
+  Result<std::vector<Offset>> start_partitions(std::optional<Timestamp> from_time);
   Status skip_deleted(const TopicPartition& partition, Offset log_start);
   Status check_gap(PartitionId partition, Offset gap);
   Status note_source_ends();

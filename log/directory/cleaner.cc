@@ -387,6 +387,7 @@ Status Cleaner::begin_pass(Candidate candidate) {
   plan.aborted = std::move(survey.aborted);
   plan.may_lack_aborted = survey.may_lack_aborted;
   plan.producers = std::move(survey.producers);
+  plan.keeps_tombstones = host_.has_older_values && host_.has_older_values(candidate.target.name);
   const PartitionKey key = key_of(candidate.target);
   plan.guard = candidate.partition->options().replicated ? guard_of(key) : nullptr;
   running_ = Running{std::move(candidate.target),

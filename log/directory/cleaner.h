@@ -60,6 +60,8 @@ class Cleaner {
     std::function<Status()> write_checkpoint;
     // Held during a step of a pass: the scrub's steps keep out.
     Mutex& maintenance;
+    // Whether another partition may have older values of its keys. Empty: none has.
+    std::function<bool(const TopicPartition&)> has_older_values = {};
   };
   // The progress that the previous process saved.
   struct Saved {

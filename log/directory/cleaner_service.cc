@@ -1,5 +1,6 @@
 #include "log/directory/cleaner_service.h"
 
+#include "log/directory/growth_rules.h"
 #include "log/directory/topic_rules.h"
 
 #include <weir/runtime/logger.h>
@@ -26,6 +27,7 @@ void CleanerService::start() {
           },
           [this] { return write_checkpoint(); },
           step_mutex_,
+          [this](const TopicPartition& name) { return has_older_values(name); },
       });
 }
 
@@ -124,6 +126,20 @@ std::shared_ptr<Partition> CleanerService::open(const TopicPartition& name) {
   }
   Result<std::shared_ptr<Partition>> opened = logs_.partition(name);
   return opened.ok() && (*opened)->health().ok() ? *std::move(opened) : nullptr;
+}
+
+// Of an ancestor without a replica here, nothing is known.
+bool CleanerService::has_older_values(const TopicPartition& name) {
+  const Result<TopicImage> topic = cache_.topic(name.topic);
+  if (!topic.ok()) {
+    return false;
+  }
+  const auto growth = growth_of(topic->config);
+  return !growth.ok() ||
+         std::ranges::any_of(ancestors_of(*growth, name.partition), [&](const Ancestor& ancestor) {
+           const std::shared_ptr<Partition> log = open({name.topic, ancestor.partition});
+           return (log != nullptr ? log->offsets().log_start : Offset(0)) < ancestor.cut;
+         });
 }
 
 }  // namespace weir::log

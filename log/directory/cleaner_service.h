@@ -39,6 +39,7 @@ class CleanerService {
   std::vector<CleanupTarget> targets() const;
   // Null if the partition has no folder, cannot be opened or has failed.
   std::shared_ptr<Partition> open(const TopicPartition& name);
+  bool has_older_values(const TopicPartition& name);
 
   const DirectoryContext& context_;
   const MetadataCache& cache_;

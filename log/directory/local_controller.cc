@@ -1,6 +1,8 @@
 #include "log/directory/local_controller.h"
 
 #include "log/directory/directory_owner.h"
+#include "log/directory/growth_control.h"
+#include "log/directory/growth_rules.h"
 #include "log/directory/kafka_files.h"
 #include "log/directory/topic_rules.h"
 #include "log/format/metadata/setting_changes.h"
@@ -28,20 +30,30 @@ Status set_all(const std::vector<std::shared_ptr<Partition>>& partitions,
   return first;
 }
 
-// Gives every open partition the settings that its topic has now.
-Status apply_current_settings(const LogManager& logs) {
-  std::vector<std::pair<std::shared_ptr<Partition>, PartitionSettings>> settings;
-  logs.inspect([&settings](const MetadataImage& image, const LogManager::OpenedMap& all) {
+// Gives the open partitions of one topic, or of all, the settings and leader epochs of the image.
+Status apply_current_settings(const LogManager& logs, std::string_view only_topic = {}) {
+  struct Wanted {
+    std::shared_ptr<Partition> partition;
+    PartitionSettings settings;
+    LeaderEpoch epoch;
+  };
+  std::vector<Wanted> all_wanted;
+  logs.inspect([&](const MetadataImage& image, const LogManager::OpenedMap& all) {
     for (const auto& [name, opened] : all) {
-      const TopicImage* topic = image.find(name.topic);
-      if (opened.partition && topic != nullptr) {
-        settings.emplace_back(opened.partition, partition_settings_of(*topic));
+      const PartitionImage* state =
+          only_topic.empty() || only_topic == name.topic ? image.partition(name) : nullptr;
+      if (opened.partition && state != nullptr) {
+        all_wanted.push_back({opened.partition, partition_settings_of(*image.find(name.topic)),
+                              state->leader_epoch});
       }
     }
   });
-  for (const auto& [partition, wanted] : settings) {
-    if (!(partition->settings() == wanted)) {
-      WEIR_TRY(partition->set_settings(wanted));
+  for (const auto& [partition, settings, epoch] : all_wanted) {
+    if (!(partition->settings() == settings)) {
+      WEIR_TRY(partition->set_settings(settings));
+    }
+    if (partition->offsets().leader_epoch < epoch) {
+      partition->set_leader_epoch(epoch).ignore("a failed partition accepts no appends");
     }
   }
   return {};
@@ -200,13 +212,50 @@ Result<std::int32_t> LocalController::grow_topic(const std::string& name, std::i
   WEIR_TRY(check_name_may_grow(name));
   const MutexLock change(mutex_);
   WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "grow"));
-  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records,
-                  plan_topic_growth(topic, partitions, ordered,
-                                    standalone_placement(context_.start.directory_id)));
-  WEIR_TRY(commit(std::move(records)));
-  cache_.topics_changed();
-  WEIR_WARN("{}", topic_growth_message(name, topic.partitions, partitions));
+  const auto plan = [&](const MetadataImage& image) {
+    return plan_topic_growth(image, topic, partitions, ordered,
+                             standalone_placement(context_.start.directory_id));
+  };
+  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records, cache_.read(plan));
+  WEIR_TRY(commit_growth(name, std::move(records)));
+  WEIR_LOG(key_hash_of(topic.config) ? LogLevel::kInfo : LogLevel::kWarn, "{}",
+           topic_growth_message(topic, partitions));
   return partitions - topic.partitions;
+}
+
+Status LocalController::advance_growth(const std::string& name, GrowthControl& control,
+                                       std::span<const ParentReport> reports) {
+  const MutexLock change(mutex_);
+  WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "grow"));
+  GrowthControl::Change next = cache_.read([&](const MetadataImage& image) {
+    return control.advance(image, topic.id, reports, context_.clock.monotonic());
+  });
+  if (!next.records.empty()) {
+    WEIR_TRY(commit_growth(name, std::move(next.records)));
+    WEIR_LOG(next.is_warning ? LogLevel::kWarn : LogLevel::kInfo, "{}", next.message);
+  }
+  return {};
+}
+
+Status LocalController::adopt_growth(const std::string& name, std::int32_t partitions,
+                                     const TopicConfig& config) {
+  WEIR_TRY(context_.check_standalone(fmt::format("grow topic {}", name)));
+  const MutexLock change(mutex_);
+  WEIR_TRY_ASSIGN(const TopicImage topic, begin_topic_change(name, "grow"));
+  WEIR_TRY_ASSIGN(std::vector<MetadataRecord> records,
+                  plan_growth_adoption(topic, partitions, config,
+                                       standalone_placement(context_.start.directory_id)));
+  return records.empty() ? Status() : commit_growth(name, std::move(records));
+}
+
+Status LocalController::commit_growth(const std::string& name,
+                                      std::vector<MetadataRecord> records) {
+  // No partition may open with settings that are about to change.
+  const MutexLock opening(logs_.open_mutex());
+  WEIR_TRY(commit(std::move(records)));
+  Status done = apply_current_settings(logs_, name);
+  cache_.topics_changed();
+  return done;
 }
 
 Status LocalController::alter_topic(const std::string& name, const TopicConfig& set,

@@ -6,11 +6,15 @@
 #include <weir/runtime/rng.h>
 
 #include <functional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace weir::log {
+
+class GrowthControl;  // log/directory/growth_control.h
+struct ParentReport;
 
 // Carries out all metadata changes: topics, ACLs, leader epochs and blocks of producer ids. A change
 // is validated, written to the MetadataLog, and then applied to the open partitions. LogDirectory
@@ -34,6 +38,10 @@ class LocalController {
   // Returns the number of new partitions.
   Result<std::int32_t> grow_topic(const std::string& name, std::int32_t partitions,
                                   OrderedGrowth ordered);
+  // Makes the change that `control` decides on, if any.
+  Status advance_growth(const std::string& name, GrowthControl& control,
+                        std::span<const ParentReport> reports);
+  Status adopt_growth(const std::string& name, std::int32_t partitions, const TopicConfig& config);
   Status alter_topic(const std::string& name, const TopicConfig& set,
                      const std::vector<std::string>& remove);
   Status alter_topic_defaults(const TopicConfig& set, const std::vector<std::string>& remove);
@@ -59,6 +67,8 @@ class LocalController {
   Result<TopicImage> begin_topic_change(const std::string& name, std::string_view action)
       WEIR_REQUIRES(mutex_);
   Status commit(std::vector<MetadataRecord> records) WEIR_REQUIRES(mutex_);
+  Status commit_growth(const std::string& name, std::vector<MetadataRecord> records)
+      WEIR_REQUIRES(mutex_);
   Status complete_pending_locked() WEIR_REQUIRES(mutex_);
   void snapshot_if_due_locked() WEIR_REQUIRES(mutex_);
   Uuid new_topic_id() WEIR_REQUIRES(mutex_);

@@ -74,6 +74,13 @@ Result<std::vector<TopicSetting>> LogDirectory::topic_settings(const std::string
   return list_topic_settings(topic.config, topic.inherited_config());
 }
 
+Status LogDirectory::grow_topic(const std::string& name, std::int32_t partitions,
+                                OrderedGrowth ordered) {
+  WEIR_TRY_ASSIGN(const std::int32_t added, controller_.grow_topic(name, partitions, ordered));
+  count_added_partitions(added);
+  return options().finishes_growth_at_once ? finish_growth(GrowthService::Topics::kAll) : Status();
+}
+
 Status LogDirectory::delete_topic(const std::string& name) {
   WEIR_TRY_ASSIGN(const Uuid id, controller_.delete_topic(name));
   return groups_.forget_topic(name, id);

@@ -6,6 +6,7 @@
 #include "log/directory/directory_context.h"
 #include "log/directory/directory_groups.h"
 #include "log/directory/disk_watch.h"
+#include "log/directory/growth_service.h"
 #include "log/directory/internal_topics.h"
 #include "log/directory/local_controller.h"
 #include "log/directory/log_manager.h"
@@ -57,10 +58,14 @@ class LogDirectory {
   std::vector<TopicDescription> list_topics() { return cache_.list_topics(); }
   Result<TopicDescription> describe_topic(const std::string& name);
   Status delete_topic(const std::string& name);
-  Status grow_topic(const std::string& name, std::int32_t partitions, OrderedGrowth ordered) {
-    WEIR_TRY_ASSIGN(const std::int32_t added, controller_.grow_topic(name, partitions, ordered));
-    count_added_partitions(added);
-    return {};
+  // An ordered growth is only announced. growth_step() continues it, also after a restart.
+  Status grow_topic(const std::string& name, std::int32_t partitions, OrderedGrowth ordered);
+  // See GrowthService.
+  Duration growth_step() { return growth_.step(); }
+  Status finish_growth(GrowthService::Topics which) { return growth_.finish(which); }
+  // See plan_growth_adoption().
+  Status adopt_growth(const std::string& name, std::int32_t partitions, const TopicConfig& config) {
+    return controller_.adopt_growth(name, partitions, config);
   }
   Status alter_topic(const std::string& name, const TopicConfig& set,
                      const std::vector<std::string>& remove) {
@@ -218,6 +223,7 @@ class LogDirectory {
   CleanerService cleaning_;
   TopicFolders folders_;
   LocalController controller_;
+  GrowthService growth_{context_, cache_, logs_, controller_};
   ReplicaStore replica_store_;
   MetadataStore metadata_store_;
   TieringService tiering_{context_, cache_, logs_, checkpointer_, cleaning_, replica_store_};

@@ -49,6 +49,8 @@ struct LogDirectoryOptions {
   // See Partition::OpenOptions::rebuild_producer_files.
   std::set<TopicPartition> rebuild_producer_files = {};
   std::optional<Membership> membership = {};
+  // For a directory whose owner never calls growth_step().
+  bool finishes_growth_at_once = false;
 };
 
 }  // namespace weir::log

@@ -3,6 +3,7 @@
 #include "log/coordinator/group/offsets_codec.h"
 #include "log/coordinator/share/share_state.h"
 #include "log/directory/directory_layout.h"
+#include "log/directory/growth_rules.h"
 #include "log/format/metadata/config_records.h"
 #include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
@@ -96,11 +97,12 @@ Status check_growth(const TopicImage& topic, std::int32_t partitions, OrderedGro
                              "partition; it cannot have more",
                              topic.name));
   }
-  if (ordered == OrderedGrowth::kRefuse && is_ordered_topic(topic.config)) {
+  if (ordered == OrderedGrowth::kRefuse && is_ordered_topic(topic.config) &&
+      !key_hash_of(topic.config)) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has weir.ordered=true: with more partitions a key's next "
-                             "records would go to another partition than its former ones; copy the "
-                             "records to a new topic, or force it",
+                             "records would go to another partition than its former ones; set "
+                             "weir.key.hash to grow it in order, or force it",
                              topic.name));
   }
   return {};
@@ -130,15 +132,21 @@ Status check_config_change(const TopicImage& topic, const TopicConfig& set,
   if (keeps_schemas(topic) && durability != set.end() && durability->second != "fsync") {
     problems.emplace_back("weir.durability must be fsync, or a crash could reuse schema ids");
   }
+  if (std::string problem = growth_setting_problem(topic, changed_config(topic, set, remove));
+      !problem.empty()) {
+    problems.push_back(std::move(problem));
+  }
   return parse_topic_settings(topic.name, judged, std::move(problems)).status();
 }
 
-// A node of release 0.2 that cannot parse one setting of a topic ignores all of them.
+// An older node that cannot parse one setting of a topic ignores all of them.
 Status check_nodes_understand(const Features& features, const std::string& topic,
                               const TopicConfig& set) {
   const Result<TopicSettings> parsed = parse_topic_settings(topic, set);
   Status allowed;
-  if (parsed.ok() && parsed->remote_storage_enable) {
+  if (set.contains(weir::internal::kKeyHashSetting)) {
+    allowed = features.require_0_4(fmt::format("set weir.key.hash of topic {}", topic));
+  } else if (parsed.ok() && parsed->remote_storage_enable) {
     allowed = features.require_0_3(fmt::format("enable tiered storage for topic {}", topic));
   } else if (set.contains("weir.restored.ms")) {
     allowed = features.require_0_3(fmt::format("set weir.restored.ms of topic {}", topic));
@@ -172,6 +180,7 @@ PartitionSettings partition_settings_of(const TopicImage& topic) {
   if (is_internal_topic(topic.name)) {
     result.durability = DurabilityMode::kFsync;
   }
+  result.placement = key_placement_of(topic);
   return result;
 }
 
@@ -244,6 +253,9 @@ PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& 
   WEIR_TRY_ASSIGN(const std::vector<PartitionImage> partitions, place(spec.partitions));
   std::vector<MetadataRecord> records{TopicMetadataRecord{spec.name, id}};
   for (const auto& [key, value] : spec.config) {
+    if (key == weir::internal::kGrowthSetting) {
+      continue;  // copied from another topic, whose cuts mean nothing here
+    }
     const auto settings = config_records(spec.name, {}, key, value);
     records.insert(records.end(), settings.begin(), settings.end());
   }
@@ -251,11 +263,42 @@ PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& 
   return records;
 }
 
-PlannedRecords plan_topic_growth(const TopicImage& topic, std::int32_t partitions,
-                                 OrderedGrowth ordered, const PartitionPlacement& place) {
+PlannedRecords plan_topic_growth(const MetadataImage& image, const TopicImage& topic,
+                                 std::int32_t partitions, OrderedGrowth ordered,
+                                 const PartitionPlacement& place) {
   WEIR_TRY(check_growth(topic, partitions, ordered));
-  WEIR_TRY_ASSIGN(const std::vector<PartitionImage> added, place(partitions - topic.partitions));
   std::vector<MetadataRecord> records;
+  if (key_hash_of(topic.config)) {
+    WEIR_TRY_ASSIGN(records, plan_announcement(image, topic, partitions));
+  }
+  WEIR_TRY_ASSIGN(const std::vector<PartitionImage> added, place(partitions - topic.partitions));
+  add_partition_records(topic.id, PartitionId(topic.partitions), added, records);
+  return records;
+}
+
+PlannedRecords plan_growth_adoption(const TopicImage& topic, std::int32_t partitions,
+                                    const TopicConfig& config, const PartitionPlacement& place) {
+  std::vector<MetadataRecord> records;
+  if (partitions < topic.partitions) {
+    return records;
+  }
+  if (partitions > topic.partitions) {
+    WEIR_TRY(check_growth(topic, partitions, OrderedGrowth::kForce));
+  }
+  WEIR_TRY_ASSIGN(const weir::internal::TopicGrowth growth, growth_of(config));
+  if (!growth.steps.empty() && growth.steps.back().to > partitions) {
+    return Error(Errc::kCorrupt,
+                 fmt::format("topic {} has {} partitions, which contradicts weir.growth={}",
+                             topic.name, partitions, growth.to_string()));
+  }
+  for (const char* const key : {weir::internal::kKeyHashSetting, weir::internal::kGrowthSetting}) {
+    const auto found = config.find(key);
+    const auto changes =
+        config_records(topic.name, topic.config, key,
+                       found == config.end() ? std::nullopt : std::optional(found->second));
+    records.insert(records.end(), changes.begin(), changes.end());
+  }
+  WEIR_TRY_ASSIGN(const std::vector<PartitionImage> added, place(partitions - topic.partitions));
   add_partition_records(topic.id, PartitionId(topic.partitions), added, records);
   return records;
 }
@@ -293,7 +336,9 @@ PlannedRecords plan_topic_change(const Features& features, const TopicImage& top
     records.insert(records.end(), changes.begin(), changes.end());
   };
   for (const auto& [key, value] : set) {
-    add(key, value);
+    if (key != weir::internal::kGrowthSetting) {
+      add(key, value);
+    }
   }
   for (const std::string& key : remove) {
     add(key, std::nullopt);
@@ -311,11 +356,15 @@ TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
   return config;
 }
 
-std::string topic_growth_message(const std::string& name, std::int32_t before, std::int32_t after) {
+std::string topic_growth_message(const TopicImage& before, std::int32_t partitions) {
+  if (key_hash_of(before.config)) {
+    return fmt::format("an ordered growth is announced topic={} before={} after={}", before.name,
+                       before.partitions, partitions);
+  }
   return fmt::format(
       "partitions were added topic={} before={} after={}: keys can move to other partitions, so "
       "their new records can be read before their old ones",
-      name, before, after);
+      before.name, before.partitions, partitions);
 }
 
 }  // namespace weir::log

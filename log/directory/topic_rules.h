@@ -41,9 +41,13 @@ using PlannedRecords = Result<std::vector<MetadataRecord>>;
 // Errors: kTopicExists, kInvalidTopic, kInvalidArgument (the partition count), kInvalidConfig.
 PlannedRecords plan_topic_creation(const MetadataImage& image, const TopicSpec& spec,
                                    const Uuid& id, const PartitionPlacement& place);
-// Errors: kInvalidTopic, kInvalidArgument.
-PlannedRecords plan_topic_growth(const TopicImage& topic, std::int32_t partitions,
-                                 OrderedGrowth ordered, const PartitionPlacement& place);
+// With weir.key.hash, this announces an ordered growth. Errors: kInvalidTopic, kInvalidArgument.
+PlannedRecords plan_topic_growth(const MetadataImage& image, const TopicImage& topic,
+                                 std::int32_t partitions, OrderedGrowth ordered,
+                                 const PartitionPlacement& place);
+// Gives the topic the partitions and the record of growth that it had in a later copy of the log.
+PlannedRecords plan_growth_adoption(const TopicImage& topic, std::int32_t partitions,
+                                    const TopicConfig& config, const PartitionPlacement& place);
 // Errors: kInvalidTopic.
 PlannedRecords plan_topic_deletion(const TopicImage& topic);
 // Empty if nothing changes. Stored settings are not validated again: they may come from a newer
@@ -54,7 +58,7 @@ PlannedRecords plan_topic_change(const Features& features, const TopicImage& top
 TopicConfig changed_config(const TopicImage& topic, const TopicConfig& set,
                            const std::vector<std::string>& remove);
 
-// The line that is logged when a topic has grown.
-std::string topic_growth_message(const std::string& name, std::int32_t before, std::int32_t after);
+// The line that is logged when a topic has grown. It is a warning unless the growth is ordered.
+std::string topic_growth_message(const TopicImage& before, std::int32_t partitions);
 
 }  // namespace weir::log

@@ -22,7 +22,7 @@ namespace {
 
 constexpr Duration kTopicCheckInterval = std::chrono::milliseconds(100);
 
-// `inputs`: the partition counts of the task's source topics.
+// `inputs`: the families of the task's source topics.
 TaskSpec task_spec(TaskId id, const std::map<std::string, std::int32_t>& inputs) {
   TaskSpec spec{id, {}};
   std::int32_t most = 0;
@@ -384,16 +384,52 @@ void AppCore::supervise() {
     if (Status done = rebalance(); !done.ok()) {
       handle_rebalance_failure(std::move(done).error());
     }
-  } else if (topics_->has_input_grown()) {
+  } else if (has_outdated_plan()) {
     request_rebalance();
   } else {
     check_missing_topics();
     follow_peers();
-    time_monitor_.warn();
+    time_monitor_.warn([this](const TopicPartition& input) { return lead_of(input); });
     retention_.check(time_monitor_.take_oldest_times());
   }
   const MutexLock lock(mutex_);
   supervising_ = false;
+}
+
+bool AppCore::has_outdated_plan() {
+  growth_.refresh_all().ignore("the log is asked again after the interval");
+  if (growth_.needs_plan()) {
+    return true;
+  }
+  if (!growth_.has_grown() || now() < next_families_record_) {
+    return false;
+  }
+  const Result<bool> is_recorded = topics_->record_families();
+  if (!is_recorded.ok()) {
+    next_families_record_ = now() + std::chrono::seconds(10);
+    WEIR_WARN("cannot record that an input has grown; retrying application={} error=\"{}\"",
+              options_.application_id, is_recorded.error().to_string());
+  }
+  return is_recorded.ok() && !*is_recorded;
+}
+
+std::int32_t AppCore::families_of(const std::string& topic) const {
+  const std::optional<InputGrowth::Topic> found = growth_.find(topic);
+  return found.has_value() ? found->families : 0;
+}
+
+TopicPartition AppCore::lead_of(const TopicPartition& input) const {
+  TopicPartition first = input;
+  if (const std::int32_t families = families_of(input.topic); families > 0) {
+    first.partition = PartitionId(input.partition.value() % families);
+  }
+  const MutexLock lock(mutex_);
+  for (const TaskSpec& task : slots_[watcher_slot()].assignment.tasks) {
+    if (std::ranges::count(task.inputs, first) > 0) {
+      return task.lead;
+    }
+  }
+  return first;
 }
 
 // A log that does not answer is asked again, for task.timeout.ms.
@@ -460,12 +496,38 @@ std::vector<std::vector<TaskId>> AppCore::spread(const std::vector<TaskId>& task
   return by_slot;
 }
 
-void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
-  const std::vector<std::vector<TaskId>> by_slot = spread(topics.task_ids());
+Result<std::vector<TaskSpec>> AppCore::task_specs(const TopicPlan& topics,
+                                                  const KnownTopics& known) {
+  // Kafka gives a static member its previous assignment, whatever it subscribes to.
+  GroupView statics;
+  if (!options_.group_instance_id.empty() && peers_.has_groups() && growth_.has_grown()) {
+    WEIR_TRY_ASSIGN(statics, peers_.describe(options_.application_id));
+  }
+  const auto is_assigned = [&](const std::string& topic) {
+    return std::ranges::any_of(statics.owners,
+                               [&](const auto& owner) { return owner.first.topic == topic; });
+  };
   std::vector<TaskSpec> all;
   for (const TaskId& id : topics.task_ids()) {
-    all.push_back(task_spec(id, topics.inputs[id.sub_topology]));
+    TaskSpec& spec = all.emplace_back(task_spec(id, topics.inputs[id.sub_topology]));
+    const auto lead = known.find(spec.lead.topic);
+    const std::string name = tasks_topic_name(options_.application_id, spec.lead.topic);
+    if (lead == known.end() || lead->second.tasks() == lead->second.partitions ||
+        !peers_.has_groups() || std::ranges::count(lanes_, id.sub_topology) > 0 ||
+        !is_legal_name(name) || (is_assigned(spec.lead.topic) && !is_assigned(name))) {
+      continue;
+    }
+    if (id.partition == PartitionId(0)) {
+      WEIR_TRY(topics_->create_tasks_topic(name, lead->second.families));
+    }
+    spec.lead.topic = name;
   }
+  return all;
+}
+
+void AppCore::assign(const TopicPlan& topics, const KnownTopics& known,
+                     const std::vector<TaskSpec>& all) {
+  const std::vector<std::vector<TaskId>> by_slot = spread(topics.task_ids());
   order_.set_tasks(all);
   std::uint64_t generation = 0;
   std::set<std::string> newly_missing(topics.missing_inputs.begin(), topics.missing_inputs.end());
@@ -486,7 +548,7 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
       Assignment& assignment = slots_[worker].assignment;
       assignment = {.generation = wanted_generation_, .tasks = {}};
       for (const TaskId& id : by_slot[worker]) {
-        assignment.tasks.push_back(task_spec(id, topics.inputs[id.sub_topology]));
+        assignment.tasks.push_back(*std::ranges::lower_bound(all, id, {}, &TaskSpec::id));
       }
     }
     for (const auto& [name, topic] : known) {
@@ -509,9 +571,15 @@ void AppCore::assign(const TopicPlan& topics, const KnownTopics& known) {
 Status AppCore::load_states() {
   WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> recorded, directory_->read_plan());
   std::vector<RecordedState> states = states_of(recorded.value_or(RecordedPlan()));
+  std::vector<std::string> task_changelogs;
   for (const RecordedState& state : states) {
     WEIR_TRY(check_offsets_exist(backend_, state.group, {state.changelog}));
+    if (state.group == options_.application_id) {
+      task_changelogs.push_back(state.changelog);
+    }
   }
+  warn_of_reset_offsets(backend_, options_.application_id, task_changelogs)
+      .ignore("the tasks report a log that cannot be read");
   const MutexLock lock(mutex_);
   states_ = std::move(states);
   return {};
@@ -594,7 +662,9 @@ Status AppCore::rebalance() {
   WEIR_TRY(open_guards(prepared.topics));
   WEIR_TRY(check_times());
   warn_about_plan(prepared.topics);
-  assign(prepared.topics, prepared.known);
+  WEIR_TRY(growth_.reset(prepared.known));
+  WEIR_TRY_ASSIGN(const std::vector<TaskSpec> tasks, task_specs(prepared.topics, prepared.known));
+  assign(prepared.topics, prepared.known, tasks);
   return {};
 }
 

@@ -3,6 +3,7 @@
 #include "operators/app/end_of_input.h"
 #include "operators/app/future_times.h"
 #include "operators/app/input_ends.h"
+#include "operators/app/input_growth.h"
 #include "operators/app/order_board.h"
 #include "operators/app/retention_warnings.h"
 #include "operators/app/sample_board.h"
@@ -45,8 +46,9 @@ inline constexpr std::int64_t kStreamThreadsMax = 1024;
 
 struct TaskSpec {
   TaskId id;
-  std::vector<TopicPartition> inputs;  // on the log
-  TopicPartition lead = {};            // the input whose owner in the group runs the task
+  std::vector<TopicPartition> inputs;  // on the log; of each family only the first partition
+  // Its owner in the group runs the task: an input, or that partition of the input's tasks topic.
+  TopicPartition lead = {};
 };
 
 // The tasks that a thread may run. A new generation begins when the topics have changed: every thread
@@ -84,6 +86,7 @@ class AppCore {
   // Set before the threads start.
   std::vector<state::KeyValueStore*>& global_stores() { return global_stores_; }
   EndOfInput& end_of_input() { return end_of_input_; }
+  InputGrowth& growth() { return growth_; }
   OrderBoard& order() { return order_; }
   Peers& peers() { return peers_; }
   const std::string& process_id() const { return peers_.process_id(); }
@@ -98,6 +101,12 @@ class AppCore {
   bool is_repartition(const std::string& topic_on_log) const {
     return repartition_topics_.contains(topic_on_log);
   }
+  // Whether others write the topic, and this application reads it.
+  bool is_input(const std::string& topic_on_log) const {
+    return readers_.contains(topic_on_log) && !is_repartition(topic_on_log);
+  }
+  // The number of families into which the application divides an input; 0 for another topic.
+  std::int32_t families_of(const std::string& topic) const;
   // Null if no store depends on the partitioning of the topic.
   PlacementGuard* guard_of(const std::string& topic) const;
   // Sub-topologies that are lanes: slot first_lanes_slot() + i runs the one of index i.
@@ -189,7 +198,10 @@ class AppCore {
   Status open_guards(const TopicPlan& topics);
   void follow_peers();
   Status rebalance();
-  void assign(const TopicPlan& topics, const KnownTopics& known);
+  Result<std::vector<TaskSpec>> task_specs(const TopicPlan& topics, const KnownTopics& known);
+  void assign(const TopicPlan& topics, const KnownTopics& known, const std::vector<TaskSpec>& all);
+  bool has_outdated_plan();
+  TopicPartition lead_of(const TopicPartition& input) const;
   std::optional<Offset> least(const TopicPartition& partition,
                               const std::map<std::size_t, Offset>& committed) const;
   std::vector<std::vector<TaskId>> spread(const std::vector<TaskId>& tasks) const;
@@ -210,7 +222,8 @@ class AppCore {
   Backend& backend_;
   Environment environment_;
   Peers peers_{backend_, options_};
-  OrderBoard order_{topology_.plan(), options_, backend_};
+  InputGrowth growth_{backend_, environment_.clock};
+  OrderBoard order_{topology_.plan(), options_, backend_, growth_};
   std::set<std::string> repartition_topics_;
   std::vector<std::size_t> lanes_;
   std::map<std::string, std::set<std::size_t>> readers_;  // slots by topic on the log
@@ -227,6 +240,7 @@ class AppCore {
   // Only of the thread that supervises.
   std::unique_ptr<InternalTopicManager> topics_;
   bool are_times_checked_ = false;
+  MonotonicTime next_families_record_{};
   RetentionWarnings retention_{topology_.plan(), backend_.admin(), environment_.clock};
 
   mutable Mutex mutex_;

@@ -43,7 +43,7 @@ Error no_application(FileSystem& files, const ApplicationFolder& folder) {
 
 ApplicationPlan public_plan(internal::RecordedPlan recorded) {
   ApplicationPlan plan;
-  std::set<std::string> auxiliary = internal::lane_map_topics(recorded);
+  std::set<std::string> auxiliary = internal::optional_topics(recorded);
   auxiliary.merge(recorded.obsolete_topics);
   // Lanes without state have a changelog if they quarantine sessions.
   for (const auto& lanes : recorded.lanes) {
@@ -72,6 +72,7 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
          layout_or_serde(from.value_layout, from.value_serde), std::move(from.schema)});
   }
   for (auto& from : recorded.source_topics) {
+    plan.input_tasks.emplace(from.name, from.partitions);
     plan.input_topics.push_back(std::move(from.name));
   }
   for (auto& from : recorded.lanes) {
@@ -130,6 +131,12 @@ std::vector<std::string> ApplicationPlan::inputs_of(const Lanes* reader) const {
     return std::ranges::find(input_topics, topic) == input_topics.end();
   });
   return {topics.begin(), topics.end()};
+}
+
+std::int32_t ApplicationPlan::task_of(const TopicPartition& partition) const {
+  const auto tasks = input_tasks.find(partition.topic);
+  const std::int32_t number = partition.partition.value();
+  return tasks == input_tasks.end() || tasks->second <= 0 ? number : number % tasks->second;
 }
 
 Result<std::vector<std::string>> list_applications(FileSystem& files,
@@ -234,7 +241,8 @@ Result<bool> downgrade_application(Backend& log, FileSystem& files, const Applic
     return no_application(files, folder);
   }
   const internal::RecordedPlan& plan = in_log ? *in_log : *in_file;
-  const bool lowers_file = in_file && in_file->is_ordered;
+  const bool lowers_file = in_file && (in_file->is_ordered || in_file->reads_families);
+  WEIR_TRY(internal::check_no_families(log, plan));
   if (plan.is_ordered) {
     WEIR_TRY(internal::check_drained(log, plan));
   }
@@ -247,6 +255,7 @@ Result<bool> downgrade_application(Backend& log, FileSystem& files, const Applic
   if (lowers_file) {
     in_file->is_ordered = false;
     in_file->allows_pauses = false;
+    in_file->reads_families = false;
     WEIR_TRY(replace_file(files, plan_path(folder), internal::encode_recorded_plan(*in_file)));
   }
   return lowers_file || plan.is_ordered;

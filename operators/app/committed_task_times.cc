@@ -82,15 +82,17 @@ std::vector<TaskTime> committed_task_times(const ApplicationPlan& plan,
   for (std::uint32_t i = 0; i < plan.sub_topologies.size(); ++i) {
     const ApplicationPlan::SubTopology& part = plan.sub_topologies[i];
     const std::optional<TaskWait> slowest = slowest_upstream(plan, part, inputs);
+    const std::size_t first = times.size();
     for (std::int32_t p = 0; p < part.tasks; ++p) {
-      TaskTime task{internal::TaskId{i, PartitionId(p)}.to_string()};
-      for (const std::string& topic : part.source_topics) {
-        if (const auto input = inputs.find({topic, PartitionId(p)}); input != inputs.end()) {
-          task.event_time = std::max(task.event_time, times_of(input->second).processed);
-          task.wait = input->second.lag > 0 ? slowest : task.wait;
-        }
+      times.push_back({internal::TaskId{i, PartitionId(p)}.to_string()});
+    }
+    for (const auto& [partition, input] : inputs) {
+      const std::int32_t number = plan.task_of(partition);
+      if (number < part.tasks && std::ranges::count(part.source_topics, partition.topic) > 0) {
+        TaskTime& task = times[first + static_cast<std::size_t>(number)];
+        task.event_time = std::max(task.event_time, times_of(input).processed);
+        task.wait = input.lag > 0 ? slowest : task.wait;
       }
-      times.push_back(std::move(task));
     }
   }
   return times;

@@ -102,7 +102,9 @@ FrontierCheck::Outcome FrontierCheck::lowest_of(const Stage& stage, const Commit
     const InputProgress progress =
         commits[i] == nullptr ? InputProgress() : progress_of(*commits[i]);
     Stamp next = stage.inputs.is_lanes && stage.inputs.holds ? stage.lanes_next : progress.next;
-    next = unread == 0 ? kStampMax : next;
+    if (unread == 0 && !stage.inputs.expected.contains(stage.inputs.partitions[i])) {
+      next = kStampMax;
+    }
     if (stage.inputs.releases && progress.release != INT64_MAX) {
       next = std::min(next, Stamp{progress.release, 0});
     }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -23,6 +24,8 @@ struct OrderStage {
   bool holds = false;
   bool releases = false;
   bool is_lanes = false;
+  // New partitions whose records may be waiting at their producers. They count as unread.
+  std::set<TopicPartition> expected = {};
 };
 
 // The offsets that a stage has to read: [start, end). Both are kNoOffset for a deleted topic.

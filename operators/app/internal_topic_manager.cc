@@ -1,5 +1,6 @@
 #include "operators/app/internal_topic_manager.h"
 
+#include "operators/app/input_families.h"
 #include "operators/app/lanes_setup.h"
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/session/session_partition.h"
@@ -11,6 +12,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::internal {
 namespace {
@@ -64,6 +66,16 @@ void mark_ordered(const Plan& plan, RecordedPlan& record) {
 bool may_withhold_results(const PlanStore& store) {
   return store.is_buffer ||
          (store.schema.is_timed() && store.schema.kind != state::StoreKind::kVersioned);
+}
+
+// The first input that the plans divide differently; null if there is none.
+const RecordedPlan::SourceTopic* find_redivided(const RecordedPlan& before,
+                                                const RecordedPlan& after) {
+  const auto found = std::ranges::find_if(after.source_topics, [&](const auto& topic) {
+    const RecordedPlan::SourceTopic* earlier = before.find_source(topic.name);
+    return earlier != nullptr && earlier->id == topic.id && earlier->partitions != topic.partitions;
+  });
+  return found == after.source_topics.end() ? nullptr : &*found;
 }
 
 // Covers topics that the recorded plan does not describe correctly.
@@ -201,7 +213,7 @@ Status InternalTopicManager::rewind_recreated_inputs(const TopicPlan& topics,
   for (std::size_t i = 0; i < topics.inputs.size(); ++i) {
     const std::optional<NodeId> lanes = plan_.sub_topologies[i].lanes;
     const std::string reader = lanes ? lanes_group(application, plan_.nodes[*lanes]) : application;
-    for (const auto& [name, partitions] : topics.inputs[i]) {
+    for (const auto& [name, families] : topics.inputs[i]) {
       const RecordedPlan::SourceTopic* before = migrator_.recorded().find_source(name);
       const Uuid id = known.contains(name) ? known.at(name).id : Uuid{};
       if (before == nullptr || before->id.is_zero() || id.is_zero() || before->id == id) {
@@ -212,7 +224,7 @@ Status InternalTopicManager::rewind_recreated_inputs(const TopicPlan& topics,
           "new_id={}",
           application, name, before->id.to_string(), id.to_string());
       std::vector<PartitionOffset> offsets;
-      for (std::int32_t p = 0; p < partitions; ++p) {
+      for (std::int32_t p = 0; p < known.at(name).partitions; ++p) {
         const TopicPartition partition{name, PartitionId(p)};
         WEIR_TRY_ASSIGN(const PartitionOffsets log, log_.admin().offsets(partition));
         offsets.push_back({partition, {log.log_start, kNoLeaderEpoch, encode_commit_metadata({})}});
@@ -241,7 +253,8 @@ RecordedPlan InternalTopicManager::record_of(const TopicPlan& topics,
   }
   for (const std::string& name : inputs) {
     if (const auto found = known.find(name); found != known.end()) {
-      record.source_topics.push_back({name, found->second.id, found->second.partitions});
+      record.source_topics.push_back({name, found->second.id, found->second.tasks()});
+      record.reads_families |= found->second.tasks() < found->second.partitions;
     } else if (const RecordedPlan::SourceTopic* before = migrator_.recorded().find_source(name)) {
       record.source_topics.push_back(*before);  // so that a new id is noticed later
     }
@@ -267,6 +280,12 @@ Status InternalTopicManager::create_topics(const TopicPlan& topics) const {
   return {};
 }
 
+Result<TopicPlan> InternalTopicManager::divide_topics(const std::set<std::string>& split,
+                                                      KnownTopics& known) const {
+  WEIR_TRY(choose_families(plan_, migrator_.recorded(), migrator_.registry(), split, log_, known));
+  return plan_topics(plan_, options_.application_id, known, options_.internal_durability);
+}
+
 Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(RepartitionOrder order) {
   // A member does not tell its version. Ask before load(): a member has already recorded its plan.
   const bool wants_pauses = std::ranges::any_of(plan_.stores, may_withhold_results);
@@ -275,24 +294,43 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
     WEIR_TRY_ASSIGN(other, migrator_.find_other_instance());
   }
   WEIR_TRY(migrator_.load());
+  std::unique_ptr<MigrationLock> lock;
+  if (std::exchange(is_starting_, false)) {
+    WEIR_TRY_ASSIGN(lock, migrator_.lock_for_split());
+  }
   WEIR_TRY_ASSIGN(KnownTopics known, list_topics());
   WEIR_TRY(check_outputs(known));
-  WEIR_TRY_ASSIGN(TopicPlan topics,
-                  plan_topics(plan_, options_.application_id, known, options_.internal_durability));
+  std::set<std::string> split;
+  if (lock != nullptr) {
+    const auto record_with = [&](const std::set<std::string>& inputs) -> Result<RecordedPlan> {
+      KnownTopics divided = known;
+      WEIR_TRY_ASSIGN(const TopicPlan planned, divide_topics(inputs, divided));
+      return record_of(planned, divided);
+    };
+    WEIR_TRY_ASSIGN(split, migrator_.choose_splits(plan_, record_with));
+  }
+  WEIR_TRY_ASSIGN(TopicPlan topics, divide_topics(split, known));
   RecordedPlan next = record_of(topics, known);
   if (order == RepartitionOrder::kEventTime) {
     mark_ordered(plan_, next);
   }
   next.allows_pauses = wants_pauses && !other.has_value();
-  WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next));
+  WEIR_TRY_ASSIGN(const Migration migration, migrator_.check(plan_, next, std::move(lock)));
+  WEIR_TRY(check_same_families(next));
   WEIR_TRY(check_repartition_sizes(next, known, migration, migrator_.recorded()));
 
   WEIR_TRY(correct_settings(log_.admin(), next, known, migration, migrator_.recorded()));
   warn_of_deleted_changelogs(log_.admin(), next, known, migration, migrator_.recorded());
   WEIR_TRY(rewind_recreated_inputs(topics, known));
-  WEIR_TRY(migrator_.apply(migration, std::move(next)));
+  WEIR_TRY(migrator_.apply(migration, std::move(next), topics.internal_topics));
   WEIR_TRY(create_topics(topics));
-  WEIR_TRY_ASSIGN(known, list_topics());
+  are_families_recorded_ = migrator_.recorded().reads_families;
+  WEIR_TRY_ASSIGN(KnownTopics created, list_topics());
+  for (const RecordedPlan::SourceTopic& input : migrator_.recorded().source_topics) {
+    if (known.contains(input.name)) {  // as it was planned
+      created[input.name] = known.at(input.name);
+    }
+  }
   const bool allows_pauses = migrator_.recorded().allows_pauses;
   if (other.has_value() && !allows_pauses) {
     WEIR_WARN(
@@ -300,14 +338,54 @@ Result<InternalTopicManager::Prepared> InternalTopicManager::prepare(Repartition
         "all instances are upgraded, stop them all and start them again application={} member={}",
         options_.application_id, *other);
   }
-  return Prepared{std::move(topics), std::move(known), allows_pauses};
+  return Prepared{std::move(topics), std::move(created), allows_pauses};
 }
 
-bool InternalTopicManager::has_input_grown() const {
-  return std::ranges::any_of(migrator_.recorded().source_topics, [this](const auto& input) {
-    const Result<TopicDescription> found = log_.admin().describe_topic(input.name);
-    return found.ok() && found->id == input.id && found->partitions > input.partitions;
-  });
+// A partition would otherwise have a task of its own here, and belong to a family there.
+Status InternalTopicManager::check_same_families(const RecordedPlan& next) const {
+  const RecordedPlan::SourceTopic* input = find_redivided(migrator_.recorded(), next);
+  if (input == nullptr || !(migrator_.recorded().reads_families || next.reads_families)) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, migrator_.find_other_instance());
+  if (!other.has_value()) {
+    return {};
+  }
+  return Error(Errc::kLocked,
+               fmt::format("application {} must divide topic {} among {} tasks, but another "
+                           "instance is running (client {}); nothing was changed. Stop all "
+                           "instances and start again",
+                           options_.application_id, input->name, input->partitions, *other));
+}
+
+Status InternalTopicManager::create_tasks_topic(const std::string& name,
+                                                std::int32_t families) const {
+  Admin& admin = log_.admin();
+  WEIR_TRY(create_if_missing(
+      admin, {name, families, {}, static_cast<std::int32_t>(options_.replication_factor)}));
+  WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(name));
+  Status grown = topic.partitions < families ? admin.grow_topic(name, families) : Status();
+  // Another instance was faster.
+  return !grown.ok() && grown.error().code() == Errc::kInvalidArgument ? Status() : grown;
+}
+
+Result<bool> InternalTopicManager::record_families() {
+  if (are_families_recorded_) {
+    return true;
+  }
+  PlanRegistry registry(log_, static_cast<std::int32_t>(options_.replication_factor));
+  WEIR_TRY(registry.load());
+  WEIR_TRY_ASSIGN(const std::optional<RecordedPlan> in_log, registry.plan(options_.application_id));
+  RecordedPlan shared = in_log.value_or(migrator_.recorded());
+  if (find_redivided(shared, migrator_.recorded()) != nullptr) {
+    return false;
+  }
+  RecordedPlan own = migrator_.recorded();
+  shared.reads_families = own.reads_families = true;
+  WEIR_TRY(registry.put_plan(shared));
+  WEIR_TRY(directory_.write_plan(own));
+  are_families_recorded_ = true;
+  return true;
 }
 
 }  // namespace weir::internal

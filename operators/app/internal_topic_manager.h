@@ -23,18 +23,27 @@ class InternalTopicManager {
 
   InternalTopicManager(const Plan& plan, const AppOptions& options, Backend& log,
                        StateDirectory& directory)
-      : plan_(plan), options_(options), log_(log), migrator_(log, directory, options) {}
+      : plan_(plan),
+        options_(options),
+        log_(log),
+        directory_(directory),
+        migrator_(log, directory, options) {}
 
   // Requires: no task of the application is open, and none of its transactions.
   // With RepartitionOrder::kEventTime, the recorded plan locks out versions without ordering.
   // If no other instance runs, it also locks out those that cannot continue a paused release.
   // Errors: kUnknownTopic (an output) and kInvalidConfig, before anything is written; the log's.
   Result<Prepared> prepare(RepartitionOrder order);
-  // Whether partitions were added to an input since prepare().
-  bool has_input_grown() const;
+  // Creates the tasks topic of an input, or grows it. Errors: the log's.
+  Status create_tasks_topic(const std::string& name, std::int32_t families) const;
+  // Sets RecordedPlan::reads_families while tasks run. Returns false if another instance has divided
+  // an input differently since prepare().
+  Result<bool> record_families();
 
  private:
   Result<KnownTopics> list_topics() const;
+  Result<TopicPlan> divide_topics(const std::set<std::string>& split, KnownTopics& known) const;
+  Status check_same_families(const RecordedPlan& next) const;
   Status check_outputs(const KnownTopics& known) const;
   Status rewind_recreated_inputs(const TopicPlan& topics, const KnownTopics& known) const;
   RecordedPlan record_of(const TopicPlan& topics, const KnownTopics& known) const;
@@ -43,7 +52,10 @@ class InternalTopicManager {
   const Plan& plan_;
   const AppOptions& options_;
   Backend& log_;
+  StateDirectory& directory_;
   StateMigrator migrator_;
+  bool are_families_recorded_ = false;
+  bool is_starting_ = true;  // only a start splits tasks
 };
 
 }  // namespace weir::internal

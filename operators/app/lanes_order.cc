@@ -37,7 +37,7 @@ LanesOrder::LanesOrder(AppCore& core, std::size_t sub_topology, const LaneStamps
       backlog_(core.order().allowance_bytes()),
       readers_(core.order(), sub_topology) {}
 
-Status LanesOrder::commit_start() {
+Status LanesOrder::commit_start(std::int32_t families) {
   const OrderStage stage = core_.order().stage(sub_topology_);
   if (mode_ != LaneStamps::Mode::kAssign || core_.options().auto_offset_reset != "latest" ||
       stage.partitions.empty() || core_.is_repartition(stage.partitions.front().topic)) {
@@ -48,7 +48,10 @@ Status LanesOrder::commit_start() {
   WEIR_TRY_ASSIGN(const auto committed, group->committed(stage.partitions));
   std::vector<PartitionOffset> starts;
   for (std::size_t i = 0; i < ranges.size(); ++i) {
-    if (!committed[i].has_value() && ranges[i].end > ranges[i].start) {
+    // A partition that was added to a family that has begun is read from its start.
+    const bool has_begun =
+        committed[i].has_value() || committed[i % static_cast<std::size_t>(families)].has_value();
+    if (!has_begun && ranges[i].end > ranges[i].start) {
       starts.emplace_back(stage.partitions[i], CommittedOffset{ranges[i].end, kNoLeaderEpoch, {}});
     }
   }

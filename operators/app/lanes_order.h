@@ -22,7 +22,7 @@ class LanesOrder {
   LaneStamps* stamps() { return is_needed_ ? &stamps_ : nullptr; }
   // Call before the lanes join their group. With auto.offset.reset=latest, the records that they
   // skip would count as unread until their first commit. Errors: Admin's.
-  Status commit_start();
+  Status commit_start(std::int32_t families);
   // Call after each commit.
   void committed();
   // Call between polls. Errors: Admin's that are not retriable.

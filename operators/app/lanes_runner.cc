@@ -105,6 +105,7 @@ void LanesRunner::follow(const AppCore::Directive& directive) {
   }
   generation_ = directive.generation;
   inputs_.clear();
+  families_ = static_cast<std::int32_t>(directive.assignment->tasks.size());
   for (const TaskSpec& part : directive.assignment->tasks) {
     inputs_.insert(inputs_.end(), part.inputs.begin(), part.inputs.end());
   }
@@ -125,7 +126,7 @@ Status LanesRunner::open() {
     options.files = &core_.environment().files;
   }
   order_.emplace(core_, core_.lanes()[slot_ - core_.first_lanes_slot()]);
-  WEIR_TRY(order_->commit_start());
+  WEIR_TRY(order_->commit_start(families_));
   const SessionHost host{.application_id = core_.options().application_id,
                          .process_id = core_.process_id(),
                          .database = core_.directory().database(),
@@ -137,7 +138,9 @@ Status LanesRunner::open() {
                          .accepts_split = accepts_split(core_.options(), lanes, options),
                          .status_dir = options.state_dir.empty() ? join_path(folder, group) : "",
                          .files = &core_.environment().files,
-                         .allows_early_commits = lanes_commit_early(core_.options())};
+                         .allows_early_commits = lanes_commit_early(core_.options()),
+                         .families = families_,
+                         .metrics = &core_.metrics_registry()};
   WEIR_TRY_ASSIGN(processor_,
                   open_sessions(core_.backend(), core_.environment().clock, std::move(options),
                                 lanes_handlers(lanes, dropped_), host));
@@ -176,11 +179,9 @@ Status LanesRunner::run(Duration timeout) {
 // durable counts.
 Status LanesRunner::publish() {
   std::vector<std::pair<TopicPartition, Offset>> news;
-  if (published_.size() < inputs_.size()) {
-    for (const auto& [partition, offset] : processor_->positions()) {
-      if (published_.emplace(partition, offset).second) {
-        news.emplace_back(partition, offset);
-      }
+  for (const auto& [partition, offset] : processor_->positions()) {
+    if (published_.try_emplace(partition, offset).second) {
+      news.emplace_back(partition, offset);
     }
   }
   const std::uint64_t commits = processor_->signals().commits;
@@ -193,7 +194,7 @@ Status LanesRunner::publish() {
     WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> committed,
                     core_.backend().admin().group_offsets(group));
     for (const auto& [partition, offset] : committed) {
-      if (std::ranges::find(inputs_, partition) != inputs_.end()) {
+      if (std::ranges::count(inputs_, partition.topic, &TopicPartition::topic) > 0) {
         published_[partition] = offset.offset;
         news.emplace_back(partition, offset.offset);
       }
@@ -208,7 +209,7 @@ Status LanesRunner::publish() {
 // Everything is committed: no commit will tell that the log is well again.
 bool LanesRunner::has_caught_up() const {
   const auto owned = processor_->positions();
-  return (owned.size() == inputs_.size() || core_.now() - opened_at_ >= kAssignmentWait) &&
+  return (owned.size() >= inputs_.size() || core_.now() - opened_at_ >= kAssignmentWait) &&
          std::ranges::all_of(owned, [&](const auto& entry) {
            const auto committed = published_.find(entry.first);
            const Result<PartitionOffsets> log = core_.backend().admin().offsets(entry.first);

@@ -54,7 +54,8 @@ class LanesRunner final : public Runner {
   const SubTopology& sub_topology_;
   std::uint64_t generation_ = 0;
   std::vector<TopicPartition> inputs_;  // none while the topic does not exist
-  std::optional<LanesOrder> order_;     // outlives processor_
+  std::int32_t families_ = 0;
+  std::optional<LanesOrder> order_;  // outlives processor_
   std::unique_ptr<SessionProcessor> processor_;
   std::atomic<std::uint64_t>& dropped_;
   MetricsRegistry::Handle dropped_metric_;

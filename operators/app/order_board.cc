@@ -14,10 +14,12 @@
 
 namespace weir::internal {
 
-OrderBoard::OrderBoard(const Plan& plan, const AppOptions& options, Backend& backend)
+OrderBoard::OrderBoard(const Plan& plan, const AppOptions& options, Backend& backend,
+                       const InputGrowth& growth)
     : plan_(plan),
       options_(options),
       backend_(backend),
+      growth_(growth),
       order_(plan.status.ok() ? plan_order(plan) : OrderPlan()),
       inputs_(order_.parts.size()),
       closing_(order_.parts.size()) {
@@ -71,6 +73,7 @@ OrderStage OrderBoard::only_ordered(OrderStage stage) const {
     return found == is_ordered_.end() || !found->second;
   });
   stage.is_stable_only.assign(stage.partitions.size(), false);
+  stage.expected.clear();
   return stage;
 }
 
@@ -86,6 +89,18 @@ OrderStage OrderBoard::stage(std::size_t sub_topology) const {
     const MutexLock lock(mutex_);
     stage.partitions = inputs_[sub_topology];
   }
+  for (const std::string& name : plan_.sub_topologies[sub_topology].source_topics) {
+    const std::optional<InputGrowth::Topic> topic =
+        stage.partitions.empty() || plan_.is_repartition_topic(name) ? std::nullopt
+                                                                     : growth_.find(name);
+    for (std::int32_t p = topic ? topic->families : 0; topic && p < topic->partitions; ++p) {
+      stage.partitions.push_back({name, PartitionId(p)});
+      if (p >= topic->expected_from) {
+        stage.expected.insert(stage.partitions.back());
+      }
+    }
+  }
+  std::ranges::sort(stage.partitions);
   const bool lanes_read_committed =
       lanes.has_value() && !stage.holds &&
       plan_.nodes[*lanes].lanes->options.isolation_level == "read_committed";
@@ -129,7 +144,7 @@ Result<std::vector<OrderBoard::Times>> OrderBoard::read_times(
     Times& times = all[part.component];
     for (const auto& [partition, committed] : offsets) {
       if ((part.holds || part.stamps) && !plan_.sub_topologies[i].lanes.has_value() &&
-          std::ranges::binary_search(inputs_[i], partition)) {
+          std::ranges::binary_search(inputs_[i], partition.topic, {}, &TopicPartition::topic)) {
         const InputProgress progress = progress_of(committed);
         times.seen = std::max(times.seen, progress.seen);
         times.processed = std::max(times.processed, progress.last.time);

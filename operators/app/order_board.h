@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/frontier_check.h"
+#include "operators/app/input_growth.h"
 #include "operators/task/order_plan.h"
 
 #include <weir/operators/app.h>
@@ -26,8 +27,9 @@ struct TaskSpec;
 // Threading: thread-safe.
 class OrderBoard {
  public:
-  // Borrows all three.
-  OrderBoard(const Plan& plan, const AppOptions& options, Backend& backend);
+  // Borrows all.
+  OrderBoard(const Plan& plan, const AppOptions& options, Backend& backend,
+             const InputGrowth& growth);
 
   const OrderPlan& plan() const { return order_; }
   // Whether the plan has an ordered topic, and weir.repartition.order allows it.
@@ -37,6 +39,7 @@ class OrderBoard {
 
   // Call with all tasks and lanes of the application, before any of them starts.
   void set_tasks(std::span<const TaskSpec> tasks);
+  // With the partitions that the inputs have at this InputGrowth::version().
   OrderStage stage(std::size_t sub_topology) const;
   std::vector<OrderStage> stages(std::span<const std::size_t> sub_topologies) const;
   // Without its direct inputs.
@@ -70,6 +73,7 @@ class OrderBoard {
   const Plan& plan_;
   const AppOptions& options_;
   Backend& backend_;
+  const InputGrowth& growth_;
   const OrderPlan order_;
   std::map<std::string, bool> is_ordered_;  // of the repartition topics, by name on the log
   std::atomic<std::uint64_t> commits_{0};

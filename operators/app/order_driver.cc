@@ -190,6 +190,7 @@ Status OrderDriver::check_parts(MonotonicTime began) {
 }
 
 Result<bool> OrderDriver::check(Part& part) {
+  follow_growth(part);
   bool has_shrunk = false;
   if (part.backlog.needs_readers()) {
     WEIR_TRY_ASSIGN(has_shrunk, part.readers.update(core_.backend().admin(), part.backlog));
@@ -234,6 +235,26 @@ void OrderDriver::update_tasks(Part& part) {
   }
 }
 
+// A round covers what was stored when it began, also in partitions that were just added.
+Status OrderDriver::notice_growth(const Part& part) {
+  for (const std::size_t upstream : part.plan.upstream) {
+    for (const std::string& topic : core_.plan().sub_topologies[upstream].source_topics) {
+      if (core_.is_input(topic)) {
+        WEIR_TRY(core_.growth().refresh(topic));
+      }
+    }
+  }
+  return {};
+}
+
+void OrderDriver::follow_growth(Part& part) {
+  const std::uint64_t version = core_.growth().version();
+  if (std::exchange(part.growth_version, version) != version) {
+    part.check = FrontierCheck(board_.stages(part.plan.upstream));
+    part.idle_probe.reset();
+  }
+}
+
 // Returns false if a round could not help any task.
 Result<bool> OrderDriver::begin_round(Part& part) {
   Timestamp seen = kNoTimestamp;
@@ -253,6 +274,8 @@ Result<bool> OrderDriver::begin_round(Part& part) {
   if (!helps || core_.end_of_input().is_closing()) {
     return false;
   }
+  WEIR_TRY(notice_growth(part));
+  follow_growth(part);
   part.check.begin(stamp_after(seen));
   return true;
 }

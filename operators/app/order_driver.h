@@ -53,6 +53,7 @@ class OrderDriver {
 
     const OrderPlan::Part& plan;
     std::vector<Task*> tasks;
+    std::uint64_t growth_version = 0;  // at which `check` got its partitions
     FrontierCheck check;
     FrontierCheck::Outcome outcome;  // of its last pass
     OutputBacklog backlog;
@@ -73,6 +74,8 @@ class OrderDriver {
   Need need() const;
   MonotonicTime due(Need need) const;
   void set_waiting(bool is_waiting);
+  Status notice_growth(const Part& part);
+  void follow_growth(Part& part);
   Result<bool> begin_round(Part& part);
   Result<bool> raise_frontiers(Part& part);
   Status probe_idle(Part& part);

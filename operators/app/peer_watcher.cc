@@ -1,5 +1,6 @@
 #include "operators/app/peer_watcher.h"
 
+#include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/murmur2.h>
 
@@ -15,8 +16,12 @@ constexpr Duration kPeerRefreshInterval = std::chrono::milliseconds(500);
 constexpr Duration kWatcherPollInterval = std::chrono::milliseconds(100);
 
 // The inputs of a store have equally many partitions, so the first by name is the lead topic.
-TopicPartition lead_of(const RecordedState& state, PartitionId partition) {
-  return {std::ranges::min(state.sources), partition};
+TopicPartition lead_of(const RecordedState& state, PartitionId partition, const GroupView& view) {
+  const std::string input = std::ranges::min(state.sources);
+  const TopicPartition substitute{
+      state.is_lanes ? families_topic_of(state.group, input) : tasks_topic_name(state.group, input),
+      partition};
+  return view.owner(substitute) == nullptr ? TopicPartition{input, partition} : substitute;
 }
 
 std::vector<TopicPartition> sampled_inputs(const AppCore& core) {
@@ -62,6 +67,7 @@ void PeerWatcher::step(Duration timeout) {
       return;
     }
     assignment_ = std::move(*directive.assignment);
+    members_.clear();
     core_.running(slot, assignment_.generation);
   }
   if (const Status done = run(timeout); !done.ok()) {
@@ -104,10 +110,43 @@ Status PeerWatcher::refresh() {
     }
     WEIR_TRY(publish_offsets(group, view, slot));
     if (group == application) {
+      check_leads(view);
       WEIR_TRY(place_stores(view));
     }
   }
   return {};
+}
+
+// A growth moves no task, because the assignor is sticky. Later it would balance partitions that stand
+// for no task, so the instances change to the tasks topic when tasks have to move anyway.
+void PeerWatcher::check_leads(const GroupView& view) {
+  std::set<std::string> members;
+  for (const GroupView::Member& member : view.members) {
+    members.insert(member.member_id);
+  }
+  const std::set<std::string> before = std::exchange(members_, members);
+  const bool has_changed =
+      !before.empty() && before != members && core_.options().group_instance_id.empty();
+  for (const TaskSpec& task : assignment_.tasks) {
+    for (const TopicPartition& input : task.inputs) {
+      const std::optional<InputGrowth::Topic> topic = core_.growth().find(input.topic);
+      if (!topic.has_value() || topic->partitions == topic->families) {
+        continue;
+      }
+      const TopicPartition substitute{tasks_topic_name(core_.options().application_id, input.topic),
+                                      input.partition};
+      const GroupView::Member* rival = view.owner(task.lead == input ? substitute : input);
+      const bool must_change = task.lead == input && is_legal_name(substitute.topic) &&
+                               (has_changed || rival != nullptr);
+      // Version 0.3 does not look for the owner of the tasks topic.
+      const bool must_yield = task.lead == substitute && has_changed && rival != nullptr &&
+                              !before.contains(rival->member_id);
+      if (must_change || must_yield) {
+        core_.request_rebalance();
+        return;
+      }
+    }
+  }
 }
 
 Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& view,
@@ -125,7 +164,7 @@ Status PeerWatcher::publish_offsets(const std::string& group, const GroupView& v
 void PeerWatcher::publish_owners(const RecordedState& state, const GroupView& view) {
   std::map<std::int32_t, std::string> owners;
   for (std::int32_t p = 0; p < state.tasks; ++p) {
-    if (const TopicPartition lead = lead_of(state, PartitionId(p)); view.is_remote(lead)) {
+    if (const TopicPartition lead = lead_of(state, PartitionId(p), view); view.is_remote(lead)) {
       const InstanceInfo& owner = view.owner(lead)->instance;
       owners[p] = owner.server.empty() ? owner.id : owner.server;
     }
@@ -187,11 +226,12 @@ Result<KeyLocation> locate_key(AppCore& core, std::string_view store, ByteView k
   if (state->tasks == 0) {
     return unassigned;
   }
-  const TopicPartition lead = lead_of(*state, partition_for_key(key, state->tasks));
+  const PartitionId partition = partition_for_key(key, state->tasks);
   if (!core.peers().has_groups()) {
-    return KeyLocation{lead.partition, core.peers().local(), {}};
+    return KeyLocation{partition, core.peers().local(), {}};
   }
   WEIR_TRY_ASSIGN(const GroupView view, core.peers().describe(state->group));
+  const TopicPartition lead = lead_of(*state, partition, view);
   if (!view.is_stable || view.owner(lead) == nullptr) {
     return unassigned;
   }

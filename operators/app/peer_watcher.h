@@ -25,6 +25,7 @@ class PeerWatcher final : public Runner {
  private:
   Status run(Duration timeout);
   Status refresh();
+  void check_leads(const GroupView& view);
   Status publish_offsets(const std::string& group, const GroupView& view, std::size_t slot);
   void publish_owners(const RecordedState& state, const GroupView& view);
   Status place_stores(const GroupView& view);
@@ -34,6 +35,7 @@ class PeerWatcher final : public Runner {
   StoreRegistry& registry_;
   Standbys standbys_;
   Assignment assignment_;
+  std::set<std::string> members_;  // of the last stable group
   std::map<StorePool::Id, MonotonicTime> moved_at_;
   MonotonicTime next_refresh_{};
   bool is_stopped_ = false;

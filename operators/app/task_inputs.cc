@@ -13,6 +13,9 @@
 namespace weir::internal {
 namespace {
 
+// In the commit of a child whose ancestors have not reached their cuts.
+constexpr const char* kGatedMark = "weir:gated#";
+
 // The blocks of one partition from one poll. They are usually slices of one buffer, so they are
 // charged until the last of them is processed.
 struct ChargedFetch {
@@ -30,7 +33,20 @@ std::size_t fetched_bytes(const RecordBlock& block) {
   return bytes;
 }
 
+SourceOptions input_source_options(const AppCore& core) {
+  SourceOptions reading{.read_committed = reads_committed(core.options())};
+  for (const RepartitionTopic& topic : core.plan().repartition_topics) {
+    reading.read_committed_topics.push_back(
+        internal_topic_name(core.options().application_id, topic.name));
+  }
+  return reading;
+}
+
 }  // namespace
+
+TaskInputs::TaskInputs(AppCore& core)
+    : core_(core),
+      lookahead_(core.backend(), {.read_committed = reads_committed(core.options())}) {}
 
 InputProgress TaskInputs::Input::progress() const {
   InputProgress current =
@@ -47,19 +63,23 @@ bool TaskInputs::Input::has_moved() const {
 }
 
 bool TaskInputs::Input::is_full(std::size_t records_max) const {
-  return ordered() == nullptr ? task->buffered(fifo) > records_max
+  return ordered() == nullptr ? task->buffered(fifo) + delayed_records > records_max
                               : task->order()->is_full(fifo, records_max);
 }
 
 CommittedOffset TaskInputs::Input::to_commit() const {
   const PartitionGroup& fifos = task->fifos();
-  // A record that waits for the frontier must not raise the stream time of the next run.
-  const Timestamp time = task->holds_input()
+  // A record that waits for the frontier or a sibling must not raise the stream time of the next run.
+  const Timestamp time = task->holds_input() || has_siblings
                              ? std::min(fifos.partition_time(fifo), fifos.stream_time())
                              : fifos.partition_time(fifo);
+  OperatorTimes::Values values = task->times().values();
+  if (gate != nullptr && (was_gated || !is_closed)) {
+    values.emplace(kGatedMark, 0);
+  }
   return {position(), ordered() == nullptr ? fifos.leader_epoch(fifo) : ordered()->leader_epoch(),
           encode_commit_metadata({.partition_time = time,
-                                  .processors = task->times().values(),
+                                  .processors = std::move(values),
                                   .order = encode_input_progress(progress())})};
 }
 
@@ -73,23 +93,46 @@ void TaskInputs::Input::start(Offset offset, LeaderEpoch epoch, InputProgress st
 }
 
 Status TaskInputs::open(Group& group, std::span<const std::pair<const TaskSpec*, Task*>> tasks) {
-  std::vector<TopicPartition> partitions;
+  group_ = &group;
+  std::vector<NewInput> added;
   for (const auto& [spec, task] : tasks) {
-    partitions.insert(partitions.end(), spec->inputs.begin(), spec->inputs.end());
-  }
-  WEIR_TRY_ASSIGN(const auto offsets, group.committed_stable(partitions));
-  save_fetch_offsets();
-  auto offset = offsets.begin();
-  for (const auto& [spec, task] : tasks) {
-    for (const TopicPartition& partition : spec->inputs) {
-      WEIR_TRY(add(*task, partition, *offset++));
+    for (const TopicPartition& first : spec->inputs) {
+      list_family(*task, first, added);
     }
   }
+  WEIR_TRY(add_all(added, TaskState::kStarting));
   renew_at_ = core_.now();
+  growth_version_ = 0;
+  WEIR_TRY(follow_growth());
+  return update_gates();  // inferring a cut may outlast a transaction
+}
+
+Status TaskInputs::add_all(std::span<const NewInput> added, TaskState state) {
+  std::vector<TopicPartition> partitions;
+  std::ranges::transform(added, std::back_inserter(partitions), &NewInput::partition);
+  WEIR_TRY_ASSIGN(const auto offsets, group_->committed_stable(partitions));
+  save_fetch_offsets();
+  std::map<std::pair<std::string, std::int32_t>, std::shared_ptr<GrowthGate>> gates;
+  for (std::size_t i = 0; i < added.size(); ++i) {
+    WEIR_TRY(add(added[i], offsets[i], state));
+    if (const std::int32_t known = added[i].known_partitions; known > 0) {
+      std::shared_ptr<GrowthGate>& gate = gates[{partitions[i].topic, known}];
+      if (gate == nullptr) {
+        gate = std::make_shared<GrowthGate>(
+            core_.backend(), partitions[i].topic,
+            GrowthGateOptions{.known_partitions = known,
+                              .read_committed = reads_committed(core_.options())});
+      }
+      inputs_.back().gate = gate;
+      inputs_.back().is_closed = true;
+      core_.time_monitor().set_input_grown();
+    }
+  }
   return assign();
 }
 
 Status TaskInputs::remove(const std::set<TaskId>& tasks) {
+  lookahead_.clear();
   save_fetch_offsets();
   std::erase_if(inputs_, [&](const Input& input) { return tasks.contains(input.task->id()); });
   return assign();
@@ -103,12 +146,8 @@ void TaskInputs::save_fetch_offsets() {
 
 Status TaskInputs::assign() {
   if (source_ == nullptr) {
-    SourceOptions reading{.read_committed = reads_committed(core_.options())};
-    for (const RepartitionTopic& topic : core_.plan().repartition_topics) {
-      reading.read_committed_topics.push_back(
-          internal_topic_name(core_.options().application_id, topic.name));
-    }
-    WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source, core_.backend().make_source(reading));
+    WEIR_TRY_ASSIGN(std::unique_ptr<RecordSource> source,
+                    core_.backend().make_source(input_source_options(core_)));
     const MutexLock lock(source_mutex_);
     source_ = std::move(source);
   }
@@ -123,16 +162,26 @@ Status TaskInputs::assign() {
   return {};
 }
 
-Status TaskInputs::add(Task& task, const TopicPartition& partition,
-                       const std::optional<CommittedOffset>& committed) {
+Status TaskInputs::add(const NewInput& added, const std::optional<CommittedOffset>& committed,
+                       TaskState state) {
+  Task& task = *added.task;
+  const TopicPartition& partition = added.partition;
   const CommittedOffset last = committed.value_or(CommittedOffset{kNoOffset, kNoLeaderEpoch, {}});
   // The metadata of another program says nothing about time.
   const Result<CommitMetadata> metadata = decode_commit_metadata(last.metadata);
   WEIR_TRY_ASSIGN(const PartitionOffsets log, core_.backend().admin().offsets(partition));
-  WEIR_TRY_ASSIGN(const Offset start, start_of(partition, committed, log));
-  const std::size_t fifo = task.add_input(
-      partition, metadata.ok() ? metadata->partition_time : kNoTimestamp, start <= log.log_start);
-  if (metadata.ok()) {
+  // auto.offset.reset does not apply to a partition that was added after its family was begun.
+  const bool is_added =
+      !committed.has_value() && std::ranges::any_of(inputs_, [&](const Input& other) {
+        return other.task == &task && other.partition.topic == partition.topic &&
+               other.partition.partition == task.id().partition && other.committed != kNoOffset;
+      });
+  WEIR_TRY_ASSIGN(const Offset start,
+                  is_added ? Result<Offset>(log.log_start) : start_of(partition, committed, log));
+  Timestamp time = metadata.ok() ? metadata->partition_time : kNoTimestamp;
+  time = is_added ? task.event_time() : time;
+  const std::size_t fifo = task.add_input(partition, time, start <= log.log_start);
+  if (metadata.ok() && state == TaskState::kStarting) {
     task.times().restore(metadata->processors);
   }
   // A reset to the latest offset must be committed: repeating it after a crash would skip records.
@@ -147,6 +196,7 @@ Status TaskInputs::add(Task& task, const TopicPartition& partition,
                      .fetch_offset = start,
                      .is_repartition = core_.is_repartition(partition.topic),
                      .committed_progress = progress_of(last)});
+  inputs_.back().was_gated = metadata.ok() && metadata->processors.contains(kGatedMark);
   inputs_.back().readable_end = readable_end(inputs_.back(), log.high_watermark, log.last_stable);
   InputProgress stored = inputs_.back().committed_progress;
   stored.cursor.cut(start < last.offset ? start : log.high_watermark);
@@ -182,7 +232,9 @@ Result<Offset> TaskInputs::start_of(const TopicPartition& partition,
 }
 
 void TaskInputs::close() {
+  lookahead_.clear();
   inputs_.clear();
+  release_at_.reset();
   const MutexLock lock(source_mutex_);
   source_.reset();
 }
@@ -199,10 +251,18 @@ Duration TaskInputs::poll_timeout(Duration timeout) const {
   const MonotonicTime expired =
       core_.now() - std::chrono::milliseconds(core_.options().max_task_idle_ms);
   const Duration fetch_wait = std::chrono::milliseconds(core_.backend().is_shared() ? 10 : 0);
+  constexpr Duration kGrowthWait = std::chrono::milliseconds(10);
+  if (release_at_.has_value()) {
+    timeout = std::min(timeout, Duration(*release_at_ - core_.now()));
+  }
   for (const Input& input : inputs_) {
     const PartitionGroup& fifos = input.task->fifos();
     if (input.task->is_ready()) {
       return Duration::zero();
+    }
+    if (input.is_expected || fifos.is_stalled() || !input.delayed.empty()) {
+      timeout = std::min(timeout, kGrowthWait);
+      continue;
     }
     if (!input.task->outage().ok()) {
       timeout = std::min<Duration>(timeout, std::chrono::milliseconds(100));
@@ -259,24 +319,10 @@ Status TaskInputs::poll(Duration timeout) {
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> blocks, source_->poll(poll_timeout(timeout)));
   charge(blocks);
   std::set<const Task*> received;
-  for (RecordBlock& block : blocks) {
-    if (Input& input = inputs_[block.assignment]; block.status.ok()) {
-      input.readable_end = readable_end(input, block.high_watermark, block.last_stable_offset);
-      if (input.guard != nullptr) {
-        WEIR_TRY(input.guard->check(input.partition, block.records));
-      }
-      if (input.is_repartition && input.ordered() == nullptr) {
-        unstamp(block, input.cursor, nullptr);
-      }
-      if (block.next_offset > input.earlier_end && !input.is_repartition &&
-          merges_topics(*input.task)) {
-        received.insert(input.task);
-      }
-      input.task->add(input.fifo, std::move(block));
-    } else {
-      WEIR_TRY(handle_bad_block(block));
-    }
-  }
+  WEIR_TRY(receive(blocks, received));
+  WEIR_TRY(update_gates());
+  WEIR_TRY(release_delayed(received));
+  WEIR_TRY(follow_growth());
   WEIR_TRY(confirm_ends(received));
   // Merging inputs by timestamp needs a record of each, or the certainty that there is none.
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
@@ -285,6 +331,53 @@ Status TaskInputs::poll(Duration timeout) {
     }
   }
   update_lagging();
+  return {};
+}
+
+Status TaskInputs::receive(std::span<RecordBlock> blocks, std::set<const Task*>& received) {
+  std::set<std::string_view> timed;
+  for (RecordBlock& block : blocks) {
+    Input& input = inputs_[block.assignment];
+    if (!block.status.ok()) {
+      input.released_end = Offset(INT64_MAX);
+      WEIR_TRY(input.is_closed ? Status() : deliver_delayed(input, received));
+      input.delayed.clear();  // those of a closed input are fetched again
+      input.delayed_records = 0;
+      input.released_end = input.next_released_end = kNoOffset;
+      WEIR_TRY(handle_bad_block(block));
+      continue;
+    }
+    input.readable_end = readable_end(input, block.high_watermark, block.last_stable_offset);
+    if (input.is_closed && input.delayed.empty()) {
+      input.gate->ask_again();
+    }
+    if (input.is_closed || !input.delayed.empty() || input.is_early(block)) {
+      input.delayed_records += block.records.size();
+      input.delayed.push_back(std::move(block));
+      continue;
+    }
+    if (input.uses_time && !input.is_delayed && !core_.backend().is_shared()) {
+      timed.insert(input.partition.topic);
+    }
+    WEIR_TRY(deliver(input, std::move(block), received));
+  }
+  return notice_growth(timed);
+}
+
+Status TaskInputs::deliver(Input& input, RecordBlock block, std::set<const Task*>& received) {
+  if (input.guard != nullptr) {
+    WEIR_TRY(input.guard->check(input.partition, block.records));
+  }
+  if (input.placement.has_value()) {
+    count_misplaced(input, block.records);
+  }
+  if (input.is_repartition && input.ordered() == nullptr) {
+    unstamp(block, input.cursor, nullptr);
+  }
+  if (input.is_merged && block.next_offset > input.earlier_end) {
+    received.insert(input.task);
+  }
+  input.task->add(input.fifo, std::move(block));
   return {};
 }
 
@@ -338,13 +431,6 @@ Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
   return {};
 }
 
-bool TaskInputs::merges_topics(const Task& task) const {
-  return task.inputs().size() > 1 && !task.holds_input() &&
-         std::ranges::count_if(task.inputs(), [&](const auto& input) {
-           return !core_.is_repartition(input.topic);
-         }) > 1;
-}
-
 bool TaskInputs::is_at_end() const {
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     if (!inputs_[i].gone && !source_->at_end(i)) {
@@ -370,8 +456,10 @@ void TaskInputs::update_lagging() {
     input.task->set_lagging(false);
   }
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
-    if (!inputs_[i].gone && (inputs_[i].paused || !source_->at_end(i))) {
-      inputs_[i].task->set_lagging(true);
+    const Input& input = inputs_[i];
+    if (!input.gone &&
+        (input.paused || input.is_expected || !input.delayed.empty() || !source_->at_end(i))) {
+      input.task->set_lagging(true);
     }
   }
 }
@@ -399,9 +487,13 @@ bool TaskInputs::is_awaited(std::uint32_t index) {
   if (idle.count() < 0 || input.gone) {
     return false;
   }
+  // Only event time is worth waiting for the end of a growth.
+  if (input.is_expected || (input.is_closed && !input.delayed.empty())) {
+    return input.uses_time;
+  }
   // A paused partition may have received records since it was last polled.
   const bool may_have_more = input.paused || !source_->at_end(index) || input.is_end_outdated ||
-                             source_->position(index) < input.known_end;
+                             source_->position(index) < input.known_end || !input.delayed.empty();
   if (input.task->fifos().buffered(input.fifo) != 0) {
     input.idle_since.reset();
     return may_have_more || idle.count() != 0;  // applies once these are processed
@@ -415,6 +507,10 @@ bool TaskInputs::is_awaited(std::uint32_t index) {
 
 void TaskInputs::mark_gone(Input& input) {
   input.gone = true;
+  input.gate.reset();
+  input.is_closed = false;
+  input.delayed.clear();
+  input.task->gate().set_cuts(input.fifo, {});
   input.task->reset_input(input.fifo);
   input.task->fifos().set_awaited(input.fifo, false);
   input.start(kNoOffset, kNoLeaderEpoch, {});
@@ -476,7 +572,8 @@ std::vector<PartitionOffset> TaskInputs::uncommitted(bool at_least_one) {
       continue;
     }
     // The offset of a deleted topic would abort the transaction, and its records cannot be reread.
-    if (!core_.is_repartition(input.partition.topic)) {
+    // A shared log caches the description, unless the topic grows in order.
+    if (!input.is_repartition && !(input.grows_in_order && core_.backend().is_shared())) {
       const Result<TopicDescription> topic =
           core_.backend().admin().describe_topic(input.partition.topic);
       if (!topic.ok() && topic.error().code() == Errc::kUnknownTopic) {

@@ -1,30 +1,34 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/cut_lookahead.h"
 #include "operators/task/task.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <memory>
 #include <optional>
 #include <set>
 #include <span>
+#include <string_view>
 #include <vector>
 
 namespace weir::internal {
 
 // Reads the input partitions of a stream thread into the queues of its tasks and tracks their
-// offsets.
+// offsets. A task gets the partitions that are added to its families while it runs.
 //
 // Threading: confined to the thread, except wake().
 // Bounds:    a partition is paused above buffered.records.per.partition, or with any record while
 //            the memory budget's share for fetches is used up.
 class TaskInputs {
  public:
-  explicit TaskInputs(AppCore& core) : core_(core) {}
+  explicit TaskInputs(AppCore& core);
 
-  // Adds the inputs of tasks at their committed offsets. A task lives until remove() or close().
+  // Adds the inputs of tasks at their committed offsets. A task lives until remove() or close(),
+  // and so does the group.
   // Errors: kUnstableOffset (nothing was added), kOffsetOutOfRange (see is_start_refused()), the
   // log's.
   Status open(Group& group, std::span<const std::pair<const TaskSpec*, Task*>> tasks);
@@ -61,6 +65,17 @@ class TaskInputs {
   std::vector<Progress> progress() const;
 
  private:
+  struct NewInput {
+    Task* task = nullptr;
+    TopicPartition partition;
+    std::int32_t known_partitions = 0;  // as in GrowthGateOptions; 0 for the first of a family
+  };
+  enum class TaskState { kStarting, kRunning };
+  // Where the log does not check it: the keys from `cut` on should follow the topic's count.
+  struct KeyCheck {
+    InputGrowth::Topic topic;
+    Offset cut;
+  };
   struct Input {
     Task* task = nullptr;
     std::size_t fifo = 0;
@@ -78,16 +93,35 @@ class TaskInputs {
     // Of a topic that was ordered in an earlier run, but is not now.
     Cursor cursor = {};
     InputProgress committed_progress = {};
-    // With several input topics (confirm_ends()): the end offset when it was last read, and the
+    // If `is_merged` (confirm_ends()): the end offset when it was last read, and the
     // one before; and whether the task has since received records that may be newer.
     Offset known_end = kNoOffset;
     Offset earlier_end = kNoOffset;
     bool is_end_outdated = false;
     Offset readable_end = kNoOffset;  // as of the start or the last block
+    bool is_merged = false;           // the task's results depend on the order of its inputs
+    bool uses_time = false;           // its task does
+    bool has_siblings = false;        // its topic has grown
+    bool grows_in_order = false;
+    // Of a child, until its ancestors have reached their cuts; shared with those added with it.
+    std::shared_ptr<GrowthGate> gate = {};
+    bool is_closed = false;    // its blocks are delayed until all its cuts are known
+    bool was_gated = false;    // an earlier run has begun it before it had passed its cuts
+    bool is_expected = false;  // see InputGrowth::Topic::expected_from
+    std::optional<KeyCheck> placement = {};
+    // See release_delayed(). The blocks count as buffered.
+    bool is_delayed = false;
+    std::vector<RecordBlock> delayed = {};
+    std::size_t delayed_records = 0;
+    Offset released_end = kNoOffset;
+    Offset next_released_end = kNoOffset;
 
     const OrderedInput* ordered() const { return task->ordered_input(fifo); }
     Offset position() const {
       return ordered() == nullptr ? task->fifos().position(fifo) : ordered()->position();
+    }
+    bool is_early(const RecordBlock& block) const {
+      return is_delayed && block.next_offset > released_end;
     }
     InputProgress progress() const;
     bool has_moved() const;
@@ -99,12 +133,14 @@ class TaskInputs {
   void save_fetch_offsets();
   Status assign();
   Status confirm_ends(const std::set<const Task*>& received);
-  bool merges_topics(const Task& task) const;
   void update_lagging();
   Offset readable_end(const Input& input, Offset high_watermark, Offset last_stable) const;
   bool is_renewal_due() const;
-  Status add(Task& task, const TopicPartition& partition,
-             const std::optional<CommittedOffset>& committed);
+  Status add_all(std::span<const NewInput> added, TaskState state);
+  Status add(const NewInput& added, const std::optional<CommittedOffset>& committed,
+             TaskState state);
+  Status receive(std::span<RecordBlock> blocks, std::set<const Task*>& received);
+  Status deliver(Input& input, RecordBlock block, std::set<const Task*>& received);
   Result<Offset> start_of(const TopicPartition& partition,
                           const std::optional<CommittedOffset>& committed,
                           const PartitionOffsets& log);
@@ -116,7 +152,25 @@ class TaskInputs {
   void mark_gone(Input& input);
   bool is_awaited(std::uint32_t index);
 
+  bool uses_time(Task& task) const;
+  // Appends the partitions of the family of `first` that the task does not read yet.
+  void list_family(Task& task, const TopicPartition& first, std::vector<NewInput>& missing) const;
+  Status notice_growth(const std::set<std::string_view>& topics);
+  Status follow_growth();
+  Status describe(Input& input);
+  Status update_gates();
+  Status update_gate(Input& input);
+  Status release_delayed(std::set<const Task*>& received);
+  void schedule_release();
+  Status deliver_delayed(Input& input, std::set<const Task*>& received);
+  void count_misplaced(const Input& input, std::span<const RecordView> records);
+
   AppCore& core_;
+  Group* group_ = nullptr;
+  CutLookahead lookahead_;
+  std::uint64_t growth_version_ = 0;  // that the inputs reflect
+  std::optional<MonotonicTime> release_at_;
+  MonotonicTime next_misplaced_warning_{};
   std::vector<Input> inputs_;   // by assignment index
   MonotonicTime confirm_at_{};  // confirm_ends() reads nothing before
   MonotonicTime renew_at_{};

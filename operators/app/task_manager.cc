@@ -171,6 +171,8 @@ void TaskManager::register_metrics(Owned& owned) {
   register_drop_metrics(core_.metrics_registry(), labels, task.context(), owned.metrics);
   add("weir_task_enforced_processing_total", task.enforced_counter(),
       "Times that a task continued although an input had no record (max.task.idle.ms).");
+  add("weir_task_misplaced_records_total", task.misplaced_counter(),
+      "Records that a producer placed with an earlier partition count after the topic had grown.");
   for (const state::KeyValueStore* store : task.stores()) {
     std::ranges::move(
         store->metrics().register_in(core_.metrics_registry(),

@@ -105,12 +105,20 @@ std::string TaskMembership::obstacle(const GroupView& view) const {
       return rebalancing;
     }
     // An instance that sees other inputs or partition counts may have chosen another lead topic.
+    // Each member asks after it got its partitions, so the later of two always sees the other.
     for (const TopicPartition& input : spec.inputs) {
+      const TopicPartition substitute{tasks_topic_name(core_.options().application_id, input.topic),
+                                      input.partition};
       const GroupView::Member* other = view.owner(input);
       if (other != nullptr && !other->instance.is_local &&
           (is_mine || other->producer_id.empty())) {
         return fmt::format("{} is assigned to {}, which runs another program; stop it",
                            input.to_string(), other->instance.id);
+      }
+      other = view.owner(substitute);
+      if (other != nullptr && substitute != spec.lead) {
+        return fmt::format("{} is assigned to {}, which divides topic {} differently; stop it",
+                           substitute.to_string(), other->instance.id, input.topic);
       }
     }
   }
@@ -124,8 +132,7 @@ bool TaskMembership::is_gone(const TopicPartition& partition) const {
                  : found.error().code() != Errc::kUnknownTopic) {
     return false;
   }
-  core_.is_repartition(partition.topic) ? core_.request_rebalance()
-                                        : core_.topic_gone(partition.topic);
+  core_.is_input(partition.topic) ? core_.topic_gone(partition.topic) : core_.request_rebalance();
   return true;
 }
 

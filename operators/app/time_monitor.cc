@@ -33,6 +33,11 @@ TimeMonitor::TimeMonitor(std::string application_id, const Clock& clock, Peers& 
       metrics_(
           registry.add([this](std::vector<MetricSample>& samples) { collect_metrics(samples); })) {}
 
+void TimeMonitor::set_input_grown() {
+  const MutexLock lock(mutex_);
+  has_grown_input_ = true;
+}
+
 void TimeMonitor::observe(std::span<Task* const> tasks) {
   const MonotonicTime now = clock_.monotonic();
   const MutexLock lock(mutex_);
@@ -128,16 +133,22 @@ std::vector<TaskTime> TimeMonitor::take_stalled() {
 
 void TimeMonitor::warn_late(MonotonicTime now) {
   std::vector<std::string> warnings;
+  std::string_view hint;
   {
     const MutexLock lock(mutex_);
     warnings = late_.take(now);
+    if (has_grown_input_) {
+      hint =
+          " hint=\"an input has grown, so a task merges several of its partitions; raise the grace "
+          "period or max.task.idle.ms to cover how far apart their records arrive\"";
+    }
   }
   for (const std::string& warning : warnings) {
-    WEIR_WARN("{} application={}", warning, application_id_);
+    WEIR_WARN("{} application={}{}", warning, application_id_, hint);
   }
 }
 
-void TimeMonitor::warn() {
+void TimeMonitor::warn(const std::function<TopicPartition(const TopicPartition&)>& lead_of) {
   warn_late(clock_.monotonic());
   const std::vector<TaskTime> stalled = take_stalled();
   if (stalled.empty()) {
@@ -149,7 +160,8 @@ void TimeMonitor::warn() {
         "task {} waits for {}; check that its reader and its writers are running application={} "
         "unread_offsets={} event_time={} waiting_ms={} owner={}",
         task.task, task.wait->partition.to_string(), application_id_, task.wait->unread_offsets,
-        event_time_text(task.wait->time), *task.waiting_ms, owner_name(view, task.wait->partition));
+        event_time_text(task.wait->time), *task.waiting_ms,
+        owner_name(view, lead_of(task.wait->partition)));
   }
 }
 

@@ -8,6 +8,7 @@
 #include <weir/runtime/metrics.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <span>
@@ -28,12 +29,14 @@ class TimeMonitor {
   TimeMonitor(std::string application_id, const Clock& clock, Peers& peers,
               MetricsRegistry& registry);
 
+  // The warnings about late records then name the growth as a possible cause.
+  void set_input_grown();
   // Call after the tasks had their turn.
   void observe(std::span<Task* const> tasks);
   // Call before a task is destroyed.
   void forget(Task& task);
-  // Logs the warnings that are due. May ask the log who owns a partition.
-  void warn();
+  // Logs the warnings that are due. May ask the log who owns the lead partition of an input.
+  void warn(const std::function<TopicPartition(const TopicPartition&)>& lead_of);
   // Logs the late records that no warning has covered yet.
   void close();
 
@@ -63,6 +66,7 @@ class TimeMonitor {
   std::map<TaskId, Entry> tasks_ WEIR_GUARDED_BY(mutex_);
   std::map<std::uint32_t, Timestamp> oldest_times_ WEIR_GUARDED_BY(mutex_);
   LateWarnings late_ WEIR_GUARDED_BY(mutex_);
+  bool has_grown_input_ WEIR_GUARDED_BY(mutex_) = false;
   MonotonicTime next_stall_warning_ WEIR_GUARDED_BY(mutex_){};
   MetricsRegistry::Handle metrics_;  // last: it reads the other members
 };

@@ -22,7 +22,7 @@ class Counts {
     for (const SubTopology& sub_topology : plan_.sub_topologies) {
       for (const std::string& topic : sub_topology.source_topics) {
         if (const KnownTopic* found = find(topic); found != nullptr) {
-          counts_[topic] = found->partitions;
+          counts_[topic] = found->tasks();
         }
       }
     }
@@ -137,6 +137,7 @@ class Planner {
           const std::string& durability)
       : plan_(plan),
         application_id_(application_id),
+        known_(known),
         durability_(durability),
         counts_(plan, application_id, known) {}
 
@@ -206,6 +207,14 @@ class Planner {
     return {};
   }
 
+  std::string sized(const std::string& topic, std::int32_t count) const {
+    const auto found = known_.find(topic);
+    return found == known_.end() || found->second.tasks() == found->second.partitions
+               ? fmt::format("{} ({} partitions)", topic, count)
+               : fmt::format("{} ({} partitions before it grew to {})", topic, count,
+                             found->second.partitions);
+  }
+
   // Records of one key must reach one store partition, whichever topic they come from.
   Status check_copartitioned(const SubTopology& sub_topology,
                              const std::map<std::string, std::int32_t>& inputs) const {
@@ -220,10 +229,10 @@ class Planner {
               "aggregation";
     for (const auto& [topic, count] : inputs) {
       if (count != inputs.begin()->second) {
-        return Error(
-            Errc::kInvalidConfig,
-            fmt::format("topics {} ({} partitions) and {} ({} partitions) are {}",
-                        inputs.begin()->first, inputs.begin()->second, topic, count, remedy));
+        return Error(Errc::kInvalidConfig,
+                     fmt::format("topics {} and {} are {}",
+                                 sized(inputs.begin()->first, inputs.begin()->second),
+                                 sized(topic, count), remedy));
       }
     }
     return {};
@@ -231,6 +240,7 @@ class Planner {
 
   const Plan& plan_;
   const std::string& application_id_;
+  const KnownTopics& known_;
   const std::string& durability_;
   Counts counts_;
   TopicPlan out_;

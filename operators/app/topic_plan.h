@@ -1,5 +1,6 @@
 #pragma once
 
+#include "operators/instances/tasks_topic.h"
 #include "operators/plan/plan.h"
 #include "operators/task/task_id.h"
 
@@ -16,6 +17,10 @@ namespace weir::internal {
 struct KnownTopic {
   Uuid id;
   std::int32_t partitions = 0;
+  // Of an input that others write: task p reads the partitions whose number modulo this is p.
+  std::int32_t families = 0;
+
+  std::int32_t tasks() const { return families > 0 ? families : partitions; }
 };
 // By name on the log.
 using KnownTopics = std::map<std::string, KnownTopic>;
@@ -25,7 +30,7 @@ struct TopicPlan {
   std::vector<std::int32_t> tasks;          // by sub-topology; 0: waits for an input topic
   std::vector<TopicSpec> internal_topics;   // including those that exist
   std::vector<std::string> missing_inputs;  // user topics that do not exist
-  // By sub-topology: source topics on the log with their partitions (empty while it waits).
+  // By sub-topology: source topics on the log with their families (empty while it waits).
   std::vector<std::map<std::string, std::int32_t>> inputs;
 
   std::vector<TaskId> task_ids() const;

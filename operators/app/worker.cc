@@ -469,7 +469,8 @@ void Worker::handle(Error error) {
     core_.request_rebalance();
   }
   // Any other error may come from the stores themselves, so they are reopened.
-  close_tasks(is_retriable(error.code()) || error.code() == Errc::kUnknownTopic);
+  close_tasks(is_retriable(error.code()) || error.code() == Errc::kUnknownTopic ||
+              error.code() == Errc::kInvalidTxnState);
 }
 
 void Worker::close_tasks(bool keep_stores) {

@@ -55,19 +55,40 @@ Committer::~Committer() {
   }
 }
 
-Result<SinkTopicInfo> Committer::open_topic(const std::string& name) {
+RecordSink& Committer::producer_of(const std::string& topic) const {
   RecordSink* const producer =
-      transactional_ != nullptr && (!joins_ || joins_(name)) ? transactional_.get() : plain_.get();
+      transactional_ != nullptr && (!joins_ || joins_(topic)) ? transactional_.get() : plain_.get();
   WEIR_ASSERT(producer != nullptr);
-  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, producer->open_topic(name));
-  // Tasks share a handle, and thus batches, until the topic is recreated or grows.
-  const auto [handle, is_new] = handles_.try_emplace(name);
+  return *producer;
+}
+
+// Tasks share a handle, and thus batches, until the topic is recreated or grows.
+SinkTopicInfo Committer::add_route(const std::string& name, const Route& route) {
+  const SinkTopicInfo& topic = route.topic;
+  const auto [handle, is_new] = handles_.try_emplace({name, route.keyed.has_value()});
   if (is_new || routes_[handle->second].topic.id != topic.id ||
       routes_[handle->second].topic.partitions != topic.partitions) {
     handle->second = static_cast<SinkTopic>(routes_.size());
-    routes_.push_back({producer, topic});
+    routes_.push_back(route);
   }
-  return SinkTopicInfo{handle->second, topic.partitions, topic.id};
+  return {handle->second, topic.partitions, topic.id};
+}
+
+Result<SinkTopicInfo> Committer::open_topic(const std::string& name) {
+  RecordSink& producer = producer_of(name);
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, producer.open_topic(name));
+  return add_route(name, {&producer, topic});
+}
+
+Result<SinkTopicInfo> Committer::open_keyed(const std::string& name) {
+  RecordSink& producer = producer_of(name);
+  WEIR_TRY_ASSIGN(const KeyedTopic topic, KeyedTopic::open(producer, name));
+  return add_route(name, {&producer, topic.info(), topic});
+}
+
+Result<KeyLayout> Committer::layout(SinkTopic topic) {
+  const Route& route = routes_[topic];
+  return route.keyed.has_value() ? route.keyed->layout() : KeyLayout{route.topic.partitions};
 }
 
 Status Committer::check(SinkTopic topic, PartitionId partition, const RecordRef& record) {

@@ -4,10 +4,12 @@
 #include "operators/commit/store_lifecycle.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/keyed_sink.h>
 
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -30,7 +32,7 @@ inline bool is_fence(Errc code) {
 //
 // Errors:    after any error, call settle() until it succeeds before sending anything else.
 // Threading: confined to one thread at a time.
-class Committer final : public RecordSink {
+class Committer final : public RecordSink, public KeyedSink {
  public:
   using TopicFilter = std::function<bool(const std::string& topic)>;
   struct Options {
@@ -72,6 +74,8 @@ class Committer final : public RecordSink {
   bool is_fenced() const { return state_ == State::kFenced; }
 
   Result<SinkTopicInfo> open_topic(const std::string& name) override;
+  Result<SinkTopicInfo> open_keyed(const std::string& name) override;
+  Result<KeyLayout> layout(SinkTopic topic) override;
   Status check(SinkTopic topic, PartitionId partition, const RecordRef& record) override;
   Status send(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records) override;
   Result<std::vector<FlushedPartition>> flush() override;
@@ -87,8 +91,11 @@ class Committer final : public RecordSink {
   struct Route {
     RecordSink* producer = nullptr;
     SinkTopicInfo topic;
+    std::optional<KeyedTopic> keyed = {};
   };
 
+  RecordSink& producer_of(const std::string& topic) const;
+  SinkTopicInfo add_route(const std::string& name, const Route& route);
   Status open_transactional(Backend& backend, const Options& options);
   Status flush_plain(std::vector<FlushedPartition>& flushed);
   Status flush_producer(RecordSink& producer, std::vector<FlushedPartition>& flushed);
@@ -101,8 +108,8 @@ class Committer final : public RecordSink {
   Group* group_ = nullptr;
   std::string transactional_id_;
   TopicFilter joins_;
-  std::vector<Route> routes_;  // by handle
-  std::map<std::string, SinkTopic> handles_;
+  std::vector<Route> routes_;                                  // by handle
+  std::map<std::pair<std::string, bool>, SinkTopic> handles_;  // by name and whether it is keyed
   State state_ = State::kIdle;
   bool is_member_ = false;
   bool flushes_first_ = false;

@@ -14,7 +14,8 @@ namespace weir::internal {
 
 namespace {
 
-constexpr const char* kChecksum = "session-lane-map";
+// Added to a checksum. Version 0.3, which would ignore such a map, then refuses it.
+constexpr std::int64_t kEarlierMap = std::int64_t{1} << 32;
 // The last map is a few records from the end, but for aborted transactions.
 constexpr std::int64_t kLookBack = 64;
 constexpr std::int64_t kLookBackGrowth = 32;
@@ -48,9 +49,18 @@ std::string lane_map_topic_of(const std::string& group, const std::string& topic
 std::string take_lane_map(CommitMetadata& metadata) {
   std::string map = std::exchange(metadata.lane_map, {});
   if (!map.empty()) {
-    metadata.processors[kChecksum] = crc32c(map);
+    metadata.processors[kLaneMapChecksumEntry] = crc32c(map);
   }
   return map;
+}
+
+bool refer_to_earlier_lane_map(CommitMetadata& metadata) {
+  const auto checksum = metadata.processors.find(kLaneMapChecksumEntry);
+  if (checksum == metadata.processors.end()) {
+    return false;
+  }
+  checksum->second = checksum->second % kEarlierMap + kEarlierMap;
+  return true;
 }
 
 Status put_lane_map_back(Backend& log, const std::string& group, const TopicPartition& partition,
@@ -59,13 +69,13 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
   if (!metadata.ok()) {
     return {};  // of another program: there is no map
   }
-  const auto checksum = metadata->processors.extract(kChecksum);
+  const auto checksum = metadata->processors.extract(kLaneMapChecksumEntry);
   if (checksum.empty()) {
     return {};
   }
   const TopicPartition maps{lane_map_topic_of(group, partition.topic), partition.partition};
   WEIR_TRY_ASSIGN(std::optional<std::string> map, last_map(log, maps));
-  if (!map.has_value() || crc32c(*map) != checksum.mapped()) {
+  if (!map.has_value() || crc32c(*map) != checksum.mapped() % kEarlierMap) {
     return Error(
         Errc::kCorrupt,
         fmt::format("the lane map of {} at offset {} is not in {}: records above the offset that "
@@ -75,6 +85,9 @@ Status put_lane_map_back(Backend& log, const std::string& group, const TopicPart
   }
   metadata->lane_map = *std::move(map);
   committed.metadata = encode_commit_metadata(*metadata);
+  if (checksum.mapped() >= kEarlierMap) {
+    committed = move_up(committed, committed);
+  }
   return {};
 }
 

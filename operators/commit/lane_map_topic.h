@@ -13,12 +13,17 @@ namespace weir::internal {
 // would be done twice.
 std::string lane_map_topic_of(const std::string& group, const std::string& topic);
 
+// The name of that checksum in CommitMetadata::processors.
+inline constexpr const char* kLaneMapChecksumEntry = "session-lane-map";
 inline constexpr ByteView kLaneMapKey = "map";
 // More than any lane map that the dispatcher makes, so that none is ever cut short.
 inline constexpr std::size_t kLaneMapBytesMax = 256U << 10U;
 
 // Takes the lane map out of `metadata` and leaves its checksum. Empty: there was none.
 std::string take_lane_map(CommitMetadata& metadata);
+// For a commit that moves the offset up without writing the topic: put_lane_map_back() then moves the
+// map. False: `metadata` has no checksum.
+bool refer_to_earlier_lane_map(CommitMetadata& metadata);
 // Puts the lane map that belongs to `committed` back into its metadata, if it has one; waits for
 // transactions that are open there. Errors: kCorrupt (it is not there, or another one is).
 Status put_lane_map_back(Backend& log, const std::string& group, const TopicPartition& partition,

@@ -3,11 +3,26 @@
 #include "operators/commit/internal_topic_settings.h"
 #include "operators/commit/lane_map_topic.h"
 
+#include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 namespace weir::internal {
+namespace {
+
+// Every instance notices a growth, so another may be first.
+Status grow_internal_topic(Admin& admin, const TopicDescription& topic, std::int32_t partitions) {
+  if (topic.partitions >= partitions) {
+    return {};
+  }
+  Status grown = admin.grow_topic(topic.name, partitions);
+  const bool is_large_enough =
+      grown.ok() || admin.offsets({topic.name, PartitionId(partitions - 1)}).ok();
+  return is_large_enough ? Status() : grown;
+}
+
+}  // namespace
 
 TopicConfig with_durability(TopicConfig config, const std::string& durability) {
   if (durability != "fsync") {
@@ -46,7 +61,7 @@ Status ensure_state_topic(Admin& admin, const std::string& name, std::int32_t pa
   const Result<TopicDescription> found = admin.describe_topic(name);
   if (found.ok()) {
     WEIR_TRY(correct_changelog_settings(admin, name));
-    return found->partitions < partitions ? admin.grow_topic(name, partitions) : Status();
+    return grow_internal_topic(admin, *found, partitions);
   }
   if (found.error().code() != Errc::kUnknownTopic) {
     return found.status();
@@ -61,6 +76,19 @@ Status ensure_lane_map_topic(Admin& admin, const std::string& group, const std::
   WEIR_TRY_ASSIGN(const TopicDescription topic, admin.describe_topic(input));
   return ensure_state_topic(admin, lane_map_topic_of(group, input), topic.partitions, "fsync",
                             replication_factor);
+}
+
+Status ensure_families_topic(Admin& admin, const std::string& name, std::int32_t families,
+                             std::int32_t replication_factor) {
+  const Result<TopicDescription> found = admin.describe_topic(name);
+  if (found.ok() && found->partitions <= families) {
+    return grow_internal_topic(admin, *found, families);
+  }
+  const Status removed = found.ok() ? admin.delete_topic(name) : found.status();
+  if (!removed.ok() && removed.error().code() != Errc::kUnknownTopic) {
+    return removed;
+  }
+  return create_if_missing(admin, {name, families, {}, replication_factor});
 }
 
 }  // namespace weir::internal

@@ -89,7 +89,9 @@ Result<bool> GlobalReplica::resume_from_checkpoint(std::int32_t partitions) {
     }
     positions_.push_back(*position);
   }
-  return fields.is_valid();
+  const bool is_valid = fields.is_valid();
+  grown_from_ = is_valid ? fields.number<std::int32_t>() : 0;  // 0 if it is absent
+  return is_valid;
 }
 
 Status GlobalReplica::load(state::CheckpointDatabase* database) {
@@ -118,22 +120,30 @@ Status GlobalReplica::load(state::CheckpointDatabase* database) {
   return catch_up();
 }
 
+// A growth by other tools leaves no record. But any growth by a multiple moves keys only from a
+// partition to one with more than twice its number, so the higher partitions wait for the lower.
 Status GlobalReplica::catch_up() {
   const std::int64_t wait_ms_max = std::max(options_.task_timeout_ms, kGlobalLoadWaitMsMin);
   for (std::size_t i = 0; i < positions_.size(); ++i) {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, log_.admin().offsets(partition(i)));
+    last_read_ = 2 * i;
     const Offset end = reads_committed(options_) ? log.last_stable : log.high_watermark;
     for (std::int64_t waited_ms = 0; positions_[i].next_offset < end;) {
       const std::vector<state::StorePosition> before = positions_;
       WEIR_TRY(poll(kGlobalLoadPoll));
       waited_ms = before == positions_ ? waited_ms + kGlobalLoadPoll.count() : 0;
       if (waited_ms > wait_ms_max) {
-        return Error(Errc::kTimedOut,
-                     fmt::format("{} returned no records for {} ms; check that it is available",
-                                 partition(i).to_string(), wait_ms_max));
+        return Error(
+            Errc::kTimedOut,
+            fmt::format("{} returned no records for {} ms; check that {}", partition(i).to_string(),
+                        wait_ms_max,
+                        source_->is_held(static_cast<std::uint32_t>(i))
+                            ? "the topic's growth has finished and no earlier transaction is open"
+                            : "it is available"));
       }
     }
   }
+  last_read_ = SIZE_MAX;
   return {};
 }
 
@@ -141,6 +151,16 @@ Status GlobalReplica::add_partitions() {
   WEIR_TRY_ASSIGN(const TopicDescription topic, log_.admin().describe_topic(table_.topic));
   if (!positions_.empty() && positions_.front().changelog_topic_id != topic.id) {
     return global_topic_lost(table_.topic, "its id has changed");
+  }
+  if (const auto known = static_cast<std::int32_t>(positions_.size());
+      known > 0 && known < topic.partitions) {
+    grown_from_ = grown_from_ > 0 ? grown_from_ : known;
+    if (topic.partitions % known != 0) {
+      WEIR_WARN(
+          "the topic of a global table grew by no multiple, so a key can get an older value; fill "
+          "a new topic, and use `weir topic grow` to add partitions topic={} from={} to={}",
+          table_.topic, known, topic.partitions);
+    }
   }
   while (std::ssize(positions_) < topic.partitions) {
     WEIR_TRY_ASSIGN(const state::ChangelogFacts facts,
@@ -159,16 +179,13 @@ Status GlobalReplica::add_partitions() {
 }
 
 Status GlobalReplica::open_source() {
-  std::vector<TopicPartition> partitions;
-  partitions.reserve(positions_.size());
-  for (std::size_t i = 0; i < positions_.size(); ++i) {
-    partitions.push_back(partition(i));
-  }
-  WEIR_TRY_ASSIGN(source_, log_.make_source({.read_committed = reads_committed(options_)}));
-  WEIR_TRY(source_->assign(std::move(partitions)));
-  for (std::uint32_t i = 0; i < positions_.size(); ++i) {
-    WEIR_TRY(source_->seek(i, positions_[i].next_offset));
-  }
+  std::vector<Offset> starts(positions_.size());
+  std::ranges::transform(positions_, starts.begin(), &state::StorePosition::next_offset);
+  WEIR_TRY_ASSIGN(source_,
+                  GrowthSource::open(log_, table_.topic, starts,
+                                     {.source = {.read_committed = reads_committed(options_)},
+                                      .known_partitions = grown_from_,
+                                      .clock = &environment_.clock}));
   return {};
 }
 
@@ -179,6 +196,9 @@ Status GlobalReplica::read(Duration timeout) {
   if (source_ == nullptr) {
     WEIR_TRY(open_source());
   }
+  for (std::uint32_t i = 0; i < positions_.size(); ++i) {
+    i <= last_read_ ? source_->resume(i) : source_->pause(i);
+  }
   WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(timeout));
   for (const RecordBlock& block : blocks) {
     WEIR_TRY(block.status);
@@ -186,6 +206,7 @@ Status GlobalReplica::read(Duration timeout) {
     positions_[block.assignment].next_offset = block.next_offset;
     positions_[block.assignment].leader_epoch = block.leader_epoch;
   }
+  grown_from_ = source_->holds_partitions() ? grown_from_ : 0;
   WEIR_TRY(deletions_ == nullptr ? Status() : deletions_->poll_checkpoint());
   return store_->poll_checkpoint();
 }
@@ -222,6 +243,9 @@ Status GlobalReplica::checkpoint() {
   for (const state::StorePosition& position : positions_) {
     append_number(position.next_offset.value(), offsets);
     append_number(position.leader_epoch.value(), offsets);
+  }
+  if (grown_from_ > 0) {
+    append_number(grown_from_, offsets);
   }
   state::StorePosition first = positions_.front();
   first.time = environment_.clock.now();

@@ -4,6 +4,7 @@
 #include "operators/join/global_store_writer.h"
 
 #include <weir/operators/app.h>
+#include <weir/runtime/internal/growth_source.h>
 
 #include <memory>
 #include <optional>
@@ -26,7 +27,7 @@ class GlobalReplica {
   // Opens the store and blocks until it has reached the current end of the topic. `database` is
   // null in store mode `memory`. Errors: kUnknownTopic, kTimedOut, those of poll().
   Status load(state::CheckpointDatabase* database);
-  // Applies new records, also from new partitions. May be called again after an error.
+  // Applies new records, each key's in order if the topic grows. May be called again after an error.
   // Errors: kInvalidConfig if the topic was deleted or truncated; the log's, the store's, a serde's.
   Status poll(Duration timeout);
   Status checkpoint();
@@ -59,9 +60,11 @@ class GlobalReplica {
   std::unique_ptr<state::KeyValueStore> store_;
   std::unique_ptr<state::KeyValueStore> deletions_;  // only if the keys have schema ids
   std::unique_ptr<GlobalStoreWriter> writer_;
-  std::unique_ptr<RecordSource> source_;         // null after an error
+  std::unique_ptr<GrowthSource> source_;         // null after an error
   std::vector<state::StorePosition> positions_;  // by partition
   std::vector<state::StorePosition> saved_positions_;
+  std::int32_t grown_from_ = 0;  // the earlier partition count while an added partition is held
+  std::size_t last_read_ = SIZE_MAX;  // catch_up() pauses the partitions above it
   MonotonicTime next_topic_check_{};
 };
 

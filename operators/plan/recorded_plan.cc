@@ -15,6 +15,7 @@ namespace {
 constexpr std::uint32_t kFormat = 1;
 constexpr std::uint32_t kOrderedFormat = 2;
 constexpr std::uint32_t kPausingFormat = 3;
+constexpr std::uint32_t kFamiliesFormat = 4;
 
 using File = operators::RecordedPlanFile;
 
@@ -141,6 +142,10 @@ std::string encode_recorded_plan(const RecordedPlan& plan) {
   File file;
   const std::uint32_t format = plan.is_ordered ? kOrderedFormat : kFormat;
   file.set_format(plan.allows_pauses ? kPausingFormat : format);
+  if (plan.reads_families) {
+    file.set_base_format(file.format());
+    file.set_format(kFamiliesFormat);
+  }
   file.set_application_id(plan.application_id);
   for (const RecordedPlan::SubTopology& sub_topology : plan.sub_topologies) {
     write_sub_topology(sub_topology, *file.add_sub_topologies());
@@ -192,14 +197,16 @@ Result<RecordedPlan> decode_recorded_plan(ByteView bytes) {
       !file.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) {
     return Error(Errc::kCorrupt, "the recorded plan is damaged");
   }
-  if (file.format() < kFormat || file.format() > kPausingFormat) {
-    return Error(file.format() > kPausingFormat ? Errc::kUnsupported : Errc::kCorrupt,
+  if (file.format() < kFormat || file.format() > kFamiliesFormat) {
+    return Error(file.format() > kFamiliesFormat ? Errc::kUnsupported : Errc::kCorrupt,
                  fmt::format("the recorded plan has format {}; formats up to {} are known",
-                             file.format(), kPausingFormat));
+                             file.format(), kFamiliesFormat));
   }
   RecordedPlan plan;
-  plan.is_ordered = file.format() >= kOrderedFormat;
-  plan.allows_pauses = file.format() == kPausingFormat;
+  plan.reads_families = file.format() == kFamiliesFormat;
+  const std::uint32_t format = plan.reads_families ? file.base_format() : file.format();
+  plan.is_ordered = format >= kOrderedFormat;
+  plan.allows_pauses = format == kPausingFormat;
   plan.application_id = file.application_id();
   for (const File::SubTopology& sub_topology : file.sub_topologies()) {
     plan.sub_topologies.push_back({strings(sub_topology.source_topics()),

@@ -36,7 +36,7 @@ struct RecordedPlan {
   struct SourceTopic {
     std::string name;
     Uuid id;
-    std::int32_t partitions = 0;
+    std::int32_t partitions = 0;  // its families: the topic may have a multiple of this
     friend bool operator==(const SourceTopic&, const SourceTopic&) = default;
   };
   struct Lanes {
@@ -79,6 +79,9 @@ struct RecordedPlan {
   // Committed offsets may hold a paused release, whose remaining results version 0.3 would omit.
   // Stored as format 3, which implies is_ordered and is cleared with it.
   bool allows_pauses = false;
+  // A task reads several partitions of an input, whose cuts version 0.3 would ignore. Stored as
+  // format 4.
+  bool reads_families = false;
 
   friend bool operator==(const RecordedPlan&, const RecordedPlan&) = default;
   std::uint64_t generation_of(const std::string& changelog) const;

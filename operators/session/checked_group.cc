@@ -2,7 +2,13 @@
 
 #include "operators/commit/lane_map_topic.h"
 
+#include <weir/operators/internal/session_families.h>
+#include <weir/runtime/commit_metadata.h>
+#include <weir/runtime/internal/session_claim.h>
 #include <weir/runtime/logger.h>
+
+#include <algorithm>
+#include <chrono>
 
 namespace weir::internal {
 
@@ -18,37 +24,131 @@ Result<StartDecision> CheckedGroup::decide(const TopicPartition& partition, Star
     WEIR_TRY_ASSIGN(facts.epoch_end,
                     log_.admin().epoch_end_offset(partition, committed->leader_epoch));
   }
-  WEIR_TRY_ASSIGN(StartDecision start, decide_start(partition, facts, reset_));
+  // The records of a child that was added while the group was reading its family are all new.
+  const TopicPartition lead = families_.lead_of(partition);
+  const bool is_added = !committed.has_value() && lead != partition && source_.has_begun(lead);
+  WEIR_TRY_ASSIGN(StartDecision start,
+                  decide_start(partition, facts, is_added ? OffsetReset::kEarliest : reset_));
   if (!start.warning.empty()) {
     WEIR_WARN("{}", start.warning);
   }
   return start;
 }
 
-Result<std::vector<std::optional<CommittedOffset>>> CheckedGroup::committed(
-    std::span<const TopicPartition> partitions) {
-  WEIR_TRY_ASSIGN(auto found, group_->committed(partitions));
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    std::optional<CommittedOffset>& committed = found[i];
-    StartFacts facts{.committed = committed, .log = {}, .epoch_end = {}};
-    WEIR_TRY_ASSIGN(const StartDecision start, decide(partitions[i], facts));
-    if (!committed.has_value() || committed->offset > start.offset) {
-      committed = CommittedOffset{start.offset, start.epoch, {}};
-      continue;
-    }
-    WEIR_TRY(put_lane_map_back(log_, group_id_, partitions[i], *committed));
-    if (facts.epoch_end.has_value()) {
-      WEIR_TRY_ASSIGN(const TopicDescription topic,
-                      log_.admin().describe_topic(partitions[i].topic));
-      if (may_lose_records(topic)) {
-        cut_lane_map(*committed, *facts.epoch_end);
-      }
-    }
-    if (committed->offset != start.offset) {
-      committed = move_up(*committed, {start.offset, start.epoch, {}});
+Status CheckedGroup::check(const TopicPartition& partition,
+                           std::optional<CommittedOffset>& committed) {
+  StartFacts facts{.committed = committed, .log = {}, .epoch_end = {}};
+  WEIR_TRY_ASSIGN(const StartDecision start, decide(partition, facts));
+  if (!committed.has_value() || committed->offset > start.offset) {
+    committed = CommittedOffset{start.offset, start.epoch, {}};
+    return {};
+  }
+  WEIR_TRY(put_lane_map_back(log_, group_id_, partition, *committed));
+  if (facts.epoch_end.has_value()) {
+    WEIR_TRY_ASSIGN(const TopicDescription topic, log_.admin().describe_topic(partition.topic));
+    if (may_lose_records(topic)) {
+      cut_lane_map(*committed, *facts.epoch_end);
     }
   }
+  if (committed->offset != start.offset) {
+    committed = move_up(*committed, {start.offset, start.epoch, {}});
+  }
+  return {};
+}
+
+Result<std::int64_t> CheckedGroup::highest_generation(const std::string& topic,
+                                                      Generations& known) {
+  if (known.try_emplace(topic, 0).second) {
+    WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits,
+                    log_.admin().group_offsets(group_id_));
+    for (const auto& [partition, commit] : commits) {
+      if (auto metadata = decode_commit_metadata(commit.metadata); metadata.ok()) {
+        known[partition.topic] =
+            std::max(known[partition.topic], metadata->processors[kGenerationEntry]);
+      }
+    }
+  }
+  return known.at(topic);
+}
+
+// The engine keeps the entries of `start` in its commits.
+Status CheckedGroup::note_families(const TopicPartition& partition, CommittedOffset& start,
+                                   Generations& generations) {
+  const std::int32_t families = families_.layout(partition.topic).families;
+  const std::int32_t recorded = recorded_families(start);
+  if (recorded == families) {
+    return {};
+  }
+  Result<CommitMetadata> decoded = decode_commit_metadata(start.metadata);
+  const bool is_new = !decoded.ok() || start.metadata.empty();
+  CommitMetadata metadata = decoded.ok() ? std::move(decoded).value() : CommitMetadata();
+  if (is_new) {
+    renew_generation(metadata, clock_.now());
+  }
+  if (is_new || recorded > 0) {
+    // Sessions may have come from other families, and their tokens must not fall.
+    WEIR_TRY_ASSIGN(const std::int64_t highest, highest_generation(partition.topic, generations));
+    std::int64_t& generation = metadata.processors[kGenerationEntry];
+    generation = std::max(generation, highest);
+  }
+  metadata.processors[kFamiliesEntry] = families;
+  start.metadata = encode_commit_metadata(metadata);
+  if (needs_record_ && families_.lead_of(partition) == partition) {
+    unrecorded_.insert(partition);
+  }
+  return {};
+}
+
+Result<std::vector<std::optional<CommittedOffset>>> CheckedGroup::committed(
+    std::span<const TopicPartition> partitions) {
+  using Origin = FamilySource::Origin;
+  WEIR_TRY_ASSIGN(auto found, group_->committed(partitions));
+  Generations generations;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const TopicPartition& partition = partitions[i];
+    std::optional<CommittedOffset>& committed = found[i];
+    const Origin origin = committed.has_value() ? Origin::kCommit : Origin::kOffsetReset;
+    WEIR_TRY(check(partition, committed));
+    CommittedOffset start = committed.value_or(CommittedOffset());
+    WEIR_TRY(note_families(partition, start, generations));
+    source_.note_offset(partition, start, origin);
+    committed = std::move(start);
+  }
   return found;
+}
+
+Status CheckedGroup::commit(std::span<const PartitionOffset> offsets) {
+  std::vector<PartitionOffset> all = source_.idle_children(offsets);
+  all.insert(all.begin(), offsets.begin(), offsets.end());
+  WEIR_TRY(group_->commit(all));
+  for (const auto& [partition, offset] : all) {
+    source_.note_offset(partition, offset, FamilySource::Origin::kCommit);
+    unrecorded_.erase(partition);
+  }
+  return {};
+}
+
+Status CheckedGroup::poll() {
+  WEIR_TRY(group_->poll());
+  if (!unrecorded_.empty() && clock_.monotonic() >= next_record_) {
+    record_families();
+  }
+  return {};
+}
+
+// A member that starts after a growth must divide the topic as this one does, even if this one has
+// had no record. In a single process, the growth itself is noticed early enough.
+void CheckedGroup::record_families() {
+  std::vector<PartitionOffset> offsets;
+  for (const TopicPartition& lead : unrecorded_) {
+    const bool is_urgent = log_.is_shared() || families_.layout(lead.topic).has_children();
+    if (auto offset = is_urgent ? source_.offset_of(lead) : std::nullopt; offset.has_value()) {
+      offsets.emplace_back(lead, *std::move(offset));
+    }
+  }
+  if (!offsets.empty() && group_->assured_time() > Duration::zero() && !commit(offsets).ok()) {
+    next_record_ = clock_.monotonic() + std::chrono::seconds(1);
+  }
 }
 
 }  // namespace weir::internal

@@ -1,13 +1,16 @@
 #pragma once
 
 #include "operators/commit/start_offset.h"
+#include "operators/session/family_source.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <utility>
@@ -19,24 +22,28 @@ namespace weir::internal {
 bool may_lose_records(const TopicDescription& topic);
 
 // A group whose committed offsets are of records that the log still has (decide_start()), each with
-// its lane map, also when transactions committed it. Threading: as Group. Borrows the log.
+// its lane map, also when transactions committed it. It tells the source what is committed.
+// Threading: as Group. Borrows all arguments but `group`.
 class CheckedGroup final : public Group {
  public:
-  CheckedGroup(std::unique_ptr<Group> group, Backend& log, const SessionProcessorOptions& options)
+  CheckedGroup(std::unique_ptr<Group> group, Backend& log, const SessionShared& shared,
+               const FamilyGroup& families, FamilySource& source)
       : group_(std::move(group)),
         log_(log),
-        group_id_(options.group),
-        reset_(offset_reset_of(options.auto_offset_reset)) {}
+        clock_(shared.clock),
+        families_(families),
+        source_(source),
+        group_id_(shared.options.group),
+        reset_(offset_reset_of(shared.options.auto_offset_reset)),
+        needs_record_(!has_store(shared.options) && shared.host.families == 0) {}
 
   Status join(std::vector<std::string> topics, std::string user_data,
               GroupListener& listener) override {
     return group_->join(std::move(topics), std::move(user_data), listener);
   }
-  Status poll() override { return group_->poll(); }
+  Status poll() override;
   Status leave() override { return group_->leave(); }
-  Status commit(std::span<const PartitionOffset> offsets) override {
-    return group_->commit(offsets);
-  }
+  Status commit(std::span<const PartitionOffset> offsets) override;
   Result<std::vector<std::optional<CommittedOffset>>> committed(
       std::span<const TopicPartition> partitions) override;
   GroupMetadata metadata() const override { return group_->metadata(); }
@@ -44,13 +51,28 @@ class CheckedGroup final : public Group {
   Duration assured_time() override { return group_->assured_time(); }
 
  private:
+  using Generations = std::map<std::string, std::int64_t>;  // the highest stored one of each topic
+
   // Fills in what `facts` lacks beside the commit.
   Result<StartDecision> decide(const TopicPartition& partition, StartFacts& facts);
+  // Replaces `committed` with the offset at which the partition starts.
+  Status check(const TopicPartition& partition, std::optional<CommittedOffset>& committed);
+  Result<std::int64_t> highest_generation(const std::string& topic, Generations& known);
+  // Adds the number of families to the metadata.
+  Status note_families(const TopicPartition& partition, CommittedOffset& start,
+                       Generations& generations);
+  void record_families();
 
   std::unique_ptr<Group> group_;
   Backend& log_;
+  const Clock& clock_;
+  const FamilyGroup& families_;
+  FamilySource& source_;
   std::string group_id_;
   OffsetReset reset_;
+  bool needs_record_;  // neither a changelog nor an application has the number of families
+  std::set<TopicPartition> unrecorded_;  // leads whose commit does not have that number yet
+  MonotonicTime next_record_{};
 };
 
 }  // namespace weir::internal

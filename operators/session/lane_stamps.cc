@@ -6,6 +6,7 @@
 #include <weir/runtime/session_hash.h>
 
 #include <algorithm>
+#include <iterator>
 #include <optional>
 
 namespace weir::internal {
@@ -188,6 +189,36 @@ std::string LaneStamps::progress(const TopicPartition& partition, Offset offset)
   const Stamp next =
       known.entries.empty() ? known.before.successor() : known.entries.front().place.stamp;
   return encode_input_progress({.next = std::max(next, Stamp()), .last = known.before});
+}
+
+void LaneStamps::inherit(const TopicPartition& child, const GrowthCut& cut) {
+  const MutexLock lock(mutex_);
+  const auto heir = partitions_.find(child);
+  const auto found = partitions_.find({child.topic, cut.parent});
+  if (heir == partitions_.end() || found == partitions_.end()) {
+    return;
+  }
+  const Partition& parent = found->second;
+  const auto end = cut.offset == kNoOffset
+                       ? parent.entries.end()
+                       : std::ranges::lower_bound(parent.entries, cut.offset, {}, &Entry::offset);
+  heir->second.before =
+      std::max(heir->second.before,
+               end == parent.entries.begin() ? parent.before : std::prev(end)->place.stamp);
+}
+
+void LaneStamps::inherit_if_new(const TopicPartition& child,
+                                std::span<const PartitionId> ancestors) {
+  const MutexLock lock(mutex_);
+  const auto heir = partitions_.find(child);
+  if (heir == partitions_.end() || heir->second.last() != kUnstamped) {
+    return;
+  }
+  for (const PartitionId ancestor : ancestors) {
+    if (const auto found = partitions_.find({child.topic, ancestor}); found != partitions_.end()) {
+      heir->second.before = std::max(heir->second.before, found->second.before);
+    }
+  }
 }
 
 std::vector<std::pair<Stamp, std::size_t>> LaneStamps::take_output() {

@@ -3,6 +3,7 @@
 #include "operators/task/stamp.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <cstddef>
@@ -10,6 +11,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,6 +52,12 @@ class LaneStamps {
   void stamp(const Cause& cause, Timestamp timestamp, std::size_t bytes, Headers& headers);
   // CommitMetadata::order for a commit of `offset`. Forgets the records below it.
   std::string progress(const TopicPartition& partition, Offset offset);
+
+  // Puts the records of a child, which is not fetched yet, after those that its ancestor has fetched
+  // below the cut. Call it after each poll.
+  void inherit(const TopicPartition& child, const GrowthCut& cut);
+  // The same for a child that has no stamp yet, although its ancestors have passed their cuts.
+  void inherit_if_new(const TopicPartition& child, std::span<const PartitionId> ancestors);
 
   // The highest stamp and the bytes that each partition has written since the last call.
   std::vector<std::pair<Stamp, std::size_t>> take_output();

@@ -20,10 +20,28 @@ constexpr Duration kResendTimeMax = std::chrono::minutes(5);
 
 }  // namespace
 
+PartitionId place_output(const OutputRecord& output, const KeyLayout& layout) {
+  if (output.key.has_value()) {
+    return layout.place(ByteView(*output.key));
+  }
+  return PartitionId(static_cast<std::int32_t>(output.session_hash.value_or(0) %
+                                               static_cast<std::uint64_t>(layout.partitions)));
+}
+
+Status send_output(RecordSink& sink, const KeyedTopic& topic, const OutputRecord& output) {
+  PartitionId partition = output.partition;
+  if (output.session_hash.has_value()) {
+    WEIR_TRY_ASSIGN(const KeyLayout layout, topic.layout());
+    partition = place_output(output, layout);
+  }
+  const RecordRef record = output.ref();
+  return sink.send(topic.info().handle, partition, {&record, 1});
+}
+
 Status OutputQueue::open_topic(SinkTopic topic) {
   const MutexLock lock(sink_mutex_);
-  WEIR_TRY_ASSIGN(const SinkTopicInfo opened, sink_->open_topic(topics_.name(topic)));
-  handles_[topic] = opened.handle;
+  WEIR_TRY_ASSIGN(const KeyedTopic opened, KeyedTopic::open(*sink_, topics_.name(topic)));
+  handles_.insert_or_assign(topic, opened);
   return {};
 }
 
@@ -68,7 +86,7 @@ Status OutputQueue::send_directly(Entry entry) {
                  "its owner repeats the record");
   }
   for (const OutputRecord& output : entry.outputs) {
-    WEIR_TRY(sink_->check(handles_.at(output.topic), output.partition, output.ref()));
+    WEIR_TRY(sink_->check(handles_.at(output.topic).info().handle, output.partition, output.ref()));
   }
   Status sent = send(entry.outputs);
   if (sent.ok()) {
@@ -149,10 +167,19 @@ void OutputQueue::put_back(std::span<Entry> entries) {
 }
 
 Status OutputQueue::send(const std::vector<OutputRecord>& outputs) {
+  if (has_old_topics_ && has_old_topics_.exchange(false)) {
+    for (auto& [topic, opened] : handles_) {
+      // A deleted or recreated topic is reported by the old handle.
+      const Result<KeyedTopic> now = KeyedTopic::open(*sink_, topics_.name(topic));
+      if (now.ok() && now->info().id == opened.info().id &&
+          now->info().partitions > opened.info().partitions) {
+        opened = *now;
+      }
+    }
+  }
   for (const OutputRecord& output : outputs) {
-    const RecordRef record = output.ref();
     needs_flush_ = true;
-    WEIR_TRY(sink_->send(handles_.at(output.topic), output.partition, {&record, 1}));
+    WEIR_TRY(send_output(*sink_, handles_.at(output.topic), output));
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include "operators/session/pending_effects.h"
 #include "operators/session/session_topics.h"
 
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/lease.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -17,6 +18,10 @@
 namespace weir::internal {
 
 struct SessionPartition;
+
+PartitionId place_output(const OutputRecord& output, const KeyLayout& layout);
+// Requires: `topic` is the output's topic, opened on `sink`.
+Status send_output(RecordSink& sink, const KeyedTopic& topic, const OutputRecord& output);
 
 // Carries the non-transactional outputs of all workers to one sink, which keeps a session's
 // outputs in order when it moves between workers. Nothing reaches the sink while the lease is not
@@ -37,6 +42,8 @@ class OutputQueue {
 
   // `topic` is a handle of SessionTopics.
   Status open_topic(SinkTopic topic);
+  // Call before a partition starts: its previous owner may have seen a growth of the topics.
+  void refresh_topics() { has_old_topics_ = true; }
   // `waker` requests a flush(). Requires: no concurrent push().
   void set_waker(std::function<void()> waker) { waker_ = std::move(waker); }
   // Takes the outputs of one attempt, or none if a topic rejects one of them.
@@ -68,11 +75,12 @@ class OutputQueue {
   const Lease& lease_;
   const OnTimeout on_timeout_;
   std::atomic<bool> is_withholding_{false};
+  std::atomic<bool> has_old_topics_{false};
   std::function<void()> waker_ = [] {};
 
   Mutex sink_mutex_;  // taken before mutex_
   const std::unique_ptr<RecordSink> sink_ WEIR_PT_GUARDED_BY(sink_mutex_);
-  std::map<SinkTopic, SinkTopic> handles_ WEIR_GUARDED_BY(sink_mutex_);
+  std::map<SinkTopic, KeyedTopic> handles_ WEIR_GUARDED_BY(sink_mutex_);
   std::vector<Entry> unflushed_ WEIR_GUARDED_BY(sink_mutex_);  // only with kResend
   std::optional<MonotonicTime> failing_since_ WEIR_GUARDED_BY(sink_mutex_);
   // A sink repeats a failure in every send() until a flush() has reported it.

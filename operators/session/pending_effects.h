@@ -25,6 +25,8 @@ struct OutputRecord {
   std::optional<std::string> value;
   Timestamp timestamp = kNoTimestamp;
   Headers headers;
+  // Set if the partition is chosen when the record is sent: by its key, or else by this hash.
+  std::optional<std::uint64_t> session_hash = {};
 
   // Borrows.
   RecordRef ref() const;

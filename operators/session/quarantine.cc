@@ -56,8 +56,7 @@ void list_quarantine(SessionPartition& partition, const SessionQuery& query,
 // With keep:TOPIC, state stays where it is when partitions are added, and so does a quarantine.
 void warn_if_left_behind(const SessionPartition& partition, const RecordView& record) {
   const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(record.headers);
-  if (ticket.has_value() &&
-      ticket->partitions < static_cast<std::uint64_t>(partition.source_partitions)) {
+  if (ticket.has_value() && ticket->partitions < static_cast<std::uint64_t>(partition.families)) {
     WEIR_WARN(
         "redriven records reached {} without their quarantine, which predates added partitions: "
         "they are handled as new records, possibly out of order",
@@ -292,14 +291,9 @@ Status Quarantine::store(const RecordView& record, std::uint64_t sequence,
   return {};
 }
 
-// With session.null.session=unordered, a record without a session is a session of its own, which is
-// named by its offset and has no later records.
 bool Quarantine::may_enter(const DeadLetter& letter) const {
-  const Offset offset = letter.record->offset;
-  const bool is_alone =
-      shared_.options.lanes.has_unordered_null_sessions &&
-      session_.view_or_empty() == ByteView(reinterpret_cast<const char*>(&offset), sizeof(offset));
-  return has_quarantine(shared_.options) && !is_alone;
+  return has_quarantine(shared_.options) &&
+         !is_own_session(shared_.options, session_, *letter.record);
 }
 
 bool Quarantine::is_full() const {
@@ -361,7 +355,7 @@ Result<QuarantineHold> Quarantine::hold(const DeadLetter& letter) const {
   hold.writes.push_back(row(quarantine_key(QuarantineKeyKind::kActive, session_), entry.encode()));
   hold.letter = std::move(written);
   hold.head = entry.head;
-  const auto partitions = static_cast<std::uint64_t>(partition_.source_partitions);
+  const auto partitions = static_cast<std::uint64_t>(partition_.families);
   hold.ticket = QuarantineTicket{entry.id, sequence, entry.round, partitions}.text();
   return hold;
 }

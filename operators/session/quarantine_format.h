@@ -37,7 +37,7 @@ struct QuarantineTicket {
   std::uint64_t id = 0;
   std::uint64_t sequence = 0;
   std::uint64_t round = 0;
-  std::uint64_t partitions = 0;  // of the source topic at that time
+  std::uint64_t partitions = 0;  // the families of the source topic at that time
 
   std::string text() const;
   // nullopt if the header is absent or malformed.

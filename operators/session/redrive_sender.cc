@@ -2,9 +2,6 @@
 
 #include "operators/commit/redriven_letters.h"
 #include "operators/session/dead_letter_headers.h"
-#include "operators/session/quarantine_format.h"
-
-#include <weir/runtime/murmur2.h>
 
 #include <optional>
 #include <utility>
@@ -13,19 +10,6 @@ namespace weir::internal {
 namespace {
 
 constexpr std::size_t kUnmarkedMax = 1'000;
-
-// When partitions are added, a quarantine moves with its session's state.
-PartitionId redrive_partition(const StoredDeadLetter& letter, PartitionId source,
-                              std::int32_t partitions) {
-  const std::optional<QuarantineTicket> ticket = QuarantineTicket::read(letter.record.headers);
-  const NullableBytes key = letter.record.key;
-  const bool has_moved =
-      ticket.has_value() && !letter.is_from_pipeline && ticket->partitions > 0 &&
-      ticket->partitions < static_cast<std::uint64_t>(partitions) && !key.is_null() &&
-      key.view() == letter.session.view_or_empty() &&
-      partition_for_key(key.view(), static_cast<std::int32_t>(ticket->partitions)) == source;
-  return has_moved ? partition_for_key(key.view(), partitions) : source;
-}
 
 }  // namespace
 
@@ -82,8 +66,8 @@ Status RedriveSender::send(const StoredDeadLetter& letter) {
       .value = letter.is_value_omitted ? NullableBytes(ByteView("")) : letter.record.value,
       .timestamp = letter.record.timestamp,
       .headers = headers.view()};
-  return sink_->send(target.handle, redrive_partition(letter, source.partition, target.partitions),
-                     {&record, 1});
+  WEIR_TRY_ASSIGN(const PartitionId partition, placement_.place(letter, target.partitions));
+  return sink_->send(target.handle, partition, {&record, 1});
 }
 
 Status RedriveSender::mark(const TopicPartition& partition, Offset offset, std::uint32_t checksum,

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/session/redrive_lock.h"
+#include "operators/session/redrive_placement.h"
 
 #include <weir/operators/dead_letters.h>
 
@@ -25,7 +26,8 @@ inline bool can_reach_session(const StoredDeadLetter& letter) {
 class RedriveSender {
  public:
   // `log` outlives it. Nothing is written or created before open().
-  RedriveSender(Backend& log, std::string topic) : log_(log), topic_(std::move(topic)) {}
+  RedriveSender(Backend& log, std::string topic)
+      : log_(log), topic_(std::move(topic)), placement_(log) {}
 
   // Locks the topic until the sender is destroyed. Read its marks only after this call.
   Status open();
@@ -48,6 +50,7 @@ class RedriveSender {
 
   Backend& log_;
   std::string topic_;
+  RedrivePlacement placement_;
   Uuid topic_id_;
   std::unique_ptr<RedriveLock> lock_;  // outlives the sink
   std::unique_ptr<RecordSink> sink_;

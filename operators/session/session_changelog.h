@@ -1,20 +1,25 @@
 #pragma once
 
+#include "operators/session/family_group.h"
+
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
 
-// Keeps the state of a session processor in the partitions that receive its sessions' records.
+// Keeps the state of a session processor with the families that receive its sessions' records.
 
 namespace weir::internal {
 
-// At start: creates the changelog of `input`, or moves its sessions if `input` has grown.
-// Errors: kInvalidConfig if a session would lose its state (nothing was changed); the log's.
-Status prepare_session_changelog(Backend& log, const SessionProcessorOptions& options,
-                                 const TopicDescription& input);
+// At start: returns the number of families of `input`, and creates the changelog. Sessions move only
+// if that number must change: on request, or because `input` has grown to no multiple of it.
+// `given` is the number that an application has chosen, or 0.
+// Errors: kInvalidConfig if a session would lose its state or order (nothing was changed); the log's.
+Result<std::int32_t> prepare_session_families(Backend& log, const SessionProcessorOptions& options,
+                                              const TopicDescription& input, std::int32_t given);
 
-// At an assignment, when state is in use and cannot move.
-// Errors: kInvalidConfig if `input` has grown and there is state; the log's.
-Status check_session_changelog(Backend& log, const SessionProcessorOptions& options,
-                               const TopicDescription& input);
+// As FamilyGroup::Refit, when state is in use and cannot move.
+// Errors: kInvalidConfig unless there is nothing to lose or the loss is accepted; the log's.
+Result<std::int32_t> refit_session_families(Backend& log, const SessionProcessorOptions& options,
+                                            const TopicDescription& input,
+                                            const FamilyLayout& layout);
 
 }  // namespace weir::internal

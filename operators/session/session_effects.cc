@@ -1,12 +1,12 @@
 #include "operators/session/session_effects.h"
 
 #include "operators/commit/session_keys.h"
+#include "operators/session/applied_mark.h"
 #include "operators/session/lane_stamps.h"
+#include "operators/session/output_queue.h"
 #include "operators/session/session_guards.h"
 
-#include <weir/runtime/endian.h>
 #include <weir/runtime/logger.h>
-#include <weir/runtime/murmur2.h>
 #include <weir/runtime/session_hash.h>
 
 #include <fmt/core.h>
@@ -19,24 +19,10 @@ namespace weir::internal {
 
 namespace {
 
-constexpr std::size_t kAppliedSize = 24;  // source topic id, big-endian int64 offset
 // Of a name with its value: a changelog takes records of a MiB (max.message.bytes).
 constexpr std::size_t kStateBytesMax = 1'000'000;
 
-std::string applied_value(const Uuid& topic, Offset offset) {
-  std::string value(reinterpret_cast<const char*>(topic.bytes.data()), topic.bytes.size());
-  char number[sizeof(std::int64_t)];
-  store_be(number, offset.value());
-  return value.append(number, sizeof(number));
-}
-
 }  // namespace
-
-StateWrite applied_mark(const SessionPartition& partition, NullableBytes session, Offset offset,
-                        Timestamp timestamp) {
-  return {session_key(session, SessionKeyKind::kApplied, {}),
-          applied_value(partition.source_id, offset), timestamp};
-}
 
 std::optional<Outcome> SessionEffects::Scope::judge_quarantine() {
   Result<QuarantineVerdict> verdict =
@@ -90,14 +76,23 @@ Status SessionEffects::Scope::check_state_use() {
   return admission_->cause;
 }
 
+// An unordered record is a session of its own, named by an offset that its whole family has.
+std::string SessionEffects::Scope::value_key(ByteView name) const {
+  std::string key = session_key(attempt_.session, SessionKeyKind::kValue, name);
+  if (!partition_->is_lead() && is_own_session(shared_->options, attempt_.session, record())) {
+    key += fmt::format("@{}", partition_->source.partition.value());
+  }
+  return key;
+}
+
 Result<NullableBytes> SessionEffects::Scope::get(ByteView name) {
   WEIR_TRY(check_state_use());
-  return read(session_key(attempt_.session, SessionKeyKind::kValue, name));
+  return read(value_key(name));
 }
 
 Status SessionEffects::Scope::put(ByteView name, NullableBytes value) {
   WEIR_TRY(check_state_use());
-  std::string key = session_key(attempt_.session, SessionKeyKind::kValue, name);
+  std::string key = value_key(name);
   if (key.size() + value.size() > kStateBytesMax) {
     return Error(Errc::kRecordTooLarge,
                  fmt::format("a value of {} bytes under a key of {}: state of a session is kept in "
@@ -125,19 +120,21 @@ Status SessionEffects::Scope::emit(std::uint32_t output, const RecordRef& record
                  fmt::format("there is no output {}: this session processor has {}", output,
                              shared_->outputs.size()));
   }
-  const std::int32_t partitions = shared_->outputs[output].partitions;
-  const PartitionId partition =
-      record.key.is_null()
-          ? PartitionId(static_cast<std::int32_t>(session_hash(attempt_.session.view_or_empty()) %
-                                                  static_cast<std::uint64_t>(partitions)))
-          : partition_for_key(record.key.view(), partitions);
   outputs_.push_back(
       {.topic = shared_->outputs[output].handle,
-       .partition = partition,
+       .partition = PartitionId(0),
        .key = record.key.to_owned(),
        .value = record.value.to_owned(),
        .timestamp = record.timestamp == kNoTimestamp ? this->record().timestamp : record.timestamp,
-       .headers = Headers(record.headers)});
+       .headers = Headers(record.headers),
+       .session_hash = record.key.is_null() ? session_hash(attempt_.session.view_or_empty()) : 0});
+  // An internal topic keeps its partition count, which is the number of the tasks that read it.
+  if (const SessionProcessorOptions& options = shared_->options;
+      std::ranges::count(options.internal_topics, options.outputs[output]) > 0) {
+    OutputRecord& added = outputs_.back();
+    added.partition = place_output(added, {shared_->outputs[output].partitions});
+    added.session_hash.reset();
+  }
   if (LaneStamps* stamps = shared_->host.stamps; stamps != nullptr) {
     stamps->stamp({partition_->source, attempt_.record->offset, attempt_.session.view_or_empty()},
                   outputs_.back().timestamp, record.key.size() + record.value.size(),
@@ -184,20 +181,8 @@ Result<bool> SessionEffects::Scope::is_applied() {
   }
   WEIR_TRY_ASSIGN(const NullableBytes found,
                   read(session_key(attempt_.session, SessionKeyKind::kApplied, {})));
-  if (found.is_null()) {
-    return false;
-  }
-  if (found.view().size() != kAppliedSize) {
-    return Error(Errc::kCorrupt,
-                 fmt::format("the state of a session in {} has a position mark of {} bytes, which "
-                             "is not a known format",
-                             partition_->state->changelog().to_string(), found.view().size()));
-  }
-  const Uuid& id = partition_->source_id;
-  const ByteView topic(reinterpret_cast<const char*>(id.bytes.data()), id.bytes.size());
-  is_applied_ =
-      found.view().starts_with(topic) &&
-      attempt_.record->offset.value() <= load_be<std::int64_t>(found.view().data() + topic.size());
+  WEIR_TRY_ASSIGN(const Offset applied, applied_offset(*partition_, found));
+  is_applied_ = attempt_.record->offset <= applied;
   return is_applied_;
 }
 
@@ -280,8 +265,9 @@ Status SessionEffects::promote(Scope scope) {
   }
   const bool is_finished = step_ == nullptr || step_->is_last;
   if (shared_.options.skips_applied && !scope.is_applied_ && is_finished) {
-    scope.write(session_key(attempt.session, SessionKeyKind::kApplied, {}),
-                ByteView(applied_value(partition.source_id, offset)));
+    std::string key = session_key(attempt.session, SessionKeyKind::kApplied, {});
+    WEIR_TRY_ASSIGN(const NullableBytes mark, scope.read(key));
+    scope.write(std::move(key), ByteView(with_applied_offset(partition, mark, offset)));
   }
   const std::size_t outputs = scope.outputs_.size();
   // Without pending effects, a gap timeout could quarantine a record that has just succeeded.

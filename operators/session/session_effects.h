@@ -59,6 +59,7 @@ class SessionEffects {
           attempt_(attempt) {}
     std::optional<Outcome> judge_quarantine();
     Status check_state_use();
+    std::string value_key(ByteView name) const;
     Result<NullableBytes> read(std::string key);
     void write(std::string key, NullableBytes value);
 
@@ -105,10 +106,6 @@ class SessionEffects {
   std::optional<Outcome> refusal_;
   std::shared_ptr<const ReplayStep> step_;
 };
-
-// The row that marks the record at `offset` as applied (skips_applied).
-StateWrite applied_mark(const SessionPartition& partition, NullableBytes session, Offset offset,
-                        Timestamp timestamp);
 
 static_assert(EffectScope<SessionEffects>);
 

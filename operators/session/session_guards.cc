@@ -59,17 +59,15 @@ Status SessionGuards::open(Backend& log, const SessionProcessorOptions& options,
     scope.accepts_split = host.accepts_split || accepted.kept.contains(name);
     guards_[name] =
         std::make_unique<SessionGuard>(log, std::move(scope), accepted.discarded.contains(name));
-    WEIR_TRY_ASSIGN(const TopicDescription topic, log.admin().describe_topic(name));
-    WEIR_TRY(guard_of(topic).status());
   }
   return {};
 }
 
-Result<SessionGuard*> SessionGuards::guard_of(const TopicDescription& topic) {
-  const auto found = guards_.find(topic.name);
+Result<SessionGuard*> SessionGuards::guard_of(const std::string& topic, std::int32_t families) {
+  const auto found = guards_.find(topic);
   SessionGuard* guard = found == guards_.end() ? nullptr : found->second.get();
-  if (guard != nullptr && guard->placement().partitions() != topic.partitions) {
-    WEIR_TRY(guard->placement().open(topic.partitions));
+  if (guard != nullptr && guard->placement().partitions() != families) {
+    WEIR_TRY(guard->placement().open(families));
   }
   return guard;
 }

@@ -11,7 +11,7 @@
 
 namespace weir::internal {
 
-// Keeps the sessions of one input topic in one partition each.
+// Keeps the sessions of one input topic in one family each.
 // Threading: thread-safe.
 class SessionGuard {
  public:
@@ -31,11 +31,12 @@ class SessionGuard {
 // Threading: confined to the polling thread.
 class SessionGuards {
  public:
-  // Does nothing for a processor whose state does not depend on its producers.
+  // Does nothing for a processor whose state does not depend on its producers. A guard is ready
+  // after the first guard_of().
   Status open(Backend& log, const SessionProcessorOptions& options, const SessionHost& host);
   // Null if the topic has no guard. The guard lives as long as this object.
-  Result<SessionGuard*> guard_of(const TopicDescription& topic);
-  // See PlacementGuard. `owned`: the number of partitions that are assigned to this processor.
+  Result<SessionGuard*> guard_of(const std::string& topic, std::int32_t families);
+  // See PlacementGuard. `owned`: the number of families that are assigned to this processor.
   Status follow_peers(std::size_t owned, MonotonicTime now);
 
  private:

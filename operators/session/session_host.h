@@ -26,6 +26,8 @@ struct SessionHost {
   std::string status_dir = {};           // for the status file; empty: the group's in state_dir
   FileSystem* files = nullptr;           // of status_dir
   bool allows_early_commits = false;     // by the application's weir.commit.early
+  std::int32_t families = 0;             // of the input; 0: the processor chooses them
+  MetricsRegistry* metrics = nullptr;    // for figures that SessionStatus lacks; null: its own
 };
 
 // Exactly one of the two is set.

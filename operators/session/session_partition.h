@@ -44,6 +44,15 @@ inline bool has_store(const SessionProcessorOptions& options) {
   return options.has_state || has_quarantine(options);
 }
 
+// With session.null.session=unordered, a record without a session is a session of its own, which is
+// named by its offset and has no later records.
+inline bool is_own_session(const SessionProcessorOptions& options, NullableBytes session,
+                           const RecordView& record) {
+  return options.lanes.has_unordered_null_sessions &&
+         session.view_or_empty() ==
+             ByteView(reinterpret_cast<const char*>(&record.offset), sizeof(record.offset));
+}
+
 // The options of the engine, whose own quarantine would end with the assignment.
 inline SessionOptions engine_options(const SessionProcessorOptions& options) {
   SessionOptions lanes = options.lanes;
@@ -53,22 +62,38 @@ inline SessionOptions engine_options(const SessionProcessorOptions& options) {
   return lanes;
 }
 
-// What a worker needs of a partition between its assignment and its release.
+// What a worker needs of a partition between its assignment and its release. The partitions of a
+// family share the store, the quarantine and the fencing token of their lead.
 //
 // Threading: created and restored on the polling thread, then shared with all workers.
 struct SessionPartition {
+  SessionPartition() = default;
+  SessionPartition(TopicPartition child, std::shared_ptr<SessionPartition> its_lead)
+      : source(std::move(child)),
+        source_id(its_lead->source_id),
+        families(its_lead->families),
+        state(its_lead->state),
+        changelog(its_lead->changelog),
+        guard(its_lead->guard),
+        lead(std::move(its_lead)) {}
+
   TopicPartition source;
   Uuid source_id;
-  std::int32_t source_partitions = 0;
-  std::unique_ptr<SessionStore> state;  // null without has_store()
-  SinkTopic changelog = 0;              // in SessionTopics
-  SessionGuard* guard = nullptr;        // null: its producers cannot split a session
+  std::int32_t families = 0;               // of its topic
+  std::shared_ptr<SessionStore> state;     // null without has_store()
+  SinkTopic changelog = 0;                 // in SessionTopics
+  SessionGuard* guard = nullptr;           // null: its producers cannot split a session
+  std::shared_ptr<SessionPartition> lead;  // null: it is the lead
   PendingEffects pending;
-  QuarantineFilter quarantined;
+  QuarantineFilter own_quarantined;
+  QuarantineFilter& quarantined = is_lead() ? own_quarantined : lead->quarantined;
+  FencingToken fence;  // of a lead; set before a record of its family is fetched
   // Set by the polling thread when it is given up: what still runs changes nothing durable.
   std::atomic<bool> is_retired{false};
   std::atomic<std::uint32_t> epoch{0};  // of this assignment, as in FencingToken
 
+  bool is_lead() const { return lead == nullptr; }
+  FencingToken family_fence(FencingToken own) const { return is_lead() ? own : lead->fence; }
   bool is_owned_in(std::uint32_t assignment_epoch) const {
     return !is_retired && epoch == assignment_epoch;
   }
@@ -101,11 +126,16 @@ class SessionPartitions {
     const MutexLock lock(mutex_);
     return number < partitions_.size() ? partitions_[number] : nullptr;
   }
-  // The assigned partitions that have a store.
-  std::vector<std::shared_ptr<SessionPartition>> with_state() const {
+  std::vector<std::shared_ptr<SessionPartition>> assigned() const {
     const MutexLock lock(mutex_);
     std::vector<std::shared_ptr<SessionPartition>> found = partitions_;
-    std::erase_if(found, [](const auto& one) { return one == nullptr || one->state == nullptr; });
+    std::erase_if(found, [](const auto& one) { return one == nullptr || one->is_retired; });
+    return found;
+  }
+  // The assigned leads that have a store, so each store once.
+  std::vector<std::shared_ptr<SessionPartition>> with_state() const {
+    std::vector<std::shared_ptr<SessionPartition>> found = assigned();
+    std::erase_if(found, [](const auto& one) { return one->state == nullptr || !one->is_lead(); });
     return found;
   }
   // What is still held of it is retired; its name stays, for letters that are on their way.

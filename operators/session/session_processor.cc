@@ -2,8 +2,10 @@
 #include "operators/session/checked_group.h"
 #include "operators/session/dead_letter_writer.h"
 #include "operators/session/departed_producers.h"
+#include "operators/session/family_source.h"
 #include "operators/session/lane_stamps.h"
 #include "operators/session/quarantine.h"
+#include "operators/session/session_changelog.h"
 #include "operators/session/session_directory.h"
 #include "operators/session/session_guards.h"
 #include "operators/session/session_rows.h"
@@ -23,6 +25,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace weir {
@@ -66,6 +69,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   ~SessionProcessorImpl() override {
     shared_.is_closing.store(true, std::memory_order_relaxed);
     metrics_handle_ = MetricsRegistry::Handle();
+    stale_metric_ = MetricsRegistry::Handle();
     engine_.reset();
     for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
       partition->state->withdraw();
@@ -76,6 +80,7 @@ class SessionProcessorImpl final : public SessionProcessor {
 
   Status start();
   Status run_once(Duration timeout) override {
+    find_awaited_commits();
     Status done = engine_->run_once(timeout);
     if (done.ok() && transactions_ != nullptr) {
       done = transactions_->failure();
@@ -139,14 +144,16 @@ class SessionProcessorImpl final : public SessionProcessor {
     return is_exactly_once() || options().isolation_level == "read_committed";
   }
   GroupOptions member_options() const;
-  Status make_group();
+  Result<std::unique_ptr<Group>> make_member(const std::vector<SessionInput>& inputs);
+  Status make_group(const std::vector<SessionInput>& inputs);
   Status open_outputs();
   Status open_sources(SessionEngine::Parts& parts);
   Status open_partition(std::uint32_t number, const TopicPartition& partition);
   Result<RestoreStep> restore_partition(std::uint32_t number);
   void release_partition(std::uint32_t number);
   void connect_partitions(SessionEngine::Parts& parts);
-  Status note_input(const std::string& name);
+  void find_awaited_commits();
+  void add_metrics();
   Status maintain_stores();
 
   const MemoryBudget::Limit memory_limit_;
@@ -155,12 +162,15 @@ class SessionProcessorImpl final : public SessionProcessor {
   SessionGuards guards_;
   SessionShared shared_;
   SessionTransactions* transactions_ = nullptr;  // owned by group_; null without transactions
+  FamilyGroup* families_ = nullptr;              // owned by group_
   std::unique_ptr<CheckedGroup> group_;
-  std::unique_ptr<RecordSource> source_;
+  std::unique_ptr<FamilySource> source_;
   std::unique_ptr<RecordSource> spill_source_;  // only with session.hot=spill
   std::unique_ptr<SessionWriter> writer_;       // until the engine takes it
   // By number, until they are restored; workers and queries do not see them.
   std::map<std::uint32_t, std::shared_ptr<SessionPartition>> restoring_;
+  std::map<TopicPartition, std::uint32_t> numbers_;  // the engine's
+  std::vector<std::uint32_t> awaited_;               // another partition waits for their commit
   std::atomic<std::uint64_t> restored_{0};
   MetricsRegistry metrics_;
   CpuMeter cpu_;
@@ -171,6 +181,7 @@ class SessionProcessorImpl final : public SessionProcessor {
   std::map<std::string, std::int32_t> inputs_ WEIR_GUARDED_BY(mutex_);  // partition counts
   std::unique_ptr<SessionEngine> engine_;                               // its workers use the rest
   MetricsRegistry::Handle metrics_handle_;                              // uses the engine
+  MetricsRegistry::Handle stale_metric_;
 };
 
 GroupOptions SessionProcessorImpl::member_options() const {
@@ -184,17 +195,45 @@ GroupOptions SessionProcessorImpl::member_options() const {
   return member;
 }
 
-Status SessionProcessorImpl::make_group() {
-  WEIR_TRY_ASSIGN(std::unique_ptr<Group> group,
+Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
+    const std::vector<SessionInput>& inputs) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<Group> member,
                   options().member.has_value() || backend_.is_shared()
                       ? backend_.make_group_member(options().group, member_options())
                       : backend_.make_group(options().group));
+  // An application closes its lanes and moves their state itself.
+  const auto refit = [this](const TopicDescription& topic, const FamilyLayout& layout) {
+    return shared_.host.families > 0 ? Result<std::int32_t>(layout.families)
+                                     : refit_session_families(backend_, options(), topic, layout);
+  };
+  auto group = std::make_unique<FamilyGroup>(
+      std::move(member), backend_, shared_.clock,
+      FamilyGroup::Options{options().group, options().replication_factor, refit});
+  families_ = group.get();
+  for (const auto& [topic, families] : inputs) {
+    families_->add_input(topic, families);
+    WEIR_TRY(guards_.guard_of(topic.name, families_->layout(topic.name).families).status());
+    const MutexLock lock(mutex_);
+    inputs_[topic.name] = topic.partitions;
+  }
+  return std::unique_ptr<Group>(std::move(group));
+}
+
+Status SessionProcessorImpl::make_group(const std::vector<SessionInput>& inputs) {
+  WEIR_TRY_ASSIGN(std::unique_ptr<Group> group, make_member(inputs));
   if (has_transactions()) {
     auto transactions = std::make_unique<SessionTransactions>(backend_, shared_, std::move(group));
     transactions_ = transactions.get();
     group = std::move(transactions);
   }
-  group_ = std::make_unique<CheckedGroup>(std::move(group), backend_, options());
+  WEIR_TRY_ASSIGN(auto source, backend_.make_source({.read_committed = reads_committed()}));
+  if (shared_.host.stamps != nullptr) {
+    source = shared_.host.stamps->wrap(std::move(source));
+  }
+  source_ = std::make_unique<FamilySource>(std::move(source), backend_, *families_, shared_,
+                                           GrowthGateOptions{.read_committed = reads_committed()});
+  group_ =
+      std::make_unique<CheckedGroup>(std::move(group), backend_, shared_, *families_, *source_);
   return {};
 }
 
@@ -225,23 +264,27 @@ Status SessionProcessorImpl::open_outputs() {
 }
 
 Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPartition& partition) {
+  if (shared_.output_queue != nullptr) {
+    shared_.output_queue->refresh_topics();
+  }
   // Shared: a handler that outlives the hand-over still has it.
   auto opened = std::make_shared<SessionPartition>();
   opened->source = partition;
   WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(partition.topic));
   opened->source_id = topic.id;
-  opened->source_partitions = topic.partitions;
+  opened->families = families_->layout(topic.name).families;
+  numbers_[partition] = number;
   {
     const MutexLock lock(mutex_);
     inputs_[topic.name] = topic.partitions;
   }
-  WEIR_TRY(prepare_state_topics(backend_, options(), topic));
-  if (has_store(options())) {
+  WEIR_TRY(prepare_lane_maps(backend_, options(), topic.name));
+  if (has_store(options()) && families_->lead_of(partition) == partition) {
     const TopicPartition changelog{changelog_of(options(), partition.topic), partition.partition};
     WEIR_TRY_ASSIGN(const SinkTopicInfo known, shared_.topics.open(changelog.topic));
     opened->changelog = known.handle;
-    WEIR_TRY_ASSIGN(opened->guard, guards_.guard_of(topic));
-    opened->state = std::make_unique<SessionStore>(options(), shared_.host, shared_.clock);
+    WEIR_TRY_ASSIGN(opened->guard, guards_.guard_of(topic.name, opened->families));
+    opened->state = std::make_shared<SessionStore>(options(), shared_.host, shared_.clock);
     WEIR_TRY(opened->state->open(backend_, changelog));
   }
   restoring_[number] = std::move(opened);
@@ -249,8 +292,17 @@ Status SessionProcessorImpl::open_partition(std::uint32_t number, const TopicPar
 }
 
 Result<RestoreStep> SessionProcessorImpl::restore_partition(std::uint32_t number) {
-  const std::shared_ptr<SessionPartition> partition = restoring_.at(number);
-  if (partition->state != nullptr) {
+  std::shared_ptr<SessionPartition> partition = restoring_.at(number);
+  if (const TopicPartition name = families_->lead_of(partition->source);
+      name != partition->source) {
+    const auto found = numbers_.find(name);
+    auto lead = found == numbers_.end() ? nullptr : shared_.partitions.get(found->second);
+    if (lead == nullptr || lead->is_retired) {
+      return RestoreStep{.remaining = "it shares the state of " + name.to_string() +
+                                      ", which has not started yet"};
+    }
+    partition = std::make_shared<SessionPartition>(partition->source, std::move(lead));
+  } else if (partition->state != nullptr) {
     const std::uint64_t before = partition->state->restored_records();
     WEIR_TRY_ASSIGN(RestoreStep step, partition->state->restore());
     restored_ += partition->state->restored_records() - before;
@@ -275,9 +327,21 @@ void SessionProcessorImpl::release_partition(std::uint32_t number) {
     transactions_->release(partition->source);
   }
   shared_.partitions.retire(number);
-  if (partition->state != nullptr) {
+  if (partition->state != nullptr && partition->is_lead()) {
     partition->state->withdraw();
     partition->state->checkpoint();
+  }
+}
+
+void SessionProcessorImpl::find_awaited_commits() {
+  awaited_.clear();
+  if (!source_->is_waiting_for_commit()) {
+    return;
+  }
+  for (const auto& [partition, position] : engine_->positions()) {
+    if (source_->awaits(partition, position)) {
+      awaited_.push_back(numbers_.at(partition));
+    }
   }
 }
 
@@ -291,11 +355,7 @@ Status SessionProcessorImpl::maintain_stores() {
 }
 
 Status SessionProcessorImpl::open_sources(SessionEngine::Parts& parts) {
-  WEIR_TRY_ASSIGN(source_, backend_.make_source({.read_committed = reads_committed()}));
   LaneStamps* const stamps = shared_.host.stamps;
-  if (stamps != nullptr) {
-    source_ = stamps->wrap(std::move(source_));
-  }
   parts.source = source_.get();
   parts.start_offset = [this](const TopicPartition& partition) -> Result<Offset> {
     WEIR_TRY_ASSIGN(const PartitionOffsets log, backend_.admin().offsets(partition));
@@ -331,14 +391,32 @@ void SessionProcessorImpl::connect_partitions(SessionEngine::Parts& parts) {
   parts.on_epoch = [this](std::uint32_t number, std::uint32_t epoch) {
     shared_.partitions.get(number)->epoch = epoch;
   };
+  parts.on_fence = [this](std::uint32_t number, FencingToken token) {
+    shared_.partitions.get(number)->fence = token;
+  };
+  parts.fence_owner = [this](std::uint32_t number) {
+    return numbers_.at(families_->lead_of(shared_.partitions.get(number)->source));
+  };
+  parts.group_offsets = [this] { return backend_.admin().group_offsets(options().group); };
   parts.on_released = [this](std::uint32_t number) { release_partition(number); };
+  // The engine commits a full partition without waiting for the interval.
+  parts.is_full = [this](std::uint32_t number) {
+    return std::ranges::count(awaited_, number) > 0 ||
+           (has_transactions() &&
+            shared_.partitions.get(number)->pending.is_full(options().pending_bytes_max));
+  };
 }
 
-Status SessionProcessorImpl::note_input(const std::string& name) {
-  WEIR_TRY_ASSIGN(const TopicDescription topic, backend_.admin().describe_topic(name));
-  const MutexLock lock(mutex_);
-  inputs_[name] = topic.partitions;
-  return {};
+void SessionProcessorImpl::add_metrics() {
+  metrics_handle_ = metrics_.add(
+      [this](std::vector<MetricSample>& samples) { collect_session_metrics(status({}), samples); });
+  MetricsRegistry& registry = shared_.host.metrics != nullptr ? *shared_.host.metrics : metrics_;
+  stale_metric_ = registry.add([this](std::vector<MetricSample>& samples) {
+    samples.push_back(
+        {"weir_stale_records_total", metric_labels({{"group", options().group}}),
+         static_cast<double>(source_->stale_records()), MetricKind::kCounter,
+         "Records that a producer placed with a partition count from before a growth."});
+  });
 }
 
 Status SessionProcessorImpl::start() {
@@ -347,15 +425,13 @@ Status SessionProcessorImpl::start() {
   if (!shared_.handlers.blocking && !shared_.handlers.coroutine) {
     return Error(Errc::kInvalidConfig, "a session processor needs a handler");
   }
-  WEIR_TRY(prepare_session_topics(backend_, options()));
-  for (const std::string& topic : options().topics) {
-    WEIR_TRY(note_input(topic));
-  }
+  WEIR_TRY_ASSIGN(const std::vector<SessionInput> inputs,
+                  prepare_session_topics(backend_, options(), shared_.host.families));
   if (shared_.host.application_id.empty() && has_transactions()) {
     WEIR_TRY_ASSIGN(shared_.host, directory_.open(options()));
   }
   WEIR_TRY(guards_.open(backend_, options(), shared_.host));
-  WEIR_TRY(make_group());
+  WEIR_TRY(make_group(inputs));
   WEIR_TRY(open_outputs());
   SessionEngine::Parts parts;
   WEIR_TRY(open_sources(parts));
@@ -378,17 +454,13 @@ Status SessionProcessorImpl::start() {
         join_path(join_path(options().state_dir, state_folder_of(options().group)), "running");
   }
   if (has_transactions()) {
-    parts.is_full = [this](std::uint32_t number) {
-      return shared_.partitions.get(number)->pending.is_full(options().pending_bytes_max);
-    };
     parts.lane_map_bytes_max = kLaneMapBytesMax;
   }
   parts.cpu_share = [this] { return cpu_.share(); };
   WEIR_TRY_ASSIGN(
       engine_, SessionEngine::open(engine_options(options()), std::move(parts), options().topics));
   status_file_.emplace(options(), shared_.clock, shared_.host);
-  metrics_handle_ = metrics_.add(
-      [this](std::vector<MetricSample>& samples) { collect_session_metrics(status({}), samples); });
+  add_metrics();
   return {};
 }
 
@@ -414,6 +486,9 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
     asked.wait = Duration::zero();  // nobody polls any more
   }
   status.report = engine_->report(asked);
+  for (WaitingPartition& child : source_->waiting()) {
+    status.report.waiting.push_back(std::move(child));
+  }
   Quarantine::report(shared_, query, status.report);
   const auto& by_code = shared_.counters.failures_by_code;
   for (std::size_t code = 0; code < by_code.size(); ++code) {

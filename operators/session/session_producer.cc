@@ -1,5 +1,7 @@
 #include "operators/session/session_producer.h"
 
+#include "operators/session/output_queue.h"
+
 #include <algorithm>
 
 namespace weir::internal {
@@ -53,6 +55,7 @@ Status SessionProducer::open(const std::string& transactional_id) {
                                                .replication_factor = options_.replication_factor}));
   open_id_ = transactional_id;
   handles_.clear();
+  outputs_.clear();
   return {};
 }
 
@@ -85,6 +88,7 @@ Result<bool> SessionProducer::follow_generation() {
                     : stable_id_));
   WEIR_TRY(fence_listed());
   followed_ = member;
+  outputs_.clear();  // the previous owner of a partition may have seen them grow
   return true;
 }
 
@@ -112,6 +116,21 @@ Status SessionProducer::fence_listed() {
       return prefix + member.member_id == producer.transactional_id;
     });
   });
+}
+
+Status SessionProducer::send(const OutputRecord& output) {
+  if (!output.session_hash.has_value()) {
+    WEIR_TRY_ASSIGN(const SinkTopic topic, handle(output.topic, output.partition));
+    const RecordRef record = output.ref();
+    return committer_->send(topic, output.partition, {&record, 1});
+  }
+  auto found = outputs_.find(output.topic);
+  if (found == outputs_.end()) {
+    WEIR_TRY_ASSIGN(const KeyedTopic opened,
+                    KeyedTopic::open(*committer_, topics_.name(output.topic)));
+    found = outputs_.emplace(output.topic, opened).first;
+  }
+  return send_output(*committer_, found->second, output);
 }
 
 Result<SinkTopic> SessionProducer::handle(SinkTopic topic, PartitionId partition) {

@@ -4,6 +4,7 @@
 #include "operators/session/departed_producers.h"
 #include "operators/session/session_shared.h"
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -37,12 +38,13 @@ class SessionProducer {
   bool is_open() const { return committer_ != nullptr; }
   // The remaining functions require is_open().
   Committer& committer() { return *committer_; }
-  // The committer's handle for a topic of SessionTopics. A topic that has grown is reopened.
-  Result<SinkTopic> handle(SinkTopic topic, PartitionId partition);
+  Status send(const OutputRecord& output);
+  // The committer's handle for a topic. A topic that has grown is reopened.
   Result<SinkTopic> handle(const TopicPartition& partition);
 
  private:
   Status open(const std::string& transactional_id);
+  Result<SinkTopic> handle(SinkTopic topic, PartitionId partition);
   // Returns the number of members; 0 if the log does not tell.
   std::size_t observe_members();
   Status fence_listed();
@@ -58,7 +60,8 @@ class SessionProducer {
   GroupMetadata followed_;  // by the last follow_generation()
   DepartedProducers departed_;
   std::unique_ptr<Committer> committer_;
-  std::vector<SinkTopicInfo> handles_;  // by handle of topics_; no partitions: not opened yet
+  std::vector<SinkTopicInfo> handles_;       // by handle of topics_; no partitions: not opened yet
+  std::map<SinkTopic, KeyedTopic> outputs_;  // by handle of topics_
 };
 
 }  // namespace weir::internal

@@ -24,7 +24,7 @@ Status SessionRows::open(const SessionShared& shared, std::string_view topic, By
   select_session_value(std::string(name));
   for (const std::shared_ptr<SessionPartition>& partition : shared.partitions.with_state()) {
     if (partition->source.topic == topic_) {
-      partitions_ = std::max(partitions_, partition->source_partitions);
+      partitions_ = std::max(partitions_, partition->families);
       owned_[partition->source.partition.value()] = partition;
     }
   }

@@ -54,7 +54,10 @@ Status check_processor_options(const SessionProcessorOptions& given) {
   return {};
 }
 
-Status prepare_session_topics(Backend& backend, const SessionProcessorOptions& options) {
+Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
+                                                         const SessionProcessorOptions& options,
+                                                         std::int32_t families) {
+  std::vector<SessionInput> inputs;
   std::vector<std::string> changelogs;
   for (const std::string& topic : options.topics) {
     WEIR_TRY_ASSIGN(const TopicDescription input, backend.admin().describe_topic(topic));
@@ -65,7 +68,9 @@ Status prepare_session_topics(Backend& backend, const SessionProcessorOptions& o
                       "can reassign them: the topic needs weir.durability=fsync",
                       is_exactly_once(options) ? "exactly_once_v2" : "skips_applied", topic));
     }
-    WEIR_TRY(prepare_session_changelog(backend, options, input));
+    WEIR_TRY_ASSIGN(const std::int32_t chosen,
+                    prepare_session_families(backend, options, input, families));
+    inputs.push_back({input, chosen});
     // Set explicitly, because a broker's defaults could remove records before they are redriven.
     const TopicConfig keep_all = {
         {"cleanup.policy", "delete"}, {"retention.ms", "-1"}, {"retention.bytes", "-1"}};
@@ -73,18 +78,18 @@ Status prepare_session_topics(Backend& backend, const SessionProcessorOptions& o
         backend.admin(),
         {dead_letter_topic_of(options, topic), input.partitions,
          with_durability(keep_all, options.internal_durability), options.replication_factor}));
-    WEIR_TRY(prepare_state_topics(backend, options, input));
+    WEIR_TRY(prepare_lane_maps(backend, options, topic));
     changelogs.push_back(changelog_of(options, topic));
   }
   const bool may_count_twice = options.has_state && !options.skips_applied;
-  return may_count_twice ? check_offsets_exist(backend, options.group, changelogs) : Status();
+  WEIR_TRY(may_count_twice ? check_offsets_exist(backend, options.group, changelogs) : Status());
+  return inputs;
 }
 
-Status prepare_state_topics(Backend& backend, const SessionProcessorOptions& options,
-                            const TopicDescription& input) {
-  WEIR_TRY(check_session_changelog(backend, options, input));
-  return is_exactly_once(options) ? ensure_lane_map_topic(backend.admin(), options.group,
-                                                          input.name, options.replication_factor)
+Status prepare_lane_maps(Backend& backend, const SessionProcessorOptions& options,
+                         const std::string& input) {
+  return is_exactly_once(options) ? ensure_lane_map_topic(backend.admin(), options.group, input,
+                                                          options.replication_factor)
                                   : Status();
 }
 

@@ -13,7 +13,7 @@
 
 namespace weir::internal {
 
-// The committed state of the sessions of one partition. Uncommitted writes stay in PendingEffects,
+// The committed state of the sessions of one family. Uncommitted writes stay in PendingEffects,
 // so checkpoints and queries never see them.
 //
 // Threading: the polling thread's, except for check_room() and committed reads of rows().

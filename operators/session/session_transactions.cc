@@ -49,9 +49,11 @@ SessionTransactions::SessionTransactions(Backend& log, SessionShared& shared,
                                          std::unique_ptr<Group> group)
     : log_(log),
       options_(shared.options),
+      topics_(shared.topics),
       stamps_(shared.host.stamps),
       group_(std::move(group)),
       producer_(log, *group_, shared),
+      positions_(log, shared.clock, options_.group),
       keeps_maps_in_topic_(is_exactly_once(options_)) {}
 
 Status SessionTransactions::join(std::vector<std::string> topics, std::string user_data,
@@ -70,6 +72,14 @@ void SessionTransactions::own(std::shared_ptr<SessionPartition> partition) {
 Status SessionTransactions::adopt(const TopicPartition& partition,
                                   std::optional<CommittedOffset>& committed) {
   Owned owned{.partition = {}, .committed = {}, .stored = committed};
+  if (options_.has_state && !options_.skips_applied) {
+    WEIR_TRY_ASSIGN(
+        const bool is_corrected,
+        positions_.correct(partition, changelog_of(options_, partition.topic), committed));
+    if (is_corrected) {
+      owned.stored.reset();
+    }
+  }
   if (committed.has_value()) {
     WEIR_TRY(put_lane_map_back(log_, options_.group, partition, *committed));
     owned.committed = *committed;
@@ -161,9 +171,7 @@ Result<std::optional<SessionTransactions::Part>> SessionTransactions::make_part(
 Status SessionTransactions::send_outputs(const Part& part) {
   for (const auto& [offset, effects] : part.records) {
     for (const OutputRecord& output : effects.outputs) {
-      WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(output.topic, output.partition));
-      const RecordRef record = output.ref();
-      WEIR_TRY(producer_.committer().send(topic, output.partition, {&record, 1}));
+      WEIR_TRY(producer_.send(output));
     }
   }
   return {};
@@ -176,7 +184,16 @@ Status SessionTransactions::send_state(Part& part) {
   const TopicPartition& changelog = part.partition->state->changelog();
   WEIR_TRY_ASSIGN(const SinkTopic topic, producer_.handle(changelog));
   part.changelog_end.topic = topic;  // a later part may reopen a topic that has grown
-  return producer_.committer().send(topic, changelog.partition, part.changes);
+  const Headers position = state_position_headers(part.partition->source_id, part.source.partition,
+                                                  part.offset, part.lane_map);
+  RecordRef& last = part.changes.back();
+  last.headers = position.view();
+  if (!topics_.check(part.partition->changelog, last).ok()) {
+    last.headers = {};  // the record has no room for them
+  }
+  Status sent = producer_.committer().send(topic, changelog.partition, part.changes);
+  last.headers = {};
+  return sent;
 }
 
 Status SessionTransactions::send_lane_map(const Part& part) {
@@ -449,7 +466,12 @@ Status SessionTransactions::expire_state() {
       continue;
     }
     WEIR_TRY_ASSIGN(std::vector<StateWrite> expired, owned.partition->state->find_expired());
-    WEIR_TRY(Quarantine::spare(*owned.partition, expired));
+    for (auto other = owned_.begin(); !expired.empty() && other != owned_.end(); ++other) {
+      const std::shared_ptr<SessionPartition>& relative = other->second.partition;
+      if (relative != nullptr && relative->state == owned.partition->state) {
+        WEIR_TRY(Quarantine::spare(*relative, expired));
+      }
+    }
     if (!expired.empty()) {
       parts.push_back(
           {source, owned.partition, *owned.stored, {}, owned.ahead, {}, std::move(expired)});

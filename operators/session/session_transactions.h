@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/session/session_producer.h"
+#include "operators/session/state_positions.h"
 
 #include <weir/operators/session.h>
 #include <weir/runtime/backend.h>
@@ -104,9 +105,11 @@ class SessionTransactions final : public Group {
 
   Backend& log_;
   const SessionProcessorOptions& options_;
+  SessionTopics& topics_;
   LaneStamps* stamps_;  // may be null
   std::unique_ptr<Group> group_;
   SessionProducer producer_;
+  StatePositions positions_;
   std::map<TopicPartition, Owned> owned_;
   std::vector<Part> undecided_;                 // of a commit whose outcome is unknown
   std::optional<MonotonicTime> refused_since_;  // the group has refused every commit since

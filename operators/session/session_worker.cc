@@ -131,7 +131,7 @@ Outcome SessionWorker::handle(Attempt attempt, SessionEffects::Scope& scope) {
                                     .session = attempt.session,
                                     .attempt = attempt.number,
                                     .event_id = event_id,
-                                    .fence = attempt.fence,
+                                    .fence = scope.partition()->family_fence(attempt.fence),
                                     .trace = traced},
                                    context);
 }
@@ -190,6 +190,7 @@ void SessionWorker::run_async(LaneRuns& runs) {
       end_attempt(runs, effects_, std::move(scope), attempt.run, *std::move(known));
     } else {
       attempt.record = &scope.record();
+      attempt.fence = scope.partition()->family_fence(attempt.fence);
       std::optional<TraceContext> trace = begin_span(attempt, scope);
       async_->start(attempt, std::move(scope), std::move(trace), on_ended);
     }

@@ -1,6 +1,7 @@
 #include "operators/session/session_writer.h"
 
-#include "operators/session/session_effects.h"
+#include "operators/session/applied_mark.h"
+#include "operators/session/quarantine.h"
 
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
@@ -38,7 +39,7 @@ void SessionWriter::set_waker(std::function<void()> waker) {
 Status SessionWriter::flush() {
   std::vector<std::pair<std::shared_ptr<SessionPartition>, std::uint64_t>> sequences;
   if (shared_.has_replayed) {
-    for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.with_state()) {
+    for (const std::shared_ptr<SessionPartition>& partition : shared_.partitions.assigned()) {
       sequences.emplace_back(partition, partition->pending.sequence());
     }
   }
@@ -104,7 +105,11 @@ bool SessionWriter::add_hold(const DeadLetter& letter, QuarantineHold hold,
   const Offset offset = letter.record->offset;
   if (shared_.options.skips_applied && !effects.state.empty()) {
     // After a rewind, the record would otherwise be held twice.
-    effects.state.push_back(applied_mark(partition, letter.session, offset, shared_.clock.now()));
+    Result<StateWrite> mark = applied_mark(partition, letter.session, offset, shared_.clock.now());
+    if (!mark.ok()) {
+      return false;  // the engine repeats the write
+    }
+    effects.state.push_back(std::move(mark).value());
   }
   const bool is_added = letter.reason == DeadLetterReason::kGapTimeout
                             ? partition.pending.add_skipped(offset, std::move(effects))

@@ -65,6 +65,7 @@ class OrderPlanner {
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
       OrderPlan::Part& part = order_.parts[i];
       add_upstream(i, part.upstream);
+      part.uses_time = uses_time(i);
       part.shares_time = std::ranges::any_of(order_.parts, [&](const OrderPlan::Part& other) {
         return other.releases && other.component == part.component;
       });
@@ -146,6 +147,15 @@ class OrderPlanner {
   bool has_node(std::size_t part, NodeTest test) const {
     return std::ranges::any_of(plan_.sub_topologies[part].nodes,
                                [&](NodeId id) { return test(plan_.nodes[id]); });
+  }
+
+  bool uses_time(std::size_t part) const {
+    const SubTopology& sub_topology = plan_.sub_topologies[part];
+    const auto is_timed = [&](const std::string& store) {
+      return plan_.store(store).schema.is_timed() || sub_topology.source_topics.size() > 1;
+    };
+    return has_node(part, depends_on_time) || has_node(part, may_change_timestamps) ||
+           std::ranges::any_of(sub_topology.stores, is_timed);
   }
 
   // A task merges all its inputs, so they are ordered together. A session that is retried holds

@@ -24,6 +24,8 @@ struct OrderPlan {
   struct Part {
     bool holds = false;   // reads an ordered topic
     bool stamps = false;  // writes one
+    // Its results can depend on the order of records with different keys or topics.
+    bool uses_time = false;
     // Withholds results that a later window needs, and releases them as other tasks advance.
     bool releases = false;
     // Shared by the sub-topologies that ordered topics connect; one of their indexes.

@@ -41,6 +41,13 @@ void PartitionGroup::prefer(std::size_t partition) {
   tie_order_.insert(tie_order_.begin() + preferred_++, partition);
 }
 
+void PartitionGroup::follow(std::size_t partition, std::size_t sibling) {
+  std::erase(tie_order_, partition);
+  const auto at = std::ranges::find(tie_order_, sibling);
+  preferred_ += at - tie_order_.begin() < preferred_ ? 1 : 0;
+  tie_order_.insert(at + 1, partition);
+}
+
 void PartitionGroup::set_position(std::size_t partition, Offset offset, LeaderEpoch epoch) {
   fifos_[partition].position = offset;
   fifos_[partition].epoch = epoch;
@@ -93,6 +100,9 @@ void PartitionGroup::reset(std::size_t partition) {
 
 Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t records_max) const {
   WEIR_ASSERT(records_max > 0);
+  if (is_stalled_) {
+    return std::optional<Run>();
+  }
   // The chosen head, and the smallest of the others: the run ends where that one comes first.
   const Fifo* chosen = nullptr;
   std::size_t index = 0;
@@ -104,6 +114,9 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
       if (fifo.awaited) {
         return std::optional<Run>();
       }
+      continue;
+    }
+    if (fifo.blocker.has_value()) {
       continue;
     }
     const Timestamp time = head_of(fifo).timestamp;
@@ -165,9 +178,10 @@ bool PartitionGroup::empty() const {
 }
 
 bool PartitionGroup::is_ready() const {
-  return !empty() && std::none_of(fifos_.begin(), fifos_.end(), [](const Fifo& fifo) {
-    return fifo.awaited && fifo.blocks.empty();
-  });
+  const auto has_next = [](const Fifo& fifo) { return !fifo.blocks.empty() && !fifo.blocker; };
+  const auto is_awaited = [](const Fifo& fifo) { return fifo.awaited && fifo.blocks.empty(); };
+  return !is_stalled_ && std::ranges::any_of(fifos_, has_next) &&
+         std::ranges::none_of(fifos_, is_awaited);
 }
 
 bool PartitionGroup::lacks_input() const {

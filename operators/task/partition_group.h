@@ -33,6 +33,8 @@ class PartitionGroup {
                             InvalidTimestamp policy = InvalidTimestamp::kFail);
   // On equal timestamps, this partition precedes those that are not preferred.
   void prefer(std::size_t partition);
+  // On equal timestamps, this new partition comes right after `sibling`.
+  void follow(std::size_t partition, std::size_t sibling);
   std::size_t size() const { return fifos_.size(); }
 
   // Where reading starts.
@@ -45,6 +47,16 @@ class PartitionGroup {
 
   // While the partition's FIFO is empty, records are on their way that may come first.
   void set_awaited(std::size_t partition, bool awaited) { fifos_[partition].awaited = awaited; }
+  // The partition takes no part in the merge while its head waits for a record of `blocker`.
+  void set_blocker(std::size_t partition, std::optional<std::size_t> blocker) {
+    fifos_[partition].blocker = blocker;
+  }
+  std::optional<std::size_t> blocker(std::size_t partition) const {
+    return fifos_[partition].blocker;
+  }
+  // Nothing is next, because the order of the heads is not known yet.
+  void set_stalled(bool is_stalled) { is_stalled_ = is_stalled; }
+  bool is_stalled() const { return is_stalled_; }
 
   // At most `records_max` (more than 0); nullopt unless is_ready(). Errors: kInvalidTimestamp, the
   // head has a negative timestamp.
@@ -87,6 +99,7 @@ class PartitionGroup {
     std::size_t head = 0;            // index in the first block
     std::size_t buffered = 0;
     bool awaited = false;
+    std::optional<std::size_t> blocker;
     Timestamp time = kNoTimestamp;
     Offset position = kNoOffset;  // behind the last block
     LeaderEpoch epoch = kNoLeaderEpoch;
@@ -102,6 +115,7 @@ class PartitionGroup {
   std::vector<Fifo> fifos_;
   std::vector<std::size_t> tie_order_;
   std::ptrdiff_t preferred_ = 0;
+  bool is_stalled_ = false;
   Timestamp stream_time_ = kNoTimestamp;
 };
 

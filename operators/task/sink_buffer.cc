@@ -3,6 +3,7 @@
 
 #include <weir/operators/internal/sink_buffer.h>
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
@@ -100,6 +101,25 @@ void SinkBuffer::flush(const Flow* flow) {
   if (entries_.empty()) {
     return;
   }
+  // An internal topic keeps its partition count, which is the number of the tasks that read it.
+  const Result<KeyLayout> layout = is_internal_ || task_.failed()
+                                       ? KeyLayout{info_.partitions}
+                                       : KeyedTopic(sink_, info_).layout();
+  if (!layout.ok()) [[unlikely]] {
+    task_.count_producer_error();
+    task_.fail(Error(layout.error()).with_context(fmt::format("output topic '{}'", topic_)),
+               FailureKind::kInfrastructure);
+  } else if (*layout != KeyLayout{info_.partitions}) [[unlikely]] {
+    info_.partitions = layout->partitions;
+    counts_.assign(static_cast<std::size_t>(info_.partitions), 0);
+    for (Entry& entry : entries_) {
+      if (!entry.key_is_null) {
+        const ByteView key(bytes_.data() + entry.begin, entry.key_size);
+        entry.partition = static_cast<std::uint32_t>(layout->place(key).value());
+      }
+      ++counts_[entry.partition];
+    }
+  }
   // Counting sort by partition; the order inside a partition stays.
   starts_.assign(counts_.size() + 1, 0);
   for (std::size_t p = 0; p < counts_.size(); ++p) {
@@ -181,7 +201,7 @@ SinkBuffer* DynamicSinks::find_or_open(const std::string& topic, const Flow& flo
                  flow, writer);
     return nullptr;
   }
-  Result<SinkTopicInfo> info = sink_.open_topic(topic);
+  Result<KeyedTopic> info = KeyedTopic::open(sink_, topic);
   if (!info.ok()) {
     const Errc code = info.error().code();
     const bool is_record = code == Errc::kUnknownTopic || code == Errc::kInvalidTopic ||
@@ -195,7 +215,7 @@ SinkBuffer* DynamicSinks::find_or_open(const std::string& topic, const Flow& flo
     }
     return nullptr;
   }
-  auto buffer = std::make_unique<SinkBuffer>(sink_, topic, *info, task_, records_max_);
+  auto buffer = std::make_unique<SinkBuffer>(sink_, topic, info->info(), task_, records_max_);
   return buffers_.emplace(topic, std::move(buffer)).first->second.get();
 }
 

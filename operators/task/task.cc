@@ -3,6 +3,7 @@
 #include "operators/plan/record_path.h"
 
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/keyed_sink.h>
 
 #include <fmt/core.h>
 
@@ -134,12 +135,12 @@ Result<std::unique_ptr<Task>> Task::make(TaskParts parts) {
 }
 
 Result<std::unique_ptr<SinkBuffer>> Task::make_sink(const std::string& topic_on_log) {
-  Result<SinkTopicInfo> info = parts_.sink->open_topic(topic_on_log);
+  Result<KeyedTopic> info = KeyedTopic::open(*parts_.sink, topic_on_log);
   if (!info.ok()) {
     return std::move(info).error().with_context(
         fmt::format("output topic '{}' (create it before the application starts)", topic_on_log));
   }
-  return std::make_unique<SinkBuffer>(*parts_.sink, topic_on_log, *info, context_,
+  return std::make_unique<SinkBuffer>(*parts_.sink, topic_on_log, info->info(), context_,
                                       parts_.sink_records_max);
 }
 
@@ -322,6 +323,9 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
     return candidate.topic == partition.topic;
   });
   WEIR_ASSERT(source != sources_.end());
+  const auto sibling = static_cast<std::size_t>(
+      inputs_.rend() - std::ranges::find(inputs_.rbegin(), inputs_.rend(), partition.topic,
+                                         &TopicPartition::topic));  // its index plus one
   inputs_.push_back(partition);
   const PlanNode& node = *source->node;
   const SourceInput input{.topic = topic_for_serdes(*parts_.plan, *source->planned_topic),
@@ -335,15 +339,18 @@ std::size_t Task::add_input(const TopicPartition& partition, Timestamp partition
                                {is_checked ? -1 : parts_.timestamp_after_max_ms,
                                 context_.future().ahead_max_ms(), node.loads_first},
                                partition_time);
-  readers_.push_back({&*source, std::move(entry), std::move(timestamps), is_unread});
+  readers_.push_back(
+      {&*source, std::move(entry), std::move(timestamps), is_unread && sibling == 0});
   const std::size_t index = fifos_.add_partition(
       partition_time, is_checked ? InvalidTimestamp::kFail : parts_.errors.invalid_timestamp);
-  if (source->node->feeds_joined_table) {
+  if (sibling != 0) {
+    fifos_.follow(index, sibling - 1);
+  } else if (source->node->feeds_joined_table) {
     fifos_.prefer(index);
   }
   if (order_ != nullptr) {
     const std::string& topic = *source->planned_topic;
-    order_->add_input({source->topic, source_of(parts_.order->ranks.at(topic), partition.partition),
+    order_->add_input({source->topic, source_of(parts_.order->ranks.at(topic), id().partition),
                        parts_.order->topics.contains(topic)});
   }
   return index;
@@ -415,6 +422,7 @@ Status Task::resume() {
   for (std::size_t index = 0; index < readers_.size(); ++index) {
     admit(index);
   }
+  gate_.update();
   return {};
 }
 
@@ -495,14 +503,23 @@ Result<std::optional<PartitionGroup::Run>> Task::next_run(std::size_t records_ma
   if (context_.failed()) {
     return context_.status().error();
   }
-  Result<std::optional<PartitionGroup::Run>> run =
-      order_ == nullptr ? fifos_.next(records_max) : order_->next(records_max);
-  if (!run.ok()) {
-    context_.fail(run.error());
-    return std::move(run).error().with_context(
-        fmt::format("task {} ({})", parts_.id.to_string(), inputs_.front().topic));
+  while (true) {
+    Result<std::optional<PartitionGroup::Run>> run =
+        order_ == nullptr ? fifos_.next(records_max) : order_->next(records_max);
+    if (!run.ok()) {
+      context_.fail(run.error());
+      return std::move(run).error().with_context(
+          fmt::format("task {} ({})", parts_.id.to_string(), inputs_.front().topic));
+    }
+    std::optional<PartitionGroup::Run>& chosen = *run;
+    if (!gate_.is_active() || !chosen.has_value()) [[likely]] {
+      return run;
+    }
+    chosen->records = chosen->records.first(gate_.admit(*chosen));
+    if (!chosen->records.empty()) {
+      return run;
+    }
   }
-  return run;
 }
 
 Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {
@@ -552,6 +569,9 @@ Result<std::size_t> Task::process_next(PartitionGroup::Run run) {
     }
   }
   admit(run.partition);
+  if (gate_.is_active()) {
+    gate_.update();
+  }
   // The block may go now: what borrows from it was copied into the sinks' arenas.
   return count;
 }

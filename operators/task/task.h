@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/plan/plan.h"
+#include "operators/task/cut_gate.h"
 #include "operators/task/idle_timer.h"
 #include "operators/task/operator_counters.h"
 #include "operators/task/operator_times.h"
@@ -79,7 +80,8 @@ class Task final : private ProcessorHost {
 
   const TaskId& id() const { return parts_.id; }
 
-  // Input partitions: source topics that have the task's partition, by topic name on the log.
+  // Input partitions: the task's family of each source topic, by topic name on the log, and in
+  // ascending order within a topic. A running task may get more.
   // Index i belongs to fifo i. `partition_time` as committed. `is_unread`: reading starts at the
   // partition's first record.
   std::size_t add_input(const TopicPartition& partition, Timestamp partition_time,
@@ -107,6 +109,7 @@ class Task final : private ProcessorHost {
   void set_lagging(bool is_lagging) { is_lagging_ = is_lagging; }
   PartitionGroup& fifos() { return fifos_; }
   const PartitionGroup& fifos() const { return fifos_; }
+  CutGate& gate() { return gate_; }
   // Null unless the task reads or writes an ordered topic.
   TaskOrder* order() const { return order_.get(); }
   // Null unless input `index` is an ordered topic. Its FIFO then stays empty.
@@ -185,6 +188,8 @@ class Task final : private ProcessorHost {
   std::optional<TaskWait> wait() const { return order_ == nullptr ? std::nullopt : order_->wait(); }
   // Passes that went on without a record of an input (Kafka's enforced-processing).
   Counter& enforced_counter() { return enforced_; }
+  // Records that a producer placed with an earlier partition count, above the cut.
+  Counter& misplaced_counter() { return misplaced_; }
   // There are records or results since the last commit.
   bool has_work() const { return has_work_; }
   // Call after each commit.
@@ -299,12 +304,14 @@ class Task final : private ProcessorHost {
 
   Counter processed_;
   Counter enforced_;
+  Counter misplaced_;
   TaskContext context_;
   TaskParts parts_;
   StoreBounds store_bounds_{parts_.stores, context_};
   OperatorCounters counters_{*parts_.plan};
   TimeSource time_source_;
   PartitionGroup fifos_;
+  CutGate gate_{fifos_};
   std::unique_ptr<TaskOrder> order_;
   std::unique_ptr<ReleaseSchedule> releases_;  // null unless OrderPlan::Part::releases
   std::size_t progress_ = 0;                   // the current record of a run

@@ -125,7 +125,7 @@ bool TaskOrder::is_awaiting() const {
       return true;
     }
   }
-  return false;
+  return fifos_.is_stalled();
 }
 
 // nullopt if the input has no record that may be processed.
@@ -137,7 +137,7 @@ std::optional<Stamp> TaskOrder::head_key(std::size_t index, Stamp direct_frontie
     }
     return merge_key(input.held.head_stamp(), input.held.head_timestamp(), input.options.source);
   }
-  if (fifos_.buffered(index) == 0) {
+  if (fifos_.buffered(index) == 0 || fifos_.blocker(index).has_value()) {
     return std::nullopt;
   }
   const Stamp key{fifos_.front(index).front().timestamp, input.options.source};
@@ -317,6 +317,10 @@ void TaskOrder::advance_to(Stamp stamp) {
 InputProgress TaskOrder::progress(std::size_t input) const {
   const Input& of = inputs_[input];
   InputProgress progress{.next = last_.successor(), .last = last_};
+  // An old head that waits for its parent would hold the frontier back until the writer is paused.
+  while (const std::optional<std::size_t> blocker = fifos_.blocker(input)) {
+    input = *blocker;
+  }
   if (of.options.is_ordered) {
     progress.next = of.held.empty() ? frontier_ : std::min(frontier_, of.held.head_stamp());
     progress.cursor = of.held.cursor();

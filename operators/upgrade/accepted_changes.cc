@@ -35,6 +35,10 @@ bool add_accepted(std::string_view entry, AcceptedChanges& changes) {
     changes.kept.insert(name);
   } else if (action == "repartition") {
     changes.repartitioned.insert(name);
+  } else if (action == "split") {
+    changes.split.insert(name);
+  } else if (action == "keyed") {
+    changes.keyed.insert(name);
   } else {
     return false;
   }
@@ -52,7 +56,8 @@ Result<AcceptedChanges> AcceptedChanges::parse(std::string_view text) {
       return Error(Errc::kInvalidConfig,
                    fmt::format("weir.upgrade.accept: '{}' is invalid or contradicts an earlier "
                                "entry; use a comma-separated list of discard:NAME, keep:NAME, "
-                               "rename:OLD=NEW, repartition:TOPIC and rewind:time",
+                               "keyed:STORE, rename:OLD=NEW, repartition:TOPIC, split:TOPIC and "
+                               "rewind:time",
                                entry));
     }
   }

@@ -2,14 +2,15 @@
 
 #include "operators/commit/session_keys.h"
 
+#include <weir/runtime/endian.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
-#include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
 
 #include <exception>
 #include <unordered_map>
+#include <vector>
 
 namespace weir::internal {
 namespace {
@@ -45,26 +46,35 @@ Result<std::unique_ptr<RecordSink>> make_changelog_sink(Backend& log) {
   return log.make_sink(options);
 }
 
-// Values and the quarantine follow their session to another partition.
-Status move_entry(const EntryOwner& owner, const RecordRef& entry, PartitionId home,
-                  const std::function<Status(PartitionId, const RecordRef&)>& send) {
-  if (owner.is_value) {
-    return send(home, entry);
+// The applied offsets of a session that moves to the family `lead`; empty if it has none there. The
+// format is in docs/internals/formats/session_state.md.
+std::string moved_mark(ByteView mark, PartitionId lead, std::int32_t families) {
+  constexpr std::size_t kTopicIdBytes = 16;
+  constexpr std::size_t kLeadBytes = kTopicIdBytes + sizeof(std::int64_t);
+  constexpr std::size_t kChildBytes = sizeof(std::int32_t) + sizeof(std::int64_t);
+  std::string moved(mark.substr(0, kTopicIdBytes));
+  moved.resize(kLeadBytes);
+  store_be(&moved[kTopicIdBytes], kNoOffset.value());
+  bool has_offset = false;
+  for (std::size_t at = kLeadBytes; at + kChildBytes <= mark.size(); at += kChildBytes) {
+    const ByteView child = mark.substr(at, kChildBytes);
+    const auto number = load_be<std::int32_t>(child.data());
+    if (number == lead.value()) {
+      moved.replace(kTopicIdBytes, sizeof(std::int64_t), child.substr(sizeof(number)));
+    } else if (number % families == lead.value()) {
+      moved += child;
+    }
+    has_offset = has_offset || number % families == lead.value();
   }
-  if (!is_quarantine_key(entry.key.view())) {
-    return {};
-  }
-  const std::string flag = quarantine_key(QuarantineKeyKind::kFlag, {});
-  WEIR_TRY(send(home, {ByteView(flag), kQuarantineFlag, entry.timestamp, {}}));
-  return send(home, entry);
+  return has_offset ? moved : std::string();
 }
 
 }  // namespace
 
 // The key format of sessions is in docs/internals/formats/session_state.md.
-EntryOwner entry_owner(ChangelogKind kind, std::size_t key_suffix, const RecordView& entry) {
+EntryOwner entry_owner(ChangelogKind kind, const RecordKeyPlace& key, const RecordView& entry) {
   if (kind == ChangelogKind::kStore) {
-    return {entry.key.view().substr(0, entry.key.size() - key_suffix), true};
+    return {key.find_in(entry.key.view()), true};
   }
   ByteView rest = key_from_session(entry.key.view());
   const Result<NullableBytes> session = take_element(rest);
@@ -74,8 +84,8 @@ EntryOwner entry_owner(ChangelogKind kind, std::size_t key_suffix, const RecordV
 PartitionId ChangelogEditor::home_of(const RecordView& entry, PartitionId current,
                                      std::int32_t partitions) const {
   const NullableBytes key = owner_of(entry).key;
-  return key.is_null() ? PartitionId(current.value() % partitions)
-                       : partition_for_key(key.view(), partitions);
+  return is_hashed(hash_, key) ? place_key(hash_, key.view(), partitions)
+                               : PartitionId(current.value() % partitions);
 }
 
 Result<std::string> ChangelogEditor::placement_obstacle(std::int32_t hashed_over) const {
@@ -87,8 +97,8 @@ Result<std::string> ChangelogEditor::placement_obstacle(std::int32_t hashed_over
       return true;
     }
     if (hashed_over > 0 && home_of(entry, partition, hashed_over) != partition) {
-      obstacle =
-          fmt::format("key {} was not placed by the default partitioner", json_bytes(owner.key));
+      obstacle = fmt::format("key {} was not placed by {}", json_bytes(owner.key),
+                             hash_ == KeyHash::kMurmur2 ? "the default partitioner" : "CRC32");
     } else if (hashed_over == 0 &&
                seen.emplace(owner.key.view(), partition).first->second != partition) {
       obstacle = fmt::format("key {} has state in two partitions", json_bytes(owner.key));
@@ -158,37 +168,94 @@ Status ChangelogEditor::convert(const StateUpgrade& upgrade) const {
       });
 }
 
+// The other headers of a session's entry hold the input position at the time of its commit.
+Status ChangelogEditor::send_copy(const RecordView& entry, ByteView value, PartitionId to,
+                                  const Send& send) const {
+  if (kind_ == ChangelogKind::kStore) {
+    return send(to, {entry.key, value, entry.timestamp, entry.headers});
+  }
+  Headers headers;
+  if (const std::optional<NullableBytes> layout = entry.headers.last(kLayoutHeader)) {
+    headers.add(kLayoutHeader, *layout);
+  }
+  return send(to, {entry.key, value, entry.timestamp, headers.view()});
+}
+
+Status ChangelogEditor::move_entry(const RecordView& entry, PartitionId home,
+                                   std::int32_t partitions, const Send& send) const {
+  if (is_quarantine_key(entry.key.view()) && kind_ == ChangelogKind::kSessions) {
+    const std::string flag = quarantine_key(QuarantineKeyKind::kFlag, {});
+    WEIR_TRY(send(home, {ByteView(flag), kQuarantineFlag, entry.timestamp, {}}));
+  } else if (!owner_of(entry).is_value) {
+    const std::string mark = moved_mark(entry.value.view(), home, partitions);
+    return mark.empty() ? Status() : send_copy(entry, mark, home, send);
+  }
+  return send_copy(entry, entry.value.view(), home, send);
+}
+
 Status ChangelogEditor::copy_to(const std::string& target) const {
   WEIR_TRY_ASSIGN(const TopicDescription to, log_.admin().describe_topic(target));
   return rewrite(target, [&](PartitionId partition, const RecordView& entry, const Send& send) {
-    const RecordRef copy{entry.key, entry.value, entry.timestamp, entry.headers};
     if (partition.value() < to.partitions) {
-      return send(partition, copy);
+      return send_copy(entry, entry.value.view(), partition, send);
     }
-    return move_entry(owner_of(entry), copy, home_of(entry, partition, to.partitions), send);
+    return move_entry(entry, home_of(entry, partition, to.partitions), to.partitions, send);
   });
 }
 
-Status ChangelogEditor::redistribute(std::int32_t partitions, PlanRegistry& registry) const {
-  WEIR_TRY(registry.begin_move(topic_));
+// A store takes its time from the keys in its changelog, including those of tombstones.
+Status ChangelogEditor::share_store_time(std::int32_t partitions, std::int32_t families) const {
+  struct Latest {
+    Timestamp time = INT64_MIN;
+    std::string key;
+    Timestamp timestamp = 0;
+    PartitionId home;
+  };
+  std::vector<Latest> latest(static_cast<std::size_t>(families));
+  const auto note = [&](PartitionId partition, const RecordView& entry) -> Result<bool> {
+    Latest& of_family = latest[static_cast<std::size_t>(partition.value() % families)];
+    const ByteView key = entry.key.view();
+    if (key.size() >= key_.suffix) {
+      const auto time = load_be<Timestamp>(key.substr(key.size() - key_.suffix).data());
+      if (time > of_family.time && is_hashed(hash_, owner_of(entry).key)) {
+        of_family = {time, std::string(key), entry.timestamp, partition};
+      }
+    }
+    return true;
+  };
+  WEIR_TRY(scan_live_entries(log_, topic_, note).status());
+  WEIR_TRY_ASSIGN(const auto sink, make_changelog_sink(log_));
+  WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(topic_));
+  for (std::int32_t p = 0; p < partitions; ++p) {
+    const Latest& row = latest[static_cast<std::size_t>(p % families)];
+    const RecordRef tombstone{ByteView(row.key), {}, row.timestamp, {}};
+    if (!row.key.empty() && row.home != PartitionId(p)) {
+      WEIR_TRY(sink->send(topic.handle, PartitionId(p), {&tombstone, 1}));
+    }
+  }
+  return sink->flush().status();
+}
+
+Status ChangelogEditor::redistribute(std::int32_t partitions, PlanRegistry& registry,
+                                     std::int32_t time_families) const {
+  WEIR_TRY(registry.begin_move(topic_, hash_));
   WEIR_TRY_ASSIGN(const TopicDescription topic, log_.admin().describe_topic(topic_));
   if (topic.partitions < partitions) {
     WEIR_TRY(log_.admin().grow_topic(topic_, partitions));
   }
-  // All copies are durable before the first original is deleted. An applied offset means nothing
-  // in another partition and is not copied.
+  // All copies are durable before the first original is deleted.
   WEIR_TRY(rewrite(topic_, [&](PartitionId partition, const RecordView& entry, const Send& send) {
     const PartitionId home = home_of(entry, partition, partitions);
-    const RecordRef copy{entry.key, entry.value, entry.timestamp, entry.headers};
-    return home != partition ? move_entry(owner_of(entry), copy, home, send) : Status();
+    return home != partition ? move_entry(entry, home, partitions, send) : Status();
   }));
   WEIR_TRY(rewrite(topic_, [&](PartitionId partition, const RecordView& entry, const Send& send) {
     return home_of(entry, partition, partitions) != partition
                ? send(partition, {entry.key, {}, entry.timestamp, {}})
                : Status();
   }));
-  WEIR_INFO("state redistributed by the default partitioner changelog={} partitions={}", topic_,
-            partitions);
+  WEIR_TRY(time_families > 0 ? share_store_time(partitions, time_families) : Status());
+  WEIR_INFO("state redistributed changelog={} partitions={} hash={}", topic_, partitions,
+            name_of(hash_));
   return registry.end_move(topic_);
 }
 

@@ -7,6 +7,7 @@
 #include <weir/runtime/commit_metadata.h>
 
 #include <fmt/core.h>
+#include <fmt/ranges.h>
 
 #include <vector>
 
@@ -46,6 +47,24 @@ Status remove_ordering_progress(Backend& log, const std::string& group) {
 }
 
 }  // namespace
+
+Status check_no_families(Backend& log, const RecordedPlan& plan) {
+  if (!plan.reads_families) {
+    return {};
+  }
+  std::vector<std::string> grown;
+  for (const RecordedPlan::SourceTopic& input : plan.source_topics) {
+    WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log.admin(), input.name));
+    if (!topic || topic->partitions > input.partitions) {
+      grown.push_back(input.name);
+    }
+  }
+  return Error(Errc::kLocked,
+               fmt::format("application {} cannot be downgraded: an input has more partitions than "
+                           "tasks; nothing was changed. Run it with weir.upgrade.accept=split:{} "
+                           "first, or reset it",
+                           plan.application_id, fmt::join(grown, ",split:")));
+}
 
 Status check_drained(Backend& log, const RecordedPlan& plan) {
   WEIR_TRY_ASSIGN(const bool is_paused, has_paused_release(log, plan));

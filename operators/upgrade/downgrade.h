@@ -6,6 +6,9 @@
 
 namespace weir::internal {
 
+// Earlier versions would run a task for each partition of a grown input, and ignore its cuts.
+// Errors: kLocked if a task reads several partitions of an input.
+Status check_no_families(Backend& log, const RecordedPlan& plan);
 // Version 0.2 would pass on the stamps of unread repartition records, and process again those that
 // lie above the committed offset but are finished.
 // Errors: kLocked if there are any, or if a release is paused.

@@ -58,6 +58,18 @@ Status repartition_input(Plan& plan, const std::string& input) {
 
 Status apply_repartitions(Plan& plan, std::string_view accepted_changes) {
   WEIR_TRY_ASSIGN(const AcceptedChanges accepted, AcceptedChanges::parse(accepted_changes));
+  for (const std::string& input : accepted.split) {
+    const auto reads_it = [&](const PlanNode& node) {
+      return node.kind == NodeKind::kSource && !node.is_internal &&
+             std::ranges::count(node.topics, input) > 0;
+    };
+    if (std::ranges::none_of(plan.nodes, reads_it)) {
+      return Error(Errc::kInvalidConfig,
+                   fmt::format("weir.upgrade.accept=split:{}: the program has no such input topic; "
+                               "correct or remove the entry",
+                               input));
+    }
+  }
   for (const std::string& input : accepted.repartitioned) {
     WEIR_TRY(repartition_input(plan, input));
   }

@@ -3,7 +3,6 @@
 #include "operators/upgrade/placement_survey.h"
 
 #include <weir/runtime/json_text.h>
-#include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
 
@@ -16,17 +15,24 @@ namespace {
 constexpr std::int32_t kSampledRecords = 16'384;
 constexpr std::int32_t kSampledPerPartitionMin = 64;
 
+std::int32_t families_of(const UnreadInput& input) {
+  return input.families > 0 ? input.families : input.topic.partitions;
+}
+
 }  // namespace
 
 Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input) {
   const TopicDescription& topic = input.topic;
   WEIR_TRY_ASSIGN(const std::vector<Offset> from,
                   resume_offsets(log.admin(), input.group, topic.name, input.uncommitted));
+  const std::int32_t families = families_of(input);
   std::string found;
   const auto check = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
-    const PartitionId home =
-        record.key.is_null() ? partition : partition_for_key(record.key.view(), topic.partitions);
-    if (home != partition) {
+    if (!is_hashed(input.hash, record.key)) {
+      return true;
+    }
+    const PartitionId home = place_key(input.hash, record.key.view(), topic.partitions);
+    if (home.value() % families != partition.value() % families) {
       found = fmt::format(
           "key {} has unread records in partition {} of topic {}, but with {} partitions it "
           "belongs to partition {}",
@@ -38,10 +44,57 @@ Result<std::string> find_misplaced_key(Backend& log, const UnreadInput& input) {
   return found;
 }
 
+// The upper half of the partitions has only records that were placed among the current count.
+Result<std::vector<KeyHash>> find_key_hashes(Backend& log, const std::vector<std::string>& topics) {
+  std::vector<KeyHash> hashes{KeyHash::kMurmur2, KeyHash::kCrc32};
+  for (const std::string& name : topics) {
+    WEIR_TRY_ASSIGN(const GrownTopic topic, describe_growth(log, name));
+    if (topic.hash.has_value()) {
+      std::erase_if(hashes, [&](KeyHash hash) { return hash != topic.hash; });
+      continue;
+    }
+    const auto check = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
+      std::erase_if(hashes, [&](KeyHash hash) {
+        return has_placement(record.key) &&
+               place_key(hash, record.key.view(), topic.partitions) != partition;
+      });
+      return !hashes.empty();
+    };
+    for (std::int32_t p = (topic.partitions + 1) / 2; p < topic.partitions; ++p) {
+      const TopicPartition partition{name, PartitionId(p)};
+      WEIR_TRY_ASSIGN(const PartitionOffsets offsets, log.admin().offsets(partition));
+      const Offset from(offsets.last_stable.value() - kSampledPerPartitionMin);
+      WEIR_TRY(scan_committed(log, partition, from, check).status());
+    }
+  }
+  return hashes;
+}
+
+Result<std::int32_t> find_families_of_records(Backend& log, const TopicDescription& topic,
+                                              std::int32_t least, std::int32_t most) {
+  if (least == most || most % least != 0) {
+    return most;
+  }
+  WEIR_TRY_ASSIGN(const std::vector<KeyHash> hashes, find_key_hashes(log, {topic.name}));
+  for (std::int32_t families = most; families > least && !hashes.empty(); families -= least) {
+    if (most % families == 0) {
+      WEIR_TRY_ASSIGN(
+          const std::string found,
+          find_misplaced_key(
+              log, {.topic = topic, .group = "", .families = families, .hash = hashes.front()}));
+      if (found.empty()) {
+        return families;
+      }
+    }
+  }
+  return least;
+}
+
 Result<std::string> find_split_key(Backend& log, const UnreadInput& input) {
   const TopicDescription& topic = input.topic;
   WEIR_TRY_ASSIGN(const std::vector<Offset> from,
                   resume_offsets(log.admin(), input.group, topic.name, input.uncommitted));
+  const std::int32_t families = families_of(input);
   std::unordered_map<std::string, PartitionId> seen;
   std::string found;
   std::int32_t remaining = 0;
@@ -49,7 +102,7 @@ Result<std::string> find_split_key(Backend& log, const UnreadInput& input) {
     const PartitionId first = has_placement(record.key)
                                   ? seen.emplace(record.key.view(), partition).first->second
                                   : partition;
-    if (first != partition) {
+    if (first.value() % families != partition.value() % families) {
       found = fmt::format("key {} has records in partitions {} and {} of topic {}",
                           json_bytes(record.key), first.value(), partition.value(), topic.name);
     }

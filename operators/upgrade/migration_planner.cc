@@ -10,14 +10,6 @@
 namespace weir::internal {
 namespace {
 
-// The sources whose records are placed by their producers rather than by this application.
-std::vector<std::string> direct_inputs(const RecordedPlan& plan, const RecordedState& state) {
-  std::vector<std::string> inputs = state.sources;
-  std::erase_if(inputs,
-                [&](const std::string& topic) { return plan.find_repartition(topic) != nullptr; });
-  return inputs;
-}
-
 std::string repartition_remedy(const std::vector<std::string>& inputs) {
   return fmt::format(
       "Bring each key's records together with weir.upgrade.accept=repartition:{} (a key's records "
@@ -36,31 +28,39 @@ bool may_strand_release(const PlanChanges& changes) {
 
 }  // namespace
 
+MigrationPlanner::MigrationPlanner(const MigrationParts& parts, const RecordedPlan& before,
+                                   const RecordedPlan& after)
+    : parts_(parts),
+      before_(before),
+      after_(after),
+      changes_(compare_plans(before, after, parts.plan.upgrades, parts.accepted)),
+      check_(parts, before, after, changes_) {}
+
 Result<Migration> MigrationPlanner::run() {
-  const PlanChanges changes = compare_plans(before_, after_, parts_.plan.upgrades, parts_.accepted);
-  if (may_strand_release(changes)) {
+  if (may_strand_release(changes_)) {
     WEIR_TRY_ASSIGN(const bool is_paused, has_paused_release(parts_.log, before_));
     if (is_paused) {
       conflicts_.emplace_back(
           "a large release is incomplete; run the previous program and stop it cleanly");
     }
   }
-  for (const PlanChanges::Repartition& change : changes.dropped_repartitions) {
+  for (const PlanChanges::Repartition& change : changes_.dropped_repartitions) {
     WEIR_TRY(drop_repartition(change));
   }
-  for (const PlanChanges::Handover& change : changes.handovers) {
+  for (const PlanChanges::Handover& change : changes_.handovers) {
     WEIR_TRY(hand_over(change));
   }
   std::set<std::string> carried;
-  for (const PlanChanges::State& change : changes.states) {
+  for (const PlanChanges::State& change : changes_.states) {
     if (change.after) {
       carried.insert(change.after->changelog);
-      WEIR_TRY(carry_state({change.before, *change.after, change.upgrade}));
+      WEIR_TRY(carry_state(change));
     } else {
       WEIR_TRY(drop_state(change.before, change.conflict));
     }
   }
-  WEIR_TRY(refuse_separated_stores(changes));
+  WEIR_TRY(refuse_separated_stores());
+  plan_stateless_splits();
   for (const RecordedState& state : states_of(after_)) {
     if (!carried.contains(state.changelog)) {
       WEIR_TRY(add_state(state));
@@ -108,7 +108,6 @@ void MigrationPlanner::lose_data(const std::string& topic, const std::string& co
 }
 
 Status MigrationPlanner::hand_over(const PlanChanges::Handover& change) {
-  previous_reader_[change.topic] = *change.before.begin();
   WEIR_TRY_ASSIGN(const bool is_exact,
                   migration_.handovers.emplace_back(parts_.log, change).prepare());
   if (!is_exact && !parts_.accepted.kept.contains(change.topic)) {
@@ -184,18 +183,56 @@ Status MigrationPlanner::add_state(const RecordedState& state) {
   return check_empty_start(state);
 }
 
-Status MigrationPlanner::carry_state(Migration::State state) {
+void MigrationPlanner::add_succession(Succession succession) {
+  const auto known = std::ranges::find_if(migration_.successions, [&](const Succession& other) {
+    return other.from == succession.from && other.to == succession.to &&
+           other.to_group == succession.to_group;
+  });
+  if (known == migration_.successions.end()) {
+    migration_.successions.push_back(std::move(succession));
+  } else {
+    known->families = std::max(known->families, succession.families);
+  }
+}
+
+void MigrationPlanner::plan_stateless_splits() {
+  for (const auto& [topic, groups] : groups_by_topic(after_)) {
+    const RecordedPlan::SourceTopic* old = before_.find_source(topic);
+    const RecordedPlan::SourceTopic* now = after_.find_source(topic);
+    if (!parts_.accepted.split.contains(topic) || old == nullptr || now == nullptr ||
+        old->partitions <= 0 || now->partitions <= old->partitions ||
+        now->partitions % old->partitions != 0) {
+      continue;
+    }
+    for (const std::string& group : groups) {
+      add_succession({{topic}, {topic}, old->partitions, group, group});
+    }
+  }
+}
+
+// Another input has a time of its own, but a repartition topic continues that of its input.
+void MigrationPlanner::plan_succession(const Migration::State& state) {
   const RecordedState& before = state.before;
   const RecordedState& after = state.after;
-  WEIR_TRY_ASSIGN(const auto changelog, describe_if_exists(parts_.log.admin(), before.changelog));
-  const std::int32_t partitions = changelog ? changelog->partitions : before.tasks;
-  state.partitions = after.tasks > 0 ? after.tasks : partitions;
-  const bool is_rerouted =
-      direct_inputs(before_, before).empty() != direct_inputs(after_, after).empty() &&
-      before.sources != after.sources;
-  state.redistributes = state.partitions != partitions || (is_rerouted && partitions > 1) ||
-                        parts_.registry.is_moving(before.changelog);
-  state.leaves_input = before.sources != after.sources && !direct_inputs(before_, before).empty();
+  const auto is_recreated = [&](const std::string& topic) {
+    return migration_.dropped_topics.contains(topic);
+  };
+  const bool has_other_repartition =
+      before.sources == after.sources
+          ? std::ranges::any_of(after.sources, is_recreated)
+          : direct_inputs(before_, before).empty() || direct_inputs(after_, after).empty();
+  if (state.tasks_before() > 0 && after.tasks > 0 &&
+      (state.partitions != state.tasks_before() || has_other_repartition)) {
+    add_succession({before.sources, after.sources, state.families, before.group, after.group});
+  }
+}
+
+Status MigrationPlanner::carry_state(const PlanChanges::State& change) {
+  WEIR_TRY_ASSIGN(Migration::State state, check_.describe(change));
+  plan_succession(state);
+  const RecordedState& before = state.before;
+  const RecordedState& after = state.after;
+  const std::int32_t partitions = state.partitions_before;
   const bool is_same_data = state.upgrade == nullptr && before.changelog == after.changelog;
   if (is_same_data && partitions == 0) {
     return check_empty_start(after);  // it has been waiting for its input
@@ -218,9 +255,9 @@ Status MigrationPlanner::carry_state(Migration::State state) {
     return check_empty_start(after);
   }
   if (state.upgrade != nullptr) {
-    WEIR_TRY(changelog_editor(parts_.log, before).check_conversion(*state.upgrade));
+    WEIR_TRY(state.editor(parts_.log, before).check_conversion(*state.upgrade));
   }
-  return place_state(std::move(state), partitions);
+  return place_state(std::move(state));
 }
 
 Status MigrationPlanner::refuse_state(const Migration::State& state, const std::string& conflict) {
@@ -239,9 +276,9 @@ Status MigrationPlanner::refuse_state(const Migration::State& state, const std::
   return {};
 }
 
-Status MigrationPlanner::refuse_separated_stores(const PlanChanges& changes) {
+Status MigrationPlanner::refuse_separated_stores() {
   WEIR_TRY_ASSIGN(const std::vector<SeparatedStore> stores,
-                  find_separated_stores(parts_.log, parts_.plan, changes, migration_));
+                  find_separated_stores(parts_.log, parts_.plan, changes_, migration_));
   for (const SeparatedStore& store : stores) {
     std::erase_if(migration_.states, [&](const Migration::State& step) {
       return step.before.changelog == store.state.before.changelog;
@@ -251,124 +288,90 @@ Status MigrationPlanner::refuse_separated_stores(const PlanChanges& changes) {
   return {};
 }
 
-Status MigrationPlanner::place_state(Migration::State state, std::int32_t partitions) {
+Status MigrationPlanner::place_state(Migration::State state) {
   std::string obstacle;
   if (state.redistributes) {
-    WEIR_TRY_ASSIGN(obstacle, move_obstacle(state, partitions));
+    WEIR_TRY_ASSIGN(obstacle, check_.obstacle(state));
   }
-  const bool can_stay = state.partitions >= partitions;
-  if (obstacle.empty() || (can_stay && parts_.accepted.kept.contains(state.before.name))) {
-    state.redistributes = state.redistributes && obstacle.empty();
+  if (obstacle.empty()) {
     migration_.states.push_back(std::move(state));
     return {};
   }
-  const std::vector<std::string> inputs = direct_inputs(after_, state.after);
-  needs_repartition_ = needs_repartition_ ||
-                       (!inputs.empty() && state.partitions > partitions && is_keyed(state.after));
+  const bool can_stay = state.partitions >= state.partitions_before;
+  if (can_stay && parts_.accepted.kept.contains(state.before.name)) {
+    state.redistributes = false;
+    if (state.rows.needs_task_time) {  // a later time would skip its rows
+      state.families = state.tasks_before();
+      plan_succession(state);
+    }
+    migration_.states.push_back(std::move(state));
+    return {};
+  }
   const std::string difference =
-      state.partitions == partitions
+      state.partitions == state.partitions_before
           ? std::string(
                 "a repartition, or a repartition: entry of weir.upgrade.accept, was added or "
                 "removed")
           : fmt::format("changelog {} has {} partitions, input {} has {}", state.before.changelog,
-                        partitions, fmt::join(state.after.sources, ", "), state.partitions);
+                        state.partitions_before, fmt::join(state.after.sources, ", "),
+                        state.partitions);
+  WEIR_TRY_ASSIGN(const std::string remedies, move_remedies(state));
   return refuse_state(
       state,
       fmt::format(
           "its input is partitioned differently now ({}) and the state cannot follow: {}. {}{}",
-          difference, obstacle,
-          inputs.empty() ? "Restore the previous partitioning" : repartition_remedy(inputs),
+          difference, obstacle, remedies,
           can_stay ? ", or leave every entry in its partition with weir.upgrade.accept=keep:" +
                          state.before.name
                    : ""));
 }
 
-Result<std::string> MigrationPlanner::move_obstacle(const Migration::State& state,
-                                                    std::int32_t partitions) const {
-  if (state.partitions < partitions && state.before.changelog == state.after.changelog) {
-    return std::string("a changelog cannot shrink");
-  }
-  if (state.after.schema.kind == state::StoreKind::kVersioned) {
-    return std::string("the history of a versioned store cannot be moved");
-  }
-  const bool is_buffer = !state.after.is_lanes && parts_.plan.store(state.after.name).is_buffer;
-  if (is_buffer || (!is_keyed(state.after) && !state.after.schema.parameters.empty())) {
-    return std::string("its rows depend on the event time of their partition");
-  }
-  if (!is_keyed(state.after)) {
-    return std::string("a processor chooses its keys");
-  }
+Result<std::string> MigrationPlanner::move_remedies(const Migration::State& state) {
   const std::vector<std::string> inputs = direct_inputs(after_, state.after);
-  for (const std::string& name : inputs) {
-    WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(parts_.log.admin(), name));
-    if (!topic) {
-      continue;
-    }
-    WEIR_TRY_ASSIGN(std::string found, find_misplaced_key(parts_.log, unread(*topic, state.after)));
-    if (!found.empty()) {
-      return found;
-    }
+  if (inputs.empty()) {
+    return std::string("Restore the previous partitioning");
   }
-  if (parts_.registry.is_moving(state.before.changelog)) {
-    return std::string();  // checked before the move began
+  if (state.partitions <= state.partitions_before) {
+    return repartition_remedy(inputs);
   }
-  if (!inputs.empty() && direct_inputs(before_, state.before).empty() && state.partitions > 1) {
-    WEIR_TRY_ASSIGN(std::string found, foreign_partitioner(inputs));
-    if (!found.empty()) {
-      return found;
+  needs_repartition_ = true;
+  std::string remedy = repartition_remedy(inputs);
+  if (state.rows.needs_task_time || state.after.schema.kind == state::StoreKind::kVersioned) {
+    WEIR_TRY_ASSIGN(const bool fits, check_.fits_repartition(state.before));
+    remedy += fits ? ""
+                   : fmt::format(" after `weir app reset {} --execute`, which deletes all state",
+                                 after_.application_id);
+  }
+  if (!state.rows.obstacle.empty()) {
+    remedy += fmt::format(", adding keep:{} if the producers use murmur2", state.before.name);
+  }
+  std::vector<std::string> commands;
+  for (const std::string& topic : inputs) {
+    WEIR_TRY_ASSIGN(const std::int32_t count, check_.next_multiple(state, topic));
+    if (count == 0) {
+      return remedy;
     }
+    commands.push_back(fmt::format("`weir topic alter {} --partitions {}`", topic, count));
   }
-  return changelog_editor(parts_.log, state.before)
-      .placement_obstacle(inputs.empty() ? 0 : partitions);
-}
-
-// State downstream of a repartition says nothing about the producers; their earlier records do.
-Result<std::string> MigrationPlanner::foreign_partitioner(
-    const std::vector<std::string>& inputs) const {
-  for (const std::string& name : inputs) {
-    WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(parts_.log.admin(), name));
-    if (topic && !parts_.registry.has_grown(*topic)) {
-      WEIR_TRY_ASSIGN(const std::string found, find_misplaced_key(parts_.log, {*topic, ""}));
-      if (!found.empty()) {
-        return fmt::format("topic {} is not written with the default partitioner", name);
-      }
-    }
-  }
-  return std::string();
+  return fmt::format(
+      "No record has been placed among the new count yet, so the state can stay as it is if you "
+      "stop the producers and run {}. Otherwise: {}",
+      fmt::join(commands, " and "), remedy);
 }
 
 Status MigrationPlanner::check_empty_start(const RecordedState& state) {
   if (state.tasks <= 1 || parts_.accepted.kept.contains(state.name)) {
     return {};
   }
-  const std::vector<std::string> inputs = direct_inputs(after_, state);
-  for (const std::string& name : inputs) {
-    WEIR_TRY_ASSIGN(const TopicDescription topic, parts_.log.admin().describe_topic(name));
-    std::string found;
-    if (parts_.registry.has_grown(topic)) {
-      WEIR_TRY_ASSIGN(found, find_misplaced_key(parts_.log, unread(topic, state)));
-    }
-    if (!found.empty()) {
-      needs_repartition_ = true;
-      conflicts_.push_back(
-          fmt::format("{}: {}, as happens when partitions are added. {}, or accept separate state "
-                      "per partition with weir.upgrade.accept=keep:{}",
-                      state.label(), found, repartition_remedy(inputs), state.name));
-      break;
-    }
+  WEIR_TRY_ASSIGN(const std::string found, check_.find_separated_record(state));
+  if (!found.empty()) {
+    needs_repartition_ = true;
+    conflicts_.push_back(fmt::format(
+        "{}: {}, as happens when partitions are added. {}, or accept separate state "
+        "per partition with weir.upgrade.accept=keep:{}",
+        state.label(), found, repartition_remedy(direct_inputs(after_, state)), state.name));
   }
   return {};
-}
-
-bool MigrationPlanner::is_keyed(const RecordedState& state) const {
-  return state.is_lanes || parts_.plan.store(state.name).is_keyed_by_record;
-}
-
-UnreadInput MigrationPlanner::unread(const TopicDescription& topic,
-                                     const RecordedState& state) const {
-  const auto previous = previous_reader_.find(topic.name);
-  return {topic, previous == previous_reader_.end() ? state.group : previous->second,
-          uncommitted_start(parts_.options.auto_offset_reset)};
 }
 
 }  // namespace weir::internal

@@ -29,6 +29,11 @@ std::string_view placement_name(Placement placement) {
   return kPlacementNames.at(static_cast<std::size_t>(placement));
 }
 
+// `families` is 0 while the guard is not open.
+PartitionId family_of(const TopicPartition& source, std::int32_t families) {
+  return PartitionId(source.partition.value() % std::max(families, 1));
+}
+
 std::string record_text(const TopicPartition& source, const RecordView& record) {
   return fmt::format("key {} is at offset {} in partition {} of topic {}", json_bytes(record.key),
                      record.offset.value(), source.partition.value(), source.topic);
@@ -114,7 +119,8 @@ Status PlacementGuard::start_without_state() {
     WEIR_TRY_ASSIGN(const TopicDescription topic, log_.admin().describe_topic(name));
     WEIR_TRY_ASSIGN(
         const std::string found,
-        find_split_key(log_, {topic, scope_.group, uncommitted_start(scope_.auto_offset_reset)}));
+        find_split_key(log_, {topic, scope_.group, uncommitted_start(scope_.auto_offset_reset),
+                              partitions()}));
     if (!found.empty()) {
       return accept_split(found);
     }
@@ -190,12 +196,13 @@ Status PlacementGuard::leave_partitioner(const TopicPartition& source, const Rec
   if (!topic) {
     return {};  // its reader is about to give it up
   }
-  if (topic->partitions > partitions() && !scope_.accepts_split) {
+  if (topic->partitions > partitions() && topic->partitions % partitions() != 0 &&
+      !scope_.accepts_split) {
     return Error(
         Errc::kUnavailable,
-        fmt::format("topic {} grew from {} to {} partitions, and its state must move before "
-                    "more records are processed; a session processor needs a restart",
-                    source.topic, partitions(), topic->partitions));
+        fmt::format("topic {} grew to {} partitions, which is no multiple of {}, so its state must "
+                    "move before more records are processed; a session processor needs a restart",
+                    source.topic, topic->partitions, partitions()));
   }
   if (scope_.requires_murmur2) {
     return refuse(record_text(source, record) +
@@ -204,7 +211,7 @@ Status PlacementGuard::leave_partitioner(const TopicPartition& source, const Rec
   if (!is_partitioner_proven_) {
     PlacementSurvey survey(log_, scope_, partitions());
     WEIR_TRY(survey_again(survey));
-    survey.consider(record.key.view(), source.partition);
+    survey.consider(record.key.view(), family_of(source, partitions()));
     // A directory that lacks keys could miss the state of this one.
     is_partitioner_proven_ = !survey.is_complete() && survey.state_keys() >= kKeysOfProof;
     if (!is_partitioner_proven_) {
@@ -218,8 +225,8 @@ Status PlacementGuard::leave_partitioner(const TopicPartition& source, const Rec
 
 Status PlacementGuard::check_slowly(const TopicPartition& source, const RecordView& record) {
   const ByteView key = record.key.view();
-  if (placement_ < Placement::kCustom &&
-      !is_placed_by(placement_, key, source.partition, partitions())) {
+  const PartitionId family = family_of(source, partitions());
+  if (placement_ < Placement::kCustom && !is_placed_by(placement_, key, family, partitions())) {
     Status left = leave_partitioner(source, record);
     fast_placement_ = placement_;
     WEIR_TRY(std::move(left));
@@ -227,7 +234,7 @@ Status PlacementGuard::check_slowly(const TopicPartition& source, const RecordVi
   if (placement_ != Placement::kCustom) {
     return {};
   }
-  if (const PartitionId first = keys_.claim(key, source.partition); first != source.partition) {
+  if (const PartitionId first = keys_.claim(key, family); first != family) {
     Status refused = refuse(
         fmt::format("{}, and also in partition {}{}", record_text(source, record), first.value(),
                     scope_.topics.size() > 1 ? " of a topic that shares its state" : ""));
@@ -247,9 +254,10 @@ Status PlacementGuard::check(const TopicPartition& source, std::span<const Recor
   if (placement == Placement::kSplit) {
     return {};
   }
+  const PartitionId family = family_of(source, count);
   const auto is_placed = [&](const RecordView& record) {
     if (record.key.is_null() ||
-        (count > 0 && is_placed_by(placement, record.key.view(), source.partition, count))) {
+        (count > 0 && is_placed_by(placement, record.key.view(), family, count))) {
       return true;
     }
     if (has_placement(record.key)) {

@@ -15,7 +15,8 @@ namespace weir::internal {
 
 // Keeps a key from getting state in two partitions (docs/adr/0016-key-placement.md). While all keys
 // follow one hash partitioner, a check only computes that hash. Otherwise the guard remembers the
-// partition of each key.
+// partition of each key. The partitions of an input that are equal modulo the partition count of the
+// state form a family, and count as one.
 //
 // Errors:    kInvalidConfig, with the remedy, for a key in two partitions; the log's.
 // Threading: thread-safe. The lock is held while the log is read, because no record may pass until
@@ -25,12 +26,12 @@ class PlacementGuard {
   PlacementGuard(Backend& log, PlacementScope scope) : log_(log), scope_(std::move(scope)) {}
 
   const PlacementScope& scope() const { return scope_; }
-  // Call it before the first check, and again when the partition count has changed.
+  // Call it before the first check, and again when the partition count of the state has changed.
   Status open(std::int32_t partitions);
   std::int32_t partitions() const { return partitions_; }
 
   // Call these before the records affect state.
-  // Errors also: kUnavailable if the topic has grown since open().
+  // Errors also: kUnavailable if the topic has grown to no multiple of partitions().
   Status check(const TopicPartition& source, std::span<const RecordView> records);
   Status check(const TopicPartition& source, Offset offset, NullableBytes key);
 

@@ -98,9 +98,10 @@ PlacementScope scope_of(const Plan& plan, const SourceGroup& group, const AppOpt
     }
     // Other keys, such as windowed ones, say nothing about the partition of a record.
     if (store.has_paired_keys || key_serdes.contains(store.key.serde)) {
-      scope.changelogs.push_back(
-          {internal_topic_name(scope.group, changelog_name(name)), ChangelogKind::kStore,
-           state::changelog_suffix_size(store.schema.kind), store.has_paired_keys});
+      scope.changelogs.push_back({internal_topic_name(scope.group, changelog_name(name)),
+                                  ChangelogKind::kStore,
+                                  {.suffix = state::changelog_suffix_size(store.schema.kind),
+                                   .is_first_of_pair = store.has_paired_keys}});
     }
   }
   std::ranges::sort(scope.topics);

@@ -2,6 +2,7 @@
 
 #include "operators/commit/state_topics.h"
 #include "operators/plan/plan.h"
+#include "operators/upgrade/row_attribution.h"
 
 #include <weir/operators/app.h>
 
@@ -16,8 +17,7 @@ struct PlacementScope {
   struct Changelog {
     std::string topic;
     ChangelogKind kind = ChangelogKind::kStore;
-    std::size_t key_suffix = 0;
-    bool has_paired_keys = false;  // as in PlanStore
+    RecordKeyPlace key = {};
   };
   enum class Keys {
     kOfRecords,

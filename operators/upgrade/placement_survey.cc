@@ -3,65 +3,31 @@
 #include "operators/commit/log_scan.h"
 #include "operators/upgrade/changelog_editor.h"
 
+#include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/json_text.h>
-#include <weir/runtime/murmur2.h>
-#include <weir/state/serde.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
 
 namespace weir::internal {
-namespace {
 
-// The CRC-32 of zlib, which this library does not link.
-std::uint32_t key_crc32(ByteView key) {
-  static constexpr std::array<std::uint32_t, 256> kTable = [] {
-    std::array<std::uint32_t, 256> table{};
-    for (std::uint32_t byte = 0; byte < table.size(); ++byte) {
-      table[byte] = byte;
-      for (int bit = 0; bit < 8; ++bit) {
-        table[byte] = (table[byte] >> 1U) ^ ((table[byte] & 1U) * 0xedb88320U);
-      }
-    }
-    return table;
-  }();
-  std::uint32_t crc = UINT32_MAX;
-  for (const char byte : key) {
-    crc = (crc >> 8U) ^ kTable[(crc ^ static_cast<unsigned char>(byte)) & 0xffU];
-  }
-  return ~crc;
-}
-
-}  // namespace
-
-bool is_placed_by(Placement placement, ByteView key, PartitionId partition,
-                  std::int32_t partitions) {
-  if (placement == Placement::kMurmur2) {
-    return partition_for_key(key, partitions) == partition;
-  }
-  return placement == Placement::kCrc32 &&
-         key_crc32(key) % static_cast<std::uint32_t>(partitions) ==
-             static_cast<std::uint32_t>(partition.value());
+bool is_placed_by(Placement placement, ByteView key, PartitionId family, std::int32_t families) {
+  const KeyHash hash = placement == Placement::kMurmur2 ? KeyHash::kMurmur2 : KeyHash::kCrc32;
+  return placement <= Placement::kCrc32 && place_key(hash, key, families) == family;
 }
 
 NullableBytes key_with_state(const PlacementScope::Changelog& changelog, const RecordView& record) {
   if (record.key.is_null() || record.value.is_null()) {
     return {};
   }
-  EntryOwner owner = entry_owner(changelog.kind, changelog.key_suffix, record);
-  if (changelog.has_paired_keys) {
-    ByteView pair = owner.key.view();
-    const Result<NullableBytes> first = take_element(pair);
-    owner.key = first.ok() ? *first : NullableBytes();
-  }
+  const EntryOwner owner = entry_owner(changelog.kind, changelog.key, record);
   return owner.is_value && has_placement(owner.key) ? owner.key : NullableBytes();
 }
 
-void PlacementSurvey::consider(ByteView key, PartitionId partition) {
-  fits_murmur2_ = fits_murmur2_ && is_placed_by(Placement::kMurmur2, key, partition, partitions_);
-  fits_crc32_ = fits_crc32_ && is_placed_by(Placement::kCrc32, key, partition, partitions_);
+void PlacementSurvey::consider(ByteView key, PartitionId family) {
+  fits_murmur2_ = fits_murmur2_ && is_placed_by(Placement::kMurmur2, key, family, families_);
+  fits_crc32_ = fits_crc32_ && is_placed_by(Placement::kCrc32, key, family, families_);
 }
 
 Placement PlacementSurvey::placement(Placement least) const {
@@ -97,8 +63,8 @@ Status PlacementSurvey::read_changelog(const PlacementScope::Changelog& changelo
 Status PlacementSurvey::read_state(std::int64_t offsets_max) {
   for (const PlacementScope::Changelog& changelog : scope_.changelogs) {
     WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log_.admin(), changelog.topic));
-    for (std::int32_t p = 0; topic && p < std::min(topic->partitions, partitions_); ++p) {
-      WEIR_TRY(read_changelog(changelog, PartitionId(p), offsets_max / partitions_));
+    for (std::int32_t p = 0; topic && p < std::min(topic->partitions, families_); ++p) {
+      WEIR_TRY(read_changelog(changelog, PartitionId(p), offsets_max / families_));
     }
   }
   state_keys_ = keys_.size();
@@ -120,15 +86,15 @@ Status PlacementSurvey::read_state_and_input(std::int64_t offsets_max, Placement
   WEIR_TRY(read_state(offsets_max));
   std::int64_t remaining = 0;
   const auto add = [&](PartitionId partition, const RecordView& record) -> Result<bool> {
-    if (has_placement(record.key) &&
-        is_placed_by(admitted, record.key.view(), partition, partitions_)) {
-      consider(record.key.view(), partition);
-      keys_.claim(record.key.view(), partition);
+    const PartitionId family(partition.value() % families_);
+    if (has_placement(record.key) && is_placed_by(admitted, record.key.view(), family, families_)) {
+      consider(record.key.view(), family);
+      keys_.claim(record.key.view(), family);
     }
     return --remaining > 0;
   };
   for (const auto& [partition, from] : uncommitted) {
-    remaining = offsets_max / partitions_;
+    remaining = offsets_max / families_;
     WEIR_TRY(scan_committed(log_, partition, from, add).status());
   }
   return {};

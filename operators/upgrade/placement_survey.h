@@ -25,17 +25,16 @@ inline bool has_placement(NullableBytes key) {
   return !key.view_or_empty().empty();
 }
 
-// Whether a hash partitioner puts the key into `partition`. False for the other placements.
-bool is_placed_by(Placement placement, ByteView key, PartitionId partition,
-                  std::int32_t partitions);
+// Whether a hash partitioner puts the key into `family`. False for the other placements.
+bool is_placed_by(Placement placement, ByteView key, PartitionId family, std::int32_t families);
 
-// Finds out from the log in which partitions the keys of a scope are.
+// Finds out from the log in which families of partitions the keys of a scope are.
 //
 // Threading: confined to one thread. Borrows the log and the scope.
 class PlacementSurvey {
  public:
-  PlacementSurvey(Backend& log, const PlacementScope& scope, std::int32_t partitions)
-      : log_(log), scope_(scope), partitions_(partitions) {}
+  PlacementSurvey(Backend& log, const PlacementScope& scope, std::int32_t families)
+      : log_(log), scope_(scope), families_(families) {}
 
   // Adds the keys that have state, from the last `offsets_max` offsets of each changelog.
   Status read_state(std::int64_t offsets_max);
@@ -43,7 +42,7 @@ class PlacementSurvey {
   // `offsets_max` uncommitted offsets of each input that `admitted` lets pass.
   Status read_state_and_input(std::int64_t offsets_max, Placement admitted);
   // A key that is about to be processed. It affects only placement().
-  void consider(ByteView key, PartitionId partition);
+  void consider(ByteView key, PartitionId family);
 
   // The first placement from `least` on that explains all keys; at most kCustom.
   Placement placement(Placement least) const;
@@ -62,7 +61,7 @@ class PlacementSurvey {
 
   Backend& log_;
   const PlacementScope& scope_;
-  std::int32_t partitions_;
+  std::int32_t families_;
   KeyDirectory keys_;
   std::map<TopicPartition, Offset> changelog_ends_;
   std::string split_;

@@ -124,9 +124,11 @@ bool PlanRegistry::is_stale(const RecordedPlan& local, const std::string& change
          (*current)->generation_of(changelog) != local.generation_of(changelog);
 }
 
-bool PlanRegistry::has_grown(const TopicDescription& topic) const {
+std::int32_t PlanRegistry::partitions_min(const TopicDescription& topic) const {
   const auto found = partitions_min_.find(registry_input_key(topic.name, topic.id));
-  return found != partitions_min_.end() && found->second < topic.partitions;
+  return found == partitions_min_.end() || found->second <= 0
+             ? topic.partitions
+             : std::min(found->second, topic.partitions);
 }
 
 void PlanRegistry::observe(const RecordedPlan::SourceTopic& topic) {
@@ -154,8 +156,16 @@ bool PlanRegistry::is_moving(const std::string& changelog) const {
   return entries_.contains("move/" + changelog);
 }
 
-Status PlanRegistry::begin_move(const std::string& changelog) {
-  return put("move/" + changelog, "");
+std::optional<KeyHash> PlanRegistry::hash_of_move(const std::string& changelog) const {
+  const auto found = entries_.find("move/" + changelog);
+  if (found == entries_.end()) {
+    return std::nullopt;
+  }
+  return parse_key_hash(found->second).value_or(KeyHash::kMurmur2);
+}
+
+Status PlanRegistry::begin_move(const std::string& changelog, KeyHash hash) {
+  return put("move/" + changelog, std::string(hash == KeyHash::kMurmur2 ? "" : name_of(hash)));
 }
 
 Status PlanRegistry::end_move(const std::string& changelog) {

@@ -4,6 +4,7 @@
 #include "operators/plan/recorded_plan.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/topic_growth.h>
 
 #include <map>
 #include <optional>
@@ -41,8 +42,11 @@ class PlanRegistry {
   // Whether the state of the changelog has been deleted deliberately since then.
   bool is_stale(const RecordedPlan& local, const std::string& changelog) const;
 
-  // Whether a plan or note_input() saw this topic with fewer partitions.
-  bool has_grown(const TopicDescription& topic) const;
+  // The lowest partition count of the topic that a plan or note_input() has seen, or its own.
+  std::int32_t partitions_min(const TopicDescription& topic) const;
+  bool has_grown(const TopicDescription& topic) const {
+    return partitions_min(topic) < topic.partitions;
+  }
   // Remembers the partition count after the plan that names it is replaced or erased.
   Status note_input(const RecordedPlan::SourceTopic& topic);
   // Like note_input() for every input of a plan, but writes nothing.
@@ -50,7 +54,8 @@ class PlanRegistry {
 
   // Whether entries of the changelog were being moved between partitions when a process ended.
   bool is_moving(const std::string& changelog) const;
-  Status begin_move(const std::string& changelog);
+  std::optional<KeyHash> hash_of_move(const std::string& changelog) const;
+  Status begin_move(const std::string& changelog, KeyHash hash = KeyHash::kMurmur2);
   Status end_move(const std::string& changelog);
 
   // What a PlacementGuard has noted about an input of a group; empty if nothing.

@@ -3,7 +3,9 @@
 #include "operators/commit/committer.h"
 #include "operators/commit/lane_map_topic.h"
 #include "operators/instances/peers.h"
+#include "operators/instances/tasks_topic.h"
 
+#include <weir/operators/internal/session_families.h>
 #include <weir/runtime/logger.h>
 #include <weir/state/layout_compatibility.h>
 
@@ -15,11 +17,21 @@
 
 namespace weir::internal {
 
-std::set<std::string> lane_map_topics(const RecordedPlan& plan) {
+std::set<std::string> optional_topics(const RecordedPlan& plan) {
   std::set<std::string> topics;
-  for (const RecordedPlan::Lanes& lanes : plan.lanes) {
-    for (const std::string& source : plan.sub_topologies[lanes.sub_topology].source_topics) {
-      topics.insert(lane_map_topic_of(lanes.group, source));
+  for (const auto& [source, groups] : groups_by_topic(plan)) {
+    for (const std::string& group : groups) {
+      if (group == plan.application_id) {
+        topics.insert(tasks_topic_name(group, source));
+      } else {
+        topics.insert(lane_map_topic_of(group, source));
+        topics.insert(families_topic_of(group, source));
+      }
+    }
+  }
+  for (const RecordedPlan::SubTopology& part : plan.sub_topologies) {
+    for (const auto* used : {&part.source_topics, &part.sink_topics}) {
+      std::erase_if(topics, [&](const auto& name) { return std::ranges::count(*used, name) > 0; });
     }
   }
   return topics;
@@ -253,19 +265,50 @@ bool StateMigrator::changes_data(const Migration& migration, const RecordedPlan&
     return found != after.end() && !std::ranges::is_permutation(found->sources, before.sources);
   };
   return !migration.states.empty() || !migration.handovers.empty() ||
-         !migration.dropped_topics.empty() || !recorded_.obsolete_topics.empty() ||
+         !migration.successions.empty() || !migration.dropped_topics.empty() ||
+         !recorded_.obsolete_topics.empty() ||
          std::ranges::any_of(states_of(recorded_), changes_sources);
 }
 
-Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next) {
+Result<std::unique_ptr<MigrationLock>> StateMigrator::lock_and_load() {
+  WEIR_TRY(log_.is_shared() ? registry_.create_topic() : Status());
+  WEIR_TRY_ASSIGN(auto lock, MigrationLock::acquire(log_, options_.application_id));
+  WEIR_TRY(load());
+  return lock;
+}
+
+Result<std::unique_ptr<MigrationLock>> StateMigrator::lock_for_split() {
+  WEIR_TRY_ASSIGN(const AcceptedChanges accepted,
+                  AcceptedChanges::parse(options_.accepted_changes));
+  for (const std::string& name : accepted.split) {
+    WEIR_TRY_ASSIGN(const auto topic, describe_if_exists(log_.admin(), name));
+    const RecordedPlan::SourceTopic* input = recorded_.find_source(name);
+    if (topic && topic->partitions > (input == nullptr ? 1 : input->partitions)) {
+      return lock_and_load();
+    }
+  }
+  return std::unique_ptr<MigrationLock>();
+}
+
+Result<std::set<std::string>> StateMigrator::choose_splits(const Plan& plan,
+                                                           const PlanWithSplits& plan_with) const {
+  WEIR_TRY_ASSIGN(const AcceptedChanges accepted,
+                  AcceptedChanges::parse(options_.accepted_changes));
+  WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
+  return find_ready_splits({log_, directory_, registry_, plan, options_, accepted}, recorded_,
+                           plan_with, other);
+}
+
+Result<Migration> StateMigrator::check(const Plan& plan, const RecordedPlan& next,
+                                       std::unique_ptr<MigrationLock> lock) {
   WEIR_TRY_ASSIGN(Migration migration, plan_migration(plan, next));
   if (!changes_data(migration, next)) {
     return migration;
   }
-  WEIR_TRY(log_.is_shared() ? registry_.create_topic() : Status());
-  WEIR_TRY_ASSIGN(auto lock, MigrationLock::acquire(log_, options_.application_id));
   const RecordedPlan before = recorded_;
-  WEIR_TRY(load());
+  if (lock == nullptr) {
+    WEIR_TRY_ASSIGN(lock, lock_and_load());
+  }
   WEIR_TRY_ASSIGN(const std::optional<std::string> other, find_other_instance());
   const Status is_readable = other.has_value() ? Status() : end_unlisted_transactions();
   // On a shared log, an instance may also have written its last records in the meantime.
@@ -332,9 +375,10 @@ Status StateMigrator::migrate(const Migration::State& state) {
     WEIR_TRY(record(plan));
     WEIR_TRY(create_if_missing(
         log_.admin(), {changelog, state.partitions, source.config, source.replication_factor}));
-    WEIR_TRY(changelog_editor(log_, state.before).copy_to(changelog));
+    WEIR_TRY(state.editor(log_, state.before).copy_to(changelog));
     WEIR_INFO("state copied from={} to={}", source.name, changelog);
-  } else if (const bool moves = state.redistributes && state.leaves_input;
+  } else if (const bool moves =
+                 state.redistributes && state.leaves_input && !state.keeps_partitions();
              moves || state.upgrade != nullptr) {
     // From here on, the previous program cannot use the changelog.
     if (state.upgrade != nullptr) {
@@ -345,14 +389,17 @@ Status StateMigrator::migrate(const Migration::State& state) {
     }
     WEIR_TRY(record(plan));
   }
-  const ChangelogEditor editor = changelog_editor(log_, state.after);
+  const ChangelogEditor editor = state.editor(log_, state.after);
   if (state.upgrade != nullptr) {
     WEIR_TRY(editor.convert(*state.upgrade));
     WEIR_INFO("state upgraded name={} from={} to={}", state.after.name, state.upgrade->from_layout,
               state.upgrade->to_layout);
   }
   if (state.redistributes) {
-    return editor.redistribute(state.partitions, registry_);
+    const state::StoreSchema& schema = state.after.schema;
+    const bool expires_rows = schema.is_timed() && schema.retention_ms != INT64_MAX;
+    return editor.redistribute(state.partitions, registry_,
+                               expires_rows && !state.keeps_partitions() ? state.families : 0);
   }
   const bool must_grow = source.name == changelog && source.partitions < state.partitions;
   return must_grow ? log_.admin().grow_topic(changelog, state.partitions) : Status();
@@ -368,14 +415,49 @@ Status StateMigrator::note_grown_inputs(const RecordedPlan& next) {
   return {};
 }
 
-Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
+// A repartition topic needs its offsets before the plan that names it is recorded.
+Status StateMigrator::replace_repartition(TopicSpec spec, RecordedPlan& next) {
+  if (next.obsolete_topics.erase(spec.name) > 0) {
+    const Status deleted = log_.admin().delete_topic(spec.name);
+    WEIR_TRY(!deleted.ok() && deleted.error().code() == Errc::kUnknownTopic ? Status() : deleted);
+  } else if (recorded_.find_repartition(spec.name) == nullptr) {
+    WEIR_TRY_ASSIGN(const auto found, describe_if_exists(log_.admin(), spec.name));
+    if (!found) {
+      RecordedPlan plan = recorded_;
+      plan.obsolete_topics.insert(spec.name);  // if the previous program runs again
+      WEIR_TRY(record(plan));
+    }
+  }
+  spec.replication_factor = static_cast<std::int32_t>(options_.replication_factor);
+  return create_if_missing(log_.admin(), spec);
+}
+
+Status StateMigrator::inherit(const Migration& migration, std::span<const TopicSpec> topics,
+                              RecordedPlan& next) {
+  std::vector<TaskInheritance> inheritances;
+  std::set<std::string> sources;
+  for (const Succession& succession : migration.successions) {
+    WEIR_TRY(inheritances.emplace_back(log_, recorded_, next, succession).collect());
+    sources.insert(succession.to.begin(), succession.to.end());
+  }
+  for (const TopicSpec& spec : topics) {
+    WEIR_TRY(sources.contains(spec.name) ? replace_repartition(spec, next) : Status());
+  }
+  for (const TaskInheritance& inheritance : inheritances) {
+    WEIR_TRY(inheritance.commit(uncommitted_start(options_.auto_offset_reset)));
+  }
+  return {};
+}
+
+Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
+                            std::span<const TopicSpec> topics) {
   WEIR_TRY(note_grown_inputs(next));
   assign_generations(migration, next);
   keep_earlier_layouts(migration, next);
   next.allows_pauses = next.allows_pauses || recorded_.allows_pauses;
   next.is_ordered = next.is_ordered || recorded_.is_ordered || next.allows_pauses;
-  next.obsolete_topics = lane_map_topics(recorded_);
-  for (const std::string& topic : lane_map_topics(next)) {
+  next.obsolete_topics = optional_topics(recorded_);
+  for (const std::string& topic : optional_topics(next)) {
     next.obsolete_topics.erase(topic);
   }
   next.obsolete_topics.insert(migration.dropped_topics.begin(), migration.dropped_topics.end());
@@ -401,6 +483,7 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next) {
   for (const OffsetHandover& handover : migration.handovers) {
     WEIR_TRY(handover.commit());
   }
+  WEIR_TRY(inherit(migration, topics, next));
   WEIR_TRY(record(next));
   for (const std::string& warning : migration.warnings) {
     WEIR_WARN("{} application={}", warning, options_.application_id);

@@ -1,11 +1,13 @@
 #pragma once
 
 #include "operators/upgrade/migration_planner.h"
+#include "operators/upgrade/task_split.h"
 
 namespace weir::internal {
 
-// The topics in which the lanes of a plan may keep lane maps.
-std::set<std::string> lane_map_topics(const RecordedPlan& plan);
+// The internal topics that an application creates only when it needs them: for lane maps, and for
+// assigning the tasks of a grown input.
+std::set<std::string> optional_topics(const RecordedPlan& plan);
 
 // Owns the recorded plan, and changes it together with the data that it describes. After a crash at
 // any step, the plan still describes the data, and the next start completes the migration.
@@ -26,16 +28,29 @@ class StateMigrator {
   // Has no sub-topologies if the application has never run.
   const RecordedPlan& recorded() const { return recorded_; }
 
-  // Changes no data. Errors: those of MigrationPlanner::run(); kLocked if data must change while
+  const PlanRegistry& registry() const { return registry_; }
+
+  // Null unless a split: entry names an input that may have fewer tasks than partitions. Otherwise it
+  // waits for an instance that is splitting, and loads again. Errors: MigrationLock's, the log's.
+  Result<std::unique_ptr<MigrationLock>> lock_for_split();
+  // The split: entries that can take effect now; logs why the others cannot. Changes no data.
+  // Requires: the lock.
+  Result<std::set<std::string>> choose_splits(const Plan& plan,
+                                              const PlanWithSplits& plan_with) const;
+
+  // `lock` may be null. Changes no data. Errors: those of MigrationPlanner::run(); kLocked if data must change while
   // another instance runs or its transaction is open.
-  Result<Migration> check(const Plan& plan, const RecordedPlan& next);
-  Status apply(const Migration& migration, RecordedPlan next);
+  Result<Migration> check(const Plan& plan, const RecordedPlan& next,
+                          std::unique_ptr<MigrationLock> lock);
+  // `topics`: the internal topics of `next`.
+  Status apply(const Migration& migration, RecordedPlan next, std::span<const TopicSpec> topics);
   // The client id of a group member in another instance.
   Result<std::optional<std::string>> find_other_instance() const;
 
  private:
   Result<Migration> plan_migration(const Plan& plan, const RecordedPlan& next);
   bool changes_data(const Migration& migration, const RecordedPlan& next) const;
+  Result<std::unique_ptr<MigrationLock>> lock_and_load();
   Status abort_open_transactions();
   Status end_unlisted_transactions();
   Status clear_checkpoints(const std::string& changelog);
@@ -45,6 +60,8 @@ class StateMigrator {
   Status record(const RecordedPlan& plan);
   Status delete_obsolete_topics();
   Status migrate(const Migration::State& state);
+  Status inherit(const Migration& migration, std::span<const TopicSpec> topics, RecordedPlan& next);
+  Status replace_repartition(TopicSpec spec, RecordedPlan& next);
   Status note_grown_inputs(const RecordedPlan& next);
 
   Backend& log_;

@@ -70,7 +70,11 @@ void Dispatcher::send_command(std::uint32_t worker, const ShardCommand& command)
 }
 
 void Dispatcher::run_suspects(MonotonicTime now) {
-  const std::optional<SuspectTurns::Order> order = turns_.next(now);
+  step_windows(now);
+  const std::optional<SuspectTurns::Order> order =
+      turns_.next(now, [this](const std::optional<WaitingSuspect>& suspect) {
+        return commit_last_attempt(suspect);
+      });
   for (std::uint32_t worker = 0; order.has_value() && worker < options_.workers; ++worker) {
     if (order->worker.value_or(worker) == worker) {
       send_command(worker, order->command);
@@ -121,6 +125,8 @@ void Dispatcher::release(std::uint32_t number) {
   partition.finished.reset();
   partition.failures.clear();
   partition.crashes.clear();
+  partition.watch.reset();
+  partition.failing.clear();
   drop_spilled(partition);
   partition.awaits_commit = false;
   partition.is_throttled = false;
@@ -136,6 +142,7 @@ void Dispatcher::drop_pending(Partition& partition) {
     drop_block(pending.block);
   }
   partition.pending.clear();
+  partition.at_gate.reset();
 }
 
 void Dispatcher::drop_block(std::uint32_t id) {
@@ -170,8 +177,8 @@ bool Dispatcher::has_congested_worker(std::uint32_t number) const {
 
 void Dispatcher::pump(std::uint32_t number, MonotonicTime now) {
   Partition& partition = partitions_[number];
-  while (!partition.is_held && !partition.awaits_commit && !partition.pending.empty() &&
-         dispatch(number, partition.pending.front(), now)) {
+  while (!partition.is_held && !partition.awaits_commit && !partition.awaits_claim() &&
+         !partition.pending.empty() && dispatch(number, partition.pending.front(), now)) {
     const std::uint32_t block = partition.pending.front().block;
     partition.tracker->skip_to(blocks_[block].block.next_offset);
     partition.pending.pop_front();
@@ -191,7 +198,12 @@ bool Dispatcher::dispatch(std::uint32_t number, Pending& pending, MonotonicTime 
   CommitTracker& tracker = *partition.tracker;
   tracker.begin_batch(now, held.block.leader_epoch);
   const auto end = static_cast<std::uint32_t>(held.block.records.size());
+  const Offset gate = partition.watch != nullptr ? partition.watch->gate() : Offset(INT64_MAX);
   for (; pending.next < end; ++pending.next) {
+    if (held.block.records[pending.next].offset >= gate &&
+        stops_at_gate(partition, held, pending.next, now)) [[unlikely]] {
+      return false;
+    }
     if (tracker.full()) {
       partition.is_window_full = true;
       return false;
@@ -250,6 +262,10 @@ std::vector<Delivery>& Dispatcher::outgoing(std::uint32_t worker) {
   if (is_known && recall(partition, *seq, delivery)) [[unlikely]] {
     return;
   }
+  if (partition.watch != nullptr && partition.watch->is_active()) [[unlikely]] {
+    delivery.crashes =
+        std::max(delivery.crashes, partition.watch->admit(record.offset, delivery.hash));
+  }
   if (!partition.spilled.empty() && hold_back(partition, *seq, delivery.hash)) [[unlikely]] {
     return;
   }
@@ -293,6 +309,12 @@ void Dispatcher::finish_record(const Completion& completion, MonotonicTime now) 
   const std::uint64_t seq = tracker.widen(completion.seq);
   if (!partition.crashes.empty()) [[unlikely]] {
     partition.crashes.erase(tracker.offset_of(seq));
+  }
+  if (partition.watch != nullptr && partition.watch->is_active()) [[unlikely]] {
+    partition.watch->note_finished(tracker.offset_of(seq));
+  }
+  if (!partition.failing.empty()) [[unlikely]] {
+    partition.failing.erase(seq);
   }
   if (completion.fate == Fate::kGapSkipped) [[unlikely]] {
     note_skip(completion, seq, now);
@@ -341,6 +363,14 @@ void Dispatcher::take_note(const AttemptNote& note, MonotonicTime now) {
     partition.failures[seq] = note.failures;
   } else {
     partition.failures.erase(seq);
+  }
+  if (note.is_unrelieved) {
+    partition.failing.insert(seq);
+  } else {
+    partition.failing.erase(seq);
+  }
+  if (partition.watch != nullptr) {
+    partition.watch->note_failed(tracker.offset_of(seq));
   }
   if (note.has_progress) {
     partition.progress_version = tracker.version();
@@ -449,10 +479,12 @@ std::uint8_t Dispatcher::pause_reasons(const Partition& partition) const {
   const bool is_over = partition.state == State::kDraining || stop_.has_value();
   const bool has_all_lanes =
       std::find(has_all_lanes_.begin(), has_all_lanes_.end(), true) != has_all_lanes_.end();
-  const bool is_uncommitted = partition.is_held || partition.awaits_commit;
-  // What is pending waits for room in the window or for a commit, else for its worker.
-  const bool is_congested =
-      !partition.pending.empty() && !partition.is_window_full && !is_uncommitted;
+  const bool is_uncommitted =
+      partition.is_held || partition.awaits_commit || partition.at_gate.has_value();
+  // What is pending waits for room in the window or for a commit, else for its worker. A claim
+  // takes too little time to pause for it.
+  const bool is_congested = !partition.pending.empty() && !partition.is_window_full &&
+                            !is_uncommitted && !partition.awaits_claim();
   const bool is_spilled = is_spill_full_ && !partition.spilled.empty();
   return static_cast<std::uint8_t>(reason(is_over, PauseReason::kHandOver) |
                                    reason(is_congested, PauseReason::kWorkers) |

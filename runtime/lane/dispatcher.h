@@ -1,6 +1,7 @@
 #pragma once
 
 #include "runtime/lane/commit_tracker.h"
+#include "runtime/lane/crash_watch.h"
 #include "runtime/lane/held_blocks.h"
 #include "runtime/lane/held_records.h"
 #include "runtime/lane/lane_messages.h"
@@ -16,7 +17,9 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
+#include <utility>
 #include <vector>
 
 namespace weir::internal {
@@ -126,6 +129,16 @@ class Dispatcher {
   // Requires: not assigned.
   void assign(std::uint32_t number, const CommittedOffset& committed, std::int32_t generation,
               Offset log_end, std::uint64_t id = 0);
+  // Makes the partition's commits store `generation`, its failing sessions and, with `crashes`, a
+  // CrashWatch. No record runs before the first of them. Requires: just assigned.
+  void claim(std::uint32_t number, std::int32_t generation, Offset log_end,
+             const std::optional<CrashWatch::Options>& crashes);
+  // Makes that commit due, so that an idle partition needs none. False: it was not needed.
+  bool demand_claim(std::uint32_t number);
+  // The partition's further commits are those of a clean handover.
+  void resign(std::uint32_t number);
+  // Records wait for a commit that is due now, or for run_suspects() to begin one shortly.
+  bool is_waiting() const;
   // Records that ran when processes ended, and how often. No record of the partition runs
   // before a commit has named those that the committed offset did not, as many as it can: see
   // PartitionCommit::crashes. Requires: just assigned.
@@ -200,6 +213,12 @@ class Dispatcher {
   // Finds records in the blocks that are held now. Valid until the next call that is not const.
   HeldRecords held_records() const { return HeldRecords(blocks_); }
 
+  // --- outages --------------------------------------------------------------------------------
+  // Whether commits report failing sessions, and how many one of another member reports.
+  bool has_failing() const;
+  static std::uint32_t failing_in(const CommittedOffset& committed);
+  void set_failing_elsewhere(std::uint32_t sessions);
+
   const std::optional<Error>& stop_cause() const { return stop_; }
   const CommitTracker& tracker(std::uint32_t partition) const {
     return *partitions_[partition].tracker;
@@ -216,6 +235,7 @@ class Dispatcher {
 
  private:
   enum class State : std::uint8_t { kUnassigned, kOpen, kDraining };
+  enum class Claim : std::uint8_t { kNone, kIdle, kDemanded, kCommitted };
   struct Pending {
     std::uint32_t block = 0;
     std::uint32_t next = 0;  // record
@@ -259,6 +279,15 @@ class Dispatcher {
     MonotonicTime stuck_since{};          // it is the first: those before it are no fault of its
     std::uint64_t skipping = UINT64_MAX;  // seq that was asked to be skipped
     MonotonicTime skipping_since{};
+    Claim claim = Claim::kNone;
+    bool has_resigned = false;
+    std::uint64_t demanded_version = 0;  // of the tracker: its commit is due at once
+    std::unique_ptr<CrashWatch> watch;   // may be null
+    std::optional<std::pair<Offset, MonotonicTime>> at_gate;  // of the watch: which, since when
+    std::set<std::uint64_t> failing;  // seqs whose last failure was unrelieved
+
+    bool demands_commit() const { return acked_version < demanded_version; }
+    bool awaits_claim() const { return claim == Claim::kIdle || claim == Claim::kDemanded; }
   };
 
   std::uint32_t worker_of(std::uint32_t partition, std::uint64_t hash) const {
@@ -299,6 +328,15 @@ class Dispatcher {
   void deliver_refill(const Refill& refill, std::uint32_t block, const std::uint32_t* index);
   void drop_spilled(Partition& partition);
 
+  // dispatcher_claim.cc
+  static void demand_commit(Partition& partition);
+  static void write_claim(Partition& partition, CommitMetadata& metadata);
+  bool stops_at_gate(Partition& partition, const HeldBlock& held, std::uint32_t index,
+                     MonotonicTime now);
+  void step_windows(MonotonicTime now);
+  // As SuspectTurns::Commit.
+  bool commit_last_attempt(const std::optional<WaitingSuspect>& suspect);
+
   // dispatcher_commit.cc
   std::uint16_t session_maker() const;
   void read_map(Partition& partition, const CommittedOffset& committed, Offset log_end);
@@ -329,6 +367,9 @@ class Dispatcher {
   std::vector<std::uint64_t> seen_sessions_;  // scratch of lane_map()
   MonotonicTime last_commit_{};
   Duration commit_took_{};
+  MonotonicTime demands_from_{};  // a demanded commit that failed is repeated then
+  MonotonicTime last_begun_{};
+  std::uint32_t failing_elsewhere_ = 0;
   std::size_t assigned_ = 0;
   std::optional<Error> stop_;
   DispatchCounters counters_;

@@ -16,6 +16,7 @@ constexpr std::size_t kUnfinishedMax = 8'192;  // more never fit into a lane map
 constexpr std::size_t kAttemptBytes = 5;       // an offset delta below 2^28 and a count
 constexpr std::size_t kSessionsMax = 512;
 constexpr std::size_t kSeenSessions = 2'048;  // a power of two, well above kSessionsMax
+constexpr Duration kDemandPause = std::chrono::milliseconds(50);
 constexpr int kGapGuardFactor = 10;
 constexpr int kBlockedChecksPerTimeout = 10;
 
@@ -87,13 +88,15 @@ void Dispatcher::suspect(std::uint32_t number, const std::map<Offset, std::uint8
       continue;  // finished all the same
     }
     std::uint8_t& known = partition.crashes[offset];
-    if (count > known) {
-      known = count;
+    const std::uint8_t all =
+        partition.watch != nullptr ? partition.watch->with_presumed(offset, count) : count;
+    if (all > known) {
+      known = all;
       partition.awaits_commit = true;
     }
   }
   if (partition.awaits_commit) {
-    partition.tracker->touch();
+    demand_commit(partition);
   }
 }
 
@@ -215,13 +218,17 @@ CommitMetadata Dispatcher::commit_metadata(Partition& partition, Offset value) {
   // Records that the log has no longer are below it at some time.
   partition.crashes.erase(partition.crashes.begin(), partition.crashes.lower_bound(value));
   CommitMetadata metadata = partition.times;
+  write_claim(partition, metadata);
+  std::map<Offset, std::uint8_t> crashes = std::exchange(metadata.crashes, {});
   if (partition.drops_map) {
     return metadata;
   }
+  for (const auto& [offset, count] : partition.crashes) {
+    crashes[offset] = std::max(crashes[offset], count);
+  }
   // Before the lane map, as far as times leave room.
-  metadata.crashes =
-      most_crashes(partition.crashes,
-                   std::min(kCommitCrashesMax, lane_map_room(metadata) / kCommitCrashBytesMax));
+  metadata.crashes = most_crashes(
+      crashes, std::min(kCommitCrashesMax, lane_map_room(metadata) / kCommitCrashBytesMax));
   if (options_.writes_lane_map) {
     metadata.lane_map =
         lane_map(partition, options_.lane_map_bytes_max > 0 ? options_.lane_map_bytes_max
@@ -278,7 +285,8 @@ bool Dispatcher::is_commit_due(MonotonicTime now) const {
     const std::uint64_t enough =
         std::max<std::uint64_t>(options_.commit_records, partition.tracker->unfinished());
     const bool frees_memory = partition.is_held && partition.newly_terminal > 0;
-    return is_time || frees_memory || partition.drops_map ||
+    const bool is_demanded = partition.demands_commit() && now >= demands_from_;
+    return is_time || frees_memory || is_demanded || partition.drops_map ||
            (may_be_early && partition.newly_terminal >= enough);
   });
 }
@@ -286,10 +294,17 @@ bool Dispatcher::is_commit_due(MonotonicTime now) const {
 std::vector<PartitionCommit> Dispatcher::begin_commit(MonotonicTime now,
                                                       std::span<const std::uint32_t> only) {
   WEIR_ASSERT(in_flight_.empty());
-  last_commit_ = now;
+  last_begun_ = now;
   for (std::uint32_t number = 0; number < partitions_.size(); ++number) {
     if (!only.empty() && std::find(only.begin(), only.end(), number) == only.end()) {
       continue;
+    }
+    // A claim restarts the interval only after a crash, when a commit of progress would clear the
+    // window's records too early.
+    const Partition& partition = partitions_[number];
+    const bool is_watched = partition.watch != nullptr && partition.watch->is_active();
+    if (only.empty() || !partition.awaits_claim() || is_watched) {
+      last_commit_ = now;
     }
     std::optional<PartitionCommit> commit = snapshot(number);
     if (commit.has_value()) {
@@ -302,6 +317,7 @@ std::vector<PartitionCommit> Dispatcher::begin_commit(MonotonicTime now,
 
 void Dispatcher::finish_commit(CommitResult result, Duration took) {
   commit_took_ = took;
+  demands_from_ = last_begun_ + (result == CommitResult::kRetry ? took + kDemandPause : Duration{});
   for (PartitionCommit& commit : std::exchange(in_flight_, {})) {
     Partition& partition = partitions_[commit.partition];
     if (partition.epoch != commit.epoch) {
@@ -314,8 +330,10 @@ void Dispatcher::finish_commit(CommitResult result, Duration took) {
         partition.acked_metadata = std::move(commit.offset.metadata);
         partition.acked_version = commit.version;
         partition.drops_map = false;
-        if (std::exchange(partition.awaits_commit, false)) {
-          pump(commit.partition, last_commit_);
+        if (!partition.demands_commit() && (partition.awaits_commit || partition.awaits_claim())) {
+          partition.awaits_commit = false;
+          partition.claim = partition.claim == Claim::kNone ? Claim::kNone : Claim::kCommitted;
+          pump(commit.partition, last_begun_);
         }
         break;
       case CommitResult::kMetadataTooLarge:

@@ -1,5 +1,7 @@
 #include "runtime/lane/lane_shard.h"
 
+#include <weir/runtime/assert.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -61,7 +63,7 @@ constexpr Duration kOutageReportInterval = std::chrono::minutes(1);
       return letter.id == id;
     });
   }
-  if (entry->second.successes.has_value() && --retrying_ < OutageDetector::kSessionsMin) {
+  if (entry->second.successes.has_value() && !outage_.are_many(--retrying_)) {
     outage_.end();
   }
   failures_.erase(entry);
@@ -107,13 +109,15 @@ bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
   node.failures = static_cast<std::uint16_t>(std::min(node.failures + 1, 0xffff));
   bool is_exhausted =
       options_.retry.is_exhausted(node.attempts() - entry.excused, now - entry.counted_since);
+  bool is_unrelieved = false;
   if (const Duration wait_max = options_.retry.outage_wait(); wait_max > Duration::zero()) {
     const auto before = std::exchange(entry.successes, outage_.successes());
     retrying_ += before.has_value() ? 0U : 1U;
-    outage_.note_failure({.sessions = retrying_,
-                          .is_first = before != entry.successes,
-                          .would_exhaust = is_exhausted},
-                         now);
+    const OutageDetector::FailedAttempt attempt{.sessions = retrying_,
+                                                .is_first = before != entry.successes,
+                                                .would_exhaust = is_exhausted};
+    outage_.note_failure(attempt, now);
+    is_unrelieved = outage_.is_unrelieved(attempt);
     if (outage_.is_outage() && now - entry.first < wait_max) {
       entry.excused = node.failures;
       entry.counted_since = now;
@@ -123,7 +127,8 @@ bool LaneShard::count_failure(std::uint32_t index, MonotonicTime now) {
   }
   // The next owner is told only of the failures that count.
   report_.notes.push_back({lane.partition, node.epoch, node.seq,
-                           static_cast<std::uint16_t>(node.failures - entry.excused)});
+                           static_cast<std::uint16_t>(node.failures - entry.excused), false,
+                           is_unrelieved});
   return is_exhausted;
 }
 
@@ -199,7 +204,8 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
   }
   lane.state = LaneState::kSuspect;
   suspects_.push_back(index);
-  ++report_.suspects;
+  report_.suspects.push_back(
+      {lane.partition, nodes_[lane.head].epoch, nodes_[lane.head].record->offset});
   return false;
 }
 
@@ -209,17 +215,17 @@ void LaneShard::exhaust(std::uint32_t index, DeadLetterReason reason, Duration m
   }
   --turns_given_;
   suspect_ = {};
-  while (!suspects_.empty()) {
-    const std::uint32_t index = suspects_.front();
-    suspects_.pop_front();
-    if (lanes_.contains(index) && lanes_[index].state == LaneState::kSuspect) {
-      lanes_[index].current = pop_front(index);
-      run(index, attempt, now);
-      suspect_ = attempt.run;
-      return true;
-    }
+  // One entry for each turn, because a commit may have named the record whose turn it is.
+  WEIR_ASSERT(!suspects_.empty());
+  const std::uint32_t index = suspects_.front();
+  suspects_.pop_front();
+  if (!lanes_.contains(index) || lanes_[index].state != LaneState::kSuspect) {
+    return false;  // it went with its partition
   }
-  return false;  // they went with their partitions
+  lanes_[index].current = pop_front(index);
+  run(index, attempt, now);
+  suspect_ = attempt.run;
+  return true;
 }
 
 void LaneShard::report_suspects() {

@@ -44,6 +44,7 @@ struct ShardCommand {
     kGoOn,
     kAdmit,  // a throttled partition may start its records before `seq`
     kUnthrottle,
+    kFailingElsewhere,  // `seq` sessions of other members are failing
   };
   Kind kind = Kind::kOpen;
   std::uint32_t partition = 0;
@@ -94,7 +95,15 @@ struct AttemptNote {
   std::uint32_t epoch = 0;
   std::uint32_t seq = 0;
   std::uint16_t failures = 0;
-  bool has_progress = false;  // Outcome::Quarantine::kProgress
+  bool has_progress = false;   // Outcome::Quarantine::kProgress
+  bool is_unrelieved = false;  // OutageDetector::is_unrelieved()
+};
+
+// A record that waits for a turn to run alone.
+struct WaitingSuspect {
+  std::uint32_t partition = 0;
+  std::uint32_t epoch = 0;
+  Offset offset;
 };
 
 // The stash of a partition passed its high or its low mark.
@@ -130,10 +139,10 @@ struct ShardReport {
   std::vector<Hunger> hungry;
   std::vector<Throttled> throttled;
   std::vector<Drained> drained;
+  std::vector<WaitingSuspect> suspects;
   std::vector<std::string> warnings;  // for the log
   std::optional<Error> stop;          // a record asked the program to stop
   std::uint32_t batches_received = 0;
-  std::uint32_t suspects = 0;    // further records that wait for a turn to run alone
   std::uint32_t quiet = 0;       // number of a hold: nothing runs any more
   std::uint32_t ended_turn = 0;  // number of a suspect's turn
   std::optional<bool> is_full;   // came to its bound of lanes (nothing new please), or left it
@@ -142,7 +151,7 @@ struct ShardReport {
   bool empty() const {
     return completions.empty() && notes.empty() && pressure.empty() && hungry.empty() &&
            throttled.empty() && drained.empty() && !stop.has_value() && batches_received == 0 &&
-           !is_full.has_value() && order_violations == 0 && suspects == 0 && quiet == 0 &&
+           !is_full.has_value() && order_violations == 0 && suspects.empty() && quiet == 0 &&
            ended_turn == 0 && warnings.empty();
   }
   void clear() {
@@ -156,7 +165,8 @@ struct ShardReport {
     stop.reset();
     is_full.reset();
     batches_received = 0;
-    suspects = quiet = ended_turn = 0;
+    suspects.clear();
+    quiet = ended_turn = 0;
     order_violations = 0;
   }
 };

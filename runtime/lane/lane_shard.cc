@@ -101,6 +101,9 @@ void LaneShard::apply(std::span<const ShardCommand> commands, MonotonicTime now)
       case ShardCommand::Kind::kUnthrottle:
         admit(command.partition, std::nullopt);
         break;
+      case ShardCommand::Kind::kFailingElsewhere:
+        outage_.set_failing_elsewhere(command.seq);
+        break;
     }
   }
 }

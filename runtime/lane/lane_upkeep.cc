@@ -86,7 +86,7 @@ void LaneShard::advance(MonotonicTime now) {
     }
   });
   evict_idle();
-  if (outage_reported_.has_value() && retrying_ < OutageDetector::kSessionsMin) [[unlikely]] {
+  if (outage_reported_.has_value() && !outage_.are_many(retrying_)) [[unlikely]] {
     outage_reported_.reset();
     report_.warnings.emplace_back("the outage has ended: failed attempts count again");
   }

@@ -1,6 +1,7 @@
 #include "runtime/lane/running_records.h"
 
 #include <weir/runtime/logger.h>
+#include <weir/runtime/rng.h>
 #include <weir/runtime/session_hash.h>
 
 #include <fmt/core.h>
@@ -18,6 +19,7 @@ constexpr std::string_view kMagic = "WEIRRUN";
 constexpr char kVersion = '1';
 constexpr std::size_t kHeadBytes = 64;
 constexpr std::size_t kCountAt = 8;
+constexpr std::size_t kIdAt = 16;
 constexpr std::size_t kFileBytesMax = 256U << 20U;
 
 bool is_later(const RunningSlot& a, const RunningSlot& b) {
@@ -56,7 +58,8 @@ Result<std::vector<RunningSlot>> read_slots(std::string_view bytes) {
 }
 
 // A hint that is lost costs a crash more; it is no reason not to start.
-std::vector<RunningSlot> read_suspects(FileSystem& files, const std::string& path) {
+std::vector<RunningSlot> read_suspects(FileSystem& files, const std::string& path,
+                                       std::uint32_t& id) {
   if (!path_exists(files, path)) {
     return {};
   }
@@ -70,16 +73,19 @@ std::vector<RunningSlot> read_suspects(FileSystem& files, const std::string& pat
         path, slots.error().message());
     return {};
   }
+  std::memcpy(&id, bytes->data() + kIdAt, sizeof(id));
   slots->resize(std::min(slots->size(), RunningRecords::kSuspectsMax));
   return std::move(slots).value();
 }
 
-std::string empty_file(std::size_t slots, const std::vector<RunningSlot>& suspects) {
+std::string empty_file(std::size_t slots, const std::vector<RunningSlot>& suspects,
+                       std::uint32_t id) {
   std::string bytes(kHeadBytes + slots * sizeof(RunningSlot), '\0');
   std::memcpy(bytes.data(), kMagic.data(), kMagic.size());
   bytes[kMagic.size()] = kVersion;
   const std::uint64_t count = slots;
   std::memcpy(bytes.data() + kCountAt, &count, sizeof(count));
+  std::memcpy(bytes.data() + kIdAt, &id, sizeof(id));
   if (!suspects.empty()) {
     const std::size_t size = suspects.size() * sizeof(RunningSlot);
     std::memcpy(bytes.data() + bytes.size() - size, suspects.data(), size);
@@ -109,15 +115,18 @@ Result<std::unique_ptr<RunningRecords>> RunningRecords::open(FileSystem& files,
                                                              std::uint32_t slots_each) {
   WEIR_TRY(files.create_directories(parent_path(path)));
   WEIR_TRY_ASSIGN(std::unique_ptr<FileLock> lock, files.lock(path + ".lock", "a session engine"));
-  const std::vector<RunningSlot> suspects = read_suspects(files, path);
+  std::uint32_t id = 0;
+  const std::vector<RunningSlot> suspects = read_suspects(files, path, id);
+  id = id != 0 ? id : static_cast<std::uint32_t>(entropy_seed() % UINT32_MAX) + 1;
   const std::size_t running = std::size_t{workers} * slots_each;
-  const std::string bytes = empty_file(running + suspects.size(), suspects);
+  const std::string bytes = empty_file(running + suspects.size(), suspects, id);
   // In one step: a process that ends here must not lose who is suspected.
   WEIR_TRY(replace_file_unsynced(files, path, ByteView(bytes)));
   WEIR_TRY_ASSIGN(std::unique_ptr<SharedMapping> mapping,
                   files.map(path, bytes.size(), /*writable=*/true));
   std::unique_ptr<RunningRecords> records(new RunningRecords(std::move(lock), std::move(mapping)));
   records->running_slots_ = running;
+  records->id_ = id;
   for (std::uint32_t worker = 0; worker < workers; ++worker) {
     records->workers_.emplace_back(records->slots() + std::size_t{worker} * slots_each, slots_each,
                                    wall_of(clock));

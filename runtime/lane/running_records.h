@@ -71,7 +71,7 @@ class RunningSlots {
 };
 
 // A memory-mapped file with the records that run now: 64 bytes of head (magic, version, number of
-// slots), then a RunningSlot each, in this machine's byte order. What a former process left
+// slots, id), then a RunningSlot each, in this machine's byte order. What a former process left
 // occupied are suspects: they stay in the file until their counts are committed, so that a process
 // that ends before does not forget them.
 //
@@ -96,6 +96,8 @@ class RunningRecords {
   RunningRecords(const RunningRecords&) = delete;
   RunningRecords& operator=(const RunningRecords&) = delete;
 
+  // Identifies the file across processes: a random number from 1 to 2^32 - 1.
+  std::uint32_t id() const { return id_; }
   RunningSlots& of_worker(std::uint32_t worker) { return workers_[worker]; }
 
   // Records of a partition that ran when a process ended, and how often that was so; but for those
@@ -123,6 +125,7 @@ class RunningRecords {
   std::unique_ptr<FileLock> lock_;
   std::unique_ptr<SharedMapping> mapping_;
   std::vector<RunningSlots> workers_;
+  std::uint32_t id_ = 0;
   std::size_t running_slots_ = 0;                                     // of all workers
   std::unordered_map<std::uint64_t, std::vector<Suspect>> suspects_;  // by partition_id()
 };

@@ -19,6 +19,8 @@ namespace {
 constexpr std::size_t kRefillBytesMax = 1U << 20U;
 // Nothing wakes the polling thread when the membership is confirmed.
 constexpr Duration kLeasePoll = std::chrono::milliseconds(5);
+// Nor when a commit that records wait for can be repeated.
+constexpr Duration kWaitingPoll = std::chrono::milliseconds(20);
 // An early commit waits so long for unfinished records, so that those of one fetch share it.
 constexpr Duration kUnfinishedWait = std::chrono::milliseconds(2);
 
@@ -238,20 +240,24 @@ void SessionEngineImpl::apply_pauses() {
       std::memory_order_release);
 }
 
-void SessionEngineImpl::begin_commit(std::span<const std::uint32_t> only) {
-  if (!flush_failure_.ok()) {
-    return;
-  }
+void SessionEngineImpl::snapshot_commit(std::span<const std::uint32_t> only) {
   is_commit_early_ = false;
   commit_ = dispatcher_.begin_commit(now(), only);
-  if (commit_.empty()) {
-    return;
-  }
   for (PartitionCommit& commit : commit_) {
     if (parts_.lane_map_bytes_max > 0) {
       named_[commit.partition].keep(dispatcher_.tracker(commit.partition),
                                     parts_.lane_map_bytes_max, commit.offset.metadata);
     }
+  }
+}
+
+void SessionEngineImpl::begin_commit(std::span<const std::uint32_t> only) {
+  if (!flush_failure_.ok()) {
+    return;
+  }
+  snapshot_commit(only);
+  if (commit_.empty()) {
+    return;
   }
   // Answers to flushes of a commit that was given up still come.
   flushes_left_ += static_cast<std::uint32_t>(pools_.size());
@@ -318,6 +324,7 @@ Status SessionEngineImpl::continue_commit() {
     return {};
   }
   WrittenCommit written = write_commit();
+  dispatcher_.run_suspects(now());  // one may have waited for this commit
   // What passes is tried again; a fenced member gets its partitions anew.
   const bool is_for_the_caller =
       !written.is_worth_repeating &&
@@ -432,6 +439,7 @@ Status SessionEngineImpl::poll_records(Duration timeout) {
       poll_failure_ = std::move(taken);
     }
   }
+  WEIR_TRY(commit_claims());
   return poll_failure_;
 }
 
@@ -466,6 +474,7 @@ Status SessionEngineImpl::take_block(RecordBlock& block, MonotonicTime time) {
   }
   WEIR_TRY_ASSIGN(std::vector<NullableBytes> sessions, sessions_of(block, names_[number]));
   dispatcher_.offer(number, std::move(block), std::move(sessions), time);
+  demand_claim(number);
   return {};
 }
 
@@ -489,6 +498,7 @@ Status SessionEngineImpl::run_once(Duration timeout) {
     dispatcher_.check_gaps(now());
   }
   report_gaps();
+  follow_failing_peers();
   WEIR_TRY(step_commit());
   WEIR_TRY_ASSIGN(const bool has_spilled, read_spilled());
   apply_pauses();
@@ -510,6 +520,9 @@ Duration SessionEngineImpl::poll_timeout(Duration wanted) {
     return Duration::zero();
   }
   Duration longest = std::min(options_.commit_interval, until_early_commit());
+  if (dispatcher_.is_waiting()) {
+    longest = std::min(longest, kWaitingPoll);
+  }
   if (!lease_.is_held() && !(assignment_.empty() && starting_.empty())) {
     longest = std::min(longest, kLeasePoll);
   } else if (const Duration left = lease_.remaining(); left > Duration::zero()) {

@@ -78,6 +78,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   void apply_pauses();
   // Begins a commit of `only` (empty: of all) and asks for the flushes.
   void begin_commit(std::span<const std::uint32_t> only);
+  // The same without the flushes.
+  void snapshot_commit(std::span<const std::uint32_t> only);
   // Writes the offsets once every worker has flushed. Errors: those that no other commit mends.
   Status continue_commit();
   struct WrittenCommit {
@@ -126,6 +128,13 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   Result<std::uint64_t> running_id(const TopicPartition& partition) const;
   // Lets go of suspects that these commits, which were written, have named or finished.
   void settle_suspects(std::span<const PartitionCommit> commits);
+
+  // session_engine_claim.cc
+  void claim(std::uint32_t number, std::int32_t generation, Offset log_end);
+  // The partition has records to run.
+  void demand_claim(std::uint32_t number);
+  Status commit_claims();
+  void follow_failing_peers();
 
   // session_engine_start.cc
   Status read_offsets(std::span<const std::uint32_t> numbers);
@@ -179,6 +188,8 @@ class SessionEngineImpl final : public SessionEngine, GroupListener {
   std::vector<NamedRecords> named_;   // by number; only with lane_map_bytes_max
   std::optional<SpillReader> spill_reader_;
   std::vector<PartitionCommit> commit_;  // being flushed or written
+  std::vector<std::uint32_t> claims_;    // demanded by the last poll
+  MonotonicTime peers_due_{};
   bool is_commit_early_ = false;
   std::uint64_t finished_at_commit_ = 0;  // DispatchCounters::terminal when the last commit began
   std::optional<MonotonicTime> finished_since_;  // when more had finished; needs a release pacer

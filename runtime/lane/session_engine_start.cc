@@ -1,5 +1,6 @@
 #include "runtime/lane/session_engine_impl.h"
 
+#include <weir/runtime/internal/session_claim.h>
 #include <weir/runtime/logger.h>
 
 #include <utility>
@@ -162,10 +163,16 @@ Status SessionEngineImpl::start_partition(std::uint32_t number) {
   }
   WEIR_TRY_ASSIGN(const std::uint64_t id, running_id(start.partition));
   running_ids_[number] = id;
-  dispatcher_.assign(number, committed, start.generation, log_end, id);
+  const std::int32_t generation =
+      parts_.on_fence ? next_generation(committed.metadata, start.generation, parts_.clock->now())
+                      : start.generation;
+  dispatcher_.assign(number, committed, generation, log_end, id);
   starting_.remove(number);
   if (parts_.on_epoch) {
     parts_.on_epoch(number, dispatcher_.epoch(number));
+  }
+  if (parts_.on_fence) {
+    claim(number, generation, log_end);
   }
   if (parts_.lane_map_bytes_max > 0) {
     named_.resize(names_.size());

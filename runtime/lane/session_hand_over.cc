@@ -323,6 +323,9 @@ Status SessionEngineImpl::hand_over(std::span<const std::uint32_t> numbers, Disp
   std::vector<std::uint32_t> left;
   std::copy_if(numbers.begin(), numbers.end(), std::back_inserter(left),
                [&](std::uint32_t number) { return dispatcher_.is_assigned(number); });
+  for (const std::uint32_t number : left) {
+    dispatcher_.resign(number);
+  }
   if (!left.empty()) {
     status = commit_last(left, began + limit);
   }

@@ -1,16 +1,23 @@
 #include "runtime/lane/suspect_turns.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace weir::internal {
 
 void SuspectTurns::take(std::uint32_t worker, const ShardReport& report) {
-  waiting_.insert(waiting_.end(), report.suspects, worker);
+  for (const WaitingSuspect& suspect : report.suspects) {
+    waiting_.emplace_back(worker, suspect);
+  }
+  ended_turn_ = std::max(ended_turn_, report.ended_turn);
   quiet_ += report.quiet == hold_ ? 1U : 0U;
   is_running_ = is_running_ && report.ended_turn != turn_;
 }
 
 std::optional<MonotonicTime> SuspectTurns::next_due() const {
+  if (commit_by_.has_value()) {
+    return commit_by_;
+  }
   if (stage_ == Stage::kFree && waiting_.empty()) {
     return std::nullopt;
   }
@@ -18,18 +25,42 @@ std::optional<MonotonicTime> SuspectTurns::next_due() const {
 }
 
 SuspectTurns::Order SuspectTurns::give_turn(MonotonicTime now) {
-  const std::uint32_t worker = waiting_.front();
+  const std::uint32_t worker = waiting_.front().first;
   waiting_.pop_front();
   is_running_ = true;
   turn_end_ = now + turn_max_;
   return {{.kind = ShardCommand::Kind::kRunSuspect, .seq = ++turn_}, worker};
 }
 
-std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now) {
+bool SuspectTurns::await(MonotonicTime now, const Commit& commit) {
+  commit_by_ = commit_by_.value_or(now + turn_max_);
+  if (commit(named_) || now >= *commit_by_) {
+    commit_by_.reset();
+  }
+  return !commit_by_.has_value();
+}
+
+bool SuspectTurns::name_next(MonotonicTime now, const Commit& commit) {
+  named_ = waiting_.front().second;
+  return std::exchange(named_turn_, turn_ + 1) == turn_ + 1 || await(now, commit);
+}
+
+bool SuspectTurns::withdraw(MonotonicTime now, const Commit& commit) {
+  named_.reset();
+  return std::exchange(named_turn_, 0) == 0 || await(now, commit);
+}
+
+std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now, const Commit& commit) {
+  if (commit_by_.has_value() && !await(now, commit)) {
+    return std::nullopt;
+  }
   const bool is_late = now >= until_;
   is_running_ = is_running_ && now < turn_end_;
   switch (stage_) {
     case Stage::kFree:
+      if (named_turn_ == ended_turn_ && !withdraw(now, commit)) {
+        return std::nullopt;
+      }
       if (waiting_.empty() || is_running_ || !is_late) {
         return std::nullopt;
       }
@@ -39,7 +70,7 @@ std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now) {
       quiet_ = 0;
       return Order{{.kind = ShardCommand::Kind::kHold, .seq = ++hold_}, {}};
     case Stage::kClearing:
-      if (quiet_ < workers_ && !is_late) {
+      if ((quiet_ < workers_ && !is_late) || !name_next(now, commit)) {
         return std::nullopt;
       }
       stage_ = Stage::kAlone;
@@ -50,7 +81,10 @@ std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now) {
         return std::nullopt;
       }
       if (!is_late && !waiting_.empty()) {
-        return give_turn(now);
+        return name_next(now, commit) ? std::optional(give_turn(now)) : std::nullopt;
+      }
+      if ((!is_running_ || named_turn_ != turn_) && !withdraw(now, commit)) {
+        return std::nullopt;
       }
       stage_ = Stage::kFree;
       until_ = now + (now - since_);

@@ -6,14 +6,17 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
+#include <utility>
 
 namespace weir::internal {
 
 // Records that are given up if the process ends once more while they run. They
 // run one after the other with nothing beside them, for whatever runs beside a record that ends the
 // process is taken for its cause, too. All workers start nothing, say when nothing runs any more,
-// and one suspect begins.
+// and one suspect begins. A commit names it first, and another withdraws the name before the workers
+// go on; each is waited for during `turn_max`.
 //
 // Pure. Bounds: a handler that does not end must not stop everything. Others are waited for during
 //               `alone_max`, and hold still as long again; then they go on, beside a suspect that
@@ -28,13 +31,18 @@ class SuspectTurns {
     std::optional<std::uint32_t> worker;  // none: all of them
   };
 
+  // Has commits name this record, or none. Returns whether they do.
+  using Commit = std::function<bool(const std::optional<WaitingSuspect>&)>;
+
   SuspectTurns(std::uint32_t workers, Duration alone_max, Duration turn_max)
       : workers_(workers), alone_max_(alone_max), turn_max_(turn_max) {}
 
   void take(std::uint32_t worker, const ShardReport& report);
   // What the workers are to do now, if that changes.
-  std::optional<Order> next(MonotonicTime now);
+  std::optional<Order> next(MonotonicTime now, const Commit& commit);
   bool are_held() const { return stage_ != Stage::kFree; }
+  // A crash now would be taken for that of a suspect.
+  bool has_named() const { return named_.has_value(); }
   // When next() may have something to say without a report; nullopt: never.
   std::optional<MonotonicTime> next_due() const;
 
@@ -46,11 +54,19 @@ class SuspectTurns {
   };
 
   Order give_turn(MonotonicTime now);
+  // Whether commits name the suspect of the next turn, or none.
+  bool name_next(MonotonicTime now, const Commit& commit);
+  bool withdraw(MonotonicTime now, const Commit& commit);
+  bool await(MonotonicTime now, const Commit& commit);
 
   const std::uint32_t workers_;
   const Duration alone_max_;
   const Duration turn_max_;
-  std::deque<std::uint32_t> waiting_;  // workers, once for each suspect
+  std::deque<std::pair<std::uint32_t, WaitingSuspect>> waiting_;  // with their workers
+  std::optional<WaitingSuspect> named_;
+  std::uint32_t named_turn_ = 0;  // of named_; 0: none
+  std::uint32_t ended_turn_ = 0;
+  std::optional<MonotonicTime> commit_by_;  // while a commit is waited for
   Stage stage_ = Stage::kFree;
   bool is_running_ = false;  // a suspect has its turn
   std::uint32_t turn_ = 0;   // number of the present or last one

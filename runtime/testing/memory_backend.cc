@@ -42,7 +42,7 @@ class MemoryBackend::AdminImpl final : public Admin {
     MutexLock lock(log_.mutex);
     WEIR_TRY_ASSIGN(const memory::Partition* found, log_.partition(partition));
     return PartitionOffsets{found->log_start, found->log_end, found->log_end, found->log_end,
-                            LeaderEpoch(0)};
+                            found->leader_epoch()};
   }
 
   Result<std::optional<Offset>> offset_for_time(const TopicPartition& partition,
@@ -63,8 +63,12 @@ class MemoryBackend::AdminImpl final : public Admin {
                                                  LeaderEpoch epoch) override {
     MutexLock lock(log_.mutex);
     WEIR_TRY_ASSIGN(const memory::Partition* found, log_.partition(partition));
-    // Everything is written in epoch 0.
-    return epoch < LeaderEpoch(0) ? std::optional<Offset>() : std::optional(found->log_end);
+    if (epoch < LeaderEpoch(0)) {
+      return std::optional<Offset>();
+    }
+    return std::optional(epoch < found->leader_epoch()
+                             ? found->epoch_ends[static_cast<std::size_t>(epoch.value())]
+                             : found->log_end);
   }
 
   Result<std::optional<Offset>> tombstone_horizon(const TopicPartition& partition) override {

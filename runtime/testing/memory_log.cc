@@ -22,6 +22,8 @@ constexpr std::size_t kOffsetMetadataMax = 4096;  // offset.metadata.max.bytes
 struct TopicSettings {
   std::int64_t max_message_bytes = 1'048'588;
   bool weir_ordered = false;
+  std::optional<weir::internal::KeyHash> key_hash;
+  weir::internal::TopicGrowth growth;
 };
 
 const std::array kProperties{
@@ -42,14 +44,48 @@ bool is_acted_on(std::string_view key) {
 
 Result<TopicSettings> read_settings(const std::string& topic, TopicConfig config,
                                     std::vector<std::string> problems = {}) {
+  const std::string hash_name = config[weir::internal::kKeyHashSetting];
+  const auto key_hash = weir::internal::parse_key_hash(hash_name);
+  if (!key_hash && !hash_name.empty() && hash_name != "none") {
+    problems.push_back(fmt::format("weir.key.hash is \"{}\"; use murmur2 or crc32", hash_name));
+  }
+  auto growth = weir::internal::TopicGrowth::parse(config[weir::internal::kGrowthSetting]);
+  if (!growth.ok()) {
+    problems.push_back(growth.error().message());
+  }
   std::erase_if(config, [](const auto& entry) { return !is_acted_on(entry.first); });
-  return parse_settings<TopicSettings>("topic " + topic, kProperties, config, {},
-                                       std::move(problems));
+  WEIR_TRY_ASSIGN(TopicSettings settings,
+                  parse_settings<TopicSettings>("topic " + topic, kProperties, config, {},
+                                                std::move(problems)));
+  settings.key_hash = key_hash;
+  settings.growth = *std::move(growth);
+  return settings;
 }
 
 void apply_settings(const TopicSettings& settings, Topic& topic) {
   topic.message_bytes_max = static_cast<std::size_t>(settings.max_message_bytes);
   topic.ordered = settings.weir_ordered;
+  topic.key_hash = settings.key_hash;
+  topic.growth = settings.growth;
+}
+
+// Passes through all phases at once.
+Status record_ordered_growth(Topic& topic, std::int32_t partitions) {
+  const auto present = static_cast<std::int32_t>(topic.partitions.size());
+  if (partitions % present != 0 || topic.growth.is_in_progress()) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} has weir.key.hash, so it grows only to a multiple of its {} "
+                             "partitions, and only after the previous growth is complete",
+                             topic.name, present));
+  }
+  weir::internal::GrowthStep step{present, partitions, weir::internal::GrowthPhase::kOpen};
+  for (Partition& parent : topic.partitions) {
+    step.cuts.push_back(parent.log_end);
+    parent.epoch_ends.insert(parent.epoch_ends.end(), 2, parent.log_end);  // announced, sealed
+  }
+  topic.growth.steps.push_back(std::move(step));
+  topic.config[weir::internal::kGrowthSetting] = topic.growth.to_string();
+  return {};
 }
 
 // Topic ids of two backends in one process differ, and are the same in every run.
@@ -143,6 +179,7 @@ Offset Partition::append(std::shared_ptr<Batch> batch) {
     record.offset = log_end;
     log_end = log_end.next();
   }
+  batch->leader_epoch = leader_epoch();
   batches.push_back(std::move(batch));
   return log_end;
 }
@@ -152,6 +189,18 @@ void Partition::delete_before(Offset offset) {
   while (!batches.empty() && batches.front()->next() <= log_start) {
     batches.pop_front();
   }
+}
+
+PartitionId Topic::place(NullableBytes key, PartitionId sent_to) const {
+  const auto sealed = std::find_if(
+      growth.steps.rbegin(), growth.steps.rend(),
+      [](const auto& step) { return step.phase != weir::internal::GrowthPhase::kAnnounced; });
+  if (!key_hash || sealed == growth.steps.rend() || sent_to.value() >= sealed->from ||
+      !weir::internal::is_hashed(*key_hash, key)) {
+    return sent_to;
+  }
+  const auto count = static_cast<std::int32_t>(partitions.size());
+  return weir::internal::place_key(*key_hash, key.view(), std::min(sealed->to, count));
 }
 
 TopicDescription Topic::describe() const {
@@ -202,7 +251,9 @@ Status Log::grow_topic(const std::string& name, std::int32_t partitions, Ordered
   WEIR_TRY_ASSIGN(Topic * found, topic(name));
   const auto present = static_cast<std::int32_t>(found->partitions.size());
   WEIR_TRY(check_partition_count(name, partitions, present + 1));
-  if (found->ordered && ordered == OrderedGrowth::kRefuse) {
+  if (found->key_hash) {
+    WEIR_TRY(record_ordered_growth(*found, partitions));
+  } else if (found->ordered && ordered == OrderedGrowth::kRefuse) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has weir.ordered=true and keys would move; force it or copy "
                              "the records to a new topic",

@@ -2,6 +2,7 @@
 
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/testing/memory_backend.h>
 #include <weir/runtime/thread_annotations.h>
@@ -25,6 +26,7 @@ namespace weir::testing::memory {
 struct Batch {
   std::string bytes;
   RecordViews records;  // views of `bytes`
+  LeaderEpoch leader_epoch{0};
 
   // Copies `records`; their offsets are relative to the batch until it is appended.
   static std::shared_ptr<Batch> encode(std::span<const RecordRef> records, Timestamp now);
@@ -40,7 +42,11 @@ struct Partition {
   std::deque<std::shared_ptr<const Batch>> batches;
   Offset log_start{0};
   Offset log_end{0};
+  std::vector<Offset> epoch_ends;  // by leader epoch, without the current one
 
+  LeaderEpoch leader_epoch() const {
+    return LeaderEpoch(static_cast<std::int32_t>(epoch_ends.size()));
+  }
   // Index of the batch that holds `offset` or is the first behind it; batches.size() at the end.
   std::size_t find_batch(Offset offset) const;
   // Gives the batch its offsets and returns the new end.
@@ -54,8 +60,12 @@ struct Topic {
   TopicConfig config;
   std::size_t message_bytes_max = 0;
   bool ordered = false;  // weir.ordered
+  std::optional<weir::internal::KeyHash> key_hash;
+  weir::internal::TopicGrowth growth;  // tests may set weir.growth to stage a phase
   std::vector<Partition> partitions;
 
+  // The partition of a key that was sent to `sent_to`. It differs only if that is a sealed parent.
+  PartitionId place(NullableBytes key, PartitionId sent_to) const;
   TopicDescription describe() const;
   // What this backend acts on, and whatever else was set.
   std::vector<TopicSetting> settings() const;

@@ -1,5 +1,7 @@
 #include "runtime/testing/memory_log.h"
 
+#include <weir/runtime/internal/keyed_sink.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -10,10 +12,17 @@ namespace weir::testing::memory {
 
 namespace {
 
+using weir::internal::KeyLayout;
+
+KeyLayout layout_of(const Topic& topic) {
+  return {static_cast<std::int32_t>(topic.partitions.size()),
+          topic.key_hash.value_or(weir::internal::KeyHash::kMurmur2)};
+}
+
 // Sends are appended at once, so outside a transaction nothing is ever buffered. A transaction is
 // buffered here until end(), whole: readers see all of it or nothing, and an aborted one leaves no
 // holes.
-class Sink final : public RecordSink {
+class Sink final : public RecordSink, public weir::internal::KeyedSink {
  public:
   Sink(Log& log, SinkOptions options) : log_(log), options_(std::move(options)) {
     if (is_transactional()) {
@@ -23,19 +32,20 @@ class Sink final : public RecordSink {
   }
 
   Result<SinkTopicInfo> open_topic(const std::string& name) override {
+    return open(name, Placement::kByWriter);
+  }
+
+  Result<SinkTopicInfo> open_keyed(const std::string& name) override {
+    return open(name, Placement::kByKey);
+  }
+
+  Result<KeyLayout> layout(SinkTopic topic) override {
     MutexLock lock(log_.mutex);
-    WEIR_TRY_ASSIGN(const Topic* topic, log_.topic(name));
-    const auto known = std::find_if(topics_.begin(), topics_.end(), [topic](const Opened& opened) {
-      return opened.name == topic->name && opened.id == topic->id;
-    });
-    SinkTopicInfo info;
-    info.handle = static_cast<SinkTopic>(std::distance(topics_.begin(), known));
-    info.partitions = static_cast<std::int32_t>(topic->partitions.size());
-    info.id = topic->id;
-    if (known == topics_.end()) {
-      topics_.push_back({topic->name, topic->id});
+    Opened& opened = topics_[topic];
+    if (const Topic* stored = log_.find_topic(opened.name, opened.id)) {
+      opened.told = layout_of(*stored);
     }
-    return info;
+    return opened.told;
   }
 
   Status check(SinkTopic topic, PartitionId partition, const RecordRef& record) override {
@@ -50,26 +60,16 @@ class Sink final : public RecordSink {
     MutexLock lock(log_.mutex);
     WEIR_TRY(log_.take_fault(MemoryBackend::FaultPoint::kSend));
     WEIR_TRY(check_open_for_send());
-    const Place place{topic, partition};
-    WEIR_TRY_ASSIGN(Partition * target, find(place));
-    const std::size_t message_bytes_max = log_.find_topic(topics_[topic].name)->message_bytes_max;
-
-    std::size_t first = 0;
-    std::size_t batch_size = 0;
-    for (std::size_t i = 0; i < records.size(); ++i) {
-      const std::size_t size = encoded_size(records[i]);
-      if (Status legal = check_record(place, records[i], size, message_bytes_max); !legal.ok()) {
-        WEIR_TRY(take(place, *target, records.subspan(first, i - first)));
-        return legal;
-      }
-      if (i > first && batch_size + size > std::min(options_.batch_bytes, message_bytes_max)) {
-        WEIR_TRY(take(place, *target, records.subspan(first, i - first)));
-        first = i;
-        batch_size = 0;
-      }
-      batch_size += size;
+    WEIR_TRY(find({topic, partition}));
+    const Opened& opened = topics_[topic];
+    const KeyLayout now = layout_of(*log_.find_topic(opened.name));
+    if (opened.placement == Placement::kByWriter || now == opened.told) {
+      return send_to(topic, partition, records);
     }
-    return take(place, *target, records.subspan(first));
+    for (const RecordRef& record : records) {
+      WEIR_TRY(send_to(topic, now.place(record.key, partition), {&record, 1}));
+    }
+    return {};
   }
 
   Result<std::vector<FlushedPartition>> flush() override {
@@ -87,7 +87,9 @@ class Sink final : public RecordSink {
     std::vector<FlushedPartition> flushed;
     flushed.reserve(ends.size());
     for (const auto& [place, end] : ends) {
-      flushed.push_back({place.first, place.second, end, LeaderEpoch(0)});
+      const Result<Partition*> target = find(place);
+      flushed.push_back({place.first, place.second, end,
+                         target.ok() ? (*target)->leader_epoch() : LeaderEpoch(0)});
     }
     return flushed;
   }
@@ -156,9 +158,12 @@ class Sink final : public RecordSink {
   }
 
  private:
+  enum class Placement { kByWriter, kByKey };
   struct Opened {
     std::string name;
     Uuid id;
+    Placement placement;
+    KeyLayout told = {};  // what the writer of a keyed handle uses
   };
   using Place = std::pair<SinkTopic, PartitionId>;
   struct Buffered {
@@ -167,6 +172,52 @@ class Sink final : public RecordSink {
   };
 
   bool is_transactional() const { return !options_.transactional_id.empty(); }
+
+  Result<SinkTopicInfo> open(const std::string& name, Placement placement) {
+    MutexLock lock(log_.mutex);
+    WEIR_TRY_ASSIGN(const Topic* topic, log_.topic(name));
+    auto known = std::find_if(topics_.begin(), topics_.end(), [&](const Opened& opened) {
+      return opened.name == name && opened.id == topic->id && opened.placement == placement;
+    });
+    if (known == topics_.end()) {
+      known = topics_.insert(known, {topic->name, topic->id, placement});
+    }
+    known->told = {static_cast<std::int32_t>(topic->partitions.size())};
+    return SinkTopicInfo{static_cast<SinkTopic>(known - topics_.begin()), known->told.partitions,
+                         topic->id};
+  }
+
+  Status send_to(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records)
+      WEIR_REQUIRES(log_.mutex) {
+    const Place place{topic, partition};
+    WEIR_TRY_ASSIGN(Partition * target, find(place));
+    const Topic& stored = *log_.find_topic(topics_[topic].name);
+    const std::size_t message_bytes_max = stored.message_bytes_max;
+
+    std::size_t first = 0;
+    std::size_t batch_size = 0;
+    for (std::size_t i = 0; i < records.size(); ++i) {
+      const std::size_t size = encoded_size(records[i]);
+      Status legal = check_record(place, records[i], size, message_bytes_max);
+      if (legal.ok() && stored.place(records[i].key, partition) != partition) {
+        legal = Error(Errc::kInvalidRecord,
+                      fmt::format("a key does not belong in partition {} of topic {}, which has "
+                                  "grown to {} partitions; open the topic again",
+                                  partition.value(), stored.name, stored.partitions.size()));
+      }
+      if (!legal.ok()) {
+        WEIR_TRY(take(place, *target, records.subspan(first, i - first)));
+        return legal;
+      }
+      if (i > first && batch_size + size > std::min(options_.batch_bytes, message_bytes_max)) {
+        WEIR_TRY(take(place, *target, records.subspan(first, i - first)));
+        first = i;
+        batch_size = 0;
+      }
+      batch_size += size;
+    }
+    return take(place, *target, records.subspan(first));
+  }
 
   Status check_not_fenced() WEIR_REQUIRES(log_.mutex) {
     if (is_transactional() && log_.is_fenced(options_.transactional_id, epoch_)) {
@@ -259,11 +310,30 @@ class Sink final : public RecordSink {
                                          });
   }
 
+  // A transaction is appended when it commits, and thus above the cuts of a growth that it spans.
+  // Its keys must then go to their new partitions. Returns false if none has moved.
+  bool append_moved_keys(const Buffered& buffered) WEIR_REQUIRES(log_.mutex) {
+    Topic& topic = *log_.find_topic(topics_[buffered.place.first].name);
+    const PartitionId sent_to = buffered.place.second;
+    if (std::ranges::all_of(buffered.batch->records, [&](const RecordView& record) {
+          return topic.place(record.key, sent_to) == sent_to;
+        })) {
+      return false;
+    }
+    for (const RecordView& record : buffered.batch->records) {
+      const RecordRef copy{record.key, record.value, record.timestamp, record.headers};
+      topic.partitions[static_cast<std::size_t>(topic.place(record.key, sent_to).value())].append(
+          Batch::encode({&copy, 1}, record.timestamp));
+    }
+    return true;
+  }
+
   // Requires: can_commit().
   void commit_transaction() WEIR_REQUIRES(log_.mutex) {
     for (Buffered& buffered : buffered_) {
       Partition& target = *find(buffered.place).value();
-      const Offset end = target.append(std::move(buffered.batch));
+      const Offset end =
+          append_moved_keys(buffered) ? target.log_end : target.append(std::move(buffered.batch));
       if (unflushed_.contains(buffered.place)) {
         written_[buffered.place] = end;
       }

@@ -181,7 +181,7 @@ class Source final : public RecordSource {
     RecordBlock block;
     block.assignment = static_cast<std::uint32_t>(index);
     block.topic_id = assignments_[index].topic_id;
-    block.leader_epoch = LeaderEpoch(0);
+    block.leader_epoch = batch->leader_epoch;
     block.next_offset = batch->next();
     block.high_watermark = partition.log_end;
     block.last_stable_offset = partition.log_end;

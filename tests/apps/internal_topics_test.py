@@ -23,15 +23,18 @@ class WrongState(support.Case):
             return any(row.get("currentOffset") == 1 for row in map(json.loads, described.splitlines()))
 
         self.weir("topic", "create", "quotes")
+        self.run_program("averages", "-q", "--until-end")  # on several partitions, it would repartition
+        self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")  # D is in 1 of 2, and in 0 of 3
+        self.run_program("averages", "-q", "--until-end", "--config", "weir.upgrade.accept=split:quotes")
         produce(b"D=10\n")
         with subprocess.Popen(self.command("averages", "-q"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
                               stderr=subprocess.PIPE) as app:
             try:
                 support.wait_until(has_committed)
-                self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")
+                self.weir("topic", "alter", "quotes", "--partitions", "3", "--force")
                 self.assertIn("warning: most keys of topic quotes now belong to another partition", self.stderr)
-                support.wait_until(lambda: changelog_partitions() == 2)
-                produce(b"D=20\n", "--partition", "0")
+                support.wait_until(lambda: changelog_partitions() == 3)
+                produce(b"D=20\n", "--partition", "1")
                 error = app.communicate(timeout=support.TIMEOUT)[1].decode()
             finally:
                 app.kill()

@@ -11,6 +11,7 @@ import threading
 import time
 import unittest
 
+from mirror_cases import java_partition
 from session_fleet import AT_LEAST_ONCE, EXACTLY_ONCE, PARTITIONS, Fleet, OpenOffsetCommit
 from support import FULL, SEED
 
@@ -271,7 +272,63 @@ def tool_sees_the_group_or_says_what_it_misses(fleet):
         "the status file has the session")
 
 
+def reset_applies_nothing_twice(fleet):
+    fleet.settings |= {"session.on.exhausted": "block"}
+    stuck, session = fleet.session("stuck", 0), fleet.session("s", 0)
+    reset = ("group", "reset", fleet.group, "--topic", fleet.input, "--partition", "0", "--execute")
+    fleet.file(f"down-{stuck}").touch()
+    fleet.send(stuck, session, session, session)
+    fleet.start("a")
+    fleet.await_event("end", [session])
+    fleet.stop("a")
+    fleet.weir(*reset, "--to-offset", "1")
+    fleet.start("a")
+    fleet.send(session)
+    fleet.await_event("end", [session])
+    fleet.stop("a")
+    # The default transaction of a processor commits nothing above a stuck record.
+    if (fleet.kind, fleet.guarantee) != EXACT_PROCESSOR:
+        assert fleet.handled(session) == [0, 1, 2, 3], fleet.handled(session)
+    first, *_, last = fleet.events("end", session)
+    assert first.generation < last.generation, (first, last)
+    for command in ((*reset, "--to-earliest"), ("group", "delete", fleet.group)):
+        refused = fleet.run(*command)
+        assert refused.returncode == 2 and "applied twice" in refused.stderr, refused
+
+
 # Each case, and the modes in which it runs without WEIR_TEST_FULL.
+def families_follow_a_growth(fleet):
+    sessions = [f"s{n}" for n in range(48)]
+
+    def owners():
+        fleet.send(*sessions)
+        return fleet.await_event("end", sessions)
+
+    def shares():
+        found = {(java_partition(session, 4), name) for session, name in zip(sessions, owners(), strict=True)}
+        return sorted(collections.Counter(name for _, name in found).values())
+
+    fleet.start("a")
+    fleet.start("b")
+    fleet.await_balance()
+    before = owners()
+    slow = next(session for session in sessions if java_partition(session, 12) == 4)
+    fleet.file("gate").touch()
+    fleet.send(slow, gate="gate")
+    fleet.weir("topic", "grow", fleet.input, "--partitions", "12", "--wait", "1")
+    fleet.send(*sessions)
+    fleet.await_event("end", [session for session in sessions if java_partition(session, 12) not in (4, 8)])
+    assert fleet.handled(slow) == [0], fleet.handled(slow)
+    fleet.file("gate").unlink()
+    assert owners() == before
+    generations = {(event.session, event.generation) for event in fleet.events("end") if event.session in sessions}
+    assert len(generations) == len(sessions), "a family was assigned again"
+    fleet.start("c")
+    fleet.start("d")
+    fleet.wait_until(lambda: shares() == [1, 1, 1, 1], "each instance has one family")
+    fleet.finish()
+
+
 CASES = {
     quarantine_outlasts_its_owner: [PROCESSOR, EXACT_LANES],
     closing_instance_keeps_its_partition: [EXACT_PROCESSOR, LANES],
@@ -279,6 +336,8 @@ CASES = {
     new_owner_aborts_a_dead_transaction: [EXACT_PROCESSOR, EXACT_LANES],
     unstable_offset_delays_one_partition: [PROCESSOR, EXACT_LANES],
     tool_sees_the_group_or_says_what_it_misses: [PROCESSOR, LANES],
+    families_follow_a_growth: [PROCESSOR, EXACT_LANES],
+    reset_applies_nothing_twice: [PROCESSOR, EXACT_LANES],
     closing_instance_warns_at_its_deadline: [PROCESSOR],
     outage_dead_letters_nothing: [PROCESSOR],
     poisoned_record_is_dead_lettered: [LANES],

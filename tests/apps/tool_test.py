@@ -45,6 +45,8 @@ VERBS = [
         (("lines",), ("--partitions", "--config")), (("lines", "--partitions", "1"), ("lines", "1", "2 to")),
         (("lines", "--config", "segment.bites=1"), ("segment.bites", "segment.bytes")),
         (("lines", "--config", "segment.ms=1", "--delete-config", "segment.ms"), ("segment.ms", "choose one"))]),
+    Verb("topic", "grow", good=("lines", "--partitions", "4"), without=("topic", "--help"), writes=True, wrong=[
+        (("lines",), ("--partitions",)), (("lines", "--partitions", "2", "--key-hash", "md5"), ("md5", "murmur2"))]),
     Verb("topic", "delete-records", good=("lines", "--partition", "0", "--before", "1"), writes=True,
          without=("topic", "--help"), wrong=[
              (("lines",), ("--partition",)), (("lines", "--partition", "0", "--before", "-2"), ("--before", "-1"))]),
@@ -374,7 +376,7 @@ class Damaged(ToolCase):
             shutil.rmtree(self.data)
             shutil.copytree(whole, self.data)
             self.damage(path, generator)
-            for verb in generator.sample(verbs, 3):
+            for verb in sorted(generator.sample(verbs, 3), key=verbs.index):  # alter before grow
                 with self.subTest(f"seed {SEED}: {verb} with {path} damaged"):
                     code, output, errors = self.tool(verb, *verb.good)
                     self.assertIn(code, (0, 1, 3, 6), errors)

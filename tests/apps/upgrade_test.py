@@ -17,11 +17,47 @@ class Upgrade(support.Case):
         return self.run_program("averages", "-q", "--quotes", "-", "--until-end", *arguments,
                                 stdin=rows.encode(), code=code).decode().splitlines()
 
-    def test_state_follows_a_grown_input(self):
-        self.averages(10)
+    def described(self):
+        return json.loads(self.weir("app", "describe", "averages", "-o", "json"))
+
+    def start_with_two_tasks(self):
+        """The program would repartition its input if it first started on several partitions."""
+        self.averages(0, symbols="")
+        self.weir("topic", "alter", "quotes", "--partitions", "2", "--force")
+        self.averages(10, "--config", "weir.upgrade.accept=split:quotes")
+
+    def test_state_follows_growth_by_another_number(self):
+        self.start_with_two_tasks()
         self.weir("topic", "alter", "quotes", "--partitions", "3", "--force")
         self.assertEqual(self.averages(20), [f"{symbol}\t15\t2" for symbol in SYMBOLS])
+        self.assertEqual(self.described()["subTopologies"][0]["tasks"], 3)
         self.assertEqual(len(self.weir("state", "scan", "averages", "means").splitlines()), len(SYMBOLS))
+
+    def test_the_tools_follow_a_grown_input_and_its_split(self):
+        def check(tasks, count):
+            described = self.described()
+            self.assertEqual([(part["tasks"], part["tasksAfterSplit"]) for part in described["subTopologies"]],
+                             [(tasks, 6)])
+            self.assertEqual(len(described["tasks"]), tasks)
+            self.assertEqual({row["lag"] for row in described["committedOffsets"]}, {0})
+            self.assertEqual(len(self.weir("state", "scan", "averages", "means").splitlines()), len(SYMBOLS))
+            for symbol in "AD":  # both are in added partitions
+                row = json.loads(self.weir("state", "get", "averages", "means", symbol, "-o", "json"))
+                self.assertEqual(row["value"]["decoded"][-1], count)
+
+        self.start_with_two_tasks()
+        self.weir("topic", "alter", "quotes", "--partitions", "6", "--force")
+        self.assertEqual(self.averages(20), [f"{symbol}\t15\t2" for symbol in SYMBOLS])
+        check(tasks=2, count=2)
+        self.assertIn(b"can have 6 tasks: start it with weir.upgrade.accept=split:quotes\n",
+                      self.weir("app", "describe", "averages"))
+        expected = [f"{symbol}\t20\t3" for symbol in SYMBOLS]
+        self.assertEqual(self.averages(30, "--config", "weir.upgrade.accept=split:quotes"), expected)
+        check(tasks=6, count=3)
+        self.assertNotIn(b"split:", self.weir("app", "describe", "averages"))
+        self.weir("app", "reset", "averages", "--execute")
+        self.assertNotIn(b"averages-", self.weir("topic", "list"))
+        self.assertEqual(self.averages(0, symbols=""), expected)
 
     def test_describe_shows_the_lag_of_a_partition_without_a_commit(self):
         self.averages(10)

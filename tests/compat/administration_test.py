@@ -78,7 +78,7 @@ class Administration(unittest.TestCase):
         self.assertNotIn("re-authenticate", self.nodes.logs())
         self.features("disable", "--feature", "share.version")
         levels = self.features("describe")
-        for feature, level in {"weir.version": 1, "transaction.version": 2, "share.version": 0}.items():
+        for feature, level in {"weir.version": 2, "transaction.version": 2, "share.version": 0}.items():
             self.assertRegex(levels, rf"Feature: {feature}\s.*FinalizedVersionLevel: {level}\s")
         if not served.FULL:
             return

@@ -115,6 +115,25 @@ class RecordScans : public ::testing::Test, public Backend {
   RecordPage page;
 };
 
+// Among two partitions, "a" belongs to the first and "d" to the second.
+TEST_F(RecordScans, KeepsTheOrderOfAKeyAcrossACutWhateverItsTimestamps) {
+  create(1, {{"weir.key.hash", "murmur2"}});
+  time = 2000;
+  send(0, {"d", "b"});
+  ASSERT_TRUE(succeeds(admin().grow_topic("t", 2)));
+  time = 3000;
+  send(0, {"a"});
+  time = 1000;
+  send(1, {"d"});
+  for (const std::size_t records_max : {1U, 10U}) {
+    RecordQuery forward = query_of(kOldest);
+    RecordQuery backward = query_of(kNewest);
+    forward.records_max = backward.records_max = records_max;
+    EXPECT_EQ(all(forward), (Texts{"d", "b", "d", "a"}));
+    EXPECT_EQ(all(backward), (Texts{"a", "d", "b", "d"}));
+  }
+}
+
 TEST_F(RecordScans, PagesEqualAModelInBothOrders) {
   Rng rng(testing::seed_of_run());
   create(4);

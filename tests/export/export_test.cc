@@ -12,6 +12,7 @@ namespace {
 
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
+using ::testing::StartsWith;
 using testing::succeeds;
 using ::testing::UnorderedElementsAre;
 
@@ -286,6 +287,25 @@ TEST_F(Export, FollowsNewPartitionsAndCommitsWhenStopped) {
   };
   EXPECT_FALSE(run()->is_complete);
   EXPECT_THAT(list.values, ElementsAre("1", "2"));
+}
+
+// The key is in partition 0 of 2, and in partition 2 of 6. A rejected record ends the second run
+// after it has stored a position with the new partitions.
+TEST_F(Export, RemembersAGrowthByOtherToolsUntilItsCutsArePassed) {
+  topic.send(0, "1");
+  ASSERT_TRUE(succeeds(run().status()));
+  topic.send(0, "bad");
+  const std::string large = "[" + std::string(600'000, ' ') + "]";  // two fill a poll
+  topic.send(0, large);
+  topic.send(0, large);
+  topic.send(0, "2");
+  ASSERT_TRUE(succeeds(topic.log.admin().grow_topic("t", 6)));
+  topic.send(2, "3");
+  EXPECT_THAT(failure(), HasSubstr("partition 0, offset 1"));
+  EXPECT_THAT(*list.stored, HasSubstr(R"("grown_from":2,)"));
+  options.on_error = ExportErrorPolicy::kSkip;
+  EXPECT_TRUE(run()->is_complete);
+  EXPECT_THAT(list.values, ElementsAre("1", StartsWith("["), StartsWith("["), "2", "3"));
 }
 
 }  // namespace

@@ -159,6 +159,21 @@ class Postgres(PostgresCase):
         self.export("--mode", "upsert", "--table", "deleted")
         self.assertIn("a deleted row can return", self.stderr)
 
+    def test_upsert_keeps_the_order_of_a_topic_that_grew_whatever_the_timestamps(self):
+        self.create("--partitions", "1")
+        keys = [f"k{n}" for n in range(24)]
+        self.send([("large", {"n": 0, "text": "x" * 600_000})] * 3 + [(key, {"n": 1}, MARCH_1 + 2) for key in keys])
+        self.export("--mode", "upsert")
+        self.weir("topic", "grow", "t", "--partitions", "2", "--key-hash", "murmur2")
+        self.send([(key, {"n": 2}, MARCH_1 + 1) for key in keys[:16]])
+        self.weir("topic", "grow", "t", "--partitions", "6")
+        self.send([(key, {"n": 3}) for key in keys[:8]] + [(key, None) for key in ["large", *keys[12:20]]])
+        expected = dict(zip(keys, [3] * 8 + [2] * 4)) | dict.fromkeys(keys[20:], 1)
+        for table in ("t", "fresh"):
+            self.export("--mode", "upsert", "--table", table)
+            self.assertEqual(self.stderr, "")
+            self.assertEqual(dict(self.rows(f"SELECT _key, n FROM {table}")), expected)
+
     def test_upsert_notices_tombstones_that_compaction_removed(self):
         self.create("--config", "cleanup.policy=compact", "--config", "delete.retention.ms=0", "--config",
                     "segment.bytes=100")

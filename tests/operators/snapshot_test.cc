@@ -249,14 +249,14 @@ TEST_F(Snapshot, KeepsItsCountsAfterAFailure) {
   EXPECT_THAT(app_->snapshot().error, HasSubstr("bad value"));
 }
 
-TEST_F(Snapshot, CountsARebalanceWhenAnInputGrows) {
+TEST_F(Snapshot, CountsARebalanceWhenAnInputGrowsByNoMultiple) {
   builder_.from(kIn).to(kOut);
-  start();
+  start(2);
   send({at(1)});
   EXPECT_EQ(app_->snapshot().rebalances, 0);
-  ASSERT_TRUE(succeeds(world_.memory.admin().grow_topic("in", 2)));
+  ASSERT_TRUE(succeeds(world_.memory.admin().grow_topic("in", 3)));
   ASSERT_TRUE(
-      succeeds(step_until(world_, *app_, [&] { return app_->snapshot().tasks.size() == 2; })));
+      succeeds(step_until(world_, *app_, [&] { return app_->snapshot().tasks.size() == 3; })));
   send({at(2)});
 
   EXPECT_EQ(app_->snapshot().rebalances, 1);

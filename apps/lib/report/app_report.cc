@@ -6,6 +6,7 @@
 #include <weir/log/lag.h>
 
 #include <algorithm>
+#include <numeric>
 
 namespace weir::report {
 namespace {
@@ -92,14 +93,37 @@ Status read_app_progress(const LogAccess& log, AppReport& all) {
   return {};
 }
 
-Json sub_topologies_json(const ApplicationPlan& plan) {
+// Sources that share stores need equally many tasks.
+void find_splits(AppReport& all) {
+  for (std::size_t i = 0; i < all.plan.sub_topologies.size(); ++i) {
+    const ApplicationPlan::SubTopology& part = all.plan.sub_topologies[i];
+    AppReport::Split split;
+    std::int32_t common = 0;
+    for (const AppReport::Topic& topic : all.topics) {
+      const std::int32_t partitions = topic.partitions.value_or(0);
+      if (std::ranges::count(part.source_topics, topic.name) > 0) {
+        common = std::gcd(common, partitions);
+        split = partitions > split.tasks ? AppReport::Split{topic.name, partitions} : split;
+      }
+    }
+    split.tasks = part.stores.empty() ? split.tasks : common;
+    if (part.tasks > 0 && split.tasks > part.tasks && split.tasks % part.tasks == 0) {
+      all.splits.emplace(i, std::move(split));
+    }
+  }
+}
+
+Json sub_topologies_json(const AppReport& report) {
   Json all = Json::array();
-  for (const ApplicationPlan::SubTopology& one : plan.sub_topologies) {
-    all.push_back(Json{{"id", all.size()},
-                       {"tasks", one.tasks},
-                       {"sourceTopics", one.source_topics},
-                       {"sinkTopics", one.sink_topics},
-                       {"stores", one.stores}});
+  for (const ApplicationPlan::SubTopology& one : report.plan.sub_topologies) {
+    const auto split = report.splits.find(all.size());
+    all.push_back(
+        Json{{"id", all.size()},
+             {"tasks", one.tasks},
+             {"sourceTopics", one.source_topics},
+             {"sinkTopics", one.sink_topics},
+             {"stores", one.stores},
+             {"tasksAfterSplit", split == report.splits.end() ? one.tasks : split->second.tasks}});
   }
   return all;
 }
@@ -164,6 +188,7 @@ Result<AppReport> read_app_report(const LogAccess& log, const std::string& id) {
     all.topics.push_back(std::move(topic));
   }
   WEIR_TRY(read_app_progress(log, all));
+  find_splits(all);
   return all;
 }
 
@@ -192,7 +217,7 @@ Json app_report_json(const AppReport& all) {
   return {{"application", all.plan.application_id},
           {"running", all.holder.has_value()},
           {"holder", or_null(all.holder)},
-          {"subTopologies", sub_topologies_json(all.plan)},
+          {"subTopologies", sub_topologies_json(all)},
           {"stores", array_of(all.plan.stores, store_entry)},
           {"lanes", array_of(all.plan.lanes, lanes_entry)},
           {"topics", array_of(all.topics, topic_entry)},

@@ -39,6 +39,12 @@ struct AppReport {
   // Partitions with records but no committed offset, which `lags` omits.
   std::map<TopicPartition, std::int64_t> unstarted;
   std::vector<TaskTime> tasks;
+  // What weir.upgrade.accept=split: can do for a sub-topology whose inputs have grown.
+  struct Split {
+    std::string topic;
+    std::int32_t tasks = 0;
+  };
+  std::map<std::size_t, Split> splits;  // by sub-topology
 };
 Result<AppReport> read_app_report(const LogAccess& log, const std::string& id);
 Json app_report_json(const AppReport& all);

@@ -114,7 +114,12 @@ void summarize_live(ApplicationStatus& status) {
     }
     covered += std::ssize(snapshot->tasks);
     for (const LanesSnapshot& lanes : snapshot->lanes) {
-      covered += std::ssize(lanes.inputs);
+      // The lanes of a grown input read further partitions besides the first of each task.
+      const auto part = static_cast<std::size_t>(lanes.sub_topology);
+      covered += std::ranges::count_if(lanes.inputs, [&](const InputSnapshot& input) {
+        return part >= snapshot->task_counts.size() ||
+               input.partition.partition.value() < snapshot->task_counts[part];
+      });
     }
   }
   const std::vector<std::int32_t>& counts = status.graph().task_counts;

@@ -5,6 +5,7 @@
 #include "apps/lib/report/store_rows.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/session_families.h>
 #include <weir/operators/status_pages.h>
 #include <weir/state/schemas/avro_stored.h>
 
@@ -35,25 +36,48 @@ std::int32_t sub_topology_of_store(const AppSnapshot& graph, const std::string& 
   return -1;
 }
 
-// A store partition belongs to the instance that reads the same partition of its sources.
-std::set<std::int32_t> owned_partitions(const AppSnapshot& graph, std::int32_t sub_topology,
-                                        const ApplicationInstance& instance) {
+// The topics whose partitions stand for the tasks of a sub-topology in its group: its sources, or
+// the topics that have replaced them after a growth.
+std::set<std::string> lead_topics(const ApplicationStatus& status, std::int32_t sub_topology) {
   std::set<std::string> sources;
+  std::set<std::string> substitutes;
+  const AppSnapshot& graph = status.graph();
   for (const OperatorSnapshot& node : graph.operators) {
     if (node.kind == "source" && node.sub_topology == sub_topology) {
       sources.insert(node.topics.begin(), node.topics.end());
     }
   }
+  const auto lanes = std::ranges::find(graph.lanes, sub_topology, &LanesSnapshot::sub_topology);
+  for (const std::string& source : sources) {
+    substitutes.insert(lanes == graph.lanes.end()
+                           ? fmt::format("{}-{}-tasks", status.id, source)
+                           : internal::families_topic_of(lanes->group, source));
+  }
+  const auto has_substitute = [&](const ApplicationInstance& instance) {
+    return std::ranges::any_of(instance.partitions, [&](const TopicPartition& partition) {
+      return substitutes.contains(partition.topic);
+    });
+  };
+  return std::ranges::any_of(status.instances, has_substitute) ? substitutes : sources;
+}
+
+// A store partition belongs to the instance that runs the task with its number.
+std::set<std::int32_t> owned_partitions(const ApplicationStatus& status, std::int32_t sub_topology,
+                                        const ApplicationInstance& instance) {
+  const std::vector<std::int32_t>& counts = status.graph().task_counts;
+  const auto part = static_cast<std::size_t>(sub_topology);
+  const std::int32_t tasks = part < counts.size() && counts[part] > 0 ? counts[part] : INT32_MAX;
+  const std::set<std::string> leads = lead_topics(status, sub_topology);
   std::set<std::int32_t> owned;
   for (const TopicPartition& partition : instance.partitions) {
-    if (sources.contains(partition.topic)) {
+    if (leads.contains(partition.topic) && partition.partition.value() < tasks) {
       owned.insert(partition.partition.value());
     }
   }
   for (std::size_t i = 0; instance.snapshot && i < instance.snapshot->tasks.size(); ++i) {
     const TaskSnapshot& task = instance.snapshot->tasks[i];
     if (task.sub_topology == sub_topology && !task.inputs.empty()) {
-      owned.insert(task.inputs.front().partition.partition.value());
+      owned.insert(task.inputs.front().partition.partition.value() % tasks);
     }
   }
   return owned;
@@ -63,7 +87,7 @@ Json store_owners_json(const ApplicationStatus& status, const std::string& store
   const AppSnapshot& graph = status.graph();
   Json owners = Json::array();
   for (const ApplicationInstance& instance : status.instances) {
-    const auto owned = owned_partitions(graph, sub_topology_of_store(graph, store), instance);
+    const auto owned = owned_partitions(status, sub_topology_of_store(graph, store), instance);
     if (!owned.empty()) {
       owners.push_back({{"instance", instance.id},
                         {"address", null_if_empty(instance.address.empty() ? instance.server
@@ -161,7 +185,7 @@ std::vector<const ApplicationInstance*> serving_instances(const ApplicationStatu
   }
   const std::int32_t part = sub_topology_of_store(status.graph(), lookup.store);
   std::ranges::stable_partition(found, [&](const ApplicationInstance* instance) {
-    return !owned_partitions(status.graph(), part, *instance).empty();
+    return !owned_partitions(status, part, *instance).empty();
   });
   return found;
 }
@@ -239,7 +263,7 @@ Result<Json> look_up_store(const ApplicationSources& sources, const ApplicationS
   const std::int32_t part = sub_topology_of_store(status.graph(), lookup.store);
   const bool is_complete =
       answer.instance == nullptr || lookup.parameters.contains("key") || part < 0 ||
-      std::ssize(owned_partitions(status.graph(), part, *answer.instance)) >= store->partitions;
+      std::ssize(owned_partitions(status, part, *answer.instance)) >= store->partitions;
   Json json = application_heading_json(status);
   json["store"] = lookup.store;
   json["kind"] = store->kind;

@@ -1,11 +1,13 @@
 #include "apps/lib/report/group_reset.h"
 
 #include <weir/operators/application_state.h>
+#include <weir/operators/internal/session_offsets.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace weir::report {
@@ -15,41 +17,7 @@ std::string has_members(std::size_t count, const std::string& group) {
   return fmt::format("group {} has {} member{}", group, count, count == 1 ? "" : "s");
 }
 
-// Offsets that have expired may be set even for an application with stores: it cannot start
-// without them.
-Status check_reset(const LogAccess& log, const GroupReset& reset) {
-  WEIR_TRY_ASSIGN(const auto members, remote_members(log, reset.group));
-  if (members) {
-    return Error(Errc::kLocked, *members + "; stop its consumers before resetting their offsets");
-  }
-  WEIR_TRY_ASSIGN(const auto committed, log.admin().group_offsets(reset.group));
-  const std::set<TopicPartition> moved(reset.partitions.begin(), reset.partitions.end());
-  const bool replaces = std::ranges::any_of(
-      committed, [&](const PartitionOffset& entry) { return moved.contains(entry.first); });
-  return replaces ? check_group_may_move(log, reset.group) : Status();
-}
-
-}  // namespace
-
-Result<std::optional<std::string>> remote_members(const LogAccess& log, const std::string& group) {
-  std::optional<std::string> members;
-  if (log.embedded != nullptr) {
-    return members;
-  }
-  const Result<GroupDescription> found = log.admin().describe_group(group);
-  if (!found.ok() && found.error().code() != Errc::kNotFound) {
-    return found.error();
-  }
-  if (found.ok() && !found->members.empty()) {
-    members = fmt::format("{}, one on {}", has_members(found->members.size(), group),
-                          found->members.front().host);
-  } else if (found.ok() && found->state == "Unknown") {
-    members = fmt::format("group {} has members with group.protocol=consumer", group);
-  }
-  return members;
-}
-
-Status check_group_may_move(const LogAccess& log, const std::string& group) {
+Status check_application(const LogAccess& log, const std::string& group) {
   const ApplicationFolder folder{log.state_directory, group};
   Result<ApplicationPlan> plan = read_application_plan(*log.backend, posix_file_system(), folder);
   if (!plan.ok() && plan.error().code() == Errc::kUnauthorized) {
@@ -83,6 +51,75 @@ Status check_group_may_move(const LogAccess& log, const std::string& group) {
   return {};
 }
 
+// Offsets that have expired may be set even for an application with stores: it cannot start
+// without them.
+Status check_reset(const LogAccess& log, const GroupReset& reset) {
+  WEIR_TRY_ASSIGN(const auto members, remote_members(log, reset.group));
+  if (members) {
+    return Error(Errc::kLocked, *members + "; stop its consumers before resetting their offsets");
+  }
+  WEIR_TRY_ASSIGN(const auto committed, log.admin().group_offsets(reset.group));
+  const std::set<TopicPartition> moved(reset.partitions.begin(), reset.partitions.end());
+  const bool replaces = std::ranges::any_of(
+      committed, [&](const PartitionOffset& entry) { return moved.contains(entry.first); });
+  return replaces ? check_application(log, reset.group) : Status();
+}
+
+Status respect_sessions(Backend& log, const std::string& group, std::vector<OffsetMove>& moves) {
+  WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> offsets, log.admin().group_offsets(group));
+  const std::map<TopicPartition, CommittedOffset> committed(offsets.begin(), offsets.end());
+  std::set<std::string> replayed;
+  for (OffsetMove& move : moves) {
+    const auto current = committed.find(move.partition);
+    if (current == committed.end()) {
+      continue;
+    }
+    // Without metadata the offset is a tool's, and says nothing about the state.
+    if (move.next < current->second.offset && !current->second.metadata.empty() &&
+        replayed.insert(move.partition.topic).second) {
+      WEIR_TRY(internal::check_sessions_may_replay(log, group, move.partition.topic));
+    }
+    WEIR_TRY_ASSIGN(move.metadata, internal::session_metadata_at(log, group, *current, move.next));
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::optional<std::string>> remote_members(const LogAccess& log, const std::string& group) {
+  std::optional<std::string> members;
+  if (log.embedded != nullptr) {
+    return members;
+  }
+  const Result<GroupDescription> found = log.admin().describe_group(group);
+  if (!found.ok() && found.error().code() != Errc::kNotFound) {
+    return found.error();
+  }
+  if (found.ok() && !found->members.empty()) {
+    members = fmt::format("{}, one on {}", has_members(found->members.size(), group),
+                          found->members.front().host);
+  } else if (found.ok() && found->state == "Unknown") {
+    members = fmt::format("group {} has members with group.protocol=consumer", group);
+  }
+  return members;
+}
+
+Status check_group_may_move(const LogAccess& log, const std::string& group) {
+  WEIR_TRY(check_application(log, group));
+  const Result<std::vector<PartitionOffset>> committed = log.admin().group_offsets(group);
+  if (!committed.ok()) {
+    // The caller's own request reports a group that is missing, forbidden or of another type.
+    return is_retriable(committed.error().code()) ? committed.status() : Status();
+  }
+  std::set<std::string> topics;
+  for (const auto& [partition, offset] : *committed) {
+    if (topics.insert(partition.topic).second) {
+      WEIR_TRY(internal::check_sessions_may_replay(*log.backend, group, partition.topic));
+    }
+  }
+  return {};
+}
+
 Status check_no_members(const GroupDescription& group) {
   if (group.members.empty()) {
     return {};
@@ -110,6 +147,7 @@ Result<std::vector<OffsetMove>> reset_group(const LogAccess& log, GroupLookup& g
   WEIR_TRY(check_reset(log, reset));
   WEIR_TRY_ASSIGN(std::vector<OffsetMove> moves,
                   plan_offset_moves(log.admin(), group, reset.partitions, reset.target));
+  WEIR_TRY(respect_sessions(*log.backend, group, moves));
   if (reset.execute) {
     WEIR_TRY(commit_offset_moves(*log.backend, group, moves));
   }

@@ -12,9 +12,9 @@ namespace weir::report {
 // machines. Nullopt if it has none, or if the log is a data directory.
 Result<std::optional<std::string>> remote_members(const LogAccess& log, const std::string& group);
 
-// Whether a tool may move the group's offsets: not where an application of that name runs, or keeps
-// what it read in stores, which would no longer fit. Errors: kLocked, kInvalidArgument, both with
-// the next step; kCorrupt (its plan).
+// Whether a tool may delete or overwrite the group's offsets: not if an application of that name
+// runs, or if stores or session state would no longer match them. Errors: kLocked, kInvalidArgument,
+// both with the next step; kCorrupt (its plan).
 Status check_group_may_move(const LogAccess& log, const std::string& group);
 
 // Errors: kLocked.
@@ -29,6 +29,7 @@ struct GroupReset {
 };
 
 // Plans the moves, and carries them out if `reset.execute`. `found` is what `groups` has found.
+// The offsets of a group with session state may only move forward.
 // Errors: as check_group_may_move() and plan_offset_moves().
 Result<std::vector<OffsetMove>> reset_group(const LogAccess& log, GroupLookup& groups,
                                             const std::optional<FoundGroup>& found,

@@ -3,6 +3,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 
 namespace weir::report {
@@ -44,7 +45,43 @@ Result<MergedReader> MergedReader::open(RecordSource& source,
   for (const std::uint32_t index : reader.drained_) {
     source.pause(index);
   }
+  reader.add_cuts(ranges);
   return reader;
+}
+
+void MergedReader::add_cuts(const std::vector<OffsetRange>& ranges) {
+  std::map<std::int32_t, std::uint32_t> indexes;
+  for (std::uint32_t index = 0; index < ranges.size(); ++index) {
+    indexes[ranges[index].partition.partition.value()] = index;
+  }
+  for (const internal::GrowthStep& step : options_.growth.steps) {
+    for (const auto& [partition, child] : indexes) {
+      const auto parent = indexes.find(partition % step.from);
+      if (partition >= step.from && parent != indexes.end() && !step.cuts.empty()) {
+        lanes_[is_backward() ? parent->second : child].cuts.push_back(
+            {parent->second, child, step.cuts[static_cast<std::size_t>(parent->first)]});
+      }
+    }
+  }
+}
+
+bool MergedReader::is_held(std::uint32_t index) const {
+  return std::ranges::any_of(lanes_[index].cuts, [this](const Cut& cut) {
+    const std::uint32_t first = is_backward() ? cut.child : cut.parent;
+    const Offset at = position(cut.parent);
+    return !is_finished(first) && lanes_[first].failure.ok() &&
+           (is_backward() ? at <= cut.offset : at < cut.offset);
+  });
+}
+
+void MergedReader::requeue_held() {
+  std::erase_if(held_, [this](std::uint32_t index) {
+    if (is_held(index)) {
+      return false;
+    }
+    enqueue(index);
+    return true;
+  });
 }
 
 Offset MergedReader::position(std::size_t range) const {
@@ -225,6 +262,7 @@ Result<std::optional<MergedReader::Item>> MergedReader::next(MonotonicTime deadl
         return std::optional<Item>();
       }
     }
+    requeue_held();
     if (heads_.empty()) {
       return std::optional<Item>();
     }
@@ -235,6 +273,10 @@ Result<std::optional<MergedReader::Item>> MergedReader::next(MonotonicTime deadl
     lane.is_queued = false;
     if (lane.records.empty()) {
       continue;  // abandoned
+    }
+    if (is_held(index)) {
+      held_.push_back(index);
+      continue;
     }
     const Item item{index, is_backward() ? lane.records.back() : lane.records.front()};
     is_backward() ? lane.records.pop_back() : lane.records.pop_front();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/topic_growth.h>
 
 #include <cstddef>
 #include <cstdint>
@@ -29,8 +30,8 @@ struct OffsetRange {
 // The bytes of a record's key, value and headers.
 std::size_t payload_bytes(const RecordView& record);
 
-// Reads ranges of partitions in either direction, and merges them by timestamp. A range that cannot
-// be read fails alone.
+// Reads ranges of partitions in either direction, and merges them by timestamp, except where that
+// would reorder a key across a cut. A range that cannot be read fails alone.
 //
 // Bounds:    while 128 MiB are buffered, the remaining ranges wait and the merge is only approximate.
 //            A range fails after five seconds without a response.
@@ -42,6 +43,7 @@ class MergedReader {
     std::size_t records_expected = 1;  // sizes the first backward reads
     Uuid topic_id = {};                // if not zero, records of another topic fail their range
     IsCancelled is_cancelled = {};
+    internal::TopicGrowth growth = {};  // requires ranges of one topic
   };
   struct Item {
     std::size_t range = 0;
@@ -68,6 +70,12 @@ class MergedReader {
   const Status& failure(std::size_t range) const { return lanes_[range].failure; }
 
  private:
+  // The records of one lane below an offset precede all records of another.
+  struct Cut {
+    std::uint32_t parent = 0;
+    std::uint32_t child = 0;
+    Offset offset;
+  };
   struct Lane {
     Offset from;  // [from, to) is neither returned nor ready
     Offset to;
@@ -79,6 +87,7 @@ class MergedReader {
     std::vector<std::shared_ptr<const void>> owners = {};
     std::size_t bytes = 0;
     Status failure = {};
+    std::vector<Cut> cuts = {};  // those that can hold this lane
   };
   using Head = std::pair<Timestamp, std::int64_t>;  // complemented so that the greatest is next
 
@@ -86,6 +95,9 @@ class MergedReader {
       : source_(&source), options_(std::move(options)) {}
 
   bool is_backward() const { return options_.order == ScanOrder::kNewestFirst; }
+  void add_cuts(const std::vector<OffsetRange>& ranges);
+  bool is_held(std::uint32_t index) const;
+  void requeue_held();
   Result<bool> fill(MonotonicTime deadline);
   Status start_reading(std::uint32_t index);
   void stop_reading(std::uint32_t index);
@@ -102,6 +114,7 @@ class MergedReader {
   std::vector<Lane> lanes_;
   std::priority_queue<Head> heads_;
   std::vector<std::uint32_t> drained_;  // lanes that have run out of records
+  std::vector<std::uint32_t> held_;     // lanes that were taken out of heads_ at a cut
   std::size_t reading_ = 0;
   std::size_t bytes_ = 0;
   bool has_moved_ = false;

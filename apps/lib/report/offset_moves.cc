@@ -93,7 +93,7 @@ Status commit_offset_moves(Backend& log, const std::string& group,
   std::vector<PartitionOffset> offsets;
   offsets.reserve(moves.size());
   for (const OffsetMove& move : moves) {
-    offsets.emplace_back(move.partition, CommittedOffset{move.next, kNoLeaderEpoch, {}});
+    offsets.emplace_back(move.partition, CommittedOffset{move.next, kNoLeaderEpoch, move.metadata});
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<Group> member, log.make_group(group));
   return member->commit(offsets);

@@ -28,6 +28,7 @@ struct OffsetMove {
   TopicPartition partition;
   std::optional<Offset> current;
   Offset next;
+  std::string metadata = {};  // to commit with `next`
 };
 
 // What moving a group's offsets to `target` means for each partition. A time behind the last record

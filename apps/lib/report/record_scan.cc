@@ -91,11 +91,14 @@ Status RecordScan::start() {
   const bool is_search = query_.filter.key || !query_.filter.contains.empty();
   const std::size_t records_expected =
       is_search ? kSearchedRecordsExpected : 4 * query_.records_max;
+  WEIR_TRY_ASSIGN(internal::TopicGrowth growth,
+                  internal::TopicGrowth::parse(plan_->topic.config[internal::kGrowthSetting]));
   WEIR_TRY_ASSIGN(reader_, MergedReader::open(*source_, ranges,
                                               {.order = cursor.order,
                                                .records_expected = records_expected,
                                                .topic_id = plan_->topic.id,
-                                               .is_cancelled = environment_.is_cancelled}));
+                                               .is_cancelled = environment_.is_cancelled,
+                                               .growth = std::move(growth)}));
   return {};
 }
 

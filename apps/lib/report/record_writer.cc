@@ -4,8 +4,8 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/log/internal/log_survey.h>
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/json_text.h>
-#include <weir/runtime/murmur2.h>
 #include <weir/runtime/rng.h>
 #include <weir/state/serde_text.h>
 
@@ -20,14 +20,15 @@ NullableBytes nullable_view(const std::optional<std::string>& bytes) {
   return bytes ? NullableBytes(*bytes) : NullableBytes();
 }
 
-PartitionId partition_of_new(const NewRecord& record, std::int32_t partitions) {
+PartitionId partition_of_new(const NewRecord& record, const internal::KeyLayout& layout) {
   if (record.partition) {
     return PartitionId(*record.partition);
   }
   if (record.key) {
-    return partition_for_key(*record.key, partitions);
+    return layout.place(ByteView(*record.key));
   }
-  return PartitionId(static_cast<std::int32_t>(Rng(entropy_seed()).between(0, partitions - 1)));
+  return PartitionId(
+      static_cast<std::int32_t>(Rng(entropy_seed()).between(0, layout.partitions - 1)));
 }
 
 }  // namespace
@@ -81,8 +82,14 @@ Result<WrittenRecord> write_record(Backend& log, const std::string& topic,
                                                   .compression = {},
                                                   .transactional_id = {},
                                                   .delivery_timeout = kWriteTimeMax}));
-  WEIR_TRY_ASSIGN(const SinkTopicInfo target, sink->open_topic(topic));
-  const PartitionId partition = partition_of_new(record, target.partitions);
+  WEIR_TRY_ASSIGN(SinkTopicInfo target, sink->open_topic(topic));
+  internal::KeyLayout layout{target.partitions};
+  if (record.key && !record.partition) {
+    WEIR_TRY_ASSIGN(const internal::KeyedTopic keyed, internal::KeyedTopic::open(*sink, topic));
+    WEIR_TRY_ASSIGN(layout, keyed.layout());
+    target = {keyed.info().handle, layout.partitions, target.id};
+  }
+  const PartitionId partition = partition_of_new(record, layout);
   if (partition.value() < 0 || partition.value() >= target.partitions) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("topic {} has partitions 0 to {}, not {}", topic,
@@ -92,8 +99,10 @@ Result<WrittenRecord> write_record(Backend& log, const std::string& topic,
                        record.headers.view()};
   WEIR_TRY(sink->send(target.handle, partition, {&sent, 1}));
   WEIR_TRY_ASSIGN(const std::vector<FlushedPartition> flushed, sink->flush());
-  return WrittenRecord{{topic, partition},
-                       flushed.empty() ? kNoOffset : flushed.front().end_offset.plus(-1)};
+  if (flushed.empty()) {
+    return WrittenRecord{{topic, partition}, kNoOffset};
+  }
+  return WrittenRecord{{topic, flushed.front().partition}, flushed.front().end_offset.plus(-1)};
 }
 
 Json written_record_json(const WrittenRecord& written) {

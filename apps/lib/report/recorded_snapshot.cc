@@ -136,21 +136,24 @@ Status add_recorded_tasks(Backend& log, const ApplicationPlan& plan, AppSnapshot
     committed[partition] = {input.metadata, input.progress.lag_records};
   }
   const std::vector<TaskTime> times = committed_task_times(plan, committed);
-  auto time = times.begin();  // by sub-topology and partition
+  auto time = times.begin();  // by sub-topology and number
   for (std::size_t i = 0; i < plan.sub_topologies.size(); ++i) {
-    for (std::int32_t p = 0; p < plan.sub_topologies[i].tasks; ++p, ++time) {
-      TaskSnapshot task{.id = time->task,
-                        .sub_topology = static_cast<std::int32_t>(i),
-                        .event_time = time->event_time,
-                        .wait = time->wait};
-      for (const std::string& topic : plan.sub_topologies[i].source_topics) {
-        if (const auto input = inputs.find({topic, PartitionId(p)}); input != inputs.end()) {
-          task.inputs.push_back(input->second.progress);
-        }
+    const ApplicationPlan::SubTopology& part = plan.sub_topologies[i];
+    std::vector<TaskSnapshot> tasks;
+    for (std::int32_t p = 0; p < part.tasks; ++p, ++time) {
+      tasks.push_back({.id = time->task,
+                       .sub_topology = static_cast<std::int32_t>(i),
+                       .event_time = time->event_time,
+                       .wait = time->wait});
+    }
+    for (const auto& [partition, input] : inputs) {
+      const std::int32_t number = plan.task_of(partition);
+      if (number < part.tasks && std::ranges::count(part.source_topics, partition.topic) > 0) {
+        tasks[static_cast<std::size_t>(number)].inputs.push_back(input.progress);
       }
-      if (!is_lanes(i)) {
-        snapshot.tasks.push_back(std::move(task));
-      }
+    }
+    if (!is_lanes(i)) {
+      std::ranges::move(tasks, std::back_inserter(snapshot.tasks));
     }
   }
   return {};

@@ -4,6 +4,7 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/operators/application_state.h>
+#include <weir/operators/internal/session_families.h>
 #include <weir/runtime/murmur2.h>
 
 #include <algorithm>
@@ -48,15 +49,34 @@ Result<std::map<TopicPartition, UnseenPartition>> partitions_in_log(Backend& log
   return known;
 }
 
+// The member that has a family's first partition, or its stand-in, reads the whole family.
+Status find_family_owners(Backend& log, const std::string& group, const TopicDescription& input,
+                          std::map<TopicPartition, UnseenPartition>& known) {
+  const Result<std::int32_t> families = internal::families_of_group(log.admin(), group, input.name);
+  if (!families.ok() || *families == 0) {
+    return families.ok() || families.error().code() == Errc::kUnauthorized ? Status()
+                                                                           : families.status();
+  }
+  const std::string stand_in = internal::families_topic_of(group, input.name);
+  for (std::int32_t number = 0; number < input.partitions; ++number) {
+    const PartitionId lead(number % *families);
+    const auto standing_in = known.find({stand_in, lead});
+    known[{input.name, PartitionId(number)}].owner =
+        standing_in != known.end() ? standing_in->second.owner : known[{input.name, lead}].owner;
+  }
+  return {};
+}
+
 }  // namespace
 
-// The topics are named GROUP-INPUT-session-changelog or GROUP-INPUT-session-lane-map.
+// The topics are named GROUP-INPUT-session-changelog, -session-lane-map or -session-families.
 bool has_session_topic(const std::string& group, const std::set<std::string>& topics) {
   const std::string prefix = group + "-";
   for (auto topic = topics.lower_bound(prefix); topic != topics.end() && topic->starts_with(prefix);
        ++topic) {
     const std::string rest = topic->substr(prefix.size());
-    for (const std::string_view suffix : {"-session-changelog", "-session-lane-map"}) {
+    for (const std::string_view suffix :
+         {"-session-changelog", "-session-lane-map", "-session-families"}) {
       if (rest.ends_with(suffix) && topics.contains(rest.substr(0, rest.size() - suffix.size()))) {
         return true;
       }
@@ -86,15 +106,20 @@ void SessionGroup::find_unseen() {
 
 Status SessionGroup::find_unseen(Backend& log) {
   find_unseen();
-  WEIR_TRY_ASSIGN(const auto known, partitions_in_log(log, name));
+  WEIR_TRY_ASSIGN(auto known, partitions_in_log(log, name));
   if (inputs.empty()) {
     for (const auto& [partition, ignored] : known) {
-      inputs.try_emplace(partition.topic);
+      const bool is_stand_in =
+          partition.topic.starts_with(name + "-") && partition.topic.ends_with("-session-families");
+      if (!is_stand_in) {
+        inputs.try_emplace(partition.topic);
+      }
     }
   }
   for (auto& [topic, partitions] : inputs) {
     WEIR_TRY_ASSIGN(const TopicDescription described, log.admin().describe_topic(topic));
     partitions = described.partitions;
+    WEIR_TRY(find_family_owners(log, name, described, known));
   }
   find_unseen();
   for (auto& [partition, details] : unseen) {

@@ -68,7 +68,22 @@ TopicReport TopicDescriber::describe(TopicDescription topic) {
       add_local_starts(report);
     }
   }
+  add_growths(report);
   return report;
+}
+
+// The setting is still shown if this fails.
+void TopicDescriber::add_growths(TopicReport& report) {
+  if (!silent_leaders_.empty() && !report.topic.config.contains(weir::internal::kGrowthSetting)) {
+    return;
+  }
+  if (auto grown = weir::internal::describe_growth(*log_.backend, report.topic.name); grown.ok()) {
+    report.growths = std::move(grown->growth.steps);
+    if (grown->abandoned && grown->abandoned->to == grown->partitions &&
+        (report.growths.empty() || report.growths.back().to < grown->partitions)) {
+      report.growths.push_back(*grown->abandoned);
+    }
+  }
 }
 
 void TopicDescriber::add_offsets(const TopicPartition& name, TopicReport::Partition& partition) {
@@ -117,6 +132,20 @@ bool is_tiered(const std::vector<TopicSetting>& settings) {
   });
 }
 
+std::string_view phase_name(weir::internal::GrowthPhase phase) {
+  using weir::internal::GrowthPhase;
+  return phase == GrowthPhase::kOpen     ? "open"
+         : phase == GrowthPhase::kSealed ? "sealed"
+                                         : "announced";
+}
+
+Json growth_json(const weir::internal::GrowthStep& step) {
+  return {{"from", step.from},
+          {"to", step.to},
+          {"phase", phase_name(step.phase)},
+          {"cuts", array_of(step.cuts, [](Offset cut) { return wide(cut); })}};
+}
+
 Json topic_json(const TopicDescription& topic) {
   return {{"topic", topic.name},
           {"id", topic.id.is_zero() ? Json() : Json(topic.id.to_string())},
@@ -135,6 +164,9 @@ Json topic_report_json(const TopicReport& report) {
   json["partitions"] = std::move(partitions);
   if (!report.inherited.empty()) {
     json["inherited"] = report.inherited;
+  }
+  if (!report.growths.empty()) {
+    json["growths"] = array_of(report.growths, growth_json);
   }
   return json;
 }

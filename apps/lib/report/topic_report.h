@@ -3,6 +3,8 @@
 #include "apps/lib/report/json.h"
 #include "apps/lib/report/log_access.h"
 
+#include <weir/runtime/internal/topic_growth.h>
+
 #include <map>
 #include <optional>
 #include <span>
@@ -25,6 +27,7 @@ struct TopicReport {
   // built-in ones. Empty if the client may not describe the topic's settings.
   TopicConfig inherited = {};
   std::vector<Partition> partitions = {};
+  std::vector<weir::internal::GrowthStep> growths = {};  // oldest first
 };
 
 // Describes topics one by one, and waits only once for a leader that does not answer.
@@ -40,6 +43,7 @@ class TopicDescriber {
  private:
   void add_offsets(const TopicPartition& name, TopicReport::Partition& partition);
   void add_local_starts(TopicReport& report);
+  void add_growths(TopicReport& report);
 
   const LogAccess log_;
   const std::span<const log::PartitionState> states_;
@@ -48,6 +52,10 @@ class TopicDescriber {
 };
 
 bool is_tiered(const std::vector<TopicSetting>& settings);
+
+// "announced", "sealed" or "open".
+std::string_view phase_name(weir::internal::GrowthPhase phase);
+Json growth_json(const weir::internal::GrowthStep& step);
 
 // "partitions" is their number.
 Json topic_json(const TopicDescription& topic);

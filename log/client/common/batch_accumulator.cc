@@ -1,5 +1,7 @@
 #include "log/client/common/batch_accumulator.h"
 
+#include "log/format/record/batch_decoder.h"
+
 #include <weir/runtime/timestamp_bounds.h>
 
 #include <fmt/core.h>
@@ -7,6 +9,14 @@
 #include <algorithm>
 
 namespace weir::log {
+
+Result<UnwrittenBatch> UnwrittenBatch::decode(SharedBytes batch) {
+  UnwrittenBatch decoded{std::move(batch)};
+  WEIR_TRY_ASSIGN(const BatchHeader header, read_batch_header(decoded.bytes.view(), SIZE_MAX));
+  WEIR_TRY(decode_records(header, decoded.bytes.view(), {.decompressed_bytes_max = INT32_MAX},
+                          decoded.records, decoded.decompressed));
+  return decoded;
+}
 
 BatchAccumulator::BatchAccumulator(std::shared_ptr<Partition> log, std::size_t batch_bytes,
                                    Compression compression)

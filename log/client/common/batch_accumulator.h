@@ -7,6 +7,15 @@
 
 namespace weir::log {
 
+// The records of a batch that was not appended.
+struct UnwrittenBatch {
+  static Result<UnwrittenBatch> decode(SharedBytes batch);
+
+  SharedBytes bytes;
+  SharedBytes decompressed = {};
+  RecordViews records = {};  // borrow from the other two
+};
+
 // The open batch of one partition of the embedded log, sized and compressed as its topic requires.
 // The log rejects a whole batch for one bad record, so writers check each record before add().
 // Threading: confined to its owner.
@@ -42,6 +51,8 @@ class BatchAccumulator {
   // Appends the batch to the log and starts a new one, also on failure. Requires: !empty().
   Result<Partition::Appended> write(const BatchBuilder::Producer& producer,
                                     const AppendOptions& options);
+  // Removes the batch without appending it. Requires: !empty().
+  SharedBytes take() { return builder_.seal(); }
   // Discards the batch.
   void clear();
   // Applies changed topic settings. Requires: empty().

@@ -1,4 +1,5 @@
 #include "log/client/common/commit_queue.h"
+#include "log/client/common/consumer_growth.h"
 #include "log/client/common/fetches.h"
 #include "log/client/common/membership.h"
 #include "log/client/common/offset_reset.h"
@@ -67,6 +68,9 @@ Consumer::Consumer(Backend& backend, ConsumerOptions options, const OffsetReset&
       group_(std::move(group)),
       commits_(group_ ? std::make_unique<CommitQueue>(*group_) : nullptr),
       fetches_(std::make_unique<Fetches>(*source_)),
+      growth_(std::make_unique<ConsumerGrowth>(
+          backend_, options_, *fetches_, topics_,
+          [this](const TopicPartition& partition) { return committed(partition); })),
       next_auto_commit_(clock_.monotonic() + options_.auto_commit_interval) {}
 
 Consumer::~Consumer() = default;
@@ -134,7 +138,9 @@ Status Consumer::subscribe(std::vector<std::string> topics, GroupListener* liste
 
 Status Consumer::unsubscribe() {
   WEIR_TRY(check_open());
-  return stop_reading();
+  Status stopped = stop_reading();
+  growth_->forget();
+  return stopped;
 }
 
 Status Consumer::stop_reading() {
@@ -200,7 +206,7 @@ Duration Consumer::wait_limit(Duration left) const {
   if (commits_automatically()) {
     limit = std::min(limit, std::max(kWaitMin, next_auto_commit_ - clock_.monotonic()));
   }
-  return std::max(limit, Duration::zero());
+  return std::max(growth_->limit(limit), Duration::zero());
 }
 
 Result<ConsumerRecords> Consumer::poll(Duration timeout) {
@@ -217,11 +223,13 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
   bool retried = false;
   for (;;) {
     WEIR_TRY(poll_group());
+    growth_->watch();
     auto_commit_if_due();
     const Status found = find_positions();
     // An open transaction decides where its reader goes on; what has a position is read meanwhile.
     const bool unstable = !found.ok() && found.error().code() == Errc::kUnstableOffset;
     WEIR_TRY(unstable ? Status() : found);
+    WEIR_TRY(growth_->update());
     if (woken_.exchange(false, std::memory_order_acq_rel)) {
       return ConsumerRecords();
     }
@@ -240,7 +248,8 @@ Result<ConsumerRecords> Consumer::poll(Duration timeout) {
     if (!failure.ok()) {
       return failure.error();
     }
-    if (left <= Duration::zero() && (!moved || std::exchange(retried, true))) {
+    if (left <= Duration::zero() &&
+        (std::exchange(retried, true) || !(moved || growth_->look_again()))) {
       return ConsumerRecords();
     }
   }
@@ -401,8 +410,16 @@ Status Consumer::find_position(std::uint32_t index,
   if (fetches_->at(index).start) {
     return reset_position(index, "");
   }
-  return committed ? start_at_committed(index, *committed)
-                   : reset_position(index, "no offset is committed");
+  if (committed) {
+    return start_at_committed(index, *committed);
+  }
+  if (reset_->kind != OffsetReset::Kind::kEarliest) {
+    WEIR_TRY_ASSIGN(const bool is_new, growth_->is_new(*fetches_->at(index).name));
+    if (is_new) {
+      fetches_->at(index).start = OffsetReset{OffsetReset::Kind::kEarliest, {}};
+    }
+  }
+  return reset_position(index, "no offset is committed");
 }
 
 Status Consumer::start_at_committed(std::uint32_t index, const CommittedOffset& committed) {

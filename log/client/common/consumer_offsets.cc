@@ -1,4 +1,5 @@
 #include "log/client/common/commit_queue.h"
+#include "log/client/common/consumer_growth.h"
 #include "log/client/common/fetches.h"
 #include "log/client/common/membership.h"
 #include "log/client/common/next_blocks.h"
@@ -272,7 +273,8 @@ bool Consumer::commits_automatically() const {
 }
 
 void Consumer::auto_commit_if_due() {
-  if (!commits_automatically() || clock_.monotonic() < next_auto_commit_) {
+  if (!commits_automatically() ||
+      (!growth_->take_commit_request() && clock_.monotonic() < next_auto_commit_)) {
     return;
   }
   next_auto_commit_ = clock_.monotonic() + options_.auto_commit_interval;

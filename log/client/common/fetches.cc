@@ -25,6 +25,7 @@ Status Fetches::assign(const std::vector<TopicPartition>& partitions) {
     added.name = &*names_.insert(partition).first;
   }
   next_ = 0;
+  ++assignments_;
 
   std::vector<TopicPartition> names;
   names.reserve(assigned_.size());
@@ -37,7 +38,7 @@ Status Fetches::assign(const std::vector<TopicPartition>& partitions) {
     if (assigned.position != kNoOffset && assigned.failure.ok()) {
       WEIR_TRY(source_.seek(i, assigned.position));
     }
-    if (assigned.paused) {
+    if (assigned.paused || assigned.held) {
       source_.pause(i);
     }
   }
@@ -55,6 +56,7 @@ std::optional<std::uint32_t> Fetches::find(const TopicPartition& partition) cons
 
 Status Fetches::seek(std::uint32_t index, Offset offset, LeaderEpoch epoch) {
   WEIR_TRY(source_.seek(index, offset));
+  ++seeks_;
   Assigned& assigned = assigned_[index];
   assigned.fetched.clear();
   assigned.failure = Status();
@@ -66,6 +68,7 @@ Status Fetches::seek(std::uint32_t index, Offset offset, LeaderEpoch epoch) {
 }
 
 void Fetches::seek_later(std::uint32_t index, const OffsetReset& start) {
+  ++seeks_;
   Assigned& assigned = assigned_[index];
   assigned.fetched.clear();
   assigned.failure = Status();
@@ -82,7 +85,21 @@ void Fetches::pause(std::uint32_t index) {
 
 void Fetches::resume(std::uint32_t index) {
   assigned_[index].paused = false;
-  source_.resume(index);
+  if (!assigned_[index].held) {
+    source_.resume(index);
+  }
+}
+
+void Fetches::hold(std::uint32_t index) {
+  if (!std::exchange(assigned_[index].held, true)) {
+    source_.pause(index);
+  }
+}
+
+void Fetches::release(std::uint32_t index) {
+  if (std::exchange(assigned_[index].held, false) && !assigned_[index].paused) {
+    source_.resume(index);
+  }
 }
 
 Status Fetches::add(RecordBlock block) {
@@ -135,7 +152,7 @@ std::vector<ConsumerBatch> Fetches::take(std::size_t records_max) {
   for (std::size_t i = 0; i < assigned_.size() && taken < records_max; ++i) {
     const std::size_t index = (first + i) % assigned_.size();
     Assigned& from = assigned_[index];
-    if (from.paused || from.fetched.empty()) {
+    if (from.paused || from.held || from.fetched.empty()) {
       continue;
     }
     taken += take_from(from, records_max - taken, batches);

@@ -26,7 +26,8 @@ class Fetches {
     std::optional<OffsetReset> start;           // where to find the position; nullopt: committed
     std::optional<Offset> committed;            // as this consumer knows it
     bool paused = false;
-    Status failure;  // until it is sought; then it stays idle
+    bool held = false;  // by the growth of its topic
+    Status failure;     // until it is sought; then it stays idle
 
     struct Fetched {
       std::shared_ptr<const RecordBlock> block;
@@ -49,11 +50,17 @@ class Fetches {
   void seek_later(std::uint32_t index, const OffsetReset& start);
   void pause(std::uint32_t index);
   void resume(std::uint32_t index);
+  // Like pause() and resume(), but independent of them.
+  void hold(std::uint32_t index);
+  void release(std::uint32_t index);
+  // The numbers of calls of assign(), and of calls that set a position.
+  std::uint64_t assignments() const { return assignments_; }
+  std::uint64_t seeks() const { return seeks_; }
 
   // Keeps what a poll of the source gave. Requires: block.status.ok(). Errors: kUnknownTopic when
   // the block is of another topic of that name than what was fetched before.
   Status add(RecordBlock block);
-  // Up to `records_max` records of partitions that are not paused, and moves their positions.
+  // Up to `records_max` records of partitions that are not paused or held, and moves their positions.
   std::vector<ConsumerBatch> take(std::size_t records_max);
   // Of a partition that is not paused; ok when there is none.
   Status failure() const;
@@ -67,6 +74,8 @@ class Fetches {
   // Every name ever assigned, so that batches may point at them: bounded by the topics' partitions.
   std::set<TopicPartition> names_;
   std::vector<Assigned> assigned_;
+  std::uint64_t assignments_ = 0;
+  std::uint64_t seeks_ = 0;
   std::size_t next_ = 0;  // takes round robin, a partition's fetched batches at a time
 };
 

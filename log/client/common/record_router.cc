@@ -43,6 +43,7 @@ Result<RecordRouter::Route> RecordRouter::route(const ProducerRecord& record) {
   const MutexLock lock(mutex_);
   WEIR_TRY_ASSIGN(const auto found, find(record.topic));
   Topic& topic = found->second;
+  const bool is_by_key = !chosen && topic.partitioner.uses_key(record.key);
   if (!chosen) {
     chosen = topic.partitioner.choose(record.key, topic.info.partitions, rng_);
     topic.partitioner.appended(
@@ -56,7 +57,7 @@ Result<RecordRouter::Route> RecordRouter::route(const ProducerRecord& record) {
                              topic.info.partitions - 1, chosen->value()));
   }
   WEIR_TRY(checker_->check(topic.info.handle, *chosen, encoded));
-  return Route{&found->first, *chosen};
+  return Route{&found->first, *chosen, is_by_key, topic.info.partitions};
 }
 
 void RecordRouter::observe(const Delays& delays) {

@@ -16,6 +16,8 @@ class RecordRouter {
   struct Route {
     const std::string* topic = nullptr;  // lives as long as the router
     PartitionId partition;
+    bool is_by_key = false;       // the writer may replace `partition` if the topic has grown
+    std::int32_t partitions = 0;  // of the topic, as far as the router knows
     friend auto operator<=>(const Route&, const Route&) = default;
   };
   // How long each partition of a write took to acknowledge.

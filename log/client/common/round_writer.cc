@@ -55,6 +55,13 @@ Status RoundWriter::open() {
   options.delivery_timeout = milliseconds(std::max<std::int64_t>(options_.delivery_timeout_ms, 1));
   options.on_delivery = [this](const DeliveryReport& report) { on_delivery(report); };
   WEIR_TRY_ASSIGN(sink_, backend_.make_sink(options));
+  auto* const keyed = dynamic_cast<weir::internal::KeyedSink*>(sink_.get());
+  reports_moves_ =
+      keyed != nullptr && keyed->report_moves([this](std::uint64_t sequence, PartitionId to) {
+        if (WriteRound::Entry* entry = find_in_flight(sequence)) {
+          entry->route.partition = to;
+        }
+      });
   return {};
 }
 
@@ -65,30 +72,74 @@ bool RoundWriter::may_retry(const Status& status, MonotonicTime deadline) const 
          system_clock().monotonic() < deadline && !gives_up_();
 }
 
-Status RoundWriter::send(WriteRound::Entry& entry, MonotonicTime deadline) {
-  SinkTopicInfo& topic = topics_[entry.route.topic];
-  if (entry.route.partition.value() >= topic.partitions) {
-    Result<SinkTopicInfo> opened = sink_->open_topic(*entry.route.topic);
-    while (may_retry(opened.status(), deadline)) {
-      opened = sink_->open_topic(*entry.route.topic);
-    }
-    WEIR_TRY_ASSIGN(topic, std::move(opened));
+Result<weir::internal::KeyLayout> RoundWriter::find_layout(Topic& topic, const std::string& name) {
+  if (!reports_moves_) {
+    WEIR_TRY_ASSIGN(const TopicDescription description, backend_.admin().describe_topic(name));
+    return weir::internal::KeyLayout::of(description);
   }
-  entry.handle = topic.handle;
-  in_flight_.push_back(&entry);  // its report can arrive during send()
-  Status sent = sink_->send(topic.handle, entry.route.partition, {&entry.record, 1});
-  if (!sent.ok()) {
-    in_flight_.pop_back();
-    if (sent.error().code() == Errc::kUnknownTopic) {
-      topic = {};  // it may be created again
+  if (!topic.keyed) {
+    WEIR_TRY_ASSIGN(topic.keyed, weir::internal::KeyedTopic::open(*sink_, name));
+  }
+  return topic.keyed->layout();
+}
+
+Status RoundWriter::prepare(Topic& topic, WriteRound::Entry& entry) {
+  RecordRouter::Route& route = entry.route;
+  if (route.partitions < std::exchange(topic.routed_among, route.partitions)) {
+    topic = {};  // it was created again with fewer partitions
+  }
+  if (route.is_by_key) {
+    if (!topic.layout) {
+      WEIR_TRY_ASSIGN(topic.layout, find_layout(topic, *route.topic));
     }
+    route.partition = topic.layout->place(entry.record.key.view());
+    if (topic.keyed) {
+      entry.handle = topic.keyed->info().handle;
+      return {};
+    }
+  }
+  if (route.partition.value() >= topic.plain.partitions ||
+      (route.is_by_key && topic.layout->partitions > topic.plain.partitions)) {
+    WEIR_TRY_ASSIGN(topic.plain, sink_->open_topic(*route.topic));
+  }
+  entry.handle = topic.plain.handle;
+  return {};
+}
+
+Status RoundWriter::send(WriteRound::Entry& entry, MonotonicTime deadline) {
+  Topic& topic = topics_[entry.route.topic];
+  Status sent = prepare(topic, entry);
+  while (may_retry(sent, deadline)) {
+    sent = prepare(topic, entry);
+  }
+  while (sent.ok()) {
+    in_flight_.push_back(&entry);  // its report can arrive during send()
+    sent = sink_->send(entry.handle, entry.route.partition, {&entry.record, 1});
+    if (sent.ok()) {
+      return {};
+    }
+    in_flight_.pop_back();
+    // A sink that does not move records refuses them if the topic has grown during the round.
+    if (sent.error().code() == Errc::kInvalidRecord && entry.route.is_by_key && !reports_moves_) {
+      const auto before = std::exchange(topic.layout, std::nullopt);
+      sent = prepare(topic, entry).ok() && topic.layout != before ? Status() : sent;
+    }
+  }
+  if (sent.error().code() == Errc::kUnknownTopic) {
+    topic = {};  // it may be created again
   }
   return sent;
 }
 
+WriteRound::Entry* RoundWriter::find_in_flight(std::uint64_t sequence) {
+  const bool is_found =
+      sequence >= first_sequence_ && sequence - first_sequence_ < in_flight_.size();
+  return is_found ? in_flight_[sequence - first_sequence_] : nullptr;
+}
+
 void RoundWriter::on_delivery(const DeliveryReport& report) {
-  if (report.sequence >= first_sequence_ && report.sequence - first_sequence_ < in_flight_.size()) {
-    WriteRound::Entry& entry = *in_flight_[report.sequence - first_sequence_];
+  if (WriteRound::Entry* found = find_in_flight(report.sequence)) {
+    WriteRound::Entry& entry = *found;
     entry.outcome = outcome_after_sending(report.status);
     entry.offset = report.offset;
     entry.record.timestamp = report.timestamp;
@@ -121,6 +172,9 @@ void RoundWriter::write(WriteRound& round) {
   const MonotonicTime start = system_clock().monotonic();
   started_at_ = start;
   last_delivered_ = {};
+  for (auto& [name, topic] : topics_) {
+    topic.layout.reset();
+  }
   if (gives_up_()) {
     round.fail(Error(Errc::kClosed, "the record was not written before close() gave up"));
   } else if (start > round.opened_at + timeout) {

@@ -2,6 +2,8 @@
 
 #include "log/client/common/record_router.h"
 
+#include <weir/runtime/internal/keyed_sink.h>
+
 #include <memory_resource>
 
 namespace weir::log {
@@ -29,7 +31,8 @@ struct WriteRound {
   RecordRouter::Delays delays;  // from the start of the write; only a remote backend reports them
 };
 
-// Writes rounds to a sink and determines the outcome of each record.
+// Writes rounds to a sink and determines the outcome of each record. Keys are placed only now,
+// because their topic may have grown while they were queued.
 // Threading: confined to one thread at a time.
 class RoundWriter {
  public:
@@ -44,7 +47,18 @@ class RoundWriter {
   void write(WriteRound& round);
 
  private:
+  struct Topic {
+    SinkTopicInfo plain;                              // no partitions: not opened
+    std::optional<weir::internal::KeyedTopic> keyed;  // only if the sink reports its moves
+    std::optional<weir::internal::KeyLayout> layout;  // for the current round
+    std::int32_t routed_among = 0;
+  };
+
   bool may_retry(const Status& status, MonotonicTime deadline) const;
+  Result<weir::internal::KeyLayout> find_layout(Topic& topic, const std::string& name);
+  // Chooses the entry's handle, and the partition of its key.
+  Status prepare(Topic& topic, WriteRound::Entry& entry);
+  WriteRound::Entry* find_in_flight(std::uint64_t sequence);
   Status send(WriteRound::Entry& entry, MonotonicTime deadline);
   void on_delivery(const DeliveryReport& report);
   void derive_offsets(const std::vector<FlushedPartition>& flushed);
@@ -52,7 +66,8 @@ class RoundWriter {
   Backend& backend_;
   const ProducerOptions& options_;
   const std::function<bool()> gives_up_;
-  std::unordered_map<const std::string*, SinkTopicInfo> topics_;
+  std::unordered_map<const std::string*, Topic> topics_;
+  bool reports_moves_ = false;
   std::vector<WriteRound::Entry*> in_flight_;
   std::uint64_t first_sequence_ = 0;  // of in_flight_
   RecordRouter::Delays delays_;

@@ -32,6 +32,10 @@ class TopicPartitioner {
 
   explicit TopicPartitioner(const Options& options) : options_(options) {}
 
+  // Whether the key's hash determines the partition.
+  bool uses_key(const NullableBytes& key) const {
+    return options_.kind == Kind::kDefault && !options_.ignore_keys && !key.is_null();
+  }
   // Requires: count > 0.
   PartitionId choose(const NullableBytes& key, std::int32_t count, Rng& rng);
   // The record that was chosen for took `bytes` in `partition`.

@@ -1,6 +1,7 @@
 #include "log/client/embedded/bucket_takeover_copy.h"
 
 #include "log/directory/directory_owner.h"
+#include "log/directory/growth_rules.h"
 #include "log/format/metadata/history_ids.h"
 #include "log/storage/partition/checkpoint_file.h"
 #include "log/storage/partition/topic_settings.h"
@@ -13,8 +14,18 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <tuple>
 
 namespace weir::log {
+namespace {
+
+// The manifests of a topic are written at different times. A later one has a higher rank.
+std::tuple<std::int32_t, bool, Timestamp> growth_rank(const Manifest& manifest) {
+  const Result<weir::internal::TopicGrowth> growth = growth_of(manifest.config);
+  return {manifest.partitions, growth.ok() && !growth->is_in_progress(), manifest.written_ms};
+}
+
+}  // namespace
 
 Status OlderCopy::open() {
   LogDirectoryOptions options;
@@ -172,11 +183,15 @@ Status OlderCopy::start_new_history(const std::vector<Manifest>& ahead) {
       WEIR_TRY(directory_->alter_topic(topic.name, {}, {setting}));
     }
   }
+  std::map<std::string, const Manifest*> newest;
   for (const Manifest& manifest : ahead) {
-    WEIR_TRY_ASSIGN(const TopicDescription topic, directory_->describe_topic(manifest.name.topic));
-    if (manifest.partitions > topic.partitions) {
-      WEIR_TRY(directory_->grow_topic(topic.name, manifest.partitions, OrderedGrowth::kForce));
-    }
+    const Manifest*& known = newest[manifest.name.topic];
+    known = known == nullptr || growth_rank(*known) < growth_rank(manifest) ? &manifest : known;
+  }
+  for (const auto& [topic, manifest] : newest) {
+    WEIR_TRY(directory_->adopt_growth(topic, manifest->partitions, manifest->config));
+  }
+  for (const Manifest& manifest : ahead) {
     WEIR_TRY(directory_->raise_epoch_above(manifest.name, manifest.leader_epoch));
   }
   return {};

@@ -1,7 +1,5 @@
 #include "log/client/embedded/embedded_producer.h"
 
-#include <weir/runtime/murmur2.h>
-
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -11,13 +9,12 @@ namespace weir::log {
 namespace {
 
 constexpr std::int64_t kSmallestBatch = 512;
+constexpr Duration kHeldRetry = std::chrono::milliseconds(5);
 
 }  // namespace
 
 Result<EmbeddedProducer::Topic*> EmbeddedProducer::topic(const std::string& name) {
-  const std::uint64_t now = directory_.topic_generation();
-  if (now != topics_seen_) {
-    topics_seen_ = now;
+  if (directory_.topic_generation() != topics_seen_) [[unlikely]] {
     refresh_topics();
   }
   const auto found = topics_.find(name);
@@ -27,17 +24,21 @@ Result<EmbeddedProducer::Topic*> EmbeddedProducer::topic(const std::string& name
   WEIR_TRY_ASSIGN(const TopicDescription description, directory_.describe_topic(name));
   Topic& fresh = topics_.emplace(name, partitioner_options(options_)).first->second;
   fresh.id = description.id;
-  fresh.partitions.resize(static_cast<std::size_t>(description.partitions));
+  fresh.follow(description);
   return &fresh;
 }
 
 // Partitions that were added are used, changed settings followed; what was not appended yet is lost
 // with a deleted topic.
 void EmbeddedProducer::refresh_topics() {
+  const std::uint64_t generation = directory_.topic_generation();
+  if (std::exchange(topics_seen_, generation) == generation) {
+    return;
+  }
   for (auto topic = topics_.begin(); topic != topics_.end();) {
     const Result<TopicDescription> now = directory_.describe_topic(topic->first);
     if (now.ok() && now->id == topic->second.id) {
-      topic->second.partitions.resize(static_cast<std::size_t>(now->partitions));
+      topic->second.follow(*now);
       for (const auto& open : topic->second.partitions) {
         if (open) {
           if (!open->batch.empty()) {
@@ -63,6 +64,10 @@ void EmbeddedProducer::drop(Topic& topic, const std::string& name) {
       sealed_.push_back(std::move(lost));
     }
   }
+  for (Held& record : std::exchange(topic.held, {})) {
+    fail_held(std::move(record), name,
+              Error(Errc::kUnknownTopic, fmt::format("topic {} was deleted", name)));
+  }
 }
 
 Result<EmbeddedProducer::Open*> EmbeddedProducer::open(Topic& topic, const std::string& name,
@@ -86,7 +91,8 @@ Result<EmbeddedProducer::Open*> EmbeddedProducer::open(Topic& topic, const std::
              {},
              {},
              {},
-             0});
+             0,
+             &topic});
   }
   return slot.get();
 }
@@ -170,20 +176,35 @@ EmbeddedProducer::Sealed EmbeddedProducer::take_batch(Open& open) {
   batch.bytes = open.batch.size_bytes();
   batch.awaited = std::exchange(open.awaited, {});
   batch.delivery_end = open.delivery_end;
+  open.pinned.clear();
   unanswered_.insert(batch.number);
   charge_.set(buffered_);
   return batch;
 }
 
 void EmbeddedProducer::seal(Open& open) {
-  Sealed batch = take_batch(open);
   const std::int32_t count = open.batch.count();
+  const std::size_t bytes = open.batch.size_bytes();
   const Result<BatchBuilder::Producer> from = stamp(open);
   if (!from.ok()) {
     open.batch.clear();
   }
-  Result<Partition::Appended> appended = from.ok() ? open.batch.write(*from, AppendOrigin::kBuilder)
-                                                   : Result<Partition::Appended>(from.error());
+  SharedBytes refused;
+  AppendOptions how(AppendOrigin::kBuilder);
+  how.refused = &refused;
+  const Result<Partition::Appended> appended =
+      from.ok() ? open.batch.write(*from, how) : Result<Partition::Appended>(from.error());
+  if (refused && appended.error().code() == Errc::kInvalidRecord) {
+    if (session_ != nullptr) {
+      session_->unstamp(open.name, *from);
+    }
+    if (hold_refused(open, std::move(refused))) {
+      buffered_ -= bytes;
+      return;
+    }
+  }
+  Sealed batch = take_batch(open);
+  batch.bytes = bytes;
   if (appended.ok()) {
     batch.appended = *appended;
     // A batch that was refused left nothing behind: the next one has its place.
@@ -195,15 +216,42 @@ void EmbeddedProducer::seal(Open& open) {
   sealed_.push_back(std::move(batch));
 }
 
-void EmbeddedProducer::append(const ProducerRecord& record, const RecordRef& encoded, Topic& topic,
-                              Open& to, Callback done, Linger linger) {
+// As in Kafka, a longer linger.ms raises it.
+MonotonicTime EmbeddedProducer::delivery_end_from(MonotonicTime now) const {
+  return now +
+         std::chrono::milliseconds(std::max(options_.delivery_timeout_ms, options_.linger_ms));
+}
+
+void EmbeddedProducer::put(const RecordRef& record, Choice choice, Open& to, Callback done,
+                           Linger linger) {
+  std::deque<Held>& held = to.topic->held;
+  if (held.empty() && (to.is_known_open || to.accepts_records()) &&
+      append(record, choice, to, done, linger)) [[likely]] {
+    return;
+  }
+  held.push_back(Held::of(record,
+                          choice == Choice::kKey ? std::nullopt : std::optional(to.name.partition),
+                          std::move(done), delivery_end_from(system_clock().monotonic())));
+  buffered_ += held.back().bytes();
+  if (held.size() == 1) {
+    notifier_->notify();
+  }
+}
+
+bool EmbeddedProducer::append(const RecordRef& record, Choice choice, Open& to, Callback& done,
+                              Linger linger) {
+  Topic& topic = *to.topic;
   const std::size_t before = to.batch.empty() ? 0 : to.batch.size_bytes();
   std::size_t grown = 0;
-  if (to.batch.add(encoded)) [[likely]] {
+  if (to.batch.add(record)) [[likely]] {
     grown = to.batch.size_bytes() - before;
   } else {
+    const std::size_t held = topic.held.size();
     seal(to);
-    const bool taken = to.batch.add(encoded);
+    if (topic.held.size() != held) {
+      return false;
+    }
+    const bool taken = to.batch.add(record);
     WEIR_ASSERT(taken);  // the first record of a batch always fits
     grown = to.batch.size_bytes();
   }
@@ -212,16 +260,17 @@ void EmbeddedProducer::append(const ProducerRecord& record, const RecordRef& enc
   if (first) {
     const MonotonicTime now = system_clock().monotonic();
     to.linger_end = now + std::chrono::milliseconds(options_.linger_ms);
-    // As in Kafka, a longer linger.ms raises it.
-    to.delivery_end =
-        now + std::chrono::milliseconds(std::max(options_.delivery_timeout_ms, options_.linger_ms));
+    to.delivery_end = delivery_end_from(now);
   }
   if (done) {
-    to.awaited.push_back({to.batch.count() - 1, encoded.timestamp, size_of(record.key),
+    to.awaited.push_back({to.batch.count() - 1, record.timestamp, size_of(record.key),
                           size_of(record.value), std::move(done)});
   }
+  if (choice != Choice::kKey && !record.key.is_null()) {
+    to.pinned.push_back(to.batch.count() - 1);
+  }
   const bool at_once = options_.batch_size == 0 || linger == Linger::kNone;
-  if (!record.partition) {
+  if (choice == Choice::kPartitioner) {
     const bool full = at_once || to.batch.size_bytes() >= to.batch.capacity_bytes();
     topic.partitioner.appended(record.key, to.name.partition, static_cast<std::int64_t>(grown),
                                full ? OpenBatch::kFull : OpenBatch::kTakesMore);
@@ -232,6 +281,7 @@ void EmbeddedProducer::append(const ProducerRecord& record, const RecordRef& enc
   if (first || at_once) {
     notifier_->notify();
   }
+  return true;
 }
 
 Status EmbeddedProducer::send(const ProducerRecord& record, Callback done, Linger linger) {
@@ -261,20 +311,25 @@ Status EmbeddedProducer::take(const ProducerRecord& record, std::optional<Partit
                           record.timestamp == kNoTimestamp ? time : record.timestamp,
                           record.headers};
   WEIR_TRY_ASSIGN(Topic * to, topic(record.topic));
-  const PartitionId partition =
-      chosen ? *chosen
-             : to->partitioner.choose(record.key, static_cast<std::int32_t>(to->partitions.size()),
-                                      rng_);
-  WEIR_TRY_ASSIGN(Open * target, open(*to, record.topic, partition));
+  const Choice choice = chosen                                 ? Choice::kCaller
+                        : to->partitioner.uses_key(record.key) ? Choice::kKey
+                                                               : Choice::kPartitioner;
+  if (choice != Choice::kCaller) {
+    chosen = choice == Choice::kKey
+                 ? to->layout.place(record.key.view())
+                 : to->partitioner.choose(record.key, to->layout.partitions, rng_);
+  }
+  WEIR_TRY_ASSIGN(Open * target, open(*to, record.topic, *chosen));
   WEIR_TRY(check_record(*target, encoded, time));
   const std::size_t bytes = payload_bytes(encoded) + kBatchHeaderBytes;
   if (!has_room(bytes)) [[unlikely]] {
     WEIR_TRY(wait_for_room(bytes));
     WEIR_TRY(check_transaction("send()"));  // it may have ended meanwhile
     WEIR_TRY_ASSIGN(to, topic(record.topic));
-    WEIR_TRY_ASSIGN(target, open(*to, record.topic, partition));
+    chosen = choice == Choice::kKey ? to->layout.place(record.key.view()) : *chosen;
+    WEIR_TRY_ASSIGN(target, open(*to, record.topic, *chosen));
   }
-  append(record, encoded, *to, *target, std::move(done), linger);
+  put(encoded, choice, *target, std::move(done), linger);
   return {};
 }
 
@@ -358,6 +413,9 @@ void EmbeddedProducer::lose_unsent(const Error& why) {
         open.reset();
       }
     }
+    for (Held& record : std::exchange(topic.held, {})) {
+      fail_held(std::move(record), name, why);
+    }
   }
 }
 
@@ -412,12 +470,16 @@ void EmbeddedProducer::run() {
       if (closing_ && now >= close_end_) {
         give_up();
       }
+      release_held(now);
       next = seal_due(now, closing_);
+      if (holds_records()) {
+        next = std::min(next, now + kHeldRetry);
+      }
       if (closing_) {
         next = std::min(next, close_end_);
       }
       finished = take_finished(now, &next);
-      stop = closing_ && sealed_.empty();
+      stop = closing_ && sealed_.empty() && !holds_records();
     }
     if (!finished.empty()) {
       finish(finished);
@@ -435,7 +497,7 @@ Status EmbeddedProducer::flush() {
     return refuse_in_callback("flush()");
   }
   const MutexLock lock(mutex_);
-  seal_due(system_clock().monotonic(), true);
+  write_all();
   notifier_->notify();
   wait_for_answers(next_number_);
   return std::exchange(first_error_, Status());
@@ -487,9 +549,7 @@ Result<std::size_t> EmbeddedProducer::send_together(std::span<const ProducerReco
   }
   const ProducerRecord& head = records.front();
   WEIR_TRY_ASSIGN(Topic * to, topic(head.topic));
-  const PartitionId partition =
-      partition_for_key(head.key.view(), static_cast<std::int32_t>(to->partitions.size()));
-  WEIR_TRY_ASSIGN(Open * target, open(*to, head.topic, partition));
+  WEIR_TRY_ASSIGN(Open * target, open(*to, head.topic, to->layout.place(head.key.view())));
 
   // Sizes of batches of one record each: together they take less.
   std::size_t count = 0;
@@ -518,8 +578,8 @@ Result<std::size_t> EmbeddedProducer::send_together(std::span<const ProducerReco
     seal(*target);
   }
   for (const ProducerRecord& record : records.first(count)) {
-    append(record, {record.key, record.value, record.timestamp, record.headers}, *to, *target, done,
-           Linger::kAsSet);
+    put({record.key, record.value, record.timestamp, record.headers}, Choice::kKey, *target, done,
+        Linger::kAsSet);
   }
   return count;
 }
@@ -626,15 +686,18 @@ Status EmbeddedProducer::end_transaction(bool commit) {
   {
     const MutexLock lock(mutex_);
     WEIR_TRY(check_end(commit));
+    ending_ = true;
     if (commit) {
-      seal_due(system_clock().monotonic(), true);
+      write_all();
       if (!transaction_failure_.ok()) {
+        ending_ = false;
+        progress_.notify_all();
+        notifier_->notify();
         return cannot_commit();
       }
     } else {
       lose_unsent(Error(Errc::kInvalidTxnState, "its transaction was aborted before it was sent"));
     }
-    ending_ = true;
     behind = next_number_;
   }
   notifier_->notify();

@@ -7,6 +7,7 @@
 #include "log/storage/partition/await.h"
 
 #include <weir/log/producer.h>
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 #include <weir/runtime/thread_annotations.h>
@@ -25,6 +26,11 @@
 namespace weir::log {
 
 // A producer that encodes each record once, into the batch that is appended to a local partition.
+//
+// While a topic grows, a record for a partition that is not open yet is held, and so are all later
+// records of the topic. They count against buffer.memory, and the producer's thread writes them. The
+// records of a batch that a sealed parent refuses are put in front of them.
+//
 // Threading: as Producer.
 class EmbeddedProducer final : public ProducerCore {
  public:
@@ -69,6 +75,21 @@ class EmbeddedProducer final : public ProducerCore {
     std::int32_t value_size = -1;
     Callback done;
   };
+  struct Held {
+    std::optional<PartitionId> partition;  // nullopt: that of its key
+    std::optional<std::string> key;
+    std::optional<std::string> value;
+    Timestamp timestamp = kNoTimestamp;
+    Headers headers;
+    Callback done;
+    MonotonicTime delivery_end{};
+
+    static Held of(const RecordRef& record, std::optional<PartitionId> partition, Callback done,
+                   MonotonicTime delivery_end);
+    RecordRef ref() const;
+    std::size_t bytes() const { return sizeof(Held) + payload_bytes(ref()); }
+  };
+  struct Topic;
   struct Open {  // one partition's open batch
     TopicPartition name;
     BatchAccumulator batch;
@@ -77,6 +98,11 @@ class EmbeddedProducer final : public ProducerCore {
     MonotonicTime linger_end{};    // of the open batch
     MonotonicTime delivery_end{};  // of the open batch
     std::int32_t next_sequence = 0;
+    Topic* topic = nullptr;
+    std::vector<std::int32_t> pinned = {};  // records with a key that did not choose the partition
+    bool is_known_open = false;
+
+    bool accepts_records();
   };
   // A batch that was sealed; in the order of sealing, so a partition's are in order.
   struct Sealed {
@@ -94,12 +120,17 @@ class EmbeddedProducer final : public ProducerCore {
     Uuid id;
     std::vector<std::unique_ptr<Open>> partitions;
     TopicPartitioner partitioner;
+    weir::internal::KeyLayout layout;
+    std::deque<Held> held;  // later than the records of the open batches
+
+    void follow(const TopicDescription& description);
   };
   using Finished = std::vector<std::pair<Sealed, Status>>;
 
   bool on_own_thread() const override { return std::this_thread::get_id() == own_thread_; }
 
   Result<Topic*> topic(const std::string& name) WEIR_REQUIRES(mutex_);
+  // Does nothing unless a topic has changed.
   void refresh_topics() WEIR_REQUIRES(mutex_);
   void drop(Topic& topic, const std::string& name) WEIR_REQUIRES(mutex_);
   Result<Open*> open(Topic& topic, const std::string& name, PartitionId partition)
@@ -110,8 +141,24 @@ class EmbeddedProducer final : public ProducerCore {
   bool has_room(std::size_t bytes) const WEIR_REQUIRES(mutex_);
   // Lets go of the lock while it waits, so topics may go.
   Status wait_for_room(std::size_t bytes) WEIR_REQUIRES(mutex_);
-  void append(const ProducerRecord& record, const RecordRef& encoded, Topic& topic, Open& to,
-              Callback done, Linger linger) WEIR_REQUIRES(mutex_);
+  // What chose a record's partition.
+  enum class Choice { kKey, kPartitioner, kCaller };
+  // Appends the record to the open batch, or holds it.
+  void put(const RecordRef& record, Choice choice, Open& to, Callback done, Linger linger)
+      WEIR_REQUIRES(mutex_);
+  // False, with `done` untouched, if the full batch was refused and its records are held.
+  bool append(const RecordRef& record, Choice choice, Open& to, Callback& done, Linger linger)
+      WEIR_REQUIRES(mutex_);
+  MonotonicTime delivery_end_from(MonotonicTime now) const;
+  // False if no key of the batch belongs elsewhere.
+  bool hold_refused(Open& open, SharedBytes refused) WEIR_REQUIRES(mutex_);
+  // Writes the held records whose partitions are open.
+  void release_held(MonotonicTime now) WEIR_REQUIRES(mutex_);
+  void release_held(Topic& topic, const std::string& name, MonotonicTime now) WEIR_REQUIRES(mutex_);
+  void fail_held(Held record, const std::string& topic, const Error& why) WEIR_REQUIRES(mutex_);
+  bool holds_records() const WEIR_REQUIRES(mutex_);
+  // Seals all batches, and lets go of the lock while records are held.
+  void write_all() WEIR_REQUIRES(mutex_);
   Sealed take_batch(Open& open) WEIR_REQUIRES(mutex_);
   void seal(Open& open) WEIR_REQUIRES(mutex_);
   MonotonicTime seal_due(MonotonicTime now, bool all) WEIR_REQUIRES(mutex_);

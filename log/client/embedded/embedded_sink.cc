@@ -2,6 +2,8 @@
 
 #include "log/storage/partition/await.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -28,18 +30,89 @@ inline bool EmbeddedSink::Target::is_timely(Timestamp time) const {
 
 Result<SinkTopicInfo> EmbeddedSink::open_topic(const std::string& name) {
   WEIR_TRY_ASSIGN(TopicDescription description, directory_.describe_topic(name));
-  SinkTopicInfo info;
-  info.handle = static_cast<SinkTopic>(topics_.size());
-  info.partitions = description.partitions;
-  info.id = description.id;
-  Topic topic;
+  return add_topic(std::move(description));
+}
+
+SinkTopicInfo EmbeddedSink::add_topic(TopicDescription description) {
+  const SinkTopicInfo info{static_cast<SinkTopic>(topics_.size()), description.partitions,
+                           description.id};
+  Topic& topic = topics_.emplace_back();
   topic.description = std::move(description);
   topic.targets.resize(static_cast<std::size_t>(info.partitions));
-  topics_.push_back(std::move(topic));
   return info;
 }
 
-Result<EmbeddedSink::Target*> EmbeddedSink::target(Topic& topic, PartitionId partition) {
+Result<SinkTopicInfo> EmbeddedSink::open_keyed(const std::string& name) {
+  WEIR_TRY_ASSIGN(const TopicDescription description, directory_.describe_topic(name));
+  const auto found = std::ranges::find_if(topics_, [&](const Topic& topic) {
+    return topic.is_keyed && topic.description.id == description.id;
+  });
+  const auto handle = static_cast<SinkTopic>(found - topics_.begin());
+  if (found == topics_.end()) {
+    add_topic(description);
+    topics_.back().is_keyed = true;
+    topics_.back().layout = KeyLayout::of(description);
+  }
+  follow(handle);
+  Topic& topic = topics_[handle];
+  for (const std::unique_ptr<Target>& to : topic.targets) {
+    if (to != nullptr && to->batch.empty()) {
+      to->batch.refresh_settings();
+    }
+  }
+  topic.told = {topic.layout.partitions};
+  return SinkTopicInfo{handle, topic.layout.partitions, description.id};
+}
+
+Result<EmbeddedSink::KeyLayout> EmbeddedSink::layout(SinkTopic topic) {
+  Topic& to = topics_[topic];
+  if (const std::uint64_t now = directory_.topic_generation(); now != to.generation) [[unlikely]] {
+    to.generation = now;
+    follow(topic);
+  }
+  to.told = to.layout;
+  return to.layout;
+}
+
+bool EmbeddedSink::follow(SinkTopic handle, PartitionId parent, SharedBytes refused) {
+  Topic& topic = topics_[handle];
+  const Result<TopicDescription> now = directory_.describe_topic(topic.description.name);
+  if (!now.ok() || now->id != topic.description.id || now->partitions <= topic.layout.partitions) {
+    return false;
+  }
+  WEIR_INFO("a writer follows the growth of its topic topic={} before={} after={}", now->name,
+            topic.layout.partitions, now->partitions);
+  std::vector<std::pair<PartitionId, SharedBytes>> batches;
+  if (refused) {
+    batches.emplace_back(parent, std::move(refused));
+  }
+  for (const std::unique_ptr<Target>& to : topic.targets) {
+    if (to != nullptr && !to->batch.empty()) {
+      batches.emplace_back(to->batch.name().partition, to->batch.take());
+    }
+  }
+  topic.description = *now;
+  topic.layout = KeyLayout::of(*now);
+  topic.targets.resize(static_cast<std::size_t>(now->partitions));
+  for (auto& [partition, batch] : batches) {
+    if (failure_.ok()) {
+      failure_ = move_batch(handle, partition, std::move(batch));
+    }
+  }
+  return true;
+}
+
+Status EmbeddedSink::move_batch(SinkTopic topic, PartitionId from, SharedBytes batch) {
+  WEIR_TRY_ASSIGN(const UnwrittenBatch decoded, UnwrittenBatch::decode(std::move(batch)));
+  for (const RecordView& record : decoded.records) {
+    WEIR_TRY_ASSIGN(Target * to, open_target(topic, topics_[topic].layout.place(record.key, from)));
+    WEIR_TRY(add(*to, {record.key, record.value, record.timestamp, record.headers}));
+  }
+  return {};
+}
+
+Result<EmbeddedSink::Target*> EmbeddedSink::target(SinkTopic handle, PartitionId partition) {
+  Topic& topic = topics_[handle];
   std::unique_ptr<Target>& slot = topic.targets[static_cast<std::size_t>(partition.value())];
   if (!slot) {
     const TopicPartition name{topic.description.name, partition};
@@ -51,9 +124,19 @@ Result<EmbeddedSink::Target*> EmbeddedSink::target(Topic& topic, PartitionId par
     const std::size_t batch_bytes = sink_batch_bytes(options_.batch_bytes, topic.targets.size());
     slot = std::make_unique<Target>(
         Target{BatchAccumulator(std::move(log), batch_bytes, options_.compression), kNoOffset,
-               kNoLeaderEpoch, false, INT64_MIN});
+               kNoLeaderEpoch, false, INT64_MIN, handle});
   }
   return slot.get();
+}
+
+Result<EmbeddedSink::Target*> EmbeddedSink::open_target(SinkTopic topic, PartitionId partition) {
+  WEIR_TRY_ASSIGN(Target * to, target(topic, partition));
+  if (!to->open) {
+    to->open = true;
+    open_targets_.emplace_back(topic, partition);
+    open_charge_.set(open_charge_.bytes() + to->batch.capacity_bytes());
+  }
+  return to;
 }
 
 bool EmbeddedSink::has(SinkTopic topic, PartitionId partition) const {
@@ -65,7 +148,7 @@ Status EmbeddedSink::check(SinkTopic topic, PartitionId partition, const RecordR
   if (!has(topic, partition)) {
     return {};
   }
-  const Result<Target*> to = target(topics_[topic], partition);
+  const Result<Target*> to = target(topic, partition);
   if (!to.ok()) {
     return {};
   }
@@ -102,31 +185,35 @@ Status EmbeddedSink::send_now(SinkTopic topic, PartitionId partition,
                     "opened again",
                     partition.value(), topic));
   }
-  WEIR_TRY_ASSIGN(Target * to, target(topics_[topic], partition));
+  WEIR_TRY_ASSIGN(Target * to, open_target(topic, partition));
   WEIR_TRY(to->batch.check_keys(records));
-  if (!to->open) {
-    to->open = true;
-    open_targets_.emplace_back(topic, partition);
-    open_charge_.set(open_charge_.bytes() + to->batch.capacity_bytes());
-  }
+  const Topic& opened = topics_[topic];
+  bool is_placed = opened.layout == opened.told;
   for (const RecordRef& record : records) {
+    if (!is_placed) [[unlikely]] {
+      WEIR_TRY_ASSIGN(to, open_target(topic, opened.layout.place(record.key, partition)));
+    }
     const bool is_plain = record.timestamp != kNoTimestamp && to->batch.is_small(record) &&
                           (!options_.checks_timestamps || to->is_timely(record.timestamp));
     if (is_plain && to->batch.add(record)) [[likely]] {
       continue;
     }
-    if (record.timestamp == kNoTimestamp) {
-      RecordRef stamped = record;
-      stamped.timestamp = directory_.clock().now();
-      WEIR_TRY(add(*to, stamped));
-    } else {
-      if (options_.checks_timestamps) {
-        WEIR_TRY(check_time(*to, record.timestamp));
-      }
-      WEIR_TRY(add(*to, record));
-    }
+    WEIR_TRY(stamp_and_add(*to, record));
+    is_placed = opened.layout == opened.told;
   }
   return {};
+}
+
+Status EmbeddedSink::stamp_and_add(Target& target, const RecordRef& record) {
+  if (record.timestamp == kNoTimestamp) {
+    RecordRef stamped = record;
+    stamped.timestamp = directory_.clock().now();
+    return add(target, stamped);
+  }
+  if (options_.checks_timestamps) {
+    WEIR_TRY(check_time(target, record.timestamp));
+  }
+  return add(target, record);
 }
 
 Status EmbeddedSink::check_time(Target& target, Timestamp time) const {
@@ -143,7 +230,13 @@ Status EmbeddedSink::add(Target& target, const RecordRef& record) {
   if (target.batch.add(record)) [[likely]] {
     return {};
   }
+  const KeyLayout before = topics_[target.topic].layout;
   WEIR_TRY(append(target, Batch::kFull));
+  if (const KeyLayout& now = topics_[target.topic].layout; now != before) [[unlikely]] {
+    WEIR_TRY_ASSIGN(Target * to, open_target(target.topic,
+                                             now.place(record.key, target.batch.name().partition)));
+    return add(*to, record);
+  }
   const bool taken = target.batch.add(record);
   WEIR_ASSERT(taken);  // the first record of a batch always fits
   return {};
@@ -164,8 +257,18 @@ Status EmbeddedSink::append(Target& target, Batch batch) {
   how.defers_sync = batch == Batch::kFull && owner_.options().background &&
                     target.batch.settings().durability == DurabilityMode::kFsync &&
                     deferral_.defers(bytes, directory_.clock().monotonic());
-  Result<Partition::Appended> appended = target.batch.write(producer, how);
+  SharedBytes refused;
+  how.refused = &refused;
+  Result<Partition::Appended> appended = write(target, producer, how);
   if (!appended.ok()) {
+    const Errc code = appended.error().code();
+    if (session_ && (code == Errc::kInvalidRecord || code == Errc::kUnavailable)) {
+      session_->unstamp(target.batch.name(), producer);
+    }
+    if (code == Errc::kInvalidRecord && topics_[target.topic].is_keyed &&
+        follow(target.topic, target.batch.name().partition, std::move(refused))) {
+      return failure_;
+    }
     failure_ = std::move(appended).error().with_context(
         fmt::format("append to {}", target.batch.name().to_string()));
     return failure_;
@@ -181,6 +284,24 @@ Status EmbeddedSink::append(Target& target, Batch batch) {
     unacknowledged_bytes_ += bytes;
   }
   return {};
+}
+
+Result<Partition::Appended> EmbeddedSink::write(Target& target,
+                                                const BatchBuilder::Producer& producer,
+                                                const AppendOptions& how) const {
+  constexpr Duration kClosedPartitionRetry = std::chrono::milliseconds(5);
+  Result<Partition::Appended> appended = target.batch.write(producer, how);
+  std::optional<MonotonicTime> since;
+  while (!appended.ok() && appended.error().code() == Errc::kUnavailable && *how.refused) {
+    const MonotonicTime now = system_clock().monotonic();
+    since = since.value_or(now);
+    if (now - *since >= options_.block_max) {
+      break;
+    }
+    Notifier().wait(0, kClosedPartitionRetry);
+    appended = target.batch.log()->append(std::exchange(*how.refused, {}), how);
+  }
+  return appended;
 }
 
 // Whatever is open now is added with it, so that a transaction over many partitions costs few
@@ -233,10 +354,15 @@ Status EmbeddedSink::take_failure() {
 }
 
 void EmbeddedSink::append_all() {
-  for (const auto& [topic, partition] : open_targets_) {
+  for (std::size_t i = 0; i < open_targets_.size() && failure_.ok();) {
+    const auto [topic, partition] = open_targets_[i++];
     Target& to = *topics_[topic].targets[static_cast<std::size_t>(partition.value())];
-    if (failure_.ok() && !to.batch.empty()) {
+    const KeyLayout before = topics_[topic].layout;
+    if (!to.batch.empty()) {
       append(to, Batch::kLast).ignore("failure_ keeps it");
+    }
+    if (topics_[topic].layout != before) {
+      i = 0;  // refused records were moved to other batches
     }
   }
 }

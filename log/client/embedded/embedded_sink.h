@@ -7,6 +7,7 @@
 #include "log/directory/log_directory.h"
 
 #include <weir/runtime/backend.h>
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/memory_budget.h>
 
 #include <deque>
@@ -25,12 +26,15 @@ namespace weir::log {
 //
 // Threading: confined to one thread at a time.
 // Bounds:    batches that were appended but are not yet acknowledged hold at most
-//            SinkOptions::buffer_bytes_max before compression; then send() waits. Batches are smaller
+//            SinkOptions::buffer_bytes_max before compression; then send() waits. It also waits
+//            up to SinkOptions::block_max for a new partition to open. Batches are smaller
 //            than SinkOptions::batch_bytes if one for each partition would strain the memory budget.
 // Cost:      a record that fits its topic only if it compresses is compressed by check() and by
 //            send() besides.
-class EmbeddedSink : public RecordSink {
+class EmbeddedSink : public RecordSink, public weir::internal::KeyedSink {
  public:
+  using KeyLayout = weir::internal::KeyLayout;
+
   // `session`: null without a transactional id.
   EmbeddedSink(MaintainedDirectory& owner, SinkOptions options,
                std::unique_ptr<TransactionSession> session = nullptr)
@@ -48,6 +52,9 @@ class EmbeddedSink : public RecordSink {
                       const GroupMetadata& group) override;
   Result<TransactionOutcome> end(bool commit) override;
 
+  Result<SinkTopicInfo> open_keyed(const std::string& name) override;
+  Result<KeyLayout> layout(SinkTopic topic) override;
+
  private:
   struct Target {
     BatchAccumulator batch;
@@ -55,6 +62,7 @@ class EmbeddedSink : public RecordSink {
     LeaderEpoch epoch;
     bool open = false;                    // listed in open_targets_
     Timestamp not_in_future = INT64_MIN;  // the clock has passed it
+    SinkTopic topic = 0;
 
     // Known to be within the topic's bounds without a look at the clock, as most are.
     bool is_timely(Timestamp time) const;
@@ -62,6 +70,10 @@ class EmbeddedSink : public RecordSink {
   struct Topic {
     TopicDescription description;
     std::vector<std::unique_ptr<Target>> targets;
+    bool is_keyed = false;
+    KeyLayout layout = {};  // of a keyed handle; its open batches are placed by it
+    KeyLayout told = {};    // what the writer uses; the sink places the keys while it differs
+    std::uint64_t generation = 0;  // of the directory's topics, when `layout` was checked
   };
   struct Unacknowledged {
     std::shared_ptr<Partition> log;
@@ -69,7 +81,15 @@ class EmbeddedSink : public RecordSink {
     std::size_t bytes = 0;
   };
 
-  Result<Target*> target(Topic& topic, PartitionId partition);
+  SinkTopicInfo add_topic(TopicDescription description);
+  Result<Target*> target(SinkTopic handle, PartitionId partition);
+  // The same, and lists it in open_targets_.
+  Result<Target*> open_target(SinkTopic topic, PartitionId partition);
+  // Returns true if the topic has grown; its open batches are then placed again, after the batch
+  // that `parent` has refused, if there is one. An error is kept in failure_.
+  bool follow(SinkTopic handle, PartitionId parent = {}, SharedBytes refused = {});
+  Status move_batch(SinkTopic topic, PartitionId from, SharedBytes batch);
+  Status stamp_and_add(Target& target, const RecordRef& record);
   Status check_time(Target& target, Timestamp time) const;
   bool has(SinkTopic topic, PartitionId partition) const;
   Status send_now(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records);
@@ -77,6 +97,8 @@ class EmbeddedSink : public RecordSink {
   Status add(Target& target, const RecordRef& record);
   enum class Batch { kFull, kLast };
   Status append(Target& target, Batch batch);
+  Result<Partition::Appended> write(Target& target, const BatchBuilder::Producer& producer,
+                                    const AppendOptions& how) const;
   Status add_to_transaction(const Target& target);
   void append_all();
   void forget_open();

@@ -39,6 +39,7 @@ LogDirectoryOptions directory_options(const EmbeddedLogOptions& options) {
   directory.clock = options.clock;
   directory.seed = options.seed != 0 ? options.seed : entropy_seed();
   directory.read_only = options.read_only;
+  directory.finishes_growth_at_once = !options.background;
   directory.tail_cache_bytes = options.tail_cache_bytes;
   directory.metadata_snapshot_bytes = static_cast<std::uint64_t>(options.metadata_snapshot_bytes);
   directory.offsets_partitions = options.offsets_partitions;
@@ -135,7 +136,17 @@ MaintainedDirectory::~MaintainedDirectory() {
 
 Status MaintainedDirectory::close() {
   stop_background();
+  // A tool that opens the directory only to grow a topic has no producers to wait for.
+  finish_growth(GrowthService::Topics::kUnwritten);
   return directory_->close();
+}
+
+void MaintainedDirectory::finish_growth(GrowthService::Topics which) {
+  if (const Status done = directory_->finish_growth(which);
+      !done.ok() && done.error().code() != Errc::kClosed) {
+    WEIR_WARN("the growth of a topic continues at the next start error=\"{}\"",
+              done.error().to_string());
+  }
 }
 
 void MaintainedDirectory::start(bool has_coordinators) {
@@ -147,6 +158,7 @@ void MaintainedDirectory::start(bool has_coordinators) {
     }
   }
   if (!options_.background) {
+    finish_growth(GrowthService::Topics::kAll);
     return;
   }
   own_executor_ = options_.executor == nullptr ? make_asio_executor(1) : nullptr;
@@ -160,6 +172,8 @@ void MaintainedDirectory::start(bool has_coordinators) {
   cleaner_.start(executor, milliseconds(options_.initial_task_delay_ms));
   tiering_.emplace(*directory_, executor, [this] { return awaits_defaults(); });
   if (has_coordinators) {
+    directory_->add_topic_waiter(topic_waiter_);
+    growth_.start(executor, Duration::zero());
     transaction_timers_.start(executor, milliseconds(options_.transaction_abort_interval_ms));
     offset_expiry_.start(executor, milliseconds(options_.offsets_check_interval_ms));
     group_timers_.start(executor, std::chrono::hours(1));  // woken by the first deadline
@@ -241,8 +255,9 @@ void MaintainedDirectory::stop_background() {
       comparison_.get();
     }
   }
-  for (PeriodicTask* const task : {&cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_,
-                                   &group_timers_, &deferred_syncs_, &checkpoints_}) {
+  for (PeriodicTask* const task :
+       {&growth_, &cleaner_, &scrubber_, &offset_expiry_, &transaction_timers_, &group_timers_,
+        &deferred_syncs_, &checkpoints_}) {
     task->stop();
   }
   const MutexLock lock(deferred_mutex_);

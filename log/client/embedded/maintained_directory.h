@@ -16,7 +16,7 @@
 namespace weir::log {
 
 // An open LogDirectory with its periodic work: checkpoints, scrubbing, cleaning and, unless it is a
-// cluster node, the timers of its coordinators.
+// cluster node, the growth of topics and the timers of its coordinators.
 // Threading: thread-safe.
 class MaintainedDirectory {
  public:
@@ -53,6 +53,7 @@ class MaintainedDirectory {
   Duration check_transactions();
   Duration check_offsets();
   Duration run_coordinators();
+  void finish_growth(GrowthService::Topics which);
   void stop_background();
 
   const EmbeddedLogOptions options_;
@@ -74,6 +75,9 @@ class MaintainedDirectory {
   PeriodicTask transaction_timers_{[this] { return check_transactions(); }};
   PeriodicTask group_timers_{[this] { return run_coordinators(); }};
   PeriodicTask offset_expiry_{[this] { return check_offsets(); }};
+  PeriodicTask growth_{[this] { return directory_->growth_step(); }};
+  const std::shared_ptr<Notifier> topic_waiter_ =
+      std::make_shared<Notifier>([this] { growth_.wake(); });
   Mutex tiering_stop_mutex_;  // several threads may call close()
   std::optional<TieringTask> tiering_;
   std::future<void> comparison_;  // valid if the bucket did not answer in time

@@ -43,6 +43,10 @@ class TransactionSession {
   // For the next batch to a partition, of so many records.
   BatchBuilder::Producer stamp(const TopicPartition& partition, std::int32_t records);
   // Errors: kFenced also when `group` is a member no more (KIP-447).
+  // Takes back the last stamp() of the partition, for a batch that was refused.
+  void unstamp(const TopicPartition& partition, const BatchBuilder::Producer& stamped) {
+    sequences_[partition] = stamped.base_sequence;
+  }
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   // Durable when committed, as all that was appended before. Errors, with the transaction still
   // open: kNoSpace, kConcurrentTransactions.

@@ -3,6 +3,7 @@
 #include "log/client/kafka/optional_settings.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
@@ -84,7 +85,7 @@ Result<TopicDescription> KafkaAdmin::create_topic(const TopicSpec& spec) {
 }
 
 Result<TopicDescription> KafkaAdmin::describe_topic(const std::string& name) {
-  WEIR_TRY_ASSIGN(TopicInfo info, topics_.find(name));
+  WEIR_TRY_ASSIGN(TopicInfo info, topics_.find_growable(name));
   return std::move(info.description);
 }
 

@@ -21,6 +21,7 @@ struct KafkaBackend::State {
   std::unique_ptr<kafka::Client> stable_client;
   std::string cluster_id = {};
   kafka::TopicCatalog topics{*client};
+  kafka::PartitionWatcher partitions{*client};
   kafka::Coordinators coordinators{context};
   kafka::KafkaAdmin admin{*client, *stable_client, topics, coordinators};
   std::unique_ptr<kafka::BrokerWatcher> watcher = {};
@@ -69,7 +70,7 @@ Result<std::unique_ptr<RecordSource>> KafkaBackend::make_source(const SourceOpti
 }
 
 Result<std::unique_ptr<RecordSink>> KafkaBackend::make_sink(const SinkOptions& options) {
-  return kafka::KafkaSink::create(state_->context, state_->topics, options);
+  return kafka::KafkaSink::create(state_->context, state_->topics, state_->partitions, options);
 }
 
 Result<std::unique_ptr<Group>> KafkaBackend::make_group(const std::string& group_id) {

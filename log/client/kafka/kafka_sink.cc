@@ -82,7 +82,7 @@ ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config)
   spec.required["message.timeout.ms"] =
       std::to_string(delivery_ms == 0 ? 0 : std::max(delivery_ms, 100));
   if (options.acks_all) {
-    spec.required["enable.idempotence"] = "true";
+    spec.required.insert({{"enable.idempotence", "true"}, {"enable.gapless.guarantee", "true"}});
   } else {
     spec.required.insert({{"acks", "1"}, {"max.in.flight.requests.per.connection", "1"}});
   }
@@ -118,6 +118,14 @@ std::size_t buffered_size(std::size_t key_and_value, const rd_kafka_headers_t* h
   return bytes;
 }
 
+std::size_t buffered_size(const RecordRef& record) {
+  std::size_t bytes = record.key.size() + record.value.size() + kRecordOverhead;
+  for (const HeaderView& header : record.headers) {
+    bytes += header.name.size() + header.value.size() + kHeaderOverhead;
+  }
+  return bytes;
+}
+
 // To librdkafka, 0 means "now". The closest time that it can write is 1.
 std::int64_t library_timestamp(Timestamp time, const std::string& topic) {
   if (time != 0) [[likely]] {
@@ -135,8 +143,9 @@ std::int64_t library_timestamp(Timestamp time, const std::string& topic) {
 
 Result<std::unique_ptr<RecordSink>> KafkaSink::create(std::shared_ptr<ClientContext> context,
                                                       TopicCatalog& catalog,
+                                                      PartitionWatcher& watcher,
                                                       const SinkOptions& options) {
-  std::unique_ptr<KafkaSink> sink(new KafkaSink(std::move(context), catalog, options));
+  std::unique_ptr<KafkaSink> sink(new KafkaSink(std::move(context), catalog, watcher, options));
   if (!options.transactional_id.empty()) {
     WEIR_TRY(sink->connect());
     WEIR_TRY(
@@ -162,6 +171,7 @@ Status KafkaSink::connect() {
   spec.on_delivery = [this](const rd_kafka_message_t& message) { on_delivery(message); };
   WEIR_TRY_ASSIGN(client_, Client::create(context_, spec));
   batch_bytes_ = std::stoul(client_->property("batch.size"));
+  delivery_timeout_ = delivery_timeout_of(options_, context_->config());
   return {};
 }
 
@@ -181,14 +191,21 @@ void KafkaSink::disconnect() {
 
 Result<SinkTopicInfo> KafkaSink::open_topic(const std::string& name) {
   WEIR_TRY_ASSIGN(const TopicInfo info, catalog_.find(name));
-  const auto partitions = static_cast<std::size_t>(info.description.partitions);
-  auto found = std::ranges::find_if(topics_, [&](const Topic& topic) {
-    return topic.name == name && topic.ends.size() == partitions;
+  const auto found = std::ranges::find_if(topics_, [&](const Topic& topic) {
+    return !topic.is_keyed && topic.name == name &&
+           std::ssize(topic.ends) == info.description.partitions;
   });
+  WEIR_TRY_ASSIGN(const SinkTopic handle, open_at(found, info));
+  return SinkTopicInfo{handle, info.description.partitions, {}};
+}
+
+Result<SinkTopic> KafkaSink::open_at(std::vector<Topic>::iterator found, const TopicInfo& info) {
+  const std::string& name = info.description.name;
   if (found != topics_.end()) {
     found->limits = RecordLimits(info);
     found->handle.reset();  // the topic may have been deleted and created again
   } else if (topics_.size() < kSinkTopicsMax) {
+    const auto partitions = static_cast<std::size_t>(info.description.partitions);
     found =
         topics_.insert(found, Topic{name, RecordLimits(info), std::vector(partitions, kNoOffset)});
   } else {
@@ -196,8 +213,7 @@ Result<SinkTopicInfo> KafkaSink::open_topic(const std::string& name) {
                  fmt::format("cannot open topic {}: a sink can write to at most {} topics", name,
                              kSinkTopicsMax));
   }
-  return SinkTopicInfo{
-      static_cast<SinkTopic>(found - topics_.begin()), info.description.partitions, {}};
+  return static_cast<SinkTopic>(found - topics_.begin());
 }
 
 Status KafkaSink::attach(Topic& topic) {
@@ -229,9 +245,11 @@ Status KafkaSink::send(SinkTopic topic, PartitionId partition, std::span<const R
   if (!transaction_) {
     return send_all(topic, partition, records);
   }
-  WEIR_TRY(transaction_->check_open());
+  if (Status open = transaction_->check_open(); !open.ok()) {
+    return explain(std::move(open).error());
+  }
   const Status sent = send_all(topic, partition, records);
-  return sent.ok() ? Status() : transaction_->fail(sent.error());
+  return sent.ok() ? Status() : explain(transaction_->fail(sent.error()));
 }
 
 Status KafkaSink::send_all(SinkTopic topic, PartitionId partition,
@@ -287,6 +305,9 @@ Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
     // A flush overrides linger.ms. It is short, because it would wait for all records.
     rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, 5));
     WEIR_TRY(client_->check_login());
+    if (must_resend()) {
+      WEIR_TRY(await_deliveries(request_timeout()));
+    }
   } while (is_full() && !deadline.expired());
   return is_full()
              ? client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
@@ -296,9 +317,41 @@ Status KafkaSink::wait_for_room(const Topic& topic, std::size_t bytes) {
 
 Status KafkaSink::produce(SinkTopic topic, PartitionId partition, const RecordRef& record) {
   Topic& to = topics_[topic];
+  WEIR_TRY(wait_for_room(to, buffered_size(record)));
+  for (bool waits = !returned_.empty();; waits = true) {
+    if (waits) [[unlikely]] {
+      WEIR_TRY(await_deliveries(request_timeout()));
+      WEIR_TRY(failure_);
+    }
+    if (!to.handle) [[unlikely]] {
+      WEIR_TRY(attach(to));
+    }
+    const PartitionId placed =
+        to.layout == to.told ? partition : to.layout.place(record.key, partition);
+    const Code code = enqueue(accepted_, topic, partition, placed, record);
+    if (code == kNoError) [[likely]] {
+      break;
+    }
+    if (!is_interrupted()) {
+      to.handle.reset();  // refresh its metadata before the next attempt
+      return client_->check(code, fmt::format("write to {}-{}", to.name, placed.value()));
+    }
+  }
+  if (++accepted_ % kRecordsPerServe == 0) {
+    client_->serve();  // frees delivered records
+    charge_.set(buffered_bytes_ + (buffered_records_ * kMessageObjectBytes));
+  }
+  return {};
+}
+
+Code KafkaSink::enqueue(std::uint64_t sequence, SinkTopic topic, PartitionId chosen,
+                        PartitionId partition, const RecordRef& record) {
+  Topic& to = topics_[topic];
   HeadersPtr headers = library_headers(record.headers);
   const std::size_t bytes = buffered_size(record.key.size() + record.value.size(), headers.get());
-  WEIR_TRY(wait_for_room(to, bytes));
+  if (partition != chosen && on_move_) [[unlikely]] {
+    on_move_(sequence, partition);
+  }
   // The RD_KAFKA_V_* macros are not standard C++.
   // clang-format off
   const Code code = rd_kafka_producev(
@@ -310,22 +363,16 @@ Status KafkaSink::produce(SinkTopic topic, PartitionId partition, const RecordRe
       RD_KAFKA_VTYPE_VALUE, data_or_null(record.value), record.value.size(),
       RD_KAFKA_VTYPE_TIMESTAMP, library_timestamp(record.timestamp, to.name),
       RD_KAFKA_VTYPE_HEADERS, headers.get(),
-      RD_KAFKA_VTYPE_OPAQUE, std::bit_cast<void*>(accepted_ * kSinkTopicsMax + topic),
+      RD_KAFKA_VTYPE_OPAQUE, std::bit_cast<void*>(sequence * kSinkTopicsMax + topic),
       RD_KAFKA_VTYPE_END);
   // clang-format on
-  if (code != kNoError) {
-    to.handle.reset();  // refresh its metadata before the next attempt
-    return client_->check(code, fmt::format("write to {}-{}", to.name, partition.value()));
+  if (code == kNoError) [[likely]] {
+    [[maybe_unused]] const auto* owned_by_message = headers.release();
+    ++buffered_records_;
+    buffered_bytes_ += bytes;
+    to.buffered_bytes += bytes;
   }
-  [[maybe_unused]] const auto* owned_by_message = headers.release();
-  ++buffered_records_;
-  buffered_bytes_ += bytes;
-  to.buffered_bytes += bytes;
-  if (++accepted_ % kRecordsPerServe == 0) {
-    client_->serve();  // frees delivered records
-    charge_.set(buffered_bytes_ + (buffered_records_ * kMessageObjectBytes));
-  }
-  return {};
+  return code;
 }
 
 void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
@@ -341,32 +388,66 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
     charge_.set(0);
   }
 
+  const std::uint64_t sequence = tag / kSinkTopicsMax;
   Status status;
   if (message.err == kNoError) [[likely]] {
     Offset& end = topic.ends[static_cast<std::size_t>(message.partition)];
     end = std::max(end, Offset(message.offset + 1));
+    if (!returned_.empty()) [[unlikely]] {
+      returned_.note_written(sequence, {topic.name, PartitionId(message.partition)});
+    }
+  } else if (options_.transactional_id.empty() &&
+             (message.err == RD_KAFKA_RESP_ERR_INVALID_RECORD ||
+              (message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE && is_interrupted()))) {
+    returned_.add(sequence,
+                  ReturnedRecord::of(message, static_cast<SinkTopic>(tag % kSinkTopicsMax)));
+    return;
+  } else if (transaction_ && options_.on_delivery &&
+             message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE) {
+    status = Error(Errc::kInvalidTxnState,
+                   "the record was not sent, because another one of its transaction failed");
   } else if (failure_.ok()) {
-    status = client_->describe(message.err,
-                               fmt::format("write to {}-{}", topic.name, message.partition));
+    Error error = client_->describe(message.err,
+                                    fmt::format("write to {}-{}", topic.name, message.partition));
+    status = transaction_ && options_.on_delivery ? explain(std::move(error)) : std::move(error);
   }
+  if (options_.on_delivery || !status.ok()) {
+    report({sequence, std::max(Offset(message.offset), kNoOffset),
+            rd_kafka_message_timestamp(&message, nullptr), std::move(status)});
+  }
+}
+
+void KafkaSink::report(DeliveryReport delivery) {
   if (options_.on_delivery) {
-    options_.on_delivery({tag / kSinkTopicsMax, std::max(Offset(message.offset), kNoOffset),
-                          rd_kafka_message_timestamp(&message, nullptr), std::move(status)});
-  } else if (!status.ok()) {
-    failure_ = std::move(status);
+    options_.on_delivery(delivery);
+  } else if (failure_.ok()) {
+    failure_ = std::move(delivery.status);
+  }
+}
+
+// The batches that were in flight behind a failed one return to a queue that is no longer served.
+void KafkaSink::purge_abandoned() {
+  if (!client_->check_fatal("").ok() && !is_interrupted()) {
+    rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
+  } else if (is_interrupted() || (transaction_ && transaction_->requires_abort())) {
+    rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE);  // requests in flight are answered
+    has_sequence_gap_ = has_sequence_gap_ || transaction_.has_value();
   }
 }
 
 Status KafkaSink::await_deliveries(Duration timeout) {
-  for (const Deadline deadline(timeout); buffered_records_ > 0;) {
-    rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, 250));
+  for (const Deadline deadline(timeout); buffered_records_ > 0 || must_resend();) {
     if (buffered_records_ == 0) {
-      break;
+      resend_returned();
+      continue;
+    }
+    const int slice_ms = must_resend() ? 5 : 100;
+    rd_kafka_flush(client_->get(), std::clamp(to_ms(deadline.left()), 1, slice_ms));
+    if (buffered_records_ == 0) {
+      continue;
     }
     WEIR_TRY(client_->check_login());
-    if (!client_->check_fatal("").ok()) {
-      rd_kafka_purge(client_->get(), RD_KAFKA_PURGE_F_QUEUE | RD_KAFKA_PURGE_F_INFLIGHT);
-    }
+    purge_abandoned();
     if (deadline.expired()) {
       return client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
                                fmt::format("deliver {} records in time", buffered_records_));
@@ -379,7 +460,7 @@ Status KafkaSink::await_deliveries(Duration timeout) {
 Status KafkaSink::take_failure() {
   Status failure = std::exchange(failure_, Status());
   if (transaction_) {
-    return failure.ok() ? Status() : transaction_->fail(failure.error());
+    return failure.ok() ? Status() : explain(transaction_->fail(failure.error()));
   }
   if (Status fatal = client_ ? client_->check_fatal("write to Kafka") : Status(); !fatal.ok()) {
     disconnect();  // the next send() starts with a new producer id
@@ -425,6 +506,7 @@ Status KafkaSink::begin() {
     transaction_->await_markers();
   }
   WEIR_TRY(transaction_->begin());
+  spans_growth_.reset();
   failure_ = Status();
   take_written();
   return {};
@@ -433,11 +515,14 @@ Status KafkaSink::begin() {
 Status KafkaSink::send_offsets(std::span<const PartitionOffset> offsets,
                                const GroupMetadata& group) {
   WEIR_TRY(require_transactional());
-  WEIR_TRY(transaction_->check_open());
+  if (Status open = transaction_->check_open(); !open.ok()) {
+    return explain(std::move(open).error());
+  }
   if (const Status valid = catalog_.check_commit(offsets); !valid.ok()) {
     return transaction_->fail(valid.error());
   }
-  return offsets.empty() ? Status() : transaction_->send_offsets(offsets, group);
+  const Status sent = offsets.empty() ? Status() : transaction_->send_offsets(offsets, group);
+  return sent.ok() ? Status() : explain(sent.error());
 }
 
 Result<TransactionOutcome> KafkaSink::end(bool commit) {
@@ -446,8 +531,13 @@ Result<TransactionOutcome> KafkaSink::end(bool commit) {
     // Until the commit starts, the caller can still choose to abort.
     WEIR_TRY(await_deliveries(request_timeout()));
     take_failure().ignore("the transaction keeps it");
+  } else if (!commit && buffered_records_ > 0 && transaction_->requires_abort()) {
+    await_deliveries(request_timeout()).ignore("the abort waits for the same records");
   }
-  WEIR_TRY_ASSIGN(const TransactionOutcome outcome, transaction_->end(commit));
+  Result<TransactionOutcome> outcome = transaction_->end(commit);
+  if (!outcome.ok()) {
+    return explain(std::move(outcome).error());
+  }
   failure_ = Status();
   take_written();
   return outcome;

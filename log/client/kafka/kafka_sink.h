@@ -1,8 +1,11 @@
 #pragma once
 
+#include "log/client/kafka/partition_watcher.h"
 #include "log/client/kafka/record_limits.h"
+#include "log/client/kafka/returned_records.h"
 #include "log/client/kafka/transaction.h"
 
+#include <weir/runtime/internal/keyed_sink.h>
 #include <weir/runtime/memory_budget.h>
 
 namespace weir::log::kafka {
@@ -11,13 +14,20 @@ namespace weir::log::kafka {
 //
 // After flush() times out, the records stay queued in order, and another flush() waits for them.
 //
+// After a refused batch, an idempotent librdkafka producer would write the later ones, and the
+// refused records could not follow in order. So it is told to stop instead
+// (enable.gapless.guarantee), and the sink sends what is left through a new producer.
+//
 // Threading: confined to one thread at a time.
 // Bounds:    SinkOptions::buffer_bytes_max, a quarter of the memory budget's share for producers
 //            and 32,768 unacknowledged records; then send() waits.
-class KafkaSink final : public RecordSink {
+class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
  public:
+  using KeyLayout = weir::internal::KeyLayout;
+
   static Result<std::unique_ptr<RecordSink>> create(std::shared_ptr<ClientContext> context,
                                                     TopicCatalog& catalog,
+                                                    PartitionWatcher& watcher,
                                                     const SinkOptions& options);
   ~KafkaSink() override;
 
@@ -30,6 +40,10 @@ class KafkaSink final : public RecordSink {
                       const GroupMetadata& group) override;
   Result<TransactionOutcome> end(bool commit) override;
 
+  Result<SinkTopicInfo> open_keyed(const std::string& name) override;
+  Result<KeyLayout> layout(SinkTopic topic) override;
+  bool report_moves(const MoveListener& listener) override;
+
  private:
   struct Topic {
     std::string name;
@@ -37,26 +51,53 @@ class KafkaSink final : public RecordSink {
     std::vector<Offset> ends;   // by partition; kNoOffset if not written since the last flush
     TopicPtr handle = nullptr;  // opened at the first send
     std::size_t buffered_bytes = 0;
+    bool is_keyed = false;
+    KeyLayout layout = {};  // of a keyed handle; changes only while nothing is buffered
+    KeyLayout told = {};    // what the writer uses; the sink places the keys while it differs
+    MonotonicTime next_look{};
   };
 
-  KafkaSink(std::shared_ptr<ClientContext> context, TopicCatalog& catalog, SinkOptions options)
-      : context_(std::move(context)), catalog_(catalog), options_(std::move(options)) {}
+  KafkaSink(std::shared_ptr<ClientContext> context, TopicCatalog& catalog,
+            PartitionWatcher& watcher, SinkOptions options)
+      : context_(std::move(context)),
+        catalog_(catalog),
+        watcher_(watcher),
+        options_(std::move(options)) {}
   static std::size_t buffer_bytes_within_budget(const SinkOptions& options);
   Duration request_timeout() const;
   Status connect();
   void disconnect();
+  // `found` is the end to add a topic.
+  Result<SinkTopic> open_at(std::vector<Topic>::iterator found, const TopicInfo& info);
   Status attach(Topic& topic);
   Status send_all(SinkTopic topic, PartitionId partition, std::span<const RecordRef> records);
   Status wait_for_room(const Topic& topic, std::size_t bytes);
   Status produce(SinkTopic topic, PartitionId partition, const RecordRef& record);
+  Code enqueue(std::uint64_t sequence, SinkTopic topic, PartitionId chosen, PartitionId partition,
+               const RecordRef& record);
   void on_delivery(const rd_kafka_message_t& message);
+  void report(DeliveryReport delivery);
+  void purge_abandoned();
   Status await_deliveries(Duration timeout);
   Status take_failure();
   std::vector<FlushedPartition> take_written();
   Status require_transactional() const;
 
+  Status follow(Topic& topic, std::int32_t count);
+  void adopt(Topic& topic, KeyLayout next);
+  // For an error of a transaction: kInvalidTxnState if a growth has caused it.
+  Error explain(Error error);
+  // Whether the producer has stopped after a failed batch.
+  bool is_interrupted() const;
+  bool must_resend() const { return !returned_.empty() || is_interrupted(); }
+  std::map<std::string, KeyLayout> find_grown(const ReturnedRecords::BySequence& records);
+  Status check_resend(const ReturnedRecord& record, const KeyLayout* grown);
+  Status resend(std::uint64_t sequence, ReturnedRecord& record, const KeyLayout* grown);
+  void resend_returned();
+
   const std::shared_ptr<ClientContext> context_;
   TopicCatalog& catalog_;
+  PartitionWatcher& watcher_;
   SinkOptions options_;
   std::unique_ptr<Client> client_;
   std::optional<Transaction> transaction_;
@@ -69,6 +110,11 @@ class KafkaSink final : public RecordSink {
   const std::size_t buffered_bytes_max_ = buffer_bytes_within_budget(options_);
   MemoryCharge charge_{MemoryUse::kProduce};
   Status failure_;  // of a delivery, until flush() reports it
+  ReturnedRecords returned_;
+  Duration delivery_timeout_{};  // zero: none
+  MoveListener on_move_;
+  std::optional<bool> spans_growth_;  // of the open transaction; nullopt: not known
+  bool has_sequence_gap_ = false;     // a transaction was refused because of a growth
 };
 
 }  // namespace weir::log::kafka

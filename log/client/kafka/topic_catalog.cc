@@ -1,5 +1,7 @@
 #include "log/client/kafka/topic_catalog.h"
 
+#include <weir/runtime/internal/topic_growth.h>
+
 #include <fmt/core.h>
 
 namespace weir::log::kafka {
@@ -127,6 +129,18 @@ Result<TopicInfo> TopicCatalog::find_current(const std::string& name) {
   {
     const MutexLock lock(mutex_);
     if (const auto found = cache_.find(name); found != cache_.end() && found->second.is_outdated) {
+      found->second.fresh = Deadline(Duration::zero());
+    }
+  }
+  return find(name);
+}
+
+Result<TopicInfo> TopicCatalog::find_growable(const std::string& name) {
+  {
+    const MutexLock lock(mutex_);
+    if (const auto found = cache_.find(name);
+        found != cache_.end() && !found->second.is_outdated &&
+        found->second.info.description.config.contains(weir::internal::kKeyHashSetting)) {
       found->second.fresh = Deadline(Duration::zero());
     }
   }

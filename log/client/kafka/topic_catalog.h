@@ -20,6 +20,8 @@ class TopicCatalog {
   Result<TopicInfo> find(const std::string& name);
   // The same, but it asks again each time while the cluster does not respond.
   Result<TopicInfo> find_current(const std::string& name);
+  // Like find(), but never cached for a topic with weir.key.hash, which can grow within a second.
+  Result<TopicInfo> find_growable(const std::string& name);
   Result<TopicInfo> refresh(const std::string& name) {
     return refresh(name, client_.config().api_timeout);
   }

@@ -68,6 +68,15 @@ Status Transaction::check_open() const {
   return failure_;
 }
 
+bool Transaction::requires_abort() const {
+  if (state_ != State::kOpen) {
+    return false;
+  }
+  // This call always fails inside a transaction, with the pending abortable error if there is one.
+  const ErrorPtr pending(rd_kafka_begin_transaction(client_.get()));
+  return pending && rd_kafka_error_txn_requires_abort(pending.get()) != 0;
+}
+
 Error Transaction::fail(Error error) {
   if (Status alive = check_alive(); !alive.ok()) {
     failure_ = std::move(alive);

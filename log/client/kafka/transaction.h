@@ -25,6 +25,8 @@ class Transaction {
   Result<TransactionOutcome> end(bool commit);
 
   Status check_open() const;
+  // Whether librdkafka has given up the open transaction. It waits for librdkafka's main thread.
+  bool requires_abort() const;
   // Records that the open transaction is incomplete and can only be aborted. Returns the root
   // cause, of which `error` may be only a consequence.
   Error fail(Error error);

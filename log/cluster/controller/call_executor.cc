@@ -185,6 +185,19 @@ struct Execution {
     });
   }
 
+  ControllerAnswer run(const protocol::ReportGrowthCall& body) const {
+    for (const auto& topic : body.topics) {
+      std::vector<ParentReport> reports;
+      reports.reserve(topic.parents.size());
+      for (const auto& parent : topic.parents) {
+        reports.push_back({PartitionId(parent.partition), LeaderEpoch(parent.leader_epoch),
+                           parent.is_sealed, Offset(parent.end)});
+      }
+      active.report_growth(topic.topic_id, reports, now);
+    }
+    return {};
+  }
+
   // The node leaves the quorum first; a later attempt of the call then removes its registration.
   ControllerAnswer run(const protocol::UnregisterNodeCall& body) const {
     const QuorumStatus status = quorum.status();
@@ -244,7 +257,7 @@ protocol::ControllerAnswer execute_call(ClusterController& active, Quorum& quoru
       protocol::CreateInternalTopicCall, protocol::GrowTopicCall, protocol::DeleteTopicCall,
       protocol::AlterTopicCall, protocol::ChangeAclsCall, protocol::ReassignCall,
       protocol::ElectLeadersCall, protocol::UnregisterNodeCall, protocol::DescribeQuorumCall,
-      protocol::ChangeSettingsCall>();
+      protocol::ChangeSettingsCall, protocol::ReportGrowthCall>();
 }
 
 }  // namespace weir::log::control

@@ -41,6 +41,16 @@ void ClusterController::tick(MonotonicTime now) {
   }
 }
 
+void ClusterController::report_growth(const Uuid& topic_id, std::span<const ParentReport> reports,
+                                      MonotonicTime now) {
+  GrowthControl::Change next = growth_.advance(state_.image(), topic_id, reports, now);
+  // The records are fewer than those of the announcement, so they fit into a batch.
+  if (!next.records.empty() && state_.write_atomically(std::move(next.records)).ok()) {
+    state_.notify(next.is_warning ? Notice::Kind::kWarning : Notice::Kind::kInfo,
+                  std::move(next.message));
+  }
+}
+
 void ClusterController::measure_health() {
   health_ = {};
   for (const auto& [id, registered] : state_.image().brokers()) {

@@ -2,6 +2,7 @@
 
 #include "log/cluster/controller/broker_control.h"
 #include "log/cluster/controller/controller_state.h"
+#include "log/directory/growth_control.h"
 
 namespace weir::log::control {
 
@@ -25,6 +26,9 @@ class ClusterController {
 
   ControllerState& state() { return state_; }
   BrokerControl& brokers() { return brokers_; }
+  // Takes reports on the parents of one topic, and moves its growth on if they allow it.
+  void report_growth(const Uuid& topic_id, std::span<const ParentReport> reports,
+                     MonotonicTime now);
   // Call it at least every quarter of the session timeout.
   void tick(MonotonicTime now);
   // As of the last tick.
@@ -35,6 +39,7 @@ class ClusterController {
 
   ControllerState state_;
   BrokerControl brokers_;
+  GrowthControl growth_;
   MonotonicTime next_rebalance_;
   std::optional<std::uint64_t> written_at_last_tick_;
   ClusterHealth health_;

@@ -203,4 +203,17 @@ void ControllerClient::alter_partitions(std::int64_t broker_epoch,
   calls_->submit(call, options, with_each_result(changes.size(), std::move(done)));
 }
 
+void ControllerClient::report_growth(const std::map<Uuid, std::vector<ParentReport>>& reports,
+                                     Options options, Done done) {
+  protocol::ReportGrowthCall call;
+  for (const auto& [topic_id, parents] : reports) {
+    call.topics.push_back({topic_id, {}});
+    for (const ParentReport& parent : parents) {
+      call.topics.back().parents.push_back({parent.partition.value(), parent.leader_epoch.value(),
+                                            parent.is_sealed, parent.end.value()});
+    }
+  }
+  calls_->submit(call, options, with_result(std::move(done)));
+}
+
 }  // namespace weir::log

@@ -6,6 +6,7 @@
 #include "log/format/metadata/acl.h"
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -75,6 +76,9 @@ class ControllerClient {
   // partition epoch was current, and neither this request nor a delayed copy of it takes effect.
   void alter_partitions(std::int64_t broker_epoch, const std::vector<IsrChange>& changes,
                         Options options, EachDone done);
+  // By topic id.
+  void report_growth(const std::map<Uuid, std::vector<ParentReport>>& reports, Options options,
+                     Done done);
 
  private:
   NodeContext& context_;

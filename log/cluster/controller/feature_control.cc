@@ -33,11 +33,15 @@ void FeatureControl::note_support(NodeId node, std::int16_t level_max) {
 
 void FeatureControl::upgrade_if_possible() {
   const MetadataImage& image = state_.image();
-  if (image.features().weir < kWeirLevelMax && !image.brokers().empty() &&
-      (state_.settings().upgrades_features || is_forming_) && nodes_below(kWeirLevelMax).empty()) {
-    const ControllerResult raised =
-        change_settings({FeatureLevelMetadataRecord{std::string(kWeirFeature), kWeirLevelMax}});
-    WEIR_ASSERT(raised.ok());
+  if (image.brokers().empty() || !(state_.settings().upgrades_features || is_forming_)) {
+    return;
+  }
+  for (std::int16_t level = kWeirLevelMax; level > image.features().weir; --level) {
+    if (nodes_below(level).empty()) {
+      const ControllerResult raised =
+          change_settings({FeatureLevelMetadataRecord{std::string(kWeirFeature), level}});
+      WEIR_ASSERT(raised.ok());
+    }
   }
 }
 

@@ -7,6 +7,7 @@
 #include "log/coordinator/share/share_state.h"
 #include "log/coordinator/transaction/transactions.h"
 #include "log/directory/directory_layout.h"
+#include "log/directory/growth_rules.h"
 #include "log/directory/topic_rules.h"
 #include "log/format/metadata/min_isr.h"
 #include "log/format/metadata/topic_defaults.h"
@@ -257,15 +258,15 @@ ControllerResult grow_topic(ControllerState& state, const std::string& name,
   }
   const PartitionImage& first = state.image().partitions(topic->id).front();
   const auto factor = static_cast<std::int32_t>(first.replicas.size() - first.removing.size());
-  const std::int32_t before = topic->partitions;
-  ControllerResult result =
-      add_partitions(state, {name, 0, factor, std::move(assignment)}, topic->effective_config(),
-                     flags, [&](const PartitionPlacement& place) {
-                       return plan_topic_growth(*topic, partitions, OrderedGrowth::kRefuse, place);
-                     });
+  const TopicImage before = *topic;
+  ControllerResult result = add_partitions(
+      state, {name, 0, factor, std::move(assignment)}, topic->effective_config(), flags,
+      [&](const PartitionPlacement& place) {
+        return plan_topic_growth(state.image(), before, partitions, OrderedGrowth::kRefuse, place);
+      });
   if (result.ok() && !flags.validate_only) {
-    state.notify({Notice::Kind::kWarning, topic_growth_message(name, before, partitions),
-                  partitions - before});
+    state.notify({key_hash_of(before.config) ? Notice::Kind::kInfo : Notice::Kind::kWarning,
+                  topic_growth_message(before, partitions), partitions - before.partitions});
   }
   return result;
 }

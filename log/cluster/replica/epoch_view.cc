@@ -75,6 +75,12 @@ void EpochView::end() {
   notify_waiters();
 }
 
+Status EpochView::extend_leadership(LeaderEpoch epoch) {
+  WEIR_TRY(log_->extend_leadership(epoch));
+  epoch_ = epoch;
+  return {};
+}
+
 void EpochView::set_in_sync(const LeaderState& state) {
   const MutexLock lock(isr_mutex_);
   min_isr_ = state.min_isr();
@@ -143,20 +149,21 @@ Result<Partition::Appended> EpochView::append(SharedBytes batch, AppendOptions o
 
 Result<Partition::Appended> EpochView::append_in_epoch(SharedBytes batch, AppendOptions options) {
   WEIR_TRY(check_leader());
-  if (options.leader_epoch != kNoLeaderEpoch && options.leader_epoch != epoch_) {
-    return Error(Errc::kClosed,
-                 fmt::format("{} is in leader epoch {}, not {}; refresh the metadata and retry",
-                             log_->options().name.to_string(), epoch_.value(),
-                             options.leader_epoch.value()));
+  const LeaderEpoch epoch = epoch_;
+  if (options.leader_epoch != kNoLeaderEpoch && options.leader_epoch != epoch) {
+    return Error(
+        Errc::kClosed,
+        fmt::format("{} is in leader epoch {}, not {}; refresh the metadata and retry",
+                    log_->options().name.to_string(), epoch.value(), options.leader_epoch.value()));
   }
   if (options.requires_min_isr) {
     WEIR_TRY(check_min_isr());
   }
-  options.leader_epoch = epoch_;
+  options.leader_epoch = epoch;
   const std::size_t bytes = batch.size();
   Result<Appended> appended = log_->append(std::move(batch), options);
   if (appended.ok()) {
-    WEIR_ASSERT(appended->duplicate || appended->leader_epoch == epoch_);
+    WEIR_ASSERT(appended->duplicate || appended->leader_epoch >= epoch);
     bytes_in_ += appended->duplicate ? 0 : bytes;
     report_change();
   } else if (appended.error().code() == Errc::kNoSpace) {
@@ -295,7 +302,7 @@ Error EpochView::ended() const {
   return Error(Errc::kClosed,
                fmt::format("leader epoch {} of {} has ended on node {}; refresh the metadata and "
                            "retry",
-                           epoch_.value(), log_->options().name.to_string(), node_.id));
+                           epoch_.load().value(), log_->options().name.to_string(), node_.id));
 }
 
 }  // namespace weir::log

@@ -38,8 +38,10 @@ class EpochView final : public ReplicaView {
             Role role, std::shared_ptr<RefusedBatches> refused);
   ~EpochView() override { end(); }
 
-  // These three are for the owner, on one thread.
+  // These four are for the owner, on one thread.
   void end();
+  // Requires and errors: as ReplicaLog::extend_leadership().
+  Status extend_leadership(LeaderEpoch epoch);
   void set_in_sync(const LeaderState& state);
   // Re-arms the report to the ChangeQueue. Returns where damage was met since the last call.
   std::optional<Offset> take_change();
@@ -103,7 +105,7 @@ class EpochView final : public ReplicaView {
   const ReplicaKey key_;
   const std::shared_ptr<ReplicaLog> log_;
   const std::shared_ptr<PartitionView> whole_;  // log_ with its tiered records
-  const LeaderEpoch epoch_;
+  std::atomic<LeaderEpoch> epoch_;
   const Role role_;
   const std::shared_ptr<RefusedBatches> refused_;
   const Offset epoch_start_;

@@ -196,6 +196,17 @@ std::optional<std::vector<IsrChange::Member>> LeaderState::wanted_isr(Offset com
   return isr;
 }
 
+// Below min ISR, the members of the ELR can be elected too.
+Offset LeaderState::replicated_end(Offset high_watermark) const {
+  Offset end = state_.isr.size() < min_isr_ ? kNoOffset : high_watermark;
+  for (const Follower& follower : followers_) {
+    if (may_be_elected(follower.id)) {
+      end = std::min(end, follower.acknowledged());
+    }
+  }
+  return end;
+}
+
 bool LeaderState::is_needed_below(Offset end) const {
   return std::ranges::any_of(followers_, [end](const Follower& follower) {
     return follower.broker_epoch >= 0 && follower.validated_end < end;

@@ -63,11 +63,15 @@ class LeaderState {
   // Call it after each of the above, when the leader's log has changed, and periodically.
   Decision review(const Progress& own, const PeerTable& peers, MonotonicTime now);
 
+  const Settings& settings() const { return settings_; }
   const PartitionImage& committed() const { return state_; }
   std::size_t min_isr() const { return min_isr_; }
   const std::vector<Follower>& followers() const { return followers_; }
   // Whether a follower is known to lack records below `end`.
   bool is_needed_below(Offset end) const;
+  // The committed offsets below which every replica that can be elected is known to have this log,
+  // and no other records after it. kNoOffset while one of them may still have to truncate.
+  Offset replicated_end(Offset high_watermark) const;
   // Whether the controller can elect the node without an unclean election.
   bool may_be_elected(NodeId node) const {
     return is_in_maximal_isr(node) || has_node(state_.elr, node);

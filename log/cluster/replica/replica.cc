@@ -46,6 +46,21 @@ Status Replica::take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<Delet
   return {};
 }
 
+bool Replica::extend_leadership(const MetadataDelta::Changed& metadata, MonotonicTime now) {
+  const PartitionImage& next = metadata.state;
+  // Only a growth raises the epoch like this. A coordinator relies on the end of its view.
+  if (!leader_ || next.leader != state().leader || next.leader_epoch != epoch().next() ||
+      next.replicas != state().replicas || next.isr != state().isr || log_->options().internal ||
+      !view_->extend_leadership(next.leader_epoch).ok()) {
+    return false;
+  }
+  metadata_ = metadata;
+  leader_ =
+      LeaderState(leader_->settings(), state(), metadata_.min_isr, log_->offsets().log_end, now);
+  view_->set_in_sync(*leader_);
+  return true;
+}
+
 void Replica::end_role() {
   if (view_ != nullptr) {
     view_->end();

@@ -47,6 +47,9 @@ class Replica {
   Status take_role(std::shared_ptr<ReplicaLog> log, std::shared_ptr<DeletionGuard> guard,
                    std::shared_ptr<const RemoteExtent> remote, const EpochView::Node& node,
                    const LeaderState::Settings& settings);
+  // Takes `metadata` without ending the view, if it gives this leader the directly following epoch
+  // with the same replicas. Writes in flight then neither fail nor change their order.
+  bool extend_leadership(const MetadataDelta::Changed& metadata, MonotonicTime now);
   void end_role();
 
   // Each is null without that role.

@@ -4,6 +4,7 @@
 #include "log/cluster/replica/fetch_timing.h"
 #include "log/cluster/replica/fetcher.h"
 #include "log/cluster/replica/full_disk_service.h"
+#include "log/cluster/replica/growth_reporter.h"
 #include "log/cluster/replica/repair_service.h"
 #include "log/cluster/replica/replica_metrics.h"
 #include "log/cluster/replica/unclean_leaders.h"
@@ -32,6 +33,7 @@ class ReplicaManager::Parts {
         fetcher_(context, replicas_),
         repairs_(context, replicas_),
         full_disk_(context, replicas_),
+        growth_(context, controller, replicas_),
         unclean_(context, replicas_, [this](const ReplicaKey& key) { retry_role(key); }) {}
 
   void start();
@@ -69,6 +71,7 @@ class ReplicaManager::Parts {
   Fetcher fetcher_;
   RepairService repairs_;
   FullDiskService full_disk_;
+  GrowthReporter growth_;
   UncleanLeaders unclean_;
   std::set<ReplicaKey> unopened_;
   std::vector<TopicPartition> unfit_;
@@ -149,8 +152,9 @@ void ReplicaManager::Parts::update(const MetadataDelta::Changed& changed, Monoto
     count_isr_change(replica.state().isr, changed.state.isr);
   }
   // A new epoch of the same leader counts too: others may have led in between (KAFKA-7164).
-  if (replica.epoch() != changed.state.leader_epoch ||
-      replica.state().leader != changed.state.leader) {
+  if ((replica.epoch() != changed.state.leader_epoch ||
+       replica.state().leader != changed.state.leader) &&
+      !replica.extend_leadership(changed, now)) {
     end_role(replica);
   }
   unclean_.on_metadata(replica, changed.state);
@@ -158,6 +162,7 @@ void ReplicaManager::Parts::update(const MetadataDelta::Changed& changed, Monoto
   if (replica.view() == nullptr) {
     take_role(replica, now);
   } else {
+    growth_.on_metadata(replica);
     review(replica, now);
   }
 }
@@ -189,6 +194,7 @@ void ReplicaManager::Parts::take_role(Replica& replica, MonotonicTime now) {
   if (replica.follower() != nullptr) {
     fetcher_.add(replica);
   }
+  growth_.on_metadata(replica);
   review(replica, now);
 }
 

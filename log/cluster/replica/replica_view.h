@@ -6,7 +6,8 @@ namespace weir::log {
 
 // A replica for the duration of one leader epoch. When the epoch ends, the view's offsets stop
 // changing, its waiters are notified, and health(), append() and read() fail with kClosed. A record
-// is therefore committed if the high watermark of the view that appended it passes it.
+// is therefore committed if the high watermark of the view that appended it passes it. A leader's
+// view continues if only the number of its epoch rises, as in an ordered growth.
 //
 // append() also fails with kClosed on a follower, and with kUnavailable if
 // AppendOptions::requires_min_isr and too few in-sync replicas are reachable. Waiters are notified

@@ -14,6 +14,17 @@ Status Features::require_0_3(std::string_view action) const {
                            action));
 }
 
+Status Features::require_0_4(std::string_view action) const {
+  if (weir >= 2) {
+    return {};
+  }
+  return Error(Errc::kUnsupported,
+               fmt::format("cannot {}: the cluster is at weir.version {}, and this needs 2; run "
+                           "Weir 0.4 or later on every registered node, and raise the level with "
+                           "kafka-features.sh if weir.feature.auto.upgrade.enable is false",
+                           action, weir));
+}
+
 std::string outdated_node_text(std::int32_t node, std::int16_t level_max, std::int16_t level) {
   return fmt::format(
       "node {} runs a release that supports weir.version {}, but the cluster is at "

@@ -12,8 +12,8 @@
 namespace weir::log {
 
 inline constexpr std::string_view kWeirFeature = "weir.version";
-// The highest level of weir.version that this release supports. Release 0.2 supports only level 0.
-inline constexpr std::int16_t kWeirLevelMax = 1;
+// The highest level of weir.version that this release supports. Release 0.2 supports 0, and 0.3 up to 1.
+inline constexpr std::int16_t kWeirLevelMax = 2;
 
 // The levels in effect. Until every node is at least 0.3, they are all 0.
 struct Features {
@@ -27,6 +27,8 @@ struct Features {
   bool has_0_3() const { return weir >= 1; }
   // Errors: kUnsupported, "cannot <action>: ...", unless has_0_3().
   Status require_0_3(std::string_view action) const;
+  // The same for what release 0.3 does not know.
+  Status require_0_4(std::string_view action) const;
 
   friend bool operator==(const Features&, const Features&) = default;
 };

@@ -1,6 +1,7 @@
 #include "log/format/record/append_validation.h"
 
 #include "log/format/record/compression.h"
+#include "log/format/record/key_check.h"
 #include "log/format/record/record_reader.h"
 
 #include <weir/runtime/assert.h>
@@ -107,6 +108,9 @@ Status validate_records(const BatchHeader& header, ByteView records, const Appen
     in = next;
     if (plain) {
       WEIR_TRY(validate_record(record, i, rules));
+      if (rules.keys != nullptr) {
+        rules.keys->add(record.key);
+      }
     }
     const auto timestamp =
         static_cast<Timestamp>(static_cast<std::uint64_t>(header.base_timestamp) +
@@ -121,6 +125,16 @@ Status validate_records(const BatchHeader& header, ByteView records, const Appen
                   header.records_count);
   }
   return Status();
+}
+
+void add_trusted_keys(ByteView records, KeyCheck& keys) {
+  const char* const end = records.data() + records.size();
+  RawRecord record;
+  for (const char* in = records.data(); in != end;) {
+    in = read_record(in, end, record);
+    WEIR_ASSERT(in != nullptr);
+    keys.add(record.key);
+  }
 }
 
 Status validate_max_timestamp(const BatchHeader& header, Timestamp max_timestamp, AppendFix* fix) {
@@ -154,7 +168,9 @@ Status validate_for_append(const BatchHeader& header, ByteView batch, const Appe
       WEIR_TRY(validate_timestamp(header.max_timestamp, header.last_offset_delta, rules));
       WEIR_TRY(validate_timestamp(header.base_timestamp, 0, rules));
     }
-    return Status();
+    if (rules.keys == nullptr || header.is_control()) {
+      return Status();
+    }
   }
   ByteView records = batch.substr(kBatchHeaderBytes);
   SharedBytes plain;
@@ -162,6 +178,10 @@ Status validate_for_append(const BatchHeader& header, ByteView batch, const Appe
     WEIR_TRY_ASSIGN(plain, decompress(header.codec_bits(), records,
                                       rules.limits.decompressed_bytes_max, 0, rules.decompression));
     records = plain.view();
+  }
+  if (rules.trust_records) {
+    add_trusted_keys(records, *rules.keys);
+    return Status();
   }
   Timestamp max_timestamp = kNoTimestamp;
   WEIR_TRY(validate_records(header, records, rules, max_timestamp));

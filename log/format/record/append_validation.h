@@ -7,6 +7,7 @@
 namespace weir::log {
 
 struct DecompressionBudget;  // log/format/record/compression.h
+class KeyCheck;              // log/format/record/key_check.h
 
 // What a log asks of a batch before it stores it.
 struct AppendRules {
@@ -26,6 +27,8 @@ struct AppendRules {
   DecodeLimits limits;
   // Optional. A batch that exceeds it is refused with kRecordTooLarge.
   DecompressionBudget* decompression = nullptr;
+  // Optional. It is given every key, so even trusted records are read.
+  KeyCheck* keys = nullptr;
 };
 
 // Header fields that a log puts right rather than refuses, as Kafka's LogValidator does: clients

@@ -3,6 +3,7 @@
 #include "log/storage/remote/bucket.h"
 
 #include <weir/log/object_stores.h>
+#include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
@@ -17,6 +18,15 @@ namespace {
 constexpr std::size_t kReplayCacheBytes = 256U << 20U;
 constexpr std::size_t kTopicIdCharacters = 22;
 constexpr std::int32_t kBucketPartitionsMax = 100'000;
+
+bool is_growing(const Manifest& manifest) {
+  const auto setting = manifest.config.find(weir::internal::kGrowthSetting);
+  if (setting == manifest.config.end()) {
+    return false;
+  }
+  const auto growth = weir::internal::TopicGrowth::parse(setting->second);
+  return growth.ok() && growth->is_in_progress();
+}
 
 void add_bucket_topic(const Manifest& manifest, StoredFolder& folder) {
   std::string name = manifest.name.topic;
@@ -122,7 +132,8 @@ Result<std::optional<LostOffsets>> StoredBucket::unlisted_offsets(const TopicPar
   return lost;
 }
 
-// That of the highest partition, whose partition count covers all the others.
+// That of the highest partition, whose partition count covers all the others. If it was written
+// during a growth, another partition's may already have the cuts.
 StoredBucket::MaybeManifest StoredBucket::any_manifest(const std::string& topic_folder) {
   if (topic_folder.size() < kTopicIdCharacters + 2) {
     return {nullptr};
@@ -143,18 +154,25 @@ StoredBucket::MaybeManifest StoredBucket::any_manifest(const std::string& topic_
   head.name.topic = topic_folder.substr(0, name_size);
   head.topic_id = *id;
   head.partitions = partitions.empty() ? 1 : std::clamp(partitions[0], 0, INT32_MAX - 1) + 1;
+  bool is_found = false;
   for (const std::int32_t partition : partitions) {
     MaybeManifest read = current_manifest({head.name.topic, PartitionId(partition)}, *id);
     if (!read.ok() && read.error().code() != Errc::kCorrupt) {
       return read;
     }
-    if (read.ok() && *read != nullptr) {
+    if (read.ok() && *read != nullptr && (!is_found || (*read)->partitions >= head.partitions)) {
       const std::int32_t count = std::max(head.partitions, (*read)->partitions);
       head = **read;
       head.segments = {};
       head.partitions = count;
-      return std::make_shared<const Manifest>(std::move(head));
+      is_found = true;
+      if (!is_growing(head)) {
+        break;
+      }
     }
+  }
+  if (is_found) {
+    return std::make_shared<const Manifest>(std::move(head));
   }
   return head_from_objects(topic_folder, std::move(head));
 }

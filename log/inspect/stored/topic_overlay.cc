@@ -1,3 +1,5 @@
+#include "log/inspect/stored/stored_growth.h"
+
 #include <weir/log/stored_log.h>
 
 #include <fmt/core.h>
@@ -20,8 +22,14 @@ constexpr std::size_t kNameBytesMax = 249;  // org.apache.kafka.common.internals
 struct Borrowed {
   std::string stand_in;
   std::int32_t partitions = 0;
+  StoredGrowth growth;
 };
 using BorrowedTopics = std::map<std::string, Borrowed>;
+
+bool is_withheld(const BorrowedTopics& topics, const TopicPartition& partition) {
+  const auto found = topics.find(partition.topic);
+  return found != topics.end() && found->second.growth.withheld.contains(partition.partition);
+}
 
 std::string stand_in_name(const TopicDescription& topic) {
   const std::string tail = ".from-" + topic.id.to_string();
@@ -76,21 +84,34 @@ class OverlayAdmin final : public Admin {
     std::erase_if(topics,
                   [this](const TopicDescription& topic) { return is_borrowed(topic.name); });
     for (const auto& [name, borrowed] : topics_) {
-      WEIR_TRY_ASSIGN(TopicDescription description, stored_.describe_topic(name));
+      WEIR_TRY_ASSIGN(TopicDescription description, describe_topic(name));
       topics.push_back(std::move(description));
     }
     std::ranges::sort(topics, {}, &TopicDescription::name);
     return topics;
   }
   Result<TopicDescription> describe_topic(const std::string& name) override {
-    return of(name).describe_topic(name);
+    WEIR_TRY_ASSIGN(TopicDescription topic, of(name).describe_topic(name));
+    if (is_borrowed(name)) {
+      for (const auto& [key, value] : topics_.at(name).growth.settings) {
+        topic.config[key] = value;
+      }
+    }
+    return topic;
   }
   Status delete_topic(const std::string& name) override { return of(name).delete_topic(name); }
   Result<PartitionOffsets> offsets(const TopicPartition& partition) override {
-    return of(partition.topic).offsets(partition);
+    WEIR_TRY_ASSIGN(PartitionOffsets at, of(partition.topic).offsets(partition));
+    if (is_withheld(topics_, partition)) {
+      at.high_watermark = at.last_stable = at.log_start;
+    }
+    return at;
   }
   Result<std::optional<Offset>> offset_for_time(const TopicPartition& partition,
                                                 Timestamp time) override {
+    if (is_withheld(topics_, partition)) {
+      return std::optional<Offset>();
+    }
     return of(partition.topic).offset_for_time(partition, time);
   }
   Result<std::optional<Offset>> epoch_end_offset(const TopicPartition& partition,
@@ -168,10 +189,16 @@ class OverlaySource final : public RecordSource {
       const bool is_stored = topics_.contains(partitions[i].topic);
       Half& half = is_stored ? stored_ : own_;
       places_.push_back({&half, static_cast<std::uint32_t>(half.outer.size())});
+      places_.back().is_withheld = is_withheld(topics_, partitions[i]);
       half.outer.push_back(i);
       names[is_stored ? 0 : 1].push_back(std::move(partitions[i]));
     }
     WEIR_TRY(stored_.source->assign(std::move(names[0])));
+    for (const Place& place : places_) {
+      if (place.is_withheld) {
+        stored_.source->pause(place.inner);
+      }
+    }
     return own_.source->assign(std::move(names[1]));
   }
   Status seek(std::uint32_t assignment, Offset offset) override {
@@ -194,7 +221,7 @@ class OverlaySource final : public RecordSource {
     }
   }
   void resume(std::uint32_t assignment) override {
-    if (assignment < places_.size()) {
+    if (assignment < places_.size() && !places_[assignment].is_withheld) {
       places_[assignment].paused = false;
       places_[assignment].half->source->resume(places_[assignment].inner);
     }
@@ -213,7 +240,8 @@ class OverlaySource final : public RecordSource {
   }
   bool at_end(std::uint32_t assignment) const override {
     return assignment < places_.size() &&
-           places_[assignment].half->source->at_end(places_[assignment].inner);
+           (places_[assignment].is_withheld ||
+            places_[assignment].half->source->at_end(places_[assignment].inner));
   }
   void wakeup() override { own_.source->wakeup(); }
 
@@ -226,6 +254,7 @@ class OverlaySource final : public RecordSource {
     Half* half = nullptr;
     std::uint32_t inner = 0;
     bool paused = false;
+    bool is_withheld = false;
   };
 
   // How long records of `own` and wakeup() may go unnoticed.
@@ -233,7 +262,7 @@ class OverlaySource final : public RecordSource {
 
   bool has_stored_backlog() const {
     return std::ranges::any_of(places_, [this](const Place& place) {
-      return place.half == &stored_ && !place.paused &&
+      return place.half == &stored_ && !place.paused && !place.is_withheld &&
              stored_.source->position(place.inner) != kNoOffset &&
              !stored_.source->at_end(place.inner);
     });
@@ -370,9 +399,7 @@ class Overlay final : public Backend {
                    "groups over topics that are read from a folder have no assignor of one's own");
     }
     for (const auto& [name, borrowed] : topics_) {
-      const Result<TopicDescription> made =
-          own_.admin().create_topic({borrowed.stand_in, borrowed.partitions, {}});
-      if (!made.ok() && made.error().code() != Errc::kTopicExists) {
+      if (const Status made = prepare_stand_in(borrowed); !made.ok()) {
         return Error(made.error())
             .with_context(
                 fmt::format("create a placeholder topic for the offsets of topic {}", name));
@@ -383,6 +410,19 @@ class Overlay final : public Backend {
   }
 
  private:
+  // The stored topic may have grown since an earlier run.
+  Status prepare_stand_in(const Borrowed& borrowed) {
+    Admin& admin = own_.admin();
+    Status made = admin.create_topic({borrowed.stand_in, borrowed.partitions, {}}).status();
+    if (made.ok() || made.error().code() != Errc::kTopicExists) {
+      return made;
+    }
+    WEIR_TRY_ASSIGN(const TopicDescription found, admin.describe_topic(borrowed.stand_in));
+    return found.partitions < borrowed.partitions
+               ? admin.grow_topic(borrowed.stand_in, borrowed.partitions)
+               : Status();
+  }
+
   const BorrowedTopics topics_;
   StoredLog& stored_;
   Backend& own_;
@@ -396,7 +436,8 @@ Result<std::unique_ptr<Backend>> read_topics_from(StoredLog& stored,
   BorrowedTopics borrowed;
   for (std::string& name : topics) {
     WEIR_TRY_ASSIGN(const TopicDescription topic, stored.admin().describe_topic(name));
-    borrowed[std::move(name)] = {stand_in_name(topic), topic.partitions};
+    WEIR_TRY_ASSIGN(StoredGrowth growth, read_stored_growth(stored, name));
+    borrowed[std::move(name)] = {stand_in_name(topic), topic.partitions, std::move(growth)};
   }
   return std::unique_ptr<Backend>(std::make_unique<Overlay>(std::move(borrowed), stored, own));
 }

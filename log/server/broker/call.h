@@ -9,6 +9,7 @@
 #include "log/server/broker/wait_list.h"
 #include "log/server/broker/wire_errors.h"
 
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -22,6 +23,7 @@ class PinnedCut;
 namespace weir::log::broker {
 
 class FetchSession;
+struct TopicWriter;
 
 // The state of one connection. Threading: confined to the connection.
 struct Session {
@@ -36,6 +38,8 @@ struct Session {
   const Authorizer access;
   const ConnectionNumber number = next_connection_number();
   PartitionCache partitions;
+  // By topic id. Shared with ProducerNudges, which learns of a growth on another thread.
+  std::map<Uuid, std::shared_ptr<TopicWriter>> written_topics;
   std::shared_ptr<FetchSession> fetch_session;    // may be null
   std::shared_ptr<backup::PinnedCut> backup_cut;  // may be null
   // Group and member ID of the members that leave when the connection closes.

@@ -1,6 +1,9 @@
 #pragma once
 
+#include <weir/runtime/clock.h>
+
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -19,6 +22,10 @@ struct ClientInfo {
   std::string listener = {};
   // Other spellings of a certificate's `principal`, which ACLs and super.users may use.
   std::vector<std::string> principal_aliases = {};
+  // If the condition holds after the delay, ends the connection once the submitted requests are
+  // answered; later ones have no effect. It is thread-safe and does not block. May be empty.
+  using Disconnect = std::function<void(Duration, std::function<bool()>)>;
+  Disconnect disconnect_if = {};
 };
 
 }  // namespace weir::log

@@ -5,6 +5,8 @@
 #include "log/storage/partition/default_settings.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/internal/topic_growth.h>
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -114,6 +116,7 @@ ConfigDescription::Configs ConfigDescription::of_topic(const std::string& name,
     }
     configs.push_back(config_with(setting.name, std::move(synonyms), config_type_of(setting.name)));
     configs.back().documentation = setting.doc;
+    configs.back().read_only = setting.name == weir::internal::kGrowthSetting;
   }
   return configs;
 }

@@ -5,6 +5,8 @@
 #include "log/format/metadata/topic_defaults.h"
 #include "log/storage/partition/topic_settings.h"
 
+#include <weir/runtime/internal/topic_growth.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -42,17 +44,19 @@ std::vector<std::string> split_config_list(std::string_view text) {
   return items;
 }
 
-// AlterConfigs replaces all settings of the topic, except for its history id.
+// AlterConfigs replaces all settings of the topic, except for its history id and its growth. Clients
+// send back the settings that they have described, and a growth may have moved on since.
 Outcome plan_changes(const protocol::AlterConfigsRequest::Resource& resource,
                      const TopicConfig& current, const TopicConfig& /*inherited*/,
                      ConfigChanges& changes) {
   for (const auto& config : resource.configs) {
-    if (config.value) {
+    if (config.value && config.name != weir::internal::kGrowthSetting) {
       changes.set[config.name] = *config.value;
     }
   }
   for (const auto& [name, value] : current) {
-    if (!changes.set.contains(name) && name != kHistorySetting) {
+    if (!changes.set.contains(name) && name != kHistorySetting &&
+        name != weir::internal::kGrowthSetting) {
       changes.remove.push_back(name);
     }
   }
@@ -107,7 +111,8 @@ Outcome check_given_settings(const Resource& resource) {
   }
   std::set<std::string_view> seen;
   for (const auto& config : resource.configs) {
-    const bool has_value = config.value && !is_throttle_setting(config.name);
+    const bool has_value = config.value && !is_throttle_setting(config.name) &&
+                           config.name != weir::internal::kGrowthSetting;
     if (std::max(config.name.size(), has_value ? config.value->size() : 0) > kSettingBytesMax) {
       return {error::kInvalidConfig,
               fmt::format("the name and the value of a setting have at most {} bytes each",

@@ -118,7 +118,9 @@ std::vector<ProduceResponse::RecordError> records_without_key(const BatchHeader&
       decode_records(header, batch, limits, records, decompressed).ok()) {
     for (std::size_t i = 0; i < records.size() && errors.size() < kListedMax; ++i) {
       if (records[i].key.is_null()) {
-        errors.push_back({static_cast<std::int32_t>(i), "a compacted topic requires a key"});
+        ProduceResponse::RecordError& error = errors.emplace_back();
+        error.batch_index = static_cast<std::int32_t>(i);
+        error.batch_index_error_message = "a compacted topic requires a key";
       }
     }
   }
@@ -150,15 +152,20 @@ struct IncomingBatch {
   std::uint64_t verification = 0;  // not 0: the coordinator must confirm the transaction first
 };
 
+struct Admission {
+  const ProducerNudges& nudges;
+  std::set<const PartitionView*> seen = {};  // in this request
+};
+
 // Checks what can be checked before the append, and fills `batch`.
 Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
                     const ProduceRequest::PartitionData& data, Call& call, IncomingBatch& batch,
-                    std::set<const PartitionView*>& seen) {
+                    Admission& admission) {
   Result<Replica> opened = call.session.partitions.open(topic, data.index, PartitionUse::kAppend);
   if (!opened.ok()) {
     return outcome_of(opened.status());
   }
-  if (!seen.insert(opened->log.get()).second) {
+  if (!admission.seen.insert(opened->log.get()).second) {
     return repeated_item();
   }
   // With acks=all, the append reports the missing replicas.
@@ -178,6 +185,11 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
   if (header->codec_bits() == static_cast<std::uint8_t>(Codec::kZstd) && call.version < 7) {
     return {error::kUnsupportedCompressionType};
   }
+  if (Outcome nudge =
+          admission.nudges.admit(call.session, *batch.partition, *header, batch.bytes.bytes);
+      !nudge.ok()) {
+    return nudge;
+  }
   if (!header->is_transactional() || header->is_control()) {
     return {};
   }
@@ -196,7 +208,8 @@ Outcome admit_batch(const ProduceRequest& request, const std::string& topic,
 class BatchAppender {
  public:
   BatchAppender(const ProduceRequest& request, Call& call)
-      : acks_(request.acks),
+      : session_(call.session),
+        acks_(request.acks),
         transaction_version_(call.version >= kTransactionVersion2Since ? 2 : 0),
         timeout_ms_(request.timeout_ms),
         request_bytes_(call.frame.body.bytes.size()),
@@ -227,6 +240,9 @@ class BatchAppender {
                 "send it again"};
       }
       return explain(appended.error(), batch, {.decompressed_bytes_max = used});
+    }
+    if (appended->has_misplaced_key) {
+      ProducerNudges::on_misplaced_key(session_, *batch.partition);
     }
     batch.result->base_offset = appended->base_offset.value();
     batch.result->log_append_time_ms = appended->log_append_time;
@@ -278,6 +294,10 @@ class BatchAppender {
   Outcome explain(const Error& failure, const IncomingBatch& batch, const DecodeLimits& limits) {
     const PartitionSettings settings = batch.partition->settings();
     Outcome outcome = outcome_of(failure);
+    // Clients do not refresh their metadata after this error.
+    if (failure.code() == Errc::kInvalidRecord && settings.placement.enforced > 0) {
+      ProducerNudges::on_misplaced_key(session_, *batch.partition);
+    }
     const auto size = static_cast<std::int64_t>(batch.bytes.bytes.size());
     if (failure.code() == Errc::kRecordTooLarge && size > settings.segment_bytes &&
         size <= settings.max_message_bytes) {
@@ -290,6 +310,7 @@ class BatchAppender {
     return outcome;
   }
 
+  Session& session_;
   std::int16_t acks_;
   std::int16_t transaction_version_;
   std::int32_t timeout_ms_;
@@ -401,7 +422,9 @@ class ConfirmedAppends : public std::enable_shared_from_this<ConfirmedAppends> {
 }  // namespace
 
 ProduceHandler::ProduceHandler(LogDirectory& directory, const BrokerOptions& options)
-    : transactions_(transaction_api(directory, options)), audit_(directory.producer_audit()) {}
+    : transactions_(transaction_api(directory, options)),
+      audit_(directory.producer_audit()),
+      nudges_(directory) {}
 
 void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   if (request.acks >= -1 && request.acks <= 1) {
@@ -410,7 +433,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
   BatchAppender appender(request, call);
   appender.response().throttle_time_ms = call.frame.throttle_time_ms;
   std::vector<IncomingBatch> unverified;
-  std::set<const PartitionView*> seen;
+  Admission admission{nudges_};
   const bool allows_transaction =
       !request.transactional_id ||
       call.access.allows_transaction(Operation::kWrite, *request.transactional_id);
@@ -420,14 +443,14 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
     entry.name = topic.name;
     entry.partition_responses.reserve(topic.partition_data.size());  // the wait points into it
     const Outcome checked = check_topic(request, topic.name, call.access, allows_transaction);
-    const std::size_t seen_before = seen.size();
+    const std::size_t seen_before = admission.seen.size();
     for (const ProduceRequest::PartitionData& data : topic.partition_data) {
       ProduceResponse::PartitionResponse& result = entry.partition_responses.emplace_back();
       result.index = data.index;
       result.base_offset = -1;
       IncomingBatch batch{.result = &result};
       Outcome admitted =
-          checked.ok() ? admit_batch(request, topic.name, data, call, batch, seen) : checked;
+          checked.ok() ? admit_batch(request, topic.name, data, call, batch, admission) : checked;
       if (!admitted.ok()) {
         std::move(admitted).store_in(result);
       } else if (batch.verification != 0) {
@@ -436,7 +459,7 @@ void ProduceHandler::produce(const ProduceRequest& request, Call& call) const {
         appender.append(batch).store_in(result);
       }
     }
-    if (seen.size() > seen_before) {  // the topic exists, and the client may write to it
+    if (admission.seen.size() > seen_before) {  // the topic exists, and the client may write to it
       audit_.note_write(call.frame.client_id, call.session.client.host, topic.name, request.acks);
     }
   }

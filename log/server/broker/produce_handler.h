@@ -2,6 +2,7 @@
 
 #include "log/coordinator/api/transaction_api.h"
 #include "log/server/broker/call.h"
+#include "log/server/broker/producer_nudges.h"
 
 namespace weir::log::broker {
 
@@ -16,6 +17,7 @@ class ProduceHandler {
  private:
   const std::shared_ptr<TransactionApi> transactions_;
   ProducerAudit& audit_;
+  const ProducerNudges nudges_;
 };
 
 }  // namespace weir::log::broker

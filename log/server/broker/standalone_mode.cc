@@ -108,10 +108,14 @@ class StandaloneMode final : public Mode {
                   const std::vector<NodeIds>& assignment, Options options,
                   OutcomeCallback done) override {
     const Result<TopicImage> grown = directory_.metadata().topic(name);
-    Status status = grown.ok() ? plan_topic_growth(*grown, count, OrderedGrowth::kRefuse,
-                                                   standalone_placement({}))
-                                     .status()
-                               : grown.status();
+    const auto plan = [&](const MetadataImage& image) {
+      const TopicImage* const topic = image.find(name);
+      return topic == nullptr ? Status()
+                              : plan_topic_growth(image, *topic, count, OrderedGrowth::kRefuse,
+                                                  standalone_placement({}))
+                                    .status();
+    };
+    Status status = grown.ok() ? metadata().read(plan) : grown.status();
     if (status.ok() && !std::ranges::all_of(assignment, is_this_broker)) {
       done(invalid_assignment());
       return;

@@ -1,5 +1,6 @@
 #include "log/server/broker/topic_handler.h"
 
+#include "log/directory/growth_rules.h"
 #include "log/server/broker/config_handler.h"
 #include "log/server/broker/request_limits.h"
 #include "log/storage/partition/topic_settings.h"
@@ -269,10 +270,10 @@ Outcome TopicHandler::check_new_partitions(
   if (topic.assignments && std::ssize(*topic.assignments) != topic.count - current->partitions) {
     return incomplete_assignment();
   }
-  if (is_ordered_topic(current->config)) {
+  if (is_ordered_topic(current->config) && !key_hash_of(current->config)) {
     return {error::kPolicyViolation,
             fmt::format("topic {} has weir.ordered=true, and new partitions would move its keys; "
-                        "set weir.ordered=false first",
+                        "set weir.key.hash to grow it in order, or weir.ordered=false",
                         topic.name)};
   }
   return {};

@@ -12,6 +12,8 @@ constexpr std::int16_t kProduceApiKey = 0;
 constexpr std::int16_t kSaslHandshakeApiKey = 17;
 // A longer delay is waited for in steps, so that the timers of closed connections end soon.
 constexpr Duration kQuotaTimerMax = std::chrono::seconds(1);
+// How long a client that was asked to reconnect may take to close its connection.
+constexpr Duration kLingerMax = std::chrono::seconds(5);
 // At this many unanswered requests, the connection is paused.
 constexpr std::size_t kPipelinedRequestsMax = 256;
 // After this many reads or writes, the other connections get a turn.
@@ -75,7 +77,11 @@ void Connection::close_if_expired(MonotonicTime now) {
   const bool is_receiving = request_.received_bytes() > 0 && !is_paused;
   // A paused connection is not read, so the end of its input would go unnoticed.
   const bool may_expire = responses_.is_empty() || is_paused;
-  if (broker_ == nullptr && now - started_ > limits.authentication_timeout) {
+  if (lingers_since_) {
+    if (now - *lingers_since_ > kLingerMax) {
+      close("");
+    }
+  } else if (broker_ == nullptr && now - started_ > limits.authentication_timeout) {
     close("not authenticated within weir.authentication.timeout.ms");
   } else if (is_receiving && now - last_received_ > limits.stall_timeout) {
     close("request stalled for weir.connection.stall.timeout.ms");
@@ -89,7 +95,32 @@ void Connection::close_if_expired(MonotonicTime now) {
 
 void Connection::finish() {
   is_finishing_ = true;
+  must_linger_ = false;
   advance();
+}
+
+// Closing a socket with unread requests would reset it. The client could then miss responses, and
+// send their batches again.
+void Connection::ask_to_reconnect() {
+  if (!std::exchange(is_finishing_, true)) {
+    must_linger_ = true;
+    advance();
+  }
+}
+
+void Connection::connect_to_broker() {
+  client_.disconnect_if = [loop = &context_.loop, weak = weak_from_this()](
+                              Duration delay, std::function<bool()> condition) {
+    loop->post_after(delay, [weak, holds = std::move(condition)] {
+      if (const std::shared_ptr<Connection> self = weak.lock(); self != nullptr && holds()) {
+        self->ask_to_reconnect();
+      }
+    });
+  };
+  broker_ = context_.services.broker().connect(client_);
+  if (!client_.is_attached) {
+    throttle_.emplace(context_.services.new_throttle(client_.principal));
+  }
 }
 
 void Connection::advance() {
@@ -97,13 +128,19 @@ void Connection::advance() {
     return;
   }
   if (const Status done = transfer(); !done.ok()) {
-    close(done.error().code() == Errc::kClosed ? responses_.close_reason()
-                                               : done.error().message());
+    close(done.error().code() == Errc::kClosed || lingers_since_ ? responses_.close_reason()
+                                                                 : done.error().message());
     return;
   }
   // Writes stay charged to the connection until they finish. A waiting request is cancelled.
   const bool is_ending = has_input_ended_ || is_finishing_ || !responses_.close_reason().empty();
-  if ((is_ending && responses_.is_empty()) || (has_input_ended_ && barrier_)) {
+  if (must_linger_ && !has_input_ended_ && responses_.close_reason().empty()) {
+    if (responses_.is_empty() && !lingers_since_) {
+      lingers_since_ = context_.clock.monotonic();
+      stream_->end_output();
+      advance_later();
+    }
+  } else if ((is_ending && responses_.is_empty()) || (has_input_ended_ && barrier_)) {
     close(responses_.close_reason());
     return;
   }
@@ -147,10 +184,7 @@ Status Connection::transfer() {
     }
   }
   if (broker_ == nullptr && sasl_ == nullptr) {
-    broker_ = context_.services.broker().connect(client_);
-    if (!client_.is_attached) {
-      throttle_.emplace(context_.services.new_throttle(client_.principal));
-    }
+    connect_to_broker();
   }
   WEIR_TRY(send());
   return receive();
@@ -174,7 +208,9 @@ Status Connection::send() {
 
 Status Connection::receive() {
   for (int turn = 0; turn < kTransfersPerTurn; ++turn) {
-    if (request_.is_complete() && may_dispatch() && !awaits_quota()) {
+    if (request_.is_complete() && lingers_since_) {
+      request_.take();
+    } else if (request_.is_complete() && may_dispatch() && !awaits_quota()) {
       WEIR_TRY(dispatch(request_.take()));
     }
     if (request_.is_complete() || has_input_ended_ ||

@@ -66,6 +66,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   Status open_stream(Descriptor socket, const TlsContext* tls);
+  void connect_to_broker();
+  void ask_to_reconnect();
   void advance();
   void advance_later();
   Status transfer();
@@ -98,6 +100,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   MonotonicTime started_{};
   MonotonicTime last_received_{};
   MonotonicTime last_sent_{};  // or when the output became non-empty
+  // Set once the output has ended. Until the client closes, its requests are read and dropped.
+  std::optional<MonotonicTime> lingers_since_;
+  bool must_linger_ = false;
   bool has_shaken_hands_ = false;
   bool has_input_ended_ = false;
   bool is_finishing_ = false;

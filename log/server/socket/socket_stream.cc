@@ -82,6 +82,10 @@ Result<std::size_t> SocketStream::write(const std::deque<SharedSlice>& pieces) {
   return sent < 0 ? after_failure(Readiness::kWritable) : static_cast<std::size_t>(sent);
 }
 
+void SocketStream::end_output() {
+  ::shutdown(socket_->descriptor(), SHUT_WR);  // if the peer is gone, the next read says so
+}
+
 Result<std::size_t> SocketStream::write_encrypted(const std::deque<SharedSlice>& pieces) {
   if (pieces.front().bytes.size() >= kTlsRecordBytes) {
     return after_tls(tls_->write(pieces.front().bytes));

@@ -28,6 +28,8 @@ class SocketStream {
   Result<std::size_t> read(std::span<char> out);
   // Writes a prefix of `pieces`, whose first is not empty. Unwritten bytes must be passed again.
   Result<std::size_t> write(const std::deque<SharedSlice>& pieces);
+  // The peer reads what was written, and then the end of the stream.
+  void end_output();
   const TlsSession* tls() const { return tls_.get(); }
 
  private:

@@ -190,7 +190,7 @@ bool BatchCleaner::keeps(const BatchHeader& header, const BatchRecords::One& rec
   if (latest && record.offset < *latest) {
     return false;
   }
-  if (!record.raw.value.is_null() || !has_expired(header)) {
+  if (!record.raw.value.is_null() || rules_.keeps_tombstones || !has_expired(header)) {
     return true;
   }
   ++counts_.tombstones_removed;

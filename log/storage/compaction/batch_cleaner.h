@@ -51,6 +51,7 @@ class BatchCleaner {
     std::int64_t delete_retention_ms = 0;
     std::size_t decompressed_bytes_max = 256U << 20U;
     std::optional<Offset> held_from = {};  // tombstones and markers from it on do not expire
+    bool keeps_tombstones = false;
   };
   BatchCleaner(const OffsetMap& map, const LastOfProducers& producers, AbortedTransactions aborted,
                const Rules& rules)

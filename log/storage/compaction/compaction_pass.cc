@@ -229,6 +229,7 @@ Status CompactionPass::begin_cleaning() {
   rules.now = plan_.now;
   rules.delete_retention_ms = settings.cleanup.delete_retention_ms;
   rules.decompressed_bytes_max = kDecompressedBytesMax;
+  rules.keeps_tombstones = plan_.keeps_tombstones;
   rules.held_from = plan_.guard ? plan_.guard->held_from() : std::nullopt;
   cleaner_ = std::make_unique<BatchCleaner>(map_, plan_.producers, std::move(plan_.aborted), rules);
   return Status();

@@ -27,6 +27,7 @@ struct CompactionPlan {
   LastOfProducers producers;                // that may go on
   bool may_lack_aborted = false;            // then the pass fails at a transactional batch
   std::shared_ptr<DeletionGuard> guard;     // of a replicated log
+  bool keeps_tombstones = false;            // another partition has older values of its keys
 };
 
 // One pass over a partition (Kafka's Cleaner.doClean): notes the last offset of each key of the

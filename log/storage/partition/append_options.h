@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/runtime/bytes.h>
 #include <weir/runtime/types.h>
 
 #include <cstdint>
@@ -30,6 +31,8 @@ struct AppendOptions {
   // The sync may wait for further batches (Durability::Entry::is_deferred). The caller must follow
   // up with an ordinary append or await_high_watermark().
   bool defers_sync = false;
+  // Optional. Receives the batch if append() refuses it.
+  SharedBytes* refused = nullptr;
 
   AppendOptions() = default;
   AppendOptions(AppendOrigin who) : origin(who) {}  // NOLINT(google-explicit-constructor)

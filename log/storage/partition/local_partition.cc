@@ -1,6 +1,7 @@
 #include "log/storage/partition/local_partition.h"
 
 #include "log/format/record/compression.h"
+#include "log/format/record/key_check.h"
 #include "log/format/record/segment_names.h"
 #include "log/storage/partition/disk_reserve.h"
 #include "log/storage/partition/follower_appender.h"
@@ -119,6 +120,9 @@ Result<Partition::Appended> LocalPartition::append(SharedBytes batch, AppendOpti
     if (appended.error().code() == Errc::kIo) {
       notify_waiters();
     }
+    if (options.refused != nullptr) {
+      *options.refused = std::move(batch);
+    }
     return appended;
   }
   if (pending.moved) {
@@ -189,15 +193,11 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
     base = offsets_.end();
     epoch = leader_epoch_;
   }
-  Appended result;
-  WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options, settings));
-  const bool with_producer = has_producer(batch);
-  if (with_producer) [[unlikely]] {
-    WEIR_TRY_ASSIGN(const std::optional<Appended> answer, check_producer(batch, options));
-    if (answer) {
-      return *answer;
-    }
+  WEIR_TRY_ASSIGN(Appended result, check_batch(batch, options, settings));
+  if (result.duplicate) {
+    return result;
   }
+  const bool with_producer = has_producer(batch);
   WEIR_TRY(poison_unless_shortage(prepare_folder()));
   unclean_ = true;
   stamp_offset(batch.data(), base, epoch);
@@ -236,6 +236,32 @@ Result<Partition::Appended> LocalPartition::append_locked(SharedBytes& batch,
   result.base_offset = base;
   result.next_offset = header.next_offset();
   result.leader_epoch = epoch;
+  if (result.has_misplaced_key) {
+    traffic_.count_misplaced_batch();
+  }
+  return result;
+}
+
+Result<Partition::Appended> LocalPartition::check_batch(SharedBytes& batch,
+                                                        const AppendOptions& options,
+                                                        const PartitionSettings& settings) {
+  // A transaction can add a partition before it opens, and then needs its marker.
+  if (!settings.placement.is_open(options_.name.partition) &&
+      options.origin != AppendOrigin::kCoordinator) [[unlikely]] {
+    return not_open_yet(options_.name);
+  }
+  KeyCheck keys(settings.placement, options_.name);
+  Appended result;
+  WEIR_TRY_ASSIGN(result.log_append_time, prepare_batch(batch, options, settings, keys));
+  if (has_producer(batch)) [[unlikely]] {
+    WEIR_TRY_ASSIGN(const std::optional<Appended> answer, check_producer(batch, options));
+    if (answer) {
+      return *answer;
+    }
+    WEIR_TRY(keep_sequence(batch, keys.verdict()));
+  }
+  WEIR_TRY(keys.verdict());
+  result.has_misplaced_key = keys.has_misplaced_key();
   return result;
 }
 
@@ -260,7 +286,8 @@ Status LocalPartition::check_open() const {
 }
 
 Result<Timestamp> LocalPartition::prepare_batch(SharedBytes& batch, const AppendOptions& options,
-                                                const PartitionSettings& settings) const {
+                                                const PartitionSettings& settings,
+                                                KeyCheck& keys) const {
   WEIR_TRY(check_size(batch, settings));
   WEIR_TRY_ASSIGN(BatchHeader header, check_header(batch, options.origin));
   const auto named = [this](Error error) {
@@ -268,6 +295,7 @@ Result<Timestamp> LocalPartition::prepare_batch(SharedBytes& batch, const Append
   };
   AppendRules rules = append_rules(options.origin, settings);
   rules.decompression = options.decompression;
+  rules.keys = settings.placement.partitions > 0 ? &keys : nullptr;
   const bool converts = settings.must_convert(header);
   // Unpacked once, for validation and for the new codec.
   if (converts && header.codec_bits() != 0) {
@@ -482,7 +510,7 @@ Status LocalPartition::poison_unless_shortage(Status status) {
 // --- Replication
 
 Status LocalPartition::check_leader(LeaderEpoch epoch) const {
-  if (is_leader_ && epoch == leader_epoch_) {
+  if (is_leader_ && epoch >= leading_since_ && epoch <= leader_epoch_) {
     return Status();
   }
   return Error(Errc::kClosed,
@@ -563,6 +591,18 @@ Status LocalPartition::health() const {
 
 Status LocalPartition::set_leader_epoch(LeaderEpoch epoch) {
   const MutexLock appending(append_mutex_);
+  WEIR_TRY(begin_epoch(epoch));
+  const MutexLock lock(mutex_);
+  leading_since_ = epoch;
+  return Status();
+}
+
+Status LocalPartition::extend_leadership(LeaderEpoch epoch) {
+  const MutexLock appending(append_mutex_);
+  return begin_epoch(epoch);
+}
+
+Status LocalPartition::begin_epoch(LeaderEpoch epoch) {
   WEIR_TRY(check_open());
   {
     const MutexLock lock(mutex_);
@@ -594,6 +634,7 @@ PartitionSettings LocalPartition::settings() const {
 
 Status LocalPartition::set_settings(const PartitionSettings& settings) {
   Status set;
+  bool is_cut = false;
   {
     const MutexLock appending(append_mutex_);
     if (settings.durability != this->settings().durability) {
@@ -604,8 +645,15 @@ Status LocalPartition::set_settings(const PartitionSettings& settings) {
     }
     if (set.ok()) {
       const MutexLock lock(mutex_);
+      is_cut = settings.placement.enforced > settings_.placement.enforced &&
+               settings.placement.is_open(options_.name.partition);
       settings_ = settings;
     }
+  }
+  // The earlier records of the keys that move should be uploaded, compacted and deleted no later
+  // than those in the new partitions.
+  if (is_cut && (settings.cleanup.is_tiered || settings.cleanup.compacts)) {
+    roll_active().ignore("the segment rolls in due course");
   }
   notify_waiters();
   return set;

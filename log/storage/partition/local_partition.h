@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <deque>
+#include <map>
 
 namespace weir::log {
 
@@ -68,6 +69,7 @@ class LocalPartition final : public ReplicaLog {
   PartitionTraffic& traffic() const override { return traffic_; }
   void abandon() override;
 
+  Status extend_leadership(LeaderEpoch epoch) override;
   void resign() override;
   std::optional<LeaderEpoch> leading_epoch() const override;
   void advance_high_watermark(Offset offset) override;
@@ -112,10 +114,14 @@ class LocalPartition final : public ReplicaLog {
   Status check_open() const WEIR_EXCLUDES(mutex_);
   Status check_leader(LeaderEpoch epoch) const WEIR_REQUIRES(mutex_);
   Status check_follower() const WEIR_REQUIRES(mutex_);
+  Status begin_epoch(LeaderEpoch epoch) WEIR_REQUIRES(append_mutex_);
+  // Validates `batch`. A duplicate has its former offsets; other batches have none yet.
+  Result<Appended> check_batch(SharedBytes& batch, const AppendOptions& options,
+                               const PartitionSettings& settings) WEIR_REQUIRES(append_mutex_);
   // Validates `batch` and puts it into the form in which it is stored, save offset and epoch.
   // Returns the time that was stamped; kNoTimestamp with CreateTime.
   Result<Timestamp> prepare_batch(SharedBytes& batch, const AppendOptions& options,
-                                  const PartitionSettings& settings) const;
+                                  const PartitionSettings& settings, KeyCheck& keys) const;
   Status check_size(const SharedBytes& batch, const PartitionSettings& settings) const;
   Result<BatchHeader> check_header(const SharedBytes& batch, AppendOrigin origin) const;
   AppendRules append_rules(AppendOrigin origin, const PartitionSettings& settings) const;
@@ -149,6 +155,9 @@ class LocalPartition final : public ReplicaLog {
   Result<std::optional<Appended>> check_producer(const SharedBytes& batch,
                                                  const AppendOptions& options)
       WEIR_REQUIRES(append_mutex_);
+  // Returns `verdict`, or kOutOfOrderSequence if the producer's first batch has been refused and this
+  // one was sent behind it. Any sequence is accepted from a producer that the log does not know.
+  Status keep_sequence(const SharedBytes& batch, Status verdict) WEIR_REQUIRES(append_mutex_);
   // The batch stands in the active segment and is not published.
   void note_producer(const BatchHeader& header, ByteView batch) WEIR_REQUIRES(append_mutex_);
   void write_snapshot(Offset at, bool durable) WEIR_REQUIRES(append_mutex_);
@@ -227,6 +236,7 @@ class LocalPartition final : public ReplicaLog {
   // The files are not as a clean close leaves them.
   bool unclean_ WEIR_GUARDED_BY(append_mutex_);
   ProducerState producers_ WEIR_GUARDED_BY(append_mutex_);
+  std::map<ProducerId, BatchHeader> refused_first_batches_ WEIR_GUARDED_BY(append_mutex_);
   bool has_snapshots_ WEIR_GUARDED_BY(append_mutex_);
   Truncation truncation_ WEIR_GUARDED_BY(append_mutex_);            // the last one
   Timestamp producers_expired_ WEIR_GUARDED_BY(append_mutex_) = 0;  // when that was looked for last
@@ -238,6 +248,7 @@ class LocalPartition final : public ReplicaLog {
   LeaderEpochCache epochs_ WEIR_GUARDED_BY(mutex_);
   LeaderEpoch leader_epoch_ WEIR_GUARDED_BY(mutex_);
   bool is_leader_ WEIR_GUARDED_BY(mutex_) = false;  // of a replicated log
+  LeaderEpoch leading_since_ WEIR_GUARDED_BY(mutex_);
   LogOffsets offsets_ WEIR_GUARDED_BY(mutex_);
   Offset recovery_point_ WEIR_GUARDED_BY(mutex_);
   std::uint32_t generation_ WEIR_GUARDED_BY(mutex_);  // of truncation_, for completions

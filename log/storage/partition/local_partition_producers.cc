@@ -99,6 +99,32 @@ Result<std::optional<Partition::Appended>> LocalPartition::check_producer(
   return std::optional(answer);
 }
 
+Status LocalPartition::keep_sequence(const SharedBytes& batch, Status verdict) {
+  constexpr std::size_t kProducersMax = 1000;  // beyond it, the oldest id is forgotten
+  if (verdict.ok() && refused_first_batches_.empty()) {
+    return verdict;
+  }
+  WEIR_TRY_ASSIGN(const BatchHeader header, read_batch_header(batch.view(), SIZE_MAX));
+  const auto first = refused_first_batches_.find(header.producer_id);
+  if (first != refused_first_batches_.end() && !header.is_control() &&
+      first->second.producer_epoch == header.producer_epoch &&
+      first->second.base_sequence < header.base_sequence) {
+    return Error(Errc::kOutOfOrderSequence,
+                 fmt::format("{}: producer {} sent sequence {}, but {} is expected, because that "
+                             "batch was refused",
+                             options_.name.to_string(), header.producer_id.value(),
+                             header.base_sequence, first->second.base_sequence));
+  }
+  refused_first_batches_.erase(header.producer_id);
+  if (!verdict.ok() && producers_.find(header.producer_id) == nullptr) {
+    if (refused_first_batches_.size() == kProducersMax) {
+      refused_first_batches_.erase(refused_first_batches_.begin());
+    }
+    refused_first_batches_.emplace(header.producer_id, header);
+  }
+  return verdict;
+}
+
 void LocalPartition::note_producer(const BatchHeader& header, ByteView batch) {
   if (!header.is_control()) {
     if (const std::size_t forgotten = producers_.add(header); forgotten > 0) {

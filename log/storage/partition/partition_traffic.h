@@ -32,6 +32,9 @@ class PartitionTraffic {
   void count_out(const BatchTotals& totals) { out_.add(totals); }
   BatchTotals in() const { return in_.load(); }
   BatchTotals out() const { return out_.load(); }
+  // The appended batches with a key that an announced growth moves to another partition.
+  void count_misplaced_batch() { ++misplaced_batches_; }
+  std::uint64_t misplaced_batches() const { return misplaced_batches_; }
 
  private:
   struct Direction {
@@ -48,6 +51,7 @@ class PartitionTraffic {
 
   Direction in_;
   Direction out_;
+  std::atomic<std::uint64_t> misplaced_batches_ = 0;
 };
 
 }  // namespace weir::log

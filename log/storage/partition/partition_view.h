@@ -1,6 +1,7 @@
 #pragma once
 
 #include "log/format/record/batch_header.h"
+#include "log/format/record/key_placement.h"
 #include "log/storage/partition/append_options.h"
 #include "log/storage/partition/cleanup_settings.h"
 #include "log/storage/partition/notifier.h"
@@ -40,6 +41,7 @@ struct PartitionSettings {
   std::optional<Compression> compression;  // of stored batches; nullopt: as they came
   std::int64_t segment_jitter_ms = 0;
   CleanupSettings cleanup;
+  KeyPlacement placement = {};
 
   // Largest batch that the partition takes.
   std::int64_t batch_bytes_max() const { return std::min(max_message_bytes, segment_bytes); }
@@ -154,6 +156,7 @@ class PartitionView {
     // Nothing was appended: the batch is one of the producer's last five and has its offsets, or
     // the transaction of the marker has ended already.
     bool duplicate = false;
+    bool has_misplaced_key = false;  // for the partition count of an announced growth
   };
   // Appends one whole batch: validates it, gives it the topic's codec if it has another, assigns
   // offsets, stamps epoch (and time), writes it. The buffer is stamped in place, so the caller must
@@ -163,6 +166,7 @@ class PartitionView {
   // kRecordTooLarge, kInvalidRecord, kInvalidTimestamp, kCorrupt: nothing was written.
   //         kOutOfOrderSequence, kInvalidProducerEpoch, kInvalidTxnState, kFenced: as
   //         ProducerState::check() and check_marker().
+  //         kUnavailable, kInvalidRecord: by PartitionSettings::placement, unless it is a duplicate.
   //         kNoSpace: nothing was kept, retriable. kIo: the log refuses all further appends.
   virtual Result<Appended> append(SharedBytes batch, AppendOptions options = {}) = 0;
   // As ProducerState's.

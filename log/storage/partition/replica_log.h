@@ -14,6 +14,9 @@ namespace weir::log {
 //            except that an append waits at the bound of the write-ahead log.
 class ReplicaLog : public Partition {
  public:
+  // As set_leader_epoch(), but append() keeps accepting batches for the epochs since that call.
+  // Requires: the leader, and no other node has led in between.
+  virtual Status extend_leadership(LeaderEpoch epoch) = 0;
   // Ends the leadership. When it returns, no append() is running or can succeed.
   virtual void resign() = 0;
   // Raises the high watermark to min(offset, log end), and notifies the waiters if it moved.

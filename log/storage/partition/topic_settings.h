@@ -44,6 +44,8 @@ struct TopicSettings {
   std::int64_t segment_ms = 604'800'000;
   bool unclean_leader_election_enable = false;
   std::string weir_durability = "fsync";
+  std::string weir_growth;
+  std::string weir_key_hash = "none";
   bool weir_ordered = false;
   std::int64_t weir_restored_ms = -1;
   std::int64_t local_retention_bytes = kSameAsTotalRetention;

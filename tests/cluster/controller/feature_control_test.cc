@@ -100,6 +100,19 @@ TEST_F(FeatureLevels, TheOperatorMayChooseTheMoment) {
   EXPECT_TRUE(features().has_0_3());
 }
 
+TEST_F(FeatureLevels, OrderedGrowthWaitsForTheLastNodeOfRelease03) {
+  restart(1, 2);
+  restart(2, 2);
+  restart(3, 1);
+  EXPECT_EQ(features().weir, 1);
+  const ControllerResult refused = alter_topic(state(), "t", {{"weir.key.hash", "crc32"}}, {});
+  EXPECT_EQ(refused.code, 40);
+  EXPECT_THAT(refused.message, HasSubstr("run Weir 0.4 or later on every registered node"));
+  restart(3, 2);
+  EXPECT_EQ(features().weir, 2);
+  EXPECT_TRUE(alter_topic(state(), "t", {{"weir.key.hash", "crc32"}}, {}).ok());
+}
+
 TEST(NewCluster, HasEveryFeatureWhateverTheSettingsSay) {
   ControllerRig rig({.upgrades_features = false});
   Registration request = rig.registration(1);

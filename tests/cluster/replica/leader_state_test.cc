@@ -105,6 +105,17 @@ TEST_F(LeaderStateTest, CommitsWhatIsDurableOnEveryMemberIncludingItself) {
 }
 
 // KAFKA-13141: a diverging fetch is never passed on, so its follower has validated nothing.
+// Node 3 may have records of the previous leader above offset 10.
+TEST_F(LeaderStateTest, NothingIsReplicatedUntilEveryMemberHasFetchedInThisEpoch) {
+  lead({1, 2, 3}, 10, 10);
+  fetch(2, 10);
+  EXPECT_EQ(state->replicated_end(own.high_watermark), kNoOffset);
+  fetch(3, 10);
+  EXPECT_EQ(state->replicated_end(own.high_watermark), Offset(10));
+  commit({1});
+  EXPECT_EQ(state->replicated_end(own.high_watermark), kNoOffset);
+}
+
 TEST_F(LeaderStateTest, CountsAnAcknowledgementOnlyUpToWhatWasValidated) {
   lead({1, 2});
   append_to(10);

@@ -63,6 +63,23 @@ TEST_F(RestoreRun, DropsTheHistoryIdOfAnUncleanElection) {
   EXPECT_FALSE(copy->describe_topic("events")->config.contains("weir.restored.ms"));
 }
 
+TEST_F(RestoreRun, ContinuesAGrowthFromAnyPhase) {
+  ASSERT_TRUE(succeeds(log->alter_topic("events", {{"weir.key.hash", "crc32"}}, {})));
+  ASSERT_TRUE(succeeds(log->grow_topic("events", 2, OrderedGrowth::kRefuse)));
+  log->growth_step();
+  for (const char* phase : {"1>2:announced", "1>2:sealed", "1>2:30"}) {
+    MemoryFileSystem files;
+    ASSERT_TRUE(succeeds(back_up().status()));
+    ASSERT_TRUE(succeeds(restore(files).status()));
+    const auto copy = open(files, "new").value();
+    EXPECT_EQ(copy->describe_topic("events")->config["weir.growth"], phase);
+    ASSERT_TRUE(succeeds(copy->finish_growth(GrowthService::Topics::kAll)));
+    EXPECT_EQ(copy->describe_topic("events")->config["weir.growth"], "1>2:30");
+    clock.advance(std::chrono::seconds(1));
+    log->growth_step();
+  }
+}
+
 TEST_F(RestoreRun, AbortsOpenTransactionsAndKeepsTheOthers) {
   transact("committed", true);  // offsets 30 to 32
   transact("aborted", false);   // 33 to 35

@@ -440,6 +440,39 @@ TEST_F(Joins, ResumesAGlobalTableFromItsCheckpointUnlessItsTopicIsNew) {
   EXPECT_THAT(results(), ElementsAre("k=a+none", "k=b+B"));
 }
 
+// The old rows fill more than a poll, so the new partition's would be applied first.
+TEST_F(Joins, AppliesTheRowsOfAGrownGlobalTableInOrder) {
+  create_topics();
+  join_global_table();
+  Admin& admin = world_.memory.admin();
+  const Text padding(600'000, '.');
+  const auto grow_between = [&](std::int32_t partitions, const char* before, const char* after) {
+    send("right", "a", padding.c_str());
+    send("right", "a", padding.c_str());
+    for (char key = 'a'; key <= 'h'; ++key) {
+      send("right", Text(1, key), before);
+    }
+    ASSERT_TRUE(succeeds(admin.grow_topic("right", partitions)));
+    for (char key = 'a'; key <= 'h'; ++key) {
+      send("right", Text(1, key), after);
+    }
+    ASSERT_TRUE(succeeds(start()));
+    for (char key = 'a'; key <= 'h'; ++key) {
+      const std::optional<Text> row = app_->store(TextStore{"global"}).get(Text(1, key)).value();
+      EXPECT_EQ(row.value_or("deleted"), after == nullptr ? "deleted" : after) << key;
+    }
+    ASSERT_TRUE(succeeds(app_->stop(std::chrono::minutes(1))));
+  };
+  send("right", "a", "first");
+  ASSERT_TRUE(succeeds(start()));
+  ASSERT_TRUE(succeeds(app_->stop(std::chrono::minutes(1))));
+  grow_between(2, "old", "new");
+  options_.state_dir += "-empty";  // nothing knows the earlier count
+  grow_between(4, "old", "new");
+  ASSERT_TRUE(succeeds(admin.alter_topic("right", {{"weir.key.hash", "murmur2"}}, {})));
+  grow_between(8, "old", nullptr);
+}
+
 // A deleted record is still found only if the checkpoint was used.
 TEST_F(Joins, RebuildsAGlobalTableOnceAfterARestore) {
   create_topics();

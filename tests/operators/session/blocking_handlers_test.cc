@@ -237,7 +237,8 @@ TEST_P(BlockingHandlersReplies, AReplyWaitsNeitherForACommitNorForItsWorker) {
   send(2, "a");
   open_blocking("1");
   await([&] { return gate.waiting() == 1 && visible("replies").contains("0"); });
-  EXPECT_EQ(processor->signals().commits, 0U);
+  EXPECT_EQ(processor->signals().commits, 1U);  // the claim
+  EXPECT_EQ(committed(), 0);
 }
 
 INSTANTIATE_TEST_SUITE_P(AtLeastOnce, BlockingHandlersReplies,

@@ -292,6 +292,7 @@ TEST_F(ExactlyOnce, AnOlderGenerationCommitsNothing) {
   open();
   run();
   world.send("a");
+  run(1);  // claims the partition
   bool is_older = true;
   world.stepped->on_metadata = [&](GroupMetadata member) {
     member.generation -= is_older ? 1 : 0;
@@ -317,7 +318,7 @@ TEST_F(ExactlyOnce, ANewerProcessorFencesTheOneBefore) {
   std::unique_ptr<SessionProcessor> older = std::move(world.processor);
   open_processor();
   Status ended;
-  for (int i = 0; i < 60 && ended.ok(); ++i) {
+  for (int i = 0; i < 200 && ended.ok(); ++i) {
     ended = older->run_once(Duration::zero());
     world.clock.advance(std::chrono::milliseconds(5));
   }

@@ -331,9 +331,9 @@ TEST_P(QuarantineWorld, AtItsLimitASessionContinuesWithAWarning) {
                                LogLevel::kWarn, ::testing::HasSubstr("quarantine.max.sessions"))));
 }
 
-TEST_P(QuarantineWorld, MovesWithItsSessionToAnAddedPartition) {
+TEST_P(QuarantineWorld, MovesWithItsSessionAfterAGrowthToNoMultiple) {
   std::string session = "a";
-  while (partition_for_key(session, 4).value() < 2) {
+  while (partition_for_key(session, 3).value() < 2) {
     ++session[0];
   }
   failing = {{session, 1}};
@@ -342,7 +342,7 @@ TEST_P(QuarantineWorld, MovesWithItsSessionToAnAddedPartition) {
   world.run_to_end();
   world.close();
   failing.clear();
-  partitions = 4;
+  partitions = 3;
   ASSERT_TRUE(world.log->admin().grow_topic("chat", partitions).ok());
   open();
   send(session);
@@ -493,7 +493,7 @@ TEST_P(QuarantineWithState, WarnsIfItCannotMoveToAnAddedPartition) {
   };
   quarantine_a();
   world.close();
-  ASSERT_TRUE(world.log->admin().grow_topic("chat", 4).ok());
+  ASSERT_TRUE(world.log->admin().grow_topic("chat", 3).ok());
   world.options.accepted_changes = "keep:chat";
   open();
   EXPECT_THAT(log.lines(), ::testing::Contains(::testing::Pair(

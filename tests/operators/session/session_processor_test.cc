@@ -92,7 +92,7 @@ TEST(SessionProcessor, ACrashBeforeAnyCommitRepeatsAndSkipsNothing) {
   EXPECT_EQ(seen, (std::vector<std::string>{"a", "b", "a", "b"}));
 }
 
-// A failed commit repeats nothing in the state. Rewound offsets do, unless skips_applied is set.
+// Neither a failed commit nor deleted offsets repeat anything in the state.
 TEST(SessionProcessor, SkipsWhatItsStateHasWhenOffsetsWereNotCommitted) {
   for (const bool skips_applied : {true, false}) {
     SessionWorld world;
@@ -100,6 +100,7 @@ TEST(SessionProcessor, SkipsWhatItsStateHasWhenOffsetsWereNotCommitted) {
     world.open(append);
     world.send("s", "a");
     world.send("s", "b");
+    world.run_ok(1);  // claims the partition
     world.backend.fail_next(testing::MemoryBackend::FaultPoint::kCommit,
                             Error(Errc::kIo, "power went"));
     EXPECT_FALSE(world.run().ok());
@@ -117,9 +118,9 @@ TEST(SessionProcessor, SkipsWhatItsStateHasWhenOffsetsWereNotCommitted) {
     world.open(append);
     world.send("s", "d");
     world.run_ok();
-    EXPECT_EQ(world.values("replies").back(), skips_applied ? "abcd" : "abcabcd");
+    EXPECT_EQ(world.values("replies").back(), "abcd");
     EXPECT_EQ(world.processor->counts().skipped_applied, skips_applied ? 3U : 0U);
-    EXPECT_EQ(world.processor->counts().attempts, skips_applied ? 1U : 4U);  // handler's calls
+    EXPECT_EQ(world.processor->counts().attempts, 1U);  // handler's calls
   }
 }
 

@@ -179,11 +179,13 @@ TEST_P(SessionState, IsDeletedWithItsChangelog) {
 
 TEST_P(SessionState, IsNotWrittenByAnOwnerOfAnOlderGeneration) {
   start();
+  run();
+  world.send("a");
+  run(1);  // claims the partition
   world.stepped->on_metadata = [](GroupMetadata member) {
     --member.generation;
     return member;
   };
-  world.send("a");
   run();
   EXPECT_GT(world.processor->counts().handled, 0U);
   EXPECT_TRUE(world.read(kChangelog).empty());

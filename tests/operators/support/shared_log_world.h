@@ -8,7 +8,7 @@
 namespace weir::test {
 
 // An EmbeddedLogWorld whose log claims to be used by other processes too.
-struct SharedLogWorld final : EmbeddedLogWorld, Backend {
+struct SharedLogWorld : EmbeddedLogWorld, Backend {
   SharedLogWorld() { backend = this; }
 
   bool is_shared() const override { return claims_to_be_shared; }

@@ -132,7 +132,7 @@ TEST(KeyPlacement, Crc32IsThatOfLibrdkafka) {
 
 TEST(KeyPlacement, AStaleProducerStopsTheApplicationUntilItRepartitions) {
   for (const Topology& program : {counter(), window_counter()}) {
-    PlacementWorld world(1);
+    PlacementWorld world(3);
     world.send(kKeys);
     std::unique_ptr<App> app = world.started(program);
     world.grow(kPartitions);

@@ -43,7 +43,7 @@ class GrownSessions : public ::testing::Test {
     return done.ok() ? "ok" : done.error().to_string();
   }
 
-  test::UpgradeWorld world;
+  test::UpgradeWorld world{2};  // so that three partitions are no multiple
   SessionProcessorOptions options;
   test::Counts counts;
 };
@@ -80,6 +80,23 @@ TEST_F(GrownSessions, AreRefusedWithUnreadRecordsAndInANewGroup) {
     EXPECT_EQ(run(), "ok");
     EXPECT_EQ(counts, each_has(kSessions, 2));
   }
+}
+
+TEST_F(GrownSessions, SkipAppliedRecordsAfterASplit) {
+  ASSERT_EQ(run(), "ok");
+  world.grow(6);
+  world.send(kSessions);
+  ASSERT_EQ(run(), "ok");
+  options.accepted_changes = "split:in";
+  ASSERT_EQ(run(), "ok");
+  ASSERT_EQ(world.partitions("bots-in-session-changelog"), 6);
+  for (std::int32_t child = 2; child < 6; ++child) {
+    const PartitionOffset start{{"in", PartitionId(child)}, {Offset(0), kNoLeaderEpoch, {}}};
+    ASSERT_TRUE(world.memory.make_group("bots").value()->commit({&start, 1}).ok());
+  }
+  world.send(kSessions);
+  ASSERT_EQ(run(), "ok");
+  EXPECT_EQ(counts, each_has(kSessions, 3));
 }
 
 TEST_F(GrownSessions, AreNotInferredFromTheChangelogOfAnotherTopic) {

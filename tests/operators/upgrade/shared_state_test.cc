@@ -111,7 +111,8 @@ TEST(SharedState, WindowsMoveToThePartitionOfTheirRecordKey) {
     world.produce("in", 0, {{ByteView(key), ByteView("v"), 1000, {}}});
   }
   internal::PlanRegistry registry(world.memory);
-  const internal::ChangelogEditor editor(world.memory, "in", internal::ChangelogKind::kStore, 12);
+  const internal::ChangelogEditor editor(world.memory, "in", internal::ChangelogKind::kStore,
+                                         {.suffix = 12});
   ASSERT_TRUE(succeeds(editor.redistribute(7, registry)));
   EXPECT_EQ(world.memory.records({"in", partition_for_key("key", 7)}).size(), 20U);
 }

@@ -355,7 +355,7 @@ TEST(Upgrade, RefusesThePreviousProgramAfterAnInterruptedConversion) {
 TEST(Upgrade, RefusesBadSettingsAndLongIdsWithoutCreatingAFolder) {
   UpgradeWorld world;
   for (const char* bad : {"yes", "drop:x", "rename:a", "keep:", "keep:a,discard:a",
-                          "rename:a=c,rename:b=c", "repartition:other"}) {
+                          "rename:a=c,rename:b=c", "repartition:other", "split:other"}) {
     EXPECT_THAT(world.refusal(counter(), bad), HasSubstr("weir.upgrade.accept")) << bad;
   }
   world.id = Text(240, 'x');
@@ -380,7 +380,7 @@ void expect_resumable(const Topology& first, const Topology& next, const Text& a
                       Long expected) {
   constexpr std::string_view kFew = "abcd";
   for (std::uint64_t call = 0;; ++call) {
-    UpgradeWorld world;
+    UpgradeWorld world(2);
     world.store_mode = "memory";
     world.send(kFew);
     world.run(first);
@@ -428,7 +428,7 @@ TEST(Upgrade, RefusesThePreviousProgramAfterAnInterruptedMove) {
 }
 
 TEST(Upgrade, ResumesTheResizingOfARepartition) {
-  expect_resumable(counter({.repartition = "r"}), counter({.repartition = "r", .partitions = 2}),
+  expect_resumable(counter({.repartition = "r"}), counter({.repartition = "r", .partitions = 3}),
                    "", 2);
 }
 
@@ -453,7 +453,7 @@ TEST(UnwritableValue, FollowsTheErrorPolicyAndIsNeverStored) {
 
 TEST(GrownInput, MovesTheStateOfStoresAndLanes) {
   for (const Topology& program : {counter(), lanes(), counter({.repartition = "r"})}) {
-    UpgradeWorld world;
+    UpgradeWorld world(2);
     for (std::int32_t round = 1; round <= 3; ++round) {
       world.send(kKeys);
       EXPECT_EQ(world.run(program), each_has(kKeys, round));
@@ -463,7 +463,7 @@ TEST(GrownInput, MovesTheStateOfStoresAndLanes) {
 }
 
 TEST(GrownInput, IsNoticedWhileRunning) {
-  UpgradeWorld world;
+  UpgradeWorld world(2);
   const std::unique_ptr<App> app = world.create(counter());
   ASSERT_TRUE(app->start().ok());
   world.send(kKeys);
@@ -476,7 +476,7 @@ TEST(GrownInput, IsNoticedWhileRunning) {
 
 TEST(GrownInput, NeedsARepartitionForUnreadRecordsAndUnderANewId) {
   for (const Topology& program : {counter(), lanes()}) {
-    UpgradeWorld world;
+    UpgradeWorld world(2);
     world.send(kKeys);
     world.run(program);
     world.send(kKeys);

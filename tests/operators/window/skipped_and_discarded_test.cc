@@ -153,18 +153,14 @@ TEST(DistinctCounts, AreNotKeptWithoutTheirValues) {
             each_has("a", 1));
 }
 
-TEST(DistinctCounts, DoNotMoveWithoutTheirValues) {
-  UpgradeWorld world;
-  world.send("abcd");
+TEST(DistinctCounts, MoveWithTheirValues) {
+  UpgradeWorld world(2);
+  world.send("abcdefgh");
   world.run(distinct_counts_in("p"));
-  world.grow(2);
-  world.send("abcd");
-  for (const char* accepted : {"discard:p-distinct", "keep:p-distinct"}) {
-    EXPECT_THAT(world.refusal(distinct_counts_in("p"), accepted),
-                HasSubstr("without the entries of store p-distinct"));
-  }
-  EXPECT_EQ(world.run(distinct_counts_in("p"), "discard:p-distinct,discard:p"),
-            each_has("abcd", 1));
+  world.grow(3);
+  world.send("abcdefgh");
+  EXPECT_EQ(world.run(distinct_counts_in("p")), each_has("abcdefgh", 1));
+  EXPECT_EQ(world.partitions("wc-p-distinct-changelog"), 3);
 }
 
 TEST(CompanionStores, OfAJoinAreKeptOrDiscardedTogether) {

@@ -185,7 +185,7 @@ void LanesTest::refill(const std::vector<Offset>& lost) {
 std::optional<Attempt> LanesTest::start() {
   Attempt attempt;
   bool has_started = engine.start(0, attempt);
-  if (!has_started && engine.shards[0]->report().suspects > 0) {
+  if (!has_started && !engine.shards[0]->report().suspects.empty()) {
     engine.settle();  // for their turn
     has_started = engine.start(0, attempt);
   }

@@ -154,6 +154,18 @@ TEST_P(BrokerAdministration, SettingsAreDescribedAndAltered) {
   EXPECT_EQ(setting(2, "lines", "cleanup.policy").value, "delete");
 }
 
+TEST_P(BrokerAdministration, TheRecordOfGrowthIsReadOnlyButSurvivesToolsThatReplaceAllSettings) {
+  EXPECT_EQ(alter("weir.key.hash", 0, "crc32"), 0);
+  EXPECT_EQ(alter("weir.ordered", 0, "true"), 0);
+  EXPECT_EQ(client.call(wire::CreatePartitionsRequest{{{"lines", 2}}}).results.at(0).error_code, 0);
+  EXPECT_TRUE(setting(2, "lines", "weir.growth").read_only);
+  EXPECT_EQ(alter("weir.growth", 0, "1>2:7"), 40);
+  const wire::AlterConfigsRequest outdated{
+      {{2, "lines", {{"weir.key.hash", "crc32"}, {"weir.growth", std::string(300, 'x')}}}}};
+  EXPECT_EQ(client.call(outdated).responses.at(0).error_code, 0);
+  EXPECT_THAT(setting(2, "lines", "weir.growth").value.value(), ::testing::StartsWith("1>2:"));
+}
+
 TEST_P(BrokerAdministration, AClientWithoutAclsCanDoNothing) {
   EXPECT_EQ(add_acl({2, "lines", 3, "User:eve", "*", 3, 3}), 54);
   enforce_acls();

@@ -33,12 +33,20 @@ Result<std::optional<ExportPosition>> Delivery::open() {
   return stored_;
 }
 
+void Delivery::set_growth(const internal::GrownTopic& topic) {
+  std::vector<std::int32_t> counts(topic.growth.steps.size());
+  std::ranges::transform(topic.growth.steps, counts.begin(), &internal::GrowthStep::from);
+  destination_.set_earlier_partition_counts(counts);
+  counts.push_back(topic.partitions);
+  moved_keys_.expect(topic.hash.value_or(internal::KeyHash::kMurmur2), std::move(counts));
+}
+
 Status Delivery::deliver(std::span<const RecordBlock> blocks) {
   for (const RecordBlock& block : blocks) {
     const PartitionId partition(static_cast<std::int32_t>(block.assignment));
     progress_.read += block.records.size();
     if (destination_.applies_tombstones()) {
-      moved_keys_.observe(options_.topic, block, position_.partitions.size());
+      moved_keys_.observe(options_.topic, block);
     }
     for (const RecordView& record : block.records) {
       WEIR_TRY(add(partition, record));

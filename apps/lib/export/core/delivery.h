@@ -23,6 +23,8 @@ class Delivery {
   // Requires: open() succeeded, and nothing that was delivered since is ahead of `position`.
   void move_to(ExportPosition position) { position_ = std::move(position); }
   const ExportPosition& position() const { return position_; }
+  // Must precede the first deliver() after open() and after the topic has grown.
+  void set_growth(const internal::GrownTopic& topic);
 
   // A block's assignment is its partition. After an error, only commit() and open() may follow.
   Status deliver(std::span<const RecordBlock> blocks);

@@ -2,6 +2,7 @@
 #include "apps/lib/export/core/position_check.h"
 
 #include <weir/export/export.h>
+#include <weir/runtime/internal/growth_source.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/retry_policy.h>
 #include <weir/runtime/thread_annotations.h>
@@ -156,14 +157,32 @@ class ExportRun {
   }
 
   Status open_source() {
+    delivery_.set_growth(check_.growth());
+    const ExportPosition& position = delivery_.position();
+    std::vector<Offset> starts(position.partitions.size());
+    std::ranges::transform(position.partitions, starts.begin(), &ExportPosition::Partition::next);
+    const auto delivered = [this](PartitionId partition) {
+      return delivery_.position().partitions[static_cast<std::size_t>(partition.value())].next;
+    };
     WEIR_TRY_ASSIGN(source_,
-                    log_.make_source({.poll_bytes_max = kPollBytesMax, .read_committed = true}));
-    WEIR_TRY(source_->assign(check_.partitions()));
-    const std::vector<ExportPosition::Partition>& partitions = delivery_.position().partitions;
-    for (std::uint32_t i = 0; i < partitions.size(); ++i) {
-      WEIR_TRY(source_->seek(i, partitions[i].next));
+                    internal::GrowthSource::open(
+                        log_, options_.topic, starts,
+                        {.source = {.poll_bytes_max = kPollBytesMax, .read_committed = true},
+                         .known_partitions = position.grown_from,
+                         .finished = delivered}));
+    if (options_.follow) {
+      return {};
     }
-    return {};
+    ends_.resize(starts.size(), Offset(0));
+    return source_->fit_ends(ends_);
+  }
+
+  void forget_passed_growth() {
+    if (delivery_.position().grown_from > 0 && !source_->holds_partitions()) {
+      ExportPosition position = delivery_.position();
+      position.grown_from = 0;
+      delivery_.move_to(std::move(position));
+    }
   }
 
   Status read_topic() {
@@ -180,6 +199,7 @@ class ExportRun {
       }
       const Status failure = trim(blocks);
       WEIR_TRY(delivery_.deliver(blocks));
+      forget_passed_growth();
       if (!failure.ok() || system_clock().monotonic() >= next_check) {
         WEIR_TRY(check_topic(failure));
         next_check = system_clock().monotonic() + kTopicCheckInterval;
@@ -239,7 +259,7 @@ class ExportRun {
   ExportProgress progress_;
   PositionCheck check_;
   Delivery delivery_;
-  std::unique_ptr<RecordSource> source_;
+  std::unique_ptr<internal::GrowthSource> source_;
   // Reveals a loss while the destination has no position yet.
   std::optional<ExportPosition> fresh_start_;
   std::optional<Uuid> ends_topic_id_;

@@ -31,6 +31,7 @@ Result<ExportPosition> position_from(const nlohmann::json& stored) {
   if (stored.contains("history")) {
     position.history = stored.at("history").get<std::int64_t>();
   }
+  position.grown_from = stored.value("grown_from", 0);
   position.has_legacy_forms = stored.value("legacy_forms", !stored.contains("last_records"));
   return position;
 }
@@ -47,10 +48,11 @@ std::string ExportPosition::to_json() const {
     horizons += fmt::format("{}{}", separator, partition.tombstone_horizon.value());
     lasts += fmt::format("{}[{},{}]", separator, partition.last.value(), partition.last_checksum);
   }
-  return fmt::format(R"({{"version":{},"topic_id":"{}",{}{}"last_records":[{}],"offsets":[{}],)"
+  return fmt::format(R"({{"version":{},"topic_id":"{}",{}{}{}"last_records":[{}],"offsets":[{}],)"
                      R"("tombstone_horizons":[{}]}})",
                      kPositionVersion, topic_id.to_string(),
                      history ? fmt::format(R"("history":{},)", *history) : "",
+                     grown_from > 0 ? fmt::format(R"("grown_from":{},)", grown_from) : "",
                      has_legacy_forms ? R"("legacy_forms":true,)" : "", lasts, offsets, horizons);
 }
 

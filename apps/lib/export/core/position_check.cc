@@ -13,6 +13,10 @@ namespace weir::exporting {
 Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition>& position) {
   WEIR_TRY_ASSIGN(const TopicDescription topic, admin_.describe_topic(options_.topic));
   config_ = topic.config;
+  if (!is_trusted_ || topic.partitions != growth_.partitions || topic.id != growth_.id) {
+    WEIR_TRY_ASSIGN(growth_, internal::describe_growth(log_, topic.name));
+    growth_.partitions = topic.partitions;
+  }
   partitions_.clear();
   for (std::int32_t i = 0; i < topic.partitions; ++i) {
     partitions_.push_back({topic.name, PartitionId(i)});
@@ -29,9 +33,12 @@ Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition
     ExportPosition next = *position;
     next.topic_id = topic.id.is_zero() ? position->topic_id : topic.id;
     next.history = history ? history : position->history;
+    if (next.grown_from == 0 && next.partitions.size() < partitions_.size()) {
+      next.grown_from = static_cast<std::int32_t>(next.partitions.size());
+    }
     next.partitions.resize(partitions_.size());
     for (std::size_t i = 0; i < partitions_.size(); ++i) {
-      WEIR_TRY(check_partition(i, next.partitions[i]));
+      WEIR_TRY(check_partition(i, next));
     }
     return next;
   }
@@ -167,7 +174,8 @@ Result<Offset> PositionCheck::tombstone_horizon(std::size_t index) {
   return horizon.value_or(Offset(0));
 }
 
-Status PositionCheck::check_partition(std::size_t index, ExportPosition::Partition& position) {
+Status PositionCheck::check_partition(std::size_t index, ExportPosition& all) {
+  ExportPosition::Partition& position = all.partitions[index];
   const Offset start = offsets_[index].log_start;
   if (position.next < start) {
     WEIR_TRY(report_loss(fmt::format("offsets {} to {} of {} were deleted", position.next.value(),
@@ -177,8 +185,13 @@ Status PositionCheck::check_partition(std::size_t index, ExportPosition::Partiti
   }
   WEIR_TRY_ASSIGN(const Offset horizon, tombstone_horizon(index));
   if (horizon > std::max(position.next, position.tombstone_horizon)) {
-    // At offset 0, the destination has no rows that a tombstone could delete.
-    if (position.next > Offset(0)) {
+    // At offset 0, a tombstone can only delete a row that came from an older partition.
+    const auto is_added_to = [&](std::int32_t count) {
+      const auto older = static_cast<std::size_t>(count);
+      return count > 0 && index >= older && all.partitions[index % older].next > Offset(0);
+    };
+    if (position.next > Offset(0) || is_added_to(all.grown_from) ||
+        std::ranges::any_of(growth_.growth.steps, is_added_to, &internal::GrowthStep::from)) {
       WEIR_TRY(report_loss(
           fmt::format("compaction removed tombstones between offsets {} and {} of {}",
                       position.next.value(), horizon.value() - 1, partitions_[index].to_string())));

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/export/export.h>
+#include <weir/runtime/internal/topic_growth.h>
 
 #include <optional>
 #include <span>
@@ -31,6 +32,8 @@ class PositionCheck {
   // The partitions as the last resolve() saw them.
   const std::vector<TopicPartition>& partitions() const { return partitions_; }
   const std::vector<PartitionOffsets>& offsets() const { return offsets_; }
+  // The topic when a resolve() first saw its present partition count.
+  const internal::GrownTopic& growth() const { return growth_; }
 
  private:
   // Empty if the position can belong to this topic.
@@ -39,7 +42,7 @@ class PositionCheck {
   Result<std::string> divergence(const ExportPosition& position,
                                  std::optional<std::int64_t> history);
   Result<Offset> tombstone_horizon(std::size_t index);
-  Status check_partition(std::size_t index, ExportPosition::Partition& position);
+  Status check_partition(std::size_t index, ExportPosition& all);
   Status report_loss(const std::string& loss) const;
 
   Backend& log_;
@@ -47,6 +50,7 @@ class PositionCheck {
   const ExportDestination& destination_;
   const ExportOptions& options_;
   TopicConfig config_;
+  internal::GrownTopic growth_;
   std::vector<TopicPartition> partitions_;
   std::vector<PartitionOffsets> offsets_;
   bool is_trusted_ = false;

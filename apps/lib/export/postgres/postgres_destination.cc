@@ -55,7 +55,7 @@ class PostgresDestination final : public ExportDestination {
     if (const Status begun = begin(); !begun.ok()) {
       return fail(begun.error());
     }
-    const Result<std::size_t> taken = writer_->write(records);
+    const Result<std::size_t> taken = writer_->write(records, earlier_counts_);
     if (!taken.ok()) {
       return taken.error().code() == Errc::kInvalidRecord ? taken.error() : fail(taken.error());
     }
@@ -71,6 +71,10 @@ class PostgresDestination final : public ExportDestination {
   Status check_last_commit() override {
     const Status checked = try_check();
     return checked.ok() ? Status() : fail(checked.error());
+  }
+
+  void set_earlier_partition_counts(std::span<const std::int32_t> counts) override {
+    earlier_counts_.assign(counts.begin(), counts.end());
   }
 
  private:
@@ -182,6 +186,7 @@ class PostgresDestination final : public ExportDestination {
 
   const PostgresDestinationOptions options_;
   std::string table_text_;
+  std::vector<std::int32_t> earlier_counts_;
   OffsetsState committed_;
   std::unique_ptr<Connection> connection_;
   std::optional<OffsetsRow> offsets_;

@@ -19,8 +19,9 @@ Status clear_staging_table(Connection& connection, const CopiedRows& rows) {
 
 // In its statements, "target" is a row of the table and "excluded" a staged one.
 //
-// Within a partition, the offset orders a key's records. A key is in several partitions after the
-// topic has grown, and then the timestamp decides.
+// Within a partition, the offset orders a key's records. After an ordered growth, a record replaces
+// those of its partition's ancestors, which an earlier COPY has sent. Between other partitions, the
+// timestamp decides.
 class Upsert {
  public:
   Upsert(Connection& connection, const TableName& table, const RowMapper& mapper,
@@ -90,8 +91,13 @@ class Upsert {
         is_among(rows_.columns, *timestamp)) {
       const std::string where = name_of(*partition);
       const std::string when = name_of(*timestamp);
-      is_newer_ = fmt::format(
-          "((target.{0} = excluded.{0} OR target.{1} <= excluded.{1}) IS NOT FALSE)", where, when);
+      std::string is_ancestor;
+      for (const std::int32_t count : rows_.earlier_partition_counts) {
+        is_ancestor += fmt::format(" OR target.{0}::int = excluded.{0}::int % {1}", where, count);
+      }
+      is_newer_ =
+          fmt::format("((target.{0} = excluded.{0} OR target.{1} <= excluded.{1}{2}) IS NOT FALSE)",
+                      where, when, is_ancestor);
       if (rows_.has_several_partitions) {
         last = fmt::format(
             "SELECT DISTINCT ON ({0}) * FROM (SELECT DISTINCT ON ({0}, {1}) * FROM {4} "

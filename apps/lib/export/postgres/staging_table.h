@@ -2,6 +2,7 @@
 
 #include "apps/lib/export/postgres/row_mapper.h"
 
+#include <span>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@ struct CopiedRows {
   std::size_t count = 0;
   std::size_t tombstones = 0;
   bool has_several_partitions = false;
+  // See ExportDestination::set_earlier_partition_counts().
+  std::span<const std::int32_t> earlier_partition_counts;
 };
 
 // Both move the staged rows to the table, and return how many changes a trigger or a policy

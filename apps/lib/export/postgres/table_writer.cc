@@ -62,12 +62,14 @@ Status TableWriter::check_upsert_key() const {
   return {};
 }
 
-Result<std::size_t> TableWriter::write(std::span<const ExportRecord> records) {
+Result<std::size_t> TableWriter::write(std::span<const ExportRecord> records,
+                                       std::span<const std::int32_t> earlier_partition_counts) {
   for (;;) {
     WEIR_TRY(connection_.execute("SAVEPOINT weir_copy"));
     has_changed_tables_ = false;
     has_added_columns_ = false;
     rows_ = {};
+    rows_.earlier_partition_counts = earlier_partition_counts;
     const Status loaded = load(records.first(std::min(records.size(), records_max_)));
     if (loaded.ok()) {
       WEIR_TRY(connection_.execute("RELEASE weir_copy"));

@@ -30,7 +30,8 @@ class TableWriter {
   Status begin();
   // Takes at least one record. Errors: kInvalidRecord if the first one does not fit. After any
   // other error, the transaction is unusable.
-  Result<std::size_t> write(std::span<const ExportRecord> records);
+  Result<std::size_t> write(std::span<const ExportRecord> records,
+                            std::span<const std::int32_t> earlier_partition_counts);
   // Whether the last write() did.
   bool has_added_columns() const { return has_added_columns_; }
   const std::string& key_schema() const { return key_schema_.text(); }

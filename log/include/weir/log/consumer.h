@@ -20,6 +20,7 @@
 namespace weir::log {
 
 class CommitQueue;
+class ConsumerGrowth;
 class Fetches;
 struct OffsetReset;
 
@@ -175,6 +176,10 @@ class ConsumerRecords {
 /// `auto.offset.reset`. If the leader epoch of a committed offset ended below that offset, the
 /// position moves back to the end of the epoch (KIP-320). A position outside the log is reset
 /// according to `auto.offset.reset`. Both corrections are logged.
+///
+/// A partition that was added to a topic is not read until the earlier records of its keys are
+/// finished: poll() has returned them or, if another member owns them, the group has committed
+/// them. See `docs/reference/clients.md`.
 ///
 /// Bounds: it buffers at most `fetch.max.bytes` that poll() has not returned, plus
 /// `max.partition.fetch.bytes` for each paused partition.
@@ -433,6 +438,7 @@ class Consumer {
   std::unique_ptr<Group> group_;          // null: no group.id
   std::unique_ptr<CommitQueue> commits_;  // null: no group.id; declared after group_, which it uses
   std::unique_ptr<Fetches> fetches_;
+  std::unique_ptr<ConsumerGrowth> growth_;
   std::unique_ptr<Membership> membership_;  // null: not subscribed
   std::vector<std::string> topics_;         // subscribed
   std::set<TopicPartition> rejected_;       // stopped by poll_each() and not yet reported

@@ -280,7 +280,7 @@ class Producer {
   /// callbacks have run.
   ///
   /// Errors: after the error of a record that could not be sent, or `kInvalidTxnState` (the
-  /// transaction exceeded `transaction.timeout.ms` and was aborted), call abort_transaction() and
+  /// transaction exceeded `transaction.timeout.ms`, or a topic grew), call abort_transaction() and
   /// start again. After `kNoSpace` or `kTimedOut` (the outcome is unknown), retry the call.
   Status commit_transaction();
 

@@ -25,7 +25,7 @@ class Backend;
 
 /// The description of its topology that an application recorded when it last started.
 struct ApplicationPlan {
-  /// A part of the topology that runs as one task per partition.
+  /// A part of the topology, whose tasks divide the partitions of its source topics.
   struct SubTopology {
     /// The topics that it reads, by their names in the log.
     std::vector<std::string> source_topics;
@@ -63,19 +63,25 @@ struct ApplicationPlan {
   std::vector<Store> stores;                ///< The state stores.
   std::vector<std::string> input_topics;    ///< The topics that it reads and other programs write.
   std::vector<Lanes> lanes;                 ///< The lanes.
-  /// Internal topics that may or may not exist: lane maps, and leftovers of an interrupted upgrade.
+  /// Internal topics that may or may not exist: lane maps, the topics by which groups assign the
+  /// tasks of a grown input, and leftovers of an interrupted upgrade.
   std::vector<std::string> auxiliary_topics = {};
   /// Whether it has ordered records by event time or may pause releases, so that an older version
   /// needs a downgrade.
   bool is_ordered = false;
   /// The repartition topics that it currently orders by event time.
   std::vector<std::string> ordered_topics = {};
+  /// The number of tasks among which each input topic is divided. The topic may have grown to a
+  /// multiple of it.
+  std::map<std::string, std::int32_t> input_tasks = {};
 
   /// Returns the changelog and repartition topics, which only this application uses, sorted by
   /// name.
   std::vector<std::string> internal_topics() const;
   /// Returns the input topics that the lanes `reader` read or, if it is null, that the tasks read.
   std::vector<std::string> inputs_of(const Lanes* reader) const;
+  /// Returns the number of the task that reads a partition of a source topic.
+  std::int32_t task_of(const TopicPartition& partition) const;
 };
 
 /// The committed state of a partition that an application reads.
@@ -134,7 +140,8 @@ enum class DowngradeMode {
 ///
 /// Requires: No instance that orders records is running.
 ///
-/// Errors: `kNotFound`; `kLocked` if a repartition topic has unread records; errors of the log.
+/// Errors: `kNotFound`; `kLocked` if a repartition topic has unread records, or if a task reads
+/// several partitions of a grown input; errors of the log.
 Result<bool> downgrade_application(Backend& log, FileSystem& files, const ApplicationFolder& folder,
                                    DowngradeMode mode);
 

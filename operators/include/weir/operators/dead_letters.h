@@ -71,7 +71,8 @@ struct RedriveResult {
 using OnRedrive = std::function<void(const StoredDeadLetter&, std::string_view held)>;
 
 /// Sends dead-letter records back to the partition that they came from, with their event id, their
-/// original coordinates and a `redrive.count` header. The application may be running.
+/// original coordinates and a `redrive.count` header. If the topic has grown, they follow their key.
+/// The application may be running.
 ///
 /// The records of a session are sent in order, and one that is held back also holds back the later
 /// ones. A redriven record is processed after newer records of its session, unless the session is

@@ -62,7 +62,7 @@ struct Outcome {
 /// A token that increases with every handover of a partition, so that an external store can reject
 /// writes from a previous owner. Compare `generation` first, and then `epoch`.
 struct FencingToken {
-  std::int32_t generation = -1;  ///< The group's generation.
+  std::int32_t generation = -1;  ///< Rises with each assignment of the partition.
   std::uint32_t epoch = 0;       ///< The partition's epoch in this process.
 
   /// Compares the members in declaration order.

@@ -287,6 +287,17 @@ class SessionEngine {
     // Brings commits forward at low traffic. If it is null, they follow the interval.
     internal::ReleasePacer* release_pacer = nullptr;
     /// @endcond
+    /// Called after on_epoch with the fencing token of the new assignment. If it is set, each
+    /// partition's first record waits for a commit that stores the token's generation, so tokens
+    /// never fall, and crashes are counted across the group. Otherwise the generation is the
+    /// group's.
+    std::function<void(std::uint32_t number, FencingToken token)> on_fence = {};
+    /// Returns the partition whose token the handlers of partition `number` use. That token is then
+    /// also stored before the first record of `number` runs.
+    std::function<std::uint32_t(std::uint32_t number)> fence_owner = {};
+    /// Returns the group's committed offsets. With on_fence, it lets the failing sessions of other
+    /// members count toward an outage. It is called only while sessions are failing.
+    std::function<Result<std::vector<PartitionOffset>>()> group_offsets = {};
   };
 
   /// Creates an engine and joins the group. The objects that `parts` refers to must outlive the

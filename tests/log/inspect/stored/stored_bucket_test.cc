@@ -7,6 +7,8 @@
 #include "tests/support/captured_log.h"
 
 #include <weir/log/object_stores.h>
+#include <weir/runtime/internal/topic_growth.h>
+#include <weir/runtime/testing/memory_backend.h>
 
 #include <gmock/gmock.h>
 
@@ -86,6 +88,46 @@ TEST_F(StoredBucketLog, ReadsCommittedRecordsWithoutWriting) {
   EXPECT_EQ(read_stored(*open(kUrl, {.isolation = IsolationLevel::kReadUncommitted}), name_).ranges,
             (Ranges{{0, 19}}));
   EXPECT_EQ(files_.operations(), operations);
+}
+
+TEST_F(StoredBucketLog, WithholdsAnAddedPartitionUntilItsParentIsUploadedToTheCut) {
+  const weir::testing::CapturedLog warnings;
+  weir::testing::MemoryBackend own(system_clock());
+  partition_.stored.manifest.partitions = 1;
+  partition_.add_batch(1);
+  ASSERT_TRUE(partition_.upload().ok());
+  ASSERT_TRUE(read_topics_from(*open(kUrl), {"t"}, own).value()->make_group("g").ok());
+
+  // The manifest of the highest partition is older than the cuts.
+  test::UploadedPartition child(*store_, "t", 1);
+  child.stored.manifest.partitions = 3;
+  child.stored.manifest.config = {{"weir.key.hash", "murmur2"}, {"weir.growth", "1>3:23"}};
+  child.add_batch(3);
+  ASSERT_TRUE(child.upload().ok());
+  test::UploadedPartition highest(*store_, "t", 2);
+  highest.stored.manifest.config = {{"weir.key.hash", "murmur2"}, {"weir.growth", "1>3:sealed"}};
+  ASSERT_TRUE(write_manifest(*store_, highest.stored).ok());
+
+  const TopicPartition added{"t", PartitionId(1)};
+  const auto early = open(kUrl);
+  const auto overlay = read_topics_from(*early, {"t"}, own).value();
+  EXPECT_EQ(weir::internal::family_count(*overlay, "t").value(), 1);
+  EXPECT_EQ(overlay->admin().offsets(added)->high_watermark, Offset(0));
+  const auto source = overlay->make_source({}).value();
+  ASSERT_TRUE(source->assign({added}).ok());
+  ASSERT_TRUE(source->seek(0, Offset(0)).ok());
+  source->resume(0);
+  EXPECT_TRUE(source->poll(std::chrono::milliseconds(20))->empty());
+  EXPECT_TRUE(source->at_end(0));
+  EXPECT_THAT(warnings.text(), HasSubstr("t-1 is not read, because offsets 21 to 22 of t-0"));
+  const std::vector<PartitionOffset> offsets{{added, {Offset(0), kNoLeaderEpoch, ""}}};
+  EXPECT_TRUE(overlay->make_group("g").value()->commit(offsets).ok());
+
+  partition_.add_batch(2);
+  ASSERT_TRUE(partition_.upload().ok());
+  const auto late = open(kUrl);
+  EXPECT_EQ(read_stored(*read_topics_from(*late, {"t"}, own).value(), added).ranges,
+            (Ranges{{0, 2}}));
 }
 
 TEST_F(StoredBucketLog, StopsAtDamageUnlessItIsReported) {

@@ -38,6 +38,9 @@ struct ExportPosition {
   std::optional<std::int64_t> history = {};
   /// Whether release 0.3 began the export, which therefore keeps the forms of its keys and values.
   bool has_legacy_forms = false;
+  /// The partition count before the topic grew, while an added partition waits for earlier records
+  /// of its keys; otherwise 0.
+  std::int32_t grown_from = 0;
 
   /// Returns the stored form (`docs/internals/formats/export.md`).
   std::string to_json() const;
@@ -145,6 +148,10 @@ class ExportDestination {
   ///
   /// Errors: A retriable error if the destination has lost it, as in a failover.
   virtual Status check_last_commit() { return {}; }
+  /// Receives the partition count before each ordered growth of the topic, after `open()` and when
+  /// the topic grows. For each such count, a key's records in partition `p % count` are written
+  /// before its records in partition `p`, and are older whatever their timestamps.
+  virtual void set_earlier_partition_counts(std::span<const std::int32_t> /*counts*/) {}
 };
 
 }  // namespace weir

@@ -1,0 +1,395 @@
+#include "operators/session/family_source.h"
+
+#include "operators/session/lane_stamps.h"
+
+#include <weir/runtime/json_text.h>
+#include <weir/runtime/logger.h>
+#include <weir/runtime/session_hash.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace weir::internal {
+namespace {
+
+// Nothing wakes the polling thread when a record finishes, or when a cut becomes known.
+constexpr Duration kCommitWaitPoll = std::chrono::milliseconds(10);
+constexpr Duration kCutWaitPoll = std::chrono::milliseconds(100);
+constexpr Duration kFirstFamilyNotice = std::chrono::seconds(5);
+constexpr Duration kNextFamilyNotice = std::chrono::seconds(30);
+
+}  // namespace
+
+Status FamilySource::assign(std::vector<TopicPartition> partitions) {
+  std::map<TopicPartition, Member> before = std::exchange(members_, {});
+  assigned_.clear();
+  for (const TopicPartition& partition : partitions) {
+    if (auto kept = before.extract(partition); !kept.empty()) {
+      members_.insert(std::move(kept));
+    } else {
+      const TopicPartition lead = group_.lead_of(partition);
+      members_.emplace(partition,
+                       Member{.name = partition, .lead = lead, .is_gated = partition != lead});
+    }
+    Member& member = members_.at(partition);
+    member.index = static_cast<std::uint32_t>(assigned_.size());
+    member.is_paused = false;
+    member.is_fetching = true;
+    assigned_.push_back(&member);
+  }
+  for (const auto& [partition, member] : before) {
+    offsets_.erase(partition);
+    turns_.erase(partition);
+  }
+  std::erase_if(topics_, [&](const auto& topic) {
+    return std::ranges::count(partitions, topic.first, &TopicPartition::topic) == 0;
+  });
+  for (auto& [partition, member] : members_) {
+    start_turns(member);
+  }
+  awaited_.clear();
+  publish_waits(shared_.clock.monotonic());
+  return source_->assign(std::move(partitions));
+}
+
+// Requires: it was called for the lead.
+void FamilySource::start_turns(Member& member) {
+  const std::string& topic = member.name.topic;
+  const FamilyLayout& layout = group_.layout(topic);
+  if (member.turns != nullptr || !layout.has_children()) {
+    return;
+  }
+  if (!topics_.contains(topic)) {
+    GrowthGateOptions options = gate_options_;
+    options.known_partitions = layout.families;
+    topics_.emplace(topic, Topic{GrowthGate(log_, topic, options)});
+  }
+  topics_.at(topic).gate.ask_again();
+  member.turns =
+      &turns_.try_emplace(member.lead, member.lead.partition, member.fetched).first->second;
+  if (const auto known = offsets_.find(member.name); known != offsets_.end()) {
+    member.turns->set_committed(member.name.partition, known->second.offset.offset);
+  }
+}
+
+void FamilySource::update_pause(Member& member) {
+  const bool may_fetch = !member.is_paused && !member.is_gated && member.held.empty();
+  if (std::exchange(member.is_fetching, may_fetch) != may_fetch) {
+    may_fetch ? source_->resume(member.index) : source_->pause(member.index);
+  }
+}
+
+void FamilySource::pause(std::uint32_t assignment) {
+  assigned_[assignment]->is_paused = true;
+  update_pause(*assigned_[assignment]);
+}
+
+void FamilySource::resume(std::uint32_t assignment) {
+  assigned_[assignment]->is_paused = false;
+  update_pause(*assigned_[assignment]);
+}
+
+// A partition that waits for a commit must not delay it.
+bool FamilySource::at_end(std::uint32_t assignment) const {
+  const Member& member = *assigned_[assignment];
+  return member.is_gated || !member.held.empty() || source_->at_end(assignment);
+}
+
+void FamilySource::note_offset(const TopicPartition& partition, const CommittedOffset& offset,
+                               Origin origin) {
+  offsets_.insert_or_assign(partition, Known{offset, origin});
+  if (const auto found = members_.find(partition);
+      found != members_.end() && found->second.turns != nullptr) {
+    found->second.turns->set_committed(partition.partition, offset.offset);
+  }
+  if (const auto found = awaited_.find(partition);
+      found != awaited_.end() && found->second <= offset.offset) {
+    awaited_.erase(found);
+  }
+}
+
+bool FamilySource::has_begun(const TopicPartition& partition) const {
+  const auto known = offsets_.find(partition);
+  return members_.contains(partition) ||
+         (known != offsets_.end() && known->second.origin == Origin::kCommit);
+}
+
+std::optional<CommittedOffset> FamilySource::offset_of(const TopicPartition& partition) const {
+  return members_.contains(partition) ? std::optional(offsets_.at(partition).offset) : std::nullopt;
+}
+
+std::vector<PartitionOffset> FamilySource::idle_children(
+    std::span<const PartitionOffset> offsets) const {
+  std::vector<PartitionOffset> idle;
+  for (const Member* child : assigned_) {
+    if (child->name == child->lead) {
+      continue;
+    }
+    const Known& known = offsets_.at(child->name);
+    const bool is_due =
+        known.origin != Origin::kCommit || (child->is_gated && shared_.host.stamps != nullptr);
+    const auto is_relative = [&](const PartitionOffset& one) {
+      return group_.lead_of(one.first) == child->lead;
+    };
+    if (is_due && std::ranges::any_of(offsets, is_relative) &&
+        std::ranges::count(offsets, child->name, &PartitionOffset::first) == 0) {
+      idle.emplace_back(child->name, known.offset);
+    }
+  }
+  return idle;
+}
+
+bool FamilySource::awaits(const TopicPartition& partition, Offset position) const {
+  const auto found = awaited_.find(partition);
+  return found != awaited_.end() && found->second <= position;
+}
+
+// An ancestor in another family was finished before the state was split.
+Offset FamilySource::finished(const Member& child, PartitionId ancestor) const {
+  const TopicPartition partition{child.name.topic, ancestor};
+  if (group_.lead_of(partition) != child.lead) {
+    return kNotAwaited;
+  }
+  const auto known = offsets_.find(partition);
+  return known == offsets_.end() ? kNoOffset : known->second.offset.offset;
+}
+
+void FamilySource::ask_gate(Member& child, MonotonicTime now) {
+  Result<std::vector<GrowthCut>> cuts =
+      topics_.at(child.name.topic)
+          .gate.pending(
+              child.name.partition, [&](PartitionId ancestor) { return finished(child, ancestor); },
+              now);
+  child.gate_error = cuts.ok() ? "" : cuts.error().to_string();
+  if (!cuts.ok()) {
+    return;
+  }
+  LaneStamps* const stamps = shared_.host.stamps;
+  if (stamps != nullptr && cuts->empty() && child.cuts.empty()) {
+    // The cuts were passed before the child was noticed.
+    std::vector<PartitionId> lower;
+    for (const Member* other : assigned_) {
+      if (other->lead == child.lead && other->name < child.name) {
+        lower.push_back(other->name.partition);
+      }
+    }
+    stamps->inherit_if_new(child.name, lower);
+  }
+  child.cuts = std::move(cuts).value();
+  child.is_gated = !child.cuts.empty();
+  pass_on_stamps(child);
+}
+
+void FamilySource::pass_on_stamps(const Member& child) const {
+  if (LaneStamps* const stamps = shared_.host.stamps; stamps != nullptr) {
+    for (const GrowthCut& cut : child.cuts) {
+      stamps->inherit(child.name, cut);
+    }
+  }
+}
+
+Duration FamilySource::review(MonotonicTime now) {
+  Duration wait = Duration::max();
+  awaited_.clear();
+  const auto await = [&](const Member& member, PartitionId partition, Offset offset) {
+    Offset& lowest = awaited_.try_emplace({member.name.topic, partition}, offset).first->second;
+    lowest = std::min(lowest, offset);
+    wait = std::min(wait, kCommitWaitPoll);
+  };
+  for (auto& [partition, member] : members_) {
+    if (member.is_gated) {
+      ask_gate(member, now);
+      wait = std::min(wait, kCutWaitPoll);
+    }
+    for (const GrowthCut& cut : member.cuts) {
+      if (cut.offset != kNoOffset) {
+        await(member, cut.parent, cut.offset);
+      }
+    }
+    if (!member.held.empty()) {
+      SessionTurns::Needs& needs = member.held.front().needs;
+      member.turns->settle(needs);
+      wait = needs.empty() && !member.is_paused ? Duration::zero() : wait;
+      for (const auto& [other, offset] : needs) {
+        await(member, other, offset);
+      }
+    }
+    update_pause(member);
+  }
+  publish_waits(now);
+  return wait;
+}
+
+// Empty for a child whose cut is unknown because it has no record yet.
+std::string FamilySource::cause_of(const Member& member) const {
+  if (!member.gate_error.empty()) {
+    return "the growth of its topic cannot be read: " + member.gate_error;
+  }
+  for (const GrowthCut& cut : member.cuts) {
+    const GrowthGate& gate = topics_.at(member.name.topic).gate;
+    if (cut.offset != kNoOffset || gate.has_early_records(member.name.partition)) {
+      return gate.explain(member.name.partition, cut);
+    }
+  }
+  if (member.held.empty() || member.held.front().needs.empty()) {
+    return {};
+  }
+  const auto& [other, offset] = *member.held.front().needs.begin();
+  return fmt::format(
+      "{} waits until {} is finished up to offset {}, because that may have records of the same "
+      "sessions",
+      member.name.to_string(), TopicPartition{member.name.topic, other}.to_string(),
+      offset.value());
+}
+
+void FamilySource::publish_waits(MonotonicTime now) {
+  std::vector<WaitingPartition> waiting;
+  for (auto& [partition, member] : members_) {
+    std::string cause = cause_of(member);
+    if (cause.empty()) {
+      member.waiting_since.reset();
+      continue;
+    }
+    if (!member.waiting_since.has_value()) {
+      member.waiting_since = now;
+      member.next_notice = now + kFirstFamilyNotice;
+    }
+    const Duration age = now - *member.waiting_since;
+    if (now >= member.next_notice) {
+      member.next_notice = now + kNextFamilyNotice;
+      WEIR_WARN(
+          "partition is waiting; `weir session list` lists the records that are unfinished "
+          "group={} partition={} seconds={} cause=\"{}\"",
+          shared_.options.group, partition.to_string(), age / std::chrono::seconds(1), cause);
+    }
+    waiting.push_back({partition, age, std::move(cause)});
+  }
+  const MutexLock lock(mutex_);
+  waiting_ = std::move(waiting);
+}
+
+std::vector<WaitingPartition> FamilySource::waiting() const {
+  const MutexLock lock(mutex_);
+  return waiting_;
+}
+
+SessionTurns::Needs FamilySource::claim_sessions(const Member& member,
+                                                 const RecordBlock& block) const {
+  const SessionProcessorOptions& options = shared_.options;
+  if (block.records.empty()) {
+    return {};
+  }
+  std::vector<NullableBytes> sessions;
+  if (options.extractor) {
+    try {
+      sessions = options.extractor(block);
+    } catch (...) {
+      sessions.clear();  // the engine calls it again and reports the exception
+    }
+  }
+  const bool has_sessions = sessions.size() == block.records.size();
+  // Records without a session have no order across partitions, but they can have common state.
+  const bool claims_null = has_store(options) && !options.lanes.has_unordered_null_sessions;
+  const PartitionId partition = member.name.partition;
+  SessionTurns::Needs needs = member.turns->needs_of(partition);
+  for (std::size_t i = 0; i < block.records.size(); ++i) {
+    const RecordView& record = block.records[i];
+    const NullableBytes session = has_sessions ? sessions[i] : record.key;
+    if (!session.is_null() || claims_null) {
+      member.turns->claim(lane_hash(session), partition, record.offset, needs);
+    }
+  }
+  return needs;
+}
+
+// Whether every possible partitioner would now choose a child whose cut the record has missed.
+bool FamilySource::is_stale(const Member& member, const RecordView& record,
+                            std::vector<KeyHash>& hashes) const {
+  const FamilyLayout& layout = group_.layout(member.name.topic);
+  const PartitionId partition = member.name.partition;
+  const auto is_before = [&](const GrowthCut& cut) {
+    return cut.parent == partition && (cut.offset == kNoOffset || record.offset < cut.offset);
+  };
+  bool has_missed = true;
+  std::erase_if(hashes, [&](KeyHash hash) {
+    const PartitionId home = place_key(hash, record.key.view(), layout.partitions);
+    if (home < partition || layout.lead_of(home) != member.lead.partition) {
+      return true;
+    }
+    const auto child =
+        home == partition ? members_.end() : members_.find({member.name.topic, home});
+    has_missed = has_missed && child != members_.end() && child->second.gate_error.empty() &&
+                 std::ranges::none_of(child->second.cuts, is_before);
+    return false;
+  });
+  return has_missed && !hashes.empty();
+}
+
+void FamilySource::count_stale(const Member& member, const RecordBlock& block) {
+  std::vector<KeyHash>& hashes = topics_.at(member.name.topic).hashes;
+  for (const RecordView& record : block.records) {
+    if (record.key.size() == 0 || !is_stale(member, record, hashes)) [[likely]] {
+      continue;
+    }
+    ++stale_records_;
+    if (const MonotonicTime now = shared_.clock.monotonic(); now >= next_stale_notice_) {
+      next_stale_notice_ = now + kNextFamilyNotice;
+      WEIR_WARN(
+          "a producer still uses an earlier partition count, so a record reaches its session's "
+          "state but may be out of order; restart that producer group={} partition={} offset={} "
+          "key={} records={}",
+          shared_.options.group, member.name.to_string(), record.offset.value(),
+          json_bytes(record.key.view().substr(0, 100)), stale_records_.load());
+    }
+  }
+}
+
+void FamilySource::release(Member& member, std::vector<RecordBlock>& blocks) {
+  for (; !member.held.empty() && !member.is_paused; member.held.pop_front()) {
+    Held& first = member.held.front();
+    member.turns->settle(first.needs);
+    if (!first.needs.empty()) {
+      break;
+    }
+    first.block.assignment = member.index;
+    blocks.push_back(std::move(first.block));
+    member.waiting_since.reset();
+  }
+  update_pause(member);
+}
+
+Result<std::vector<RecordBlock>> FamilySource::poll(Duration timeout) {
+  if (!topics_.empty()) {
+    timeout = std::min(timeout, review(shared_.clock.monotonic()));
+  }
+  WEIR_TRY_ASSIGN(std::vector<RecordBlock> fetched, source_->poll(timeout));
+  for (const RecordBlock& block : fetched) {
+    if (!block.records.empty()) {
+      assigned_[block.assignment]->fetched = block.records.back().offset.next();
+    }
+  }
+  if (topics_.empty()) {
+    return fetched;
+  }
+  std::vector<RecordBlock> blocks;
+  for (RecordBlock& block : fetched) {
+    Member& member = *assigned_[block.assignment];
+    if (member.turns == nullptr) {
+      blocks.push_back(std::move(block));
+      continue;
+    }
+    count_stale(member, block);
+    SessionTurns::Needs needs = claim_sessions(member, block);
+    member.held.push_back({std::move(block), std::move(needs)});
+  }
+  for (Member* member : assigned_) {
+    pass_on_stamps(*member);
+    release(*member, blocks);
+  }
+  return blocks;
+}
+
+}  // namespace weir::internal

@@ -1,0 +1,44 @@
+#pragma once
+
+#include "operators/upgrade/plan_registry.h"
+
+#include <weir/operators/dead_letters.h>
+#include <weir/runtime/internal/topic_growth.h>
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+namespace weir::internal {
+
+// Chooses the partition to which a dead-letter record returns: the one that its key has now. It is
+// the record's own unless the topic is known to have grown and a hash explains its keys.
+//
+// Threading: not thread-safe. It borrows the log.
+class RedrivePlacement {
+ public:
+  explicit RedrivePlacement(Backend& log) : log_(log) {}
+
+  // `partitions` is the source topic's count. Requires: the record has a source.
+  Result<PartitionId> place(const StoredDeadLetter& letter, std::int32_t partitions);
+
+ private:
+  // What the log tells about one input of one group.
+  struct Past {
+    std::optional<KeyHash> declared;  // by the topic
+    std::vector<KeyHash> hashes;      // that its producers may use, most likely first
+    std::int32_t families = 0;        // of the group; 0 if unknown
+    std::int32_t smallest = 0;        // partition count that the topic has had
+  };
+
+  Result<Past> read_past(const std::string& topic, const std::string& group);
+
+  Backend& log_;
+  std::optional<PlanRegistry> registry_;
+  std::map<std::pair<std::string, std::string>, Past> pasts_;  // by topic and group
+};
+
+}  // namespace weir::internal
