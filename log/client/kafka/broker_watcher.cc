@@ -66,8 +66,8 @@ Status BrokerWatcher::ask(const BrokerAddresses& witnesses) {
   if (status.ok()) {
     timeout_ = kWatchTimeoutMin;
     context_->connections().drop_dead(brokers_of(*metadata));
-  } else if (code == RD_KAFKA_RESP_ERR__TIMED_OUT || is_catching_up) {
-    // The client would keep asking the same broker, which may be the silent one.
+  } else {
+    // The client would keep asking the same broker, or know no other than the silent one.
     client_.reset();
     timeout_ = std::min(2 * timeout_, kWatchTimeoutMax);
   }
