@@ -15,8 +15,8 @@ LINES = [[f"p{partition} w{number % 7} {'x' * 900}\n".encode() for number in ran
 
 
 class TieredCase(ServeCase):
-    def tier(self, url):
-        """Leaves the first segment of each partition only in the bucket."""
+    def tier(self, url, list_keys):
+        """Leaves the first segment of two partitions only in the bucket, and a manifest of the empty one."""
         config = self.file("server", weir_remote_url=url, remote_log_manager_task_interval_ms=50,
                            log_retention_check_interval_ms=50)
         address = self.serve("--listen", "0", "--config", config)
@@ -26,6 +26,7 @@ class TieredCase(ServeCase):
             self.client(address, "produce", "lines", "--partition", str(partition), stdin=b"".join(lines))
         log = pathlib.Path(self.data, "log")
         wait_until(lambda: not any((log / f"lines-{partition}" / f"{0:020}.log").exists() for partition in range(2)))
+        wait_until(lambda: sum(str(key).endswith("manifest.json") for key in list_keys()) == 3)
         self.server.terminate()
         self.server.communicate(timeout=TIMEOUT)
 
@@ -41,7 +42,7 @@ class FromDirectoryStore(TieredCase):
         url = f"file://{bucket}"
         self.assert_fails(NOT_FOUND, "holds no tiered topic", arguments=["replay", "--from-dir", url])
         self.assertFalse(bucket.exists())
-        self.tier(url)
+        self.tier(url, lambda: bucket.glob("topics/*/*/manifest.json"))
         tiered = self.tiered_lines(path.read_bytes() for path in bucket.glob("topics/*/*/manifest.json"))
         self.assertEqual(self.weir("replay", "--from-dir", url, "--partition", "1"), b"".join(tiered[1]))
         self.assertIn(f"lines-1: the bucket holds offsets 0 to {len(tiered[1]) - 1}", self.stderr)
@@ -75,7 +76,7 @@ class FromS3(TieredCase):
     def test_counts_words_with_no_node(self):
         store = minio.start(self)
         self.enterContext(mock.patch.dict(os.environ, store.env))
-        self.tier(store.url("shop"))
+        self.tier(store.url("shop"), store.keys)
         shutil.rmtree(self.data)
         keys = store.keys()
         tiered = self.tiered_lines(store.get(key) for key in keys if key.endswith("manifest.json"))
