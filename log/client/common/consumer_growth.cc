@@ -21,7 +21,7 @@ constexpr Duration kWaitLogInterval = std::chrono::seconds(30);
 void ConsumerGrowth::forget() {
   topics_.clear();
   uncommitted_cuts_.clear();
-  watched_assignments_ = fetches_.assignments();
+  watched_assignments_.reset();
   next_watch_.reset();
 }
 

@@ -94,7 +94,7 @@ class ConsumerGrowth {
   const Committed committed_;
   std::map<std::string, Topic> topics_;  // that were read since the last unsubscribe()
   std::multimap<TopicPartition, Offset> uncommitted_cuts_;
-  std::uint64_t watched_assignments_ = 0;
+  std::optional<std::uint64_t> watched_assignments_;  // a member without partitions looks too
   std::optional<MonotonicTime> next_watch_;
   std::uint64_t updated_assignments_ = 0;
   std::uint64_t updated_seeks_ = 0;
