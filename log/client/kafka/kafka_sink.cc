@@ -47,7 +47,8 @@ Duration delivery_timeout_of(const SinkOptions& options, const ClientConfig& con
                          : options.delivery_timeout;
 }
 
-ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config) {
+ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config,
+                         Duration delivery_timeout) {
   ClientSpec spec;
   spec.type = RD_KAFKA_PRODUCER;
   spec.defaults = {{"batch.size", std::to_string(std::max<std::size_t>(options.batch_bytes, 1))},
@@ -78,7 +79,7 @@ ClientSpec producer_spec(const SinkOptions& options, const ClientConfig& config)
     limit_property(spec, config, "linger.ms", transaction_ms / 2);
     return spec;
   }
-  const int delivery_ms = to_ms(delivery_timeout_of(options, config));
+  const int delivery_ms = to_ms(delivery_timeout);
   spec.required["message.timeout.ms"] =
       std::to_string(delivery_ms == 0 ? 0 : std::max(delivery_ms, 100));
   if (options.acks_all) {
@@ -167,11 +168,11 @@ Duration KafkaSink::request_timeout() const {
 }
 
 Status KafkaSink::connect() {
-  ClientSpec spec = producer_spec(options_, context_->config());
+  delivery_timeout_ = delivery_timeout_of(options_, context_->config());
+  ClientSpec spec = producer_spec(options_, context_->config(), delivery_timeout_ - timeout_spent_);
   spec.on_delivery = [this](const rd_kafka_message_t& message) { on_delivery(message); };
   WEIR_TRY_ASSIGN(client_, Client::create(context_, spec));
   batch_bytes_ = std::stoul(client_->property("batch.size"));
-  delivery_timeout_ = delivery_timeout_of(options_, context_->config());
   return {};
 }
 
@@ -399,8 +400,9 @@ void KafkaSink::on_delivery(const rd_kafka_message_t& message) {
   } else if (options_.transactional_id.empty() &&
              (message.err == RD_KAFKA_RESP_ERR_INVALID_RECORD ||
               (message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE && is_interrupted()))) {
-    returned_.add(sequence,
-                  ReturnedRecord::of(message, static_cast<SinkTopic>(tag % kSinkTopicsMax)));
+    returned_.add(
+        sequence,
+        ReturnedRecord::of(message, static_cast<SinkTopic>(tag % kSinkTopicsMax), timeout_spent_));
     return;
   } else if (transaction_ && options_.on_delivery &&
              message.err == RD_KAFKA_RESP_ERR__PURGE_QUEUE) {
@@ -452,6 +454,9 @@ Status KafkaSink::await_deliveries(Duration timeout) {
       return client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
                                fmt::format("deliver {} records in time", buffered_records_));
     }
+  }
+  if (std::exchange(timeout_spent_, Duration::zero()) > Duration::zero()) {
+    disconnect();  // new records get the whole timeout
   }
   return {};
 }

@@ -93,6 +93,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   std::map<std::string, KeyLayout> find_grown(const ReturnedRecords::BySequence& records);
   Status check_resend(const ReturnedRecord& record, const KeyLayout* grown);
   Status resend(std::uint64_t sequence, ReturnedRecord& record, const KeyLayout* grown);
+  Duration spent_timeout(const ReturnedRecords::BySequence& records) const;
   void resend_returned();
 
   const std::shared_ptr<ClientContext> context_;
@@ -112,6 +113,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   Status failure_;  // of a delivery, until flush() reports it
   ReturnedRecords returned_;
   Duration delivery_timeout_{};  // zero: none
+  Duration timeout_spent_{};     // by the records that the current producer sends again
   MoveListener on_move_;
   std::optional<bool> spans_growth_;  // of the open transaction; nullopt: not known
   bool has_sequence_gap_ = false;     // a transaction was refused because of a growth

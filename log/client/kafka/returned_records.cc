@@ -23,7 +23,8 @@ ReturnedRecord::Cause cause_of_return(const rd_kafka_message_t& message) {
 
 }  // namespace
 
-ReturnedRecord ReturnedRecord::of(const rd_kafka_message_t& message, SinkTopic topic) {
+ReturnedRecord ReturnedRecord::of(const rd_kafka_message_t& message, SinkTopic topic,
+                                  Duration earlier_age) {
   const std::chrono::microseconds age(
       std::max<std::int64_t>(rd_kafka_message_latency(&message), 0));
   ReturnedRecord record{
@@ -33,7 +34,7 @@ ReturnedRecord ReturnedRecord::of(const rd_kafka_message_t& message, SinkTopic t
       .key = bytes_at(message.key, message.key_len).to_owned(),
       .value = bytes_at(message.payload, message.len).to_owned(),
       .timestamp = rd_kafka_message_timestamp(&message, nullptr),
-      .sent_at = system_clock().monotonic() - age};
+      .sent_at = system_clock().monotonic() - age - earlier_age};
   rd_kafka_headers_t* list = nullptr;
   rd_kafka_message_headers(&message, &list);
   const char* name = nullptr;

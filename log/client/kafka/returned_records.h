@@ -17,7 +17,8 @@ struct ReturnedRecord {
     kUncertain,  // the producer stopped while it did not know whether it was written
   };
 
-  static ReturnedRecord of(const rd_kafka_message_t& message, SinkTopic topic);
+  static ReturnedRecord of(const rd_kafka_message_t& message, SinkTopic topic,
+                           Duration earlier_age);
   RecordRef ref() const;
 
   SinkTopic topic = 0;

@@ -191,14 +191,28 @@ Status KafkaSink::resend(std::uint64_t sequence, ReturnedRecord& record, const K
   return {};
 }
 
+// A record that is sent again must not outlive its first timeout, after which its partition can have
+// another owner. The last tenth of a session is the margin for that, so a young one needs no care.
+Duration KafkaSink::spent_timeout(const ReturnedRecords::BySequence& records) const {
+  const MonotonicTime now = system_clock().monotonic();
+  Duration spent{};
+  for (const auto& [sequence, record] : records) {
+    if (const Duration age = now - record.sent_at; age < delivery_timeout_) {
+      spent = std::max(spent, age);
+    }
+  }
+  return spent > delivery_timeout_ / 20 ? spent : Duration::zero();
+}
+
 // Each call gives up or moves at least one record, or follows the failure of a batch.
 // Requires: nothing is buffered.
 void KafkaSink::resend_returned() {
-  if (is_interrupted()) {
-    disconnect();
-  }
   ReturnedRecords::BySequence records = returned_.take();
   const std::map<std::string, KeyLayout> grown = find_grown(records);
+  const Duration spent = spent_timeout(records);
+  if (std::exchange(timeout_spent_, spent) != spent || is_interrupted()) {
+    disconnect();
+  }
   for (Topic& topic : topics_) {
     if (const auto found = grown.find(topic.name); found != grown.end() && topic.is_keyed) {
       adopt(topic, found->second);
