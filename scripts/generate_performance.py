@@ -47,6 +47,7 @@ JOBS = {
     "share": "--records 2000000",
     "tiering": "--only replay --mebibytes 1024",
     "backup": "--mebibytes 512",
+    "growth": "--keys 2000000 --backlog 1000000",
     "export": "--mode upsert --records 200000",
     "replication": "",
     "console": "--events 3000000 --queries q1 --loads 1",
@@ -286,10 +287,21 @@ def own_costs() -> dict[str, str]:
             [f"`weir {name}`", *Pair(Figure("backup", f"{name}.throughput"),
                                      Figure("backup", "copy.throughput")).cells()]
             for name in ("backup", "restore")], "backup"),
+        "growth": growth(),
         "export": table(["", "`weir export`", "PostgreSQL alone", "ratio"], [
             ["upsert", *Pair(Figure("export", "upsert"), Figure("export", "upsert.copy")).cells()]], "export"),
         "console": console(),
     }
+
+
+def growth() -> str:
+    rows = [[f"pause of a {who} {label}", *(str(Figure("growth", f"{place}.{size}.{who}_pause"))
+                                            for size in ("small", "large"))]
+            for place, label in (("directory", "in a directory"), ("cluster", "on three nodes"))
+            for who in ("producer", "key")]
+    rows.append(["CPU per record afterwards, against a topic created with 16",
+                 rounded(Figure("growth", "cpu").row()["ratio"]), ""])
+    return table(["", "1,000 keys", "2,000,000 keys"], rows, "growth")
 
 
 def console() -> str:
