@@ -34,10 +34,10 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def batch(value, producer=(-1, -1), sequence=-1, transactional=False):
+def batch(value, producer=(-1, -1), sequence=-1, transactional=False, age_ms=0):
     """One record with the key `k` and a value of fewer than 50 bytes."""
     record = b"\0\0\0\2k" + bytes([2 * len(value)]) + value + b"\0"
-    now = int(time.time() * 1000)
+    now = int(time.time() * 1000) - age_ms
     body = struct.pack(">hiqqqhii", 16 * transactional, 0, now, now, *producer, sequence, 1)
     body += bytes([2 * len(record)]) + record
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, crc32c(body)) + body

@@ -5,6 +5,7 @@ import subprocess
 import urllib.request
 from pathlib import Path
 
+from raw_client import RawClient, batch
 from support import TIMEOUT, Case
 
 USAGE, NOT_FOUND = 2, 3
@@ -67,6 +68,21 @@ class Serve(ServeCase):
         subprocess.run(["cp", "-RLp", self.data, backup], check=True)
         self.weir("log", "recover", backup)
         self.client(self.serve("--listen", "0"), "topic", "describe", "t")
+
+    def test_a_producer_of_old_records_is_known_after_a_restart(self):
+        address = self.serve("--listen", "0")
+        self.client(address, "topic", "create", "t", "--partitions", "1")
+        client = RawClient(address)
+        retried = batch(b"once", client.init_producer(), 0, age_ms=30 * 3_600_000)
+        for stop in (signal.SIGKILL, signal.SIGTERM, signal.SIGKILL):
+            self.assertEqual(client.produce(retried), 0)
+            client.close()
+            self.assertEqual(self.client(address, "consume", "t"), b"once\n")
+            self.server.send_signal(stop)
+            self.server.wait(TIMEOUT)
+            address = self.serve("--listen", "0")
+            client = RawClient(address)
+        client.close()
 
     def test_mistakes_are_reported_before_the_directory_is_created(self):
         self.assert_fails(USAGE, "max.conections", arguments=(

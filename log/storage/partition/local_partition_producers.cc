@@ -1,6 +1,7 @@
 #include "log/format/record/control_record.h"
 #include "log/storage/partition/local_partition.h"
 #include "log/storage/partition/marker_search.h"
+#include "log/storage/partition/producer_activity.h"
 #include "log/storage/partition/producer_loader.h"
 #include "log/storage/partition/transaction_index_audit.h"
 
@@ -127,7 +128,9 @@ Status LocalPartition::keep_sequence(const SharedBytes& batch, Status verdict) {
 
 void LocalPartition::note_producer(const BatchHeader& header, ByteView batch) {
   if (!header.is_control()) {
-    if (const std::size_t forgotten = producers_.add(header); forgotten > 0) {
+    const BatchHeader dated =
+        dated_for_expiry(header, environment_.clock.now(), environment_.producers);
+    if (const std::size_t forgotten = producers_.add(dated); forgotten > 0) {
       WEIR_WARN(
           "too many producers, the oldest are forgotten: a batch that one of them sends again "
           "would be taken for a new one partition={} forgotten={} left={}",

@@ -2,6 +2,7 @@
 
 #include "log/format/record/control_record.h"
 #include "log/format/record/segment_names.h"
+#include "log/storage/partition/producer_activity.h"
 #include "log/storage/segment/batch_scanner.h"
 
 #include <weir/runtime/logger.h>
@@ -276,7 +277,7 @@ class ProducerLoader {
       return Status();
     }
     if (!header.is_control()) {
-      out_.state.add(header);
+      out_.state.add(dated_for_expiry(header, load_.now, load_.limits));
       return Status();
     }
     WEIR_TRY_ASSIGN(const ByteView batch, scanner.whole(header));
