@@ -6,33 +6,47 @@
 #include <algorithm>
 
 namespace weir::internal {
+namespace {
 
-std::int32_t recorded_families(const CommittedOffset& committed) {
+std::int32_t recorded_count(const CommittedOffset& committed, const char* entry) {
   const Result<CommitMetadata> metadata = decode_commit_metadata(committed.metadata);
-  if (!metadata.ok() || !metadata->processors.contains(kFamiliesEntry)) {
+  if (!metadata.ok() || !metadata->processors.contains(entry)) {
     return 0;
   }
   return static_cast<std::int32_t>(
-      std::clamp<std::int64_t>(metadata->processors.at(kFamiliesEntry), 0, INT32_MAX));
+      std::clamp<std::int64_t>(metadata->processors.at(entry), 0, INT32_MAX));
 }
 
-Result<std::int32_t> recorded_families(Admin& admin, const std::string& group,
+}  // namespace
+
+std::int32_t recorded_families(const CommittedOffset& committed) {
+  return recorded_count(committed, kFamiliesEntry);
+}
+
+Result<RecordedLayout> recorded_layout(Admin& admin, const std::string& group,
                                        const std::string& input) {
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> commits, admin.group_offsets(group));
-  std::int32_t families = 0;
+  RecordedLayout layout;
   for (const auto& [partition, committed] : commits) {
     if (partition.topic == input) {
-      families = std::max(families, recorded_families(committed));
+      const std::int32_t families = recorded_families(committed);
+      const std::int32_t grown_from = recorded_count(committed, kGrownFromEntry);
+      layout = {true, std::max(layout.families, families),
+                std::max(layout.grown_from, grown_from > 0 ? grown_from : families)};
     }
   }
-  return families;
+  return layout;
 }
 
 Result<std::int32_t> families_of_group(Admin& admin, const std::string& group,
                                        const std::string& input) {
   WEIR_TRY_ASSIGN(const auto changelog,
                   describe_if_exists(admin, group + "-" + input + "-session-changelog"));
-  return changelog.has_value() ? changelog->partitions : recorded_families(admin, group, input);
+  if (changelog.has_value()) {
+    return changelog->partitions;
+  }
+  WEIR_TRY_ASSIGN(const RecordedLayout layout, recorded_layout(admin, group, input));
+  return layout.families;
 }
 
 }  // namespace weir::internal

@@ -26,7 +26,9 @@ Result<StartDecision> CheckedGroup::decide(const TopicPartition& partition, Star
   }
   // The records of a child that was added while the group was reading its family are all new.
   const TopicPartition lead = families_.lead_of(partition);
-  const bool is_added = !committed.has_value() && lead != partition && source_.has_begun(lead);
+  const bool is_added =
+      !committed.has_value() && (families_.layout(partition.topic).is_gated(partition.partition) ||
+                                 (lead != partition && source_.has_begun(lead)));
   WEIR_TRY_ASSIGN(StartDecision start,
                   decide_start(partition, facts, is_added ? OffsetReset::kEarliest : reset_));
   if (!start.warning.empty()) {
@@ -74,9 +76,9 @@ Result<std::int64_t> CheckedGroup::highest_generation(const std::string& topic,
 // The engine keeps the entries of `start` in its commits.
 Status CheckedGroup::note_families(const TopicPartition& partition, CommittedOffset& start,
                                    Generations& generations) {
-  const std::int32_t families = families_.layout(partition.topic).families;
+  const FamilyLayout& layout = families_.layout(partition.topic);
   const std::int32_t recorded = recorded_families(start);
-  if (recorded == families) {
+  if (recorded == layout.families && !layout.is_gated(partition.partition)) {
     return {};
   }
   Result<CommitMetadata> decoded = decode_commit_metadata(start.metadata);
@@ -91,9 +93,13 @@ Status CheckedGroup::note_families(const TopicPartition& partition, CommittedOff
     std::int64_t& generation = metadata.processors[kGenerationEntry];
     generation = std::max(generation, highest);
   }
-  metadata.processors[kFamiliesEntry] = families;
+  metadata.processors[kFamiliesEntry] = layout.families;
+  metadata.processors.erase(kGrownFromEntry);
+  if (layout.has_gated()) {
+    metadata.processors[kGrownFromEntry] = layout.grown_from;
+  }
   start.metadata = encode_commit_metadata(metadata);
-  if (needs_record_ && families_.lead_of(partition) == partition) {
+  if (layout.grown_from > 0 && recorded != layout.families) {
     unrecorded_.insert(partition);
   }
   return {};
@@ -136,12 +142,12 @@ Status CheckedGroup::poll() {
   return {};
 }
 
-// A member that starts after a growth must divide the topic as this one does, even if this one has
-// had no record. In a single process, the growth itself is noticed early enough.
+// A member that starts after a growth must know the earlier count and where the parents start, even
+// if they have had no record. In a single process, the growth itself is noticed early enough.
 void CheckedGroup::record_families() {
   std::vector<PartitionOffset> offsets;
   for (const TopicPartition& lead : unrecorded_) {
-    const bool is_urgent = log_.is_shared() || families_.layout(lead.topic).has_children();
+    const bool is_urgent = log_.is_shared() || families_.layout(lead.topic).has_gated();
     if (auto offset = is_urgent ? source_.offset_of(lead) : std::nullopt; offset.has_value()) {
       offsets.emplace_back(lead, *std::move(offset));
     }

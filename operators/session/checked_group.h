@@ -34,8 +34,7 @@ class CheckedGroup final : public Group {
         families_(families),
         source_(source),
         group_id_(shared.options.group),
-        reset_(offset_reset_of(shared.options.auto_offset_reset)),
-        needs_record_(!has_store(shared.options) && shared.host.families == 0) {}
+        reset_(offset_reset_of(shared.options.auto_offset_reset)) {}
 
   Status join(std::vector<std::string> topics, std::string user_data,
               GroupListener& listener) override {
@@ -70,8 +69,8 @@ class CheckedGroup final : public Group {
   FamilySource& source_;
   std::string group_id_;
   OffsetReset reset_;
-  bool needs_record_;  // neither a changelog nor an application has the number of families
-  std::set<TopicPartition> unrecorded_;  // leads whose commit does not have that number yet
+  // Without state, nothing else has the layout: the partitions whose commit lacks it.
+  std::set<TopicPartition> unrecorded_;
   MonotonicTime next_record_{};
 };
 

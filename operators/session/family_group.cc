@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 #include <utility>
 
 namespace weir::internal {
@@ -33,9 +34,12 @@ std::vector<TopicPartition> family_of(const TopicPartition& lead, const FamilyLa
 
 void FamilyGroup::add_input(const TopicDescription& topic, std::int32_t families) {
   families = std::min(families, topic.partitions);
+  const FamilyLayout layout = options_.is_stateless
+                                  ? FamilyLayout{topic.partitions, topic.partitions, families}
+                                  : FamilyLayout{families, topic.partitions / families * families};
   inputs_[topic.name] = {.name = topic.name,
                          .id = topic.id,
-                         .layout = {families, topic.partitions / families * families},
+                         .layout = layout,
                          .families_topic = families_topic_of(options_.group, topic.name)};
 }
 
@@ -69,6 +73,10 @@ Status FamilyGroup::leave() {
   listener_ = nullptr;
   assigned_.clear();
   running_.clear();
+  for (auto& [name, input] : inputs_) {
+    input.gate.reset();
+  }
+  publish_waits();
   return left;
 }
 
@@ -139,7 +147,7 @@ std::vector<TopicPartition> FamilyGroup::review() {
   for (auto& [name, input] : inputs_) {
     Status done = follow_partition_count(input);
     if (done.ok()) {
-      done = start_families(input, added);
+      done = options_.is_stateless ? start_stateless(input, added) : start_families(input, added);
     }
     // The group itself reports a deleted topic.
     if (!done.ok() && done.error().code() != Errc::kUnknownTopic) {
@@ -148,7 +156,9 @@ std::vector<TopicPartition> FamilyGroup::review() {
     }
   }
   const MonotonicTime now = clock_.monotonic();
-  next_review_ = now + (obstacle_.empty() ? kFamilyReviewInterval : kFamilyRetryInterval);
+  const Duration interval = holds_partitions() ? kHeldReviewInterval : kFamilyReviewInterval;
+  next_review_ = now + (obstacle_.empty() ? interval : kFamilyRetryInterval);
+  publish_waits();
   if (obstacle_.empty()) {
     next_notice_.reset();
   } else if (!next_notice_.has_value() || now >= *next_notice_) {
@@ -176,8 +186,18 @@ Status FamilyGroup::follow_partition_count(Input& input) {
     }
     input.id = topic.id;
     layout.families = layout.partitions = std::min(layout.families, topic.partitions);
+    layout.grown_from = options_.is_stateless ? layout.partitions : 0;
+    input.gate.reset();
   }
   if (topic.partitions <= layout.partitions) {
+    return {};
+  }
+  if (options_.is_stateless) {
+    if (topic.partitions % layout.partitions != 0) {
+      WEIR_TRY_ASSIGN(layout.grown_from, options_.refit(topic, layout));
+      input.gate.reset();
+    }
+    layout.families = layout.partitions = topic.partitions;
     return {};
   }
   if (topic.partitions % layout.families != 0) {
@@ -264,6 +284,65 @@ Status FamilyGroup::start_families(Input& input, std::vector<TopicPartition>& ad
     running_[one] = std::move(family);
   }
   return {};
+}
+
+Status FamilyGroup::start_stateless(Input& input, std::vector<TopicPartition>& added) {
+  const auto start = [&](const TopicPartition& one) {
+    added.push_back(one);
+    running_[one] = {one};
+  };
+  std::vector<TopicPartition> gated;
+  for (const TopicPartition& one : assigned_of(input.name)) {
+    if (one.partition.value() < input.layout.partitions && !running_.contains(one)) {
+      input.layout.is_gated(one.partition) ? gated.push_back(one) : start(one);
+    }
+  }
+  if (!input.layout.has_gated()) {
+    return {};
+  }
+  if (input.gate == nullptr) {
+    input.gate = std::make_unique<GroupGate>(
+        log_, options_.group, input.name,
+        GrowthGateOptions{input.layout.grown_from, options_.read_committed});
+  }
+  WEIR_TRY_ASSIGN(const std::vector<TopicPartition> admitted,
+                  input.gate->admit(gated, input.layout.partitions, clock_.monotonic()));
+  // A partition appears in the metadata before it has a leader.
+  WEIR_TRY(admitted.empty() ? Status() : log_.admin().list_partition_offsets(admitted).status());
+  std::ranges::for_each(admitted, start);
+  return {};
+}
+
+bool FamilyGroup::holds_partitions() const {
+  return std::ranges::any_of(inputs_, [](const auto& entry) {
+    return entry.second.gate != nullptr && entry.second.gate->holds_partitions();
+  });
+}
+
+bool FamilyGroup::awaits(const TopicPartition& partition, Offset position) const {
+  const GroupGate* const gate = inputs_.at(partition.topic).gate.get();
+  return gate != nullptr && gate->awaits(partition.partition, position);
+}
+
+bool FamilyGroup::has_progress(const TopicPartition& partition) const {
+  const GroupGate* const gate = inputs_.at(partition.topic).gate.get();
+  return gate != nullptr && gate->has_progress(partition.partition);
+}
+
+void FamilyGroup::publish_waits() {
+  std::vector<WaitingPartition> all;
+  for (const auto& [name, input] : inputs_) {
+    if (input.gate != nullptr) {
+      std::ranges::move(input.gate->waiting(clock_.monotonic()), std::back_inserter(all));
+    }
+  }
+  const MutexLock lock(mutex_);
+  waiting_ = std::move(all);
+}
+
+std::vector<WaitingPartition> FamilyGroup::waiting() const {
+  const MutexLock lock(mutex_);
+  return waiting_;
 }
 
 Status FamilyGroup::check_balance() {

@@ -1,8 +1,12 @@
 #pragma once
 
+#include "operators/session/group_gate.h"
+
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/thread_annotations.h>
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -20,7 +24,14 @@ namespace weir::internal {
 struct FamilyLayout {
   std::int32_t families = 0;
   std::int32_t partitions = 0;
+  // Without state, each partition is a family, and this is the count from which the topic has grown
+  // by multiples. Otherwise 0.
+  std::int32_t grown_from = 0;
 
+  bool is_gated(PartitionId partition) const {
+    return grown_from > 0 && partition.value() >= grown_from;
+  }
+  bool has_gated() const { return grown_from > 0 && partitions > grown_from; }
   bool has_children() const { return partitions > families; }
   PartitionId lead_of(PartitionId partition) const {
     return PartitionId(partition.value() % families);
@@ -35,9 +46,15 @@ struct FamilyLayout {
 // first and used last: nobody starts a family from the input once it exists, and nobody starts one
 // from it while a member has a partition of the input.
 //
-// Threading: confined to the polling thread. It borrows the log and the clock.
+// A group without state has nothing that a family must share. It leaves every partition with the
+// member that it is assigned to, and starts an added one when its GroupGate allows.
+//
+// Threading: confined to the polling thread, except waiting(). It borrows the log and the clock.
 class FamilyGroup final : public Group, GroupListener {
  public:
+  // How often poll() must be called while holds_partitions().
+  static constexpr Duration kHeldReviewInterval = std::chrono::milliseconds(100);
+
   // Returns the number of families of a topic whose partition count is no longer a multiple of it.
   // If that is unchanged, the new partitions are not assigned.
   using Refit = std::function<Result<std::int32_t>(const TopicDescription&, const FamilyLayout&)>;
@@ -45,17 +62,25 @@ class FamilyGroup final : public Group, GroupListener {
     std::string group;
     std::int32_t replication_factor = -1;
     Refit refit;
+    bool is_stateless = false;
+    bool read_committed = false;
   };
 
   FamilyGroup(std::unique_ptr<Group> group, Backend& log, const Clock& clock, Options options)
       : log_(log), clock_(clock), options_(std::move(options)), group_(std::move(group)) {}
 
-  // Call it for each topic before join().
+  // Call it for each topic before join(). Without state, `families` is FamilyLayout::grown_from.
   void add_input(const TopicDescription& topic, std::int32_t families);
   const FamilyLayout& layout(const std::string& topic) const { return inputs_.at(topic).layout; }
   TopicPartition lead_of(const TopicPartition& partition) const {
     return {partition.topic, layout(partition.topic).lead_of(partition.partition)};
   }
+
+  // As those of GroupGate, for all inputs.
+  bool holds_partitions() const;
+  bool awaits(const TopicPartition& partition, Offset position) const;
+  bool has_progress(const TopicPartition& partition) const;
+  std::vector<WaitingPartition> waiting() const;
 
   // Subscribes to the inputs that were added.
   Status join(std::vector<std::string> topics, std::string user_data,
@@ -84,6 +109,7 @@ class FamilyGroup final : public Group, GroupListener {
     FamilyLayout layout;
     std::string families_topic;
     bool uses_families_topic = false;
+    std::unique_ptr<GroupGate> gate = {};  // only if the layout has gated partitions
 
     const std::string& subscribed() const { return uses_families_topic ? families_topic : name; }
   };
@@ -102,6 +128,8 @@ class FamilyGroup final : public Group, GroupListener {
   Status follow_partition_count(Input& input);
   Status follow_subscription(Input& input);
   Status start_families(Input& input, std::vector<TopicPartition>& added);
+  Status start_stateless(Input& input, std::vector<TopicPartition>& added);
+  void publish_waits();
   Result<bool> is_input_released(const Input& input);
   Status check_balance();
   Status use_families_topic(Input& input);
@@ -123,7 +151,9 @@ class FamilyGroup final : public Group, GroupListener {
   std::optional<MonotonicTime> next_notice_;  // while assigned families cannot start
   std::string obstacle_;                      // why not; empty if they can
   Status failure_;                            // for poll()
-  std::unique_ptr<Group> group_;              // its callbacks use the rest
+  mutable Mutex mutex_;
+  std::vector<WaitingPartition> waiting_ WEIR_GUARDED_BY(mutex_);
+  std::unique_ptr<Group> group_;  // its callbacks use the rest
 };
 
 }  // namespace weir::internal

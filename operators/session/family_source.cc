@@ -44,7 +44,7 @@ Status FamilySource::assign(std::vector<TopicPartition> partitions) {
     offsets_.erase(partition);
     turns_.erase(partition);
   }
-  std::erase_if(topics_, [&](const auto& topic) {
+  std::erase_if(gates_, [&](const auto& topic) {
     return std::ranges::count(partitions, topic.first, &TopicPartition::topic) == 0;
   });
   for (auto& [partition, member] : members_) {
@@ -62,12 +62,12 @@ void FamilySource::start_turns(Member& member) {
   if (member.turns != nullptr || !layout.has_children()) {
     return;
   }
-  if (!topics_.contains(topic)) {
+  if (!gates_.contains(topic)) {
     GrowthGateOptions options = gate_options_;
     options.known_partitions = layout.families;
-    topics_.emplace(topic, Topic{GrowthGate(log_, topic, options)});
+    gates_.emplace(topic, GrowthGate(log_, topic, options));
   }
-  topics_.at(topic).gate.ask_again();
+  gates_.at(topic).ask_again();
   member.turns =
       &turns_.try_emplace(member.lead, member.lead.partition, member.fetched).first->second;
   if (const auto known = offsets_.find(member.name); known != offsets_.end()) {
@@ -159,8 +159,8 @@ Offset FamilySource::finished(const Member& child, PartitionId ancestor) const {
 
 void FamilySource::ask_gate(Member& child, MonotonicTime now) {
   Result<std::vector<GrowthCut>> cuts =
-      topics_.at(child.name.topic)
-          .gate.pending(
+      gates_.at(child.name.topic)
+          .pending(
               child.name.partition, [&](PartitionId ancestor) { return finished(child, ancestor); },
               now);
   child.gate_error = cuts.ok() ? "" : cuts.error().to_string();
@@ -229,7 +229,7 @@ std::string FamilySource::cause_of(const Member& member) const {
     return "the growth of its topic cannot be read: " + member.gate_error;
   }
   for (const GrowthCut& cut : member.cuts) {
-    const GrowthGate& gate = topics_.at(member.name.topic).gate;
+    const GrowthGate& gate = gates_.at(member.name.topic);
     if (cut.offset != kNoOffset || gate.has_early_records(member.name.partition)) {
       return gate.explain(member.name.partition, cut);
     }
@@ -313,23 +313,31 @@ bool FamilySource::is_stale(const Member& member, const RecordView& record,
   const auto is_before = [&](const GrowthCut& cut) {
     return cut.parent == partition && (cut.offset == kNoOffset || record.offset < cut.offset);
   };
+  const std::int32_t families = layout.has_gated() ? layout.grown_from : layout.families;
+  const auto has_passed_cuts = [&](PartitionId home) {
+    if (layout.has_gated()) {
+      return group_.has_progress({member.name.topic, home});
+    }
+    const auto child = members_.find({member.name.topic, home});
+    return child != members_.end() && child->second.gate_error.empty() &&
+           std::ranges::none_of(child->second.cuts, is_before);
+  };
   bool has_missed = true;
   std::erase_if(hashes, [&](KeyHash hash) {
     const PartitionId home = place_key(hash, record.key.view(), layout.partitions);
-    if (home < partition || layout.lead_of(home) != member.lead.partition) {
+    if (home < partition || (home.value() - partition.value()) % families != 0) {
       return true;
     }
-    const auto child =
-        home == partition ? members_.end() : members_.find({member.name.topic, home});
-    has_missed = has_missed && child != members_.end() && child->second.gate_error.empty() &&
-                 std::ranges::none_of(child->second.cuts, is_before);
+    has_missed = has_missed && home != partition && has_passed_cuts(home);
     return false;
   });
   return has_missed && !hashes.empty();
 }
 
 void FamilySource::count_stale(const Member& member, const RecordBlock& block) {
-  std::vector<KeyHash>& hashes = topics_.at(member.name.topic).hashes;
+  std::vector<KeyHash>& hashes =
+      hashes_.try_emplace(member.name.topic, std::vector{KeyHash::kMurmur2, KeyHash::kCrc32})
+          .first->second;
   for (const RecordView& record : block.records) {
     if (record.key.size() == 0 || !is_stale(member, record, hashes)) [[likely]] {
       continue;
@@ -338,8 +346,8 @@ void FamilySource::count_stale(const Member& member, const RecordBlock& block) {
     if (const MonotonicTime now = shared_.clock.monotonic(); now >= next_stale_notice_) {
       next_stale_notice_ = now + kNextFamilyNotice;
       WEIR_WARN(
-          "a producer still uses an earlier partition count, so a record reaches its session's "
-          "state but may be out of order; restart that producer group={} partition={} offset={} "
+          "a producer still uses an earlier partition count, so a record may be out of order "
+          "within its session; restart that producer group={} partition={} offset={} "
           "key={} records={}",
           shared_.options.group, member.name.to_string(), record.offset.value(),
           json_bytes(record.key.view().substr(0, 100)), stale_records_.load());
@@ -362,16 +370,21 @@ void FamilySource::release(Member& member, std::vector<RecordBlock>& blocks) {
 }
 
 Result<std::vector<RecordBlock>> FamilySource::poll(Duration timeout) {
-  if (!topics_.empty()) {
+  if (!gates_.empty()) {
     timeout = std::min(timeout, review(shared_.clock.monotonic()));
   }
   WEIR_TRY_ASSIGN(std::vector<RecordBlock> fetched, source_->poll(timeout));
   for (const RecordBlock& block : fetched) {
-    if (!block.records.empty()) {
-      assigned_[block.assignment]->fetched = block.records.back().offset.next();
+    if (block.records.empty()) {
+      continue;
+    }
+    Member& member = *assigned_[block.assignment];
+    member.fetched = block.records.back().offset.next();
+    if (member.turns != nullptr || group_.layout(member.name.topic).has_gated()) {
+      count_stale(member, block);
     }
   }
-  if (topics_.empty()) {
+  if (gates_.empty()) {
     return fetched;
   }
   std::vector<RecordBlock> blocks;
@@ -381,7 +394,6 @@ Result<std::vector<RecordBlock>> FamilySource::poll(Duration timeout) {
       blocks.push_back(std::move(block));
       continue;
     }
-    count_stale(member, block);
     SessionTurns::Needs needs = claim_sessions(member, block);
     member.held.push_back({std::move(block), std::move(needs)});
   }

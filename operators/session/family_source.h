@@ -73,11 +73,6 @@ class FamilySource final : public RecordSource {
     RecordBlock block;
     SessionTurns::Needs needs;
   };
-  struct Topic {
-    GrowthGate gate;
-    // The partitioners that could have placed every record so far.
-    std::vector<KeyHash> hashes = {KeyHash::kMurmur2, KeyHash::kCrc32};
-  };
   struct Member {
     TopicPartition name;
     TopicPartition lead;
@@ -118,8 +113,10 @@ class FamilySource final : public RecordSource {
   const SessionShared& shared_;
   const GrowthGateOptions gate_options_;
   std::map<TopicPartition, Member> members_;
-  std::vector<Member*> assigned_;                 // by index
-  std::map<std::string, Topic> topics_;           // those with children
+  std::vector<Member*> assigned_;            // by index
+  std::map<std::string, GrowthGate> gates_;  // of the topics with children
+  // The partitioners that could have placed every record of a grown topic so far.
+  std::map<std::string, std::vector<KeyHash>> hashes_;
   std::map<TopicPartition, SessionTurns> turns_;  // by lead
   std::map<TopicPartition, Known> offsets_;       // also of partitions that are starting
   std::map<TopicPartition, Offset> awaited_;      // the lowest offset that is waited for

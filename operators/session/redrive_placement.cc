@@ -4,10 +4,73 @@
 
 #include <weir/operators/internal/session_families.h>
 #include <weir/runtime/assert.h>
+#include <weir/runtime/internal/partition_scanner.h>
+#include <weir/runtime/logger.h>
 
 #include <algorithm>
 
 namespace weir::internal {
+namespace {
+
+constexpr std::int32_t kRedriveSamplePartitions = 8;
+constexpr std::int64_t kRedriveSampleRecords = 64;
+
+// The partition counts that producers can have used.
+struct CountRange {
+  std::int32_t least = 0;
+  std::int32_t most = 0;
+};
+
+void drop_misfits(std::vector<KeyHash>& hashes, NullableBytes key, PartitionId partition,
+                  CountRange counts) {
+  std::erase_if(hashes, [&](KeyHash hash) {
+    for (std::int32_t count = counts.most; count >= counts.least; --count) {
+      if (!is_hashed(hash, key) || place_key(hash, key.view(), count) == partition) {
+        return false;
+      }
+    }
+    return true;
+  });
+}
+
+// The highest partitions tell the most, because the fewest counts lead to them.
+Result<std::vector<KeyHash>> sample_hashes(Backend& log, const std::string& topic,
+                                           std::vector<KeyHash> hashes, CountRange counts) {
+  PartitionScanner scanner(log, PartitionScanner::Isolation::kUncommitted);
+  std::int32_t sampled = 0;
+  for (std::int32_t p = counts.most - 1; p >= 0 && sampled < kRedriveSamplePartitions; --p) {
+    const TopicPartition partition{topic, PartitionId(p)};
+    WEIR_TRY_ASSIGN(const PartitionOffsets at, log.admin().offsets(partition));
+    Offset next = std::max(at.log_start, at.high_watermark.plus(-kRedriveSampleRecords));
+    sampled += next < at.high_watermark ? 1 : 0;
+    WEIR_TRY(scanner.scan(partition, next, at.high_watermark, [&](const RecordView& record) {
+      drop_misfits(hashes, record.key, partition.partition, counts);
+      return true;
+    }));
+  }
+  return hashes;
+}
+
+}  // namespace
+
+Status RedrivePlacement::read_group(const std::string& topic, const std::string& group,
+                                    Past& past) {
+  const auto changelog = log_.admin().describe_topic(group + "-" + topic + "-session-changelog");
+  if (changelog.ok()) {
+    past.has_changelog = true;
+    past.families = changelog->partitions;
+    return {};
+  }
+  if (const Errc code = changelog.error().code();
+      code != Errc::kUnknownTopic && code != Errc::kUnauthorized) {
+    return changelog.error();
+  }
+  WEIR_TRY_ASSIGN(const RecordedLayout layout, recorded_layout(log_.admin(), group, topic));
+  past.families = layout.families;
+  past.smallest =
+      layout.grown_from > 0 ? std::min(past.smallest, layout.grown_from) : past.smallest;
+  return {};
+}
 
 Result<RedrivePlacement::Past> RedrivePlacement::read_past(const std::string& topic,
                                                            const std::string& group) {
@@ -33,11 +96,10 @@ Result<RedrivePlacement::Past> RedrivePlacement::read_past(const std::string& to
     return past;
   }
   // The tool may be allowed to redrive without being allowed to read the group's own topics.
-  const Result<std::int32_t> families = families_of_group(log_.admin(), group, topic);
-  if (!families.ok() && families.error().code() != Errc::kUnauthorized) {
-    return families.error();
+  if (const Status read = read_group(topic, group, past);
+      !read.ok() && read.error().code() != Errc::kUnauthorized) {
+    return read.error();
   }
-  past.families = families.ok() ? *families : 0;
   const std::string note = registry_->placement(group, topic);
   if (note.ends_with(" custom") || note.ends_with(" split")) {
     past.hashes.clear();
@@ -45,6 +107,22 @@ Result<RedrivePlacement::Past> RedrivePlacement::read_past(const std::string& to
     past.hashes = {KeyHash::kCrc32};
   }
   return past;
+}
+
+Result<std::vector<KeyHash>> RedrivePlacement::possible_hashes(const TopicPartition& source,
+                                                               NullableBytes key,
+                                                               std::int32_t least,
+                                                               std::int32_t most, Past& past) {
+  if (!past.fitting.contains(least)) {
+    const auto sampled = sample_hashes(log_, source.topic, past.hashes, {least, most});
+    if (!sampled.ok() && sampled.error().code() != Errc::kUnauthorized) {
+      return sampled.error();
+    }
+    past.fitting[least] = sampled.ok() ? *sampled : past.hashes;
+  }
+  std::vector<KeyHash> hashes = past.fitting.at(least);
+  drop_misfits(hashes, key, source.partition, {least, most});
+  return hashes;
 }
 
 Result<PartitionId> RedrivePlacement::place(const StoredDeadLetter& letter,
@@ -59,7 +137,7 @@ Result<PartitionId> RedrivePlacement::place(const StoredDeadLetter& letter,
     WEIR_TRY_ASSIGN(Past past, read_past(name.first, name.second));
     pasts_.emplace(name, std::move(past));
   }
-  const Past& past = pasts_.at(name);
+  Past& past = pasts_.at(name);
   if (past.declared.has_value()) {
     return is_hashed(*past.declared, key) ? place_key(*past.declared, key.view(), partitions)
                                           : source.partition;
@@ -75,11 +153,23 @@ Result<PartitionId> RedrivePlacement::place(const StoredDeadLetter& letter,
   if (before >= partitions || key.is_null() || key.view() != letter.session.view_or_empty()) {
     return source.partition;
   }
-  for (const KeyHash hash : past.hashes) {
-    const PartitionId home = place_key(hash, key.view(), partitions);
-    if (has_moved || home.value() % before == source.partition.value() % before) {
-      return home;
-    }
+  WEIR_TRY_ASSIGN(std::vector<KeyHash> hashes,
+                  possible_hashes(source, key, std::min(before, past.smallest), partitions, past));
+  const auto home = [&](KeyHash hash) { return place_key(hash, key.view(), partitions); };
+  std::erase_if(hashes, [&](KeyHash hash) {
+    return !has_moved && home(hash).value() % before != source.partition.value() % before;
+  });
+  if (!hashes.empty() && home(hashes.front()) == home(hashes.back())) {
+    return home(hashes.front());
+  }
+  if (has_moved && (past.has_changelog || past.families == 0) && !past.hashes.empty()) {
+    return home(past.hashes.front());  // the hash by which state moves
+  }
+  if (!hashes.empty() && !std::exchange(past.has_warned, true)) {
+    WEIR_WARN(
+        "topic {} has grown, and its keys do not show whether murmur2 or CRC32 places them, so "
+        "records return to their earlier partition; set weir.key.hash on the topic",
+        source.topic);
   }
   return source.partition;
 }

@@ -15,7 +15,7 @@
 namespace weir::internal {
 
 // Chooses the partition to which a dead-letter record returns: the one that its key has now. It is
-// the record's own unless the topic is known to have grown and a hash explains its keys.
+// the record's own unless the topic is known to have grown and the keys reveal the hash.
 //
 // Threading: not thread-safe. It borrows the log.
 class RedrivePlacement {
@@ -32,9 +32,17 @@ class RedrivePlacement {
     std::vector<KeyHash> hashes;      // that its producers may use, most likely first
     std::int32_t families = 0;        // of the group; 0 if unknown
     std::int32_t smallest = 0;        // partition count that the topic has had
+    bool has_changelog = false;
+    // Those of `hashes` that explain the latest records, by the lowest count that was assumed.
+    std::map<std::int32_t, std::vector<KeyHash>> fitting = {};
+    bool has_warned = false;
   };
 
   Result<Past> read_past(const std::string& topic, const std::string& group);
+  Status read_group(const std::string& topic, const std::string& group, Past& past);
+  // Those that can have placed the record and the latest ones, with `least` to `most` partitions.
+  Result<std::vector<KeyHash>> possible_hashes(const TopicPartition& source, NullableBytes key,
+                                               std::int32_t least, std::int32_t most, Past& past);
 
   Backend& log_;
   std::optional<PlanRegistry> registry_;

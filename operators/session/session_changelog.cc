@@ -9,9 +9,6 @@
 #include "operators/upgrade/key_placement.h"
 
 #include <weir/operators/internal/session_families.h>
-#include <weir/runtime/commit_metadata.h>
-#include <weir/runtime/internal/growth_gate.h>
-#include <weir/runtime/internal/session_claim.h>
 #include <weir/runtime/internal/topic_growth.h>
 #include <weir/runtime/logger.h>
 
@@ -44,6 +41,9 @@ class SessionChangelog {
 
   Result<std::int32_t> prepare(std::int32_t given) {
     WEIR_TRY(inspect());
+    if (!has_store(options_)) {
+      return given > 0 ? Result<std::int32_t>(given) : find_grown_from();
+    }
     const std::int32_t count = input_.topic.partitions;
     if (given > 0) {
       families_ = given;
@@ -52,25 +52,20 @@ class SessionChangelog {
     } else if (partitions_ > 0 && count % partitions_ == 0 && !is_split_) {
       families_ = partitions_;
     }
-    if (has_store(options_)) {
-      WEIR_TRY(prepare_state(given));
-    } else if (given == 0) {
-      WEIR_TRY(prepare_order());
-    }
+    WEIR_TRY(prepare_state(given));
     return families_;
   }
 
   Result<std::int32_t> refit(const FamilyLayout& layout) {
     WEIR_TRY(inspect());
-    partitions_ = has_store(options_) ? partitions_ : layout.families;
+    if (!has_store(options_)) {
+      return give_up_order(layout.grown_from, layout.partitions);
+    }
     if (layout.has_children()) {
       return must_restart(layout.partitions);
     }
     if (partitions_ >= families_) {
       return families_;
-    }
-    if (!has_store(options_)) {
-      return is_accepted_ ? Result<std::int32_t>(families_) : must_restart(layout.partitions);
     }
     WEIR_TRY_ASSIGN(const bool has_state, has_live_entries(log_, name_));
     if (has_state && !is_accepted_) {
@@ -92,8 +87,6 @@ class SessionChangelog {
     is_accepted_ = accepted.kept.contains(input_.topic.name);
     is_split_ = accepted.split.contains(input_.topic.name);
     if (!has_store(options_)) {
-      WEIR_TRY_ASSIGN(partitions_,
-                      recorded_families(log_.admin(), options_.group, input_.topic.name));
       return {};
     }
     WEIR_TRY_ASSIGN(const auto changelog, describe_if_exists(log_.admin(), name_));
@@ -116,8 +109,7 @@ class SessionChangelog {
     WEIR_TRY_ASSIGN(const std::string obstacle,
                     has_state ? move_obstacle(editor) : start_obstacle());
     if (!obstacle.empty() && !is_accepted_) {
-      return refusal("split the state of sessions", obstacle,
-                     "let a session start with empty state in its new partition");
+      return refusal(obstacle);
     }
     const bool moves = has_state && obstacle.empty();
     WEIR_TRY(moves || is_requested() ? check_stopped() : Status());
@@ -130,79 +122,40 @@ class SessionChangelog {
     return has_state ? keep_in_place() : resize();
   }
 
-  // Without state, the families change once no unread record belongs to another one.
-  Status prepare_order() {
-    if (partitions_ == 0 || partitions_ >= families_) {
-      return partitions_ == 0 || is_accepted_ ? Status() : check_not_rewound();
+  // Without state: FamilyLayout::grown_from.
+  Result<std::int32_t> find_grown_from() {
+    const TopicDescription& topic = input_.topic;
+    WEIR_TRY_ASSIGN(const RecordedLayout recorded,
+                    recorded_layout(log_.admin(), options_.group, topic.name));
+    if (recorded.families > topic.partitions) {
+      return topic.partitions;  // it was recreated
     }
+    if (recorded.families > 0) {
+      return topic.partitions % recorded.families == 0
+                 ? recorded.grown_from
+                 : give_up_order(recorded.grown_from, recorded.families);
+    }
+    if (recorded.has_commits || input_.uncommitted != UncommittedStart::kLatest) {
+      return family_count(log_, topic.name);
+    }
+    WEIR_TRY_ASSIGN(const GrownTopic grown, describe_growth(log_, topic.name));
+    return grown.growth.is_in_progress() ? grown.growth.steps.back().from : topic.partitions;
+  }
+
+  // Keys have moved between any two partitions, so no wait could keep their order.
+  std::int32_t give_up_order(std::int32_t grown_from, std::int32_t before) {
+    const TopicDescription& topic = input_.topic;
     if (!is_accepted_) {
-      WEIR_TRY_ASSIGN(const std::string obstacle, find_misplaced_key(log_, input_));
-      if (!obstacle.empty()) {
-        return refusal("lose the order of sessions", obstacle,
-                       "let new records of a session overtake these");
-      }
-    }
-    if (const Status stopped = check_stopped(); stopped.ok() || is_requested()) {
-      WEIR_TRY(stopped.ok() ? record_families() : stopped);
+      WEIR_WARN(
+          "a topic grew by no multiple, so new records of a session can overtake those that were "
+          "unfinished; add partitions with `weir topic grow` to keep the order group={} topic={} "
+          "from={} to={}",
+          options_.group, topic.name, before, topic.partitions);
     }
     if (registry_.load().ok()) {
-      registry_.note_input({input_.topic.name, input_.topic.id, partitions_})
-          .ignore("only a redrive needs it");
+      registry_.note_input({topic.name, topic.id, grown_from}).ignore("only a redrive needs it");
     }
-    return {};
-  }
-
-  // The next processor may open before this one has joined. Sessions change their families, so all
-  // tokens continue from the highest.
-  Status record_families() const {
-    WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> all,
-                    log_.admin().group_offsets(options_.group));
-    std::vector<PartitionOffset> commits;
-    std::vector<CommitMetadata> entries;
-    std::int64_t generation = 0;
-    for (const PartitionOffset& commit : all) {
-      if (commit.first.topic == input_.topic.name && recorded_families(commit.second) > 0) {
-        WEIR_TRY_ASSIGN(CommitMetadata metadata, decode_commit_metadata(commit.second.metadata));
-        generation = std::max(generation, metadata.processors[kGenerationEntry]);
-        commits.push_back(commit);
-        entries.push_back(std::move(metadata));
-      }
-    }
-    for (std::size_t i = 0; i < commits.size(); ++i) {
-      entries[i].processors[kFamiliesEntry] = families_;
-      entries[i].processors[kGenerationEntry] = generation;
-      commits[i].second.metadata = encode_commit_metadata(entries[i]);
-    }
-    WEIR_TRY_ASSIGN(const std::unique_ptr<Group> group, log_.make_group(options_.group));
-    return group->commit(commits);
-  }
-
-  // After a split, a family no longer waits for the partitions from which its keys came.
-  Status check_not_rewound() const {
-    const std::string& topic = input_.topic.name;
-    WEIR_TRY_ASSIGN(const std::int32_t needed, family_count(log_, topic));
-    if (needed >= families_) {
-      return {};
-    }
-    WEIR_TRY_ASSIGN(const std::vector<Offset> from,
-                    resume_offsets(log_.admin(), options_.group, topic, input_.uncommitted));
-    const auto finished = [&](PartitionId one) {
-      return from.at(static_cast<std::size_t>(one.value()));
-    };
-    GrowthGate gate(log_, topic, {});
-    for (std::int32_t lead = needed; lead < families_; ++lead) {
-      WEIR_TRY_ASSIGN(const auto cuts, gate.pending(PartitionId(lead), finished, {}));
-      if (!cuts.empty() && cuts.front().offset != kNoOffset) {
-        return Error(
-            Errc::kInvalidConfig,
-            fmt::format(
-                "group {0} would lose the order of sessions: it was split, and its offset in "
-                "{1}-{2} is now before a growth of the topic. Start it anew with `weir group "
-                "delete {0}`, or move that offset to at least {3}",
-                options_.group, topic, cuts.front().parent.value(), cuts.front().offset.value()));
-      }
-    }
-    return {};
+    return topic.partitions;
   }
 
   // The group could also continue with the families that it has.
@@ -210,7 +163,7 @@ class SessionChangelog {
     return partitions_ > 0 && input_.topic.partitions % partitions_ == 0;
   }
 
-  Error refusal(std::string_view loss, const std::string& obstacle, std::string_view keep) const {
+  Error refusal(const std::string& obstacle) const {
     const std::string& topic = input_.topic.name;
     const std::string remedy =
         is_split_ && is_requested()
@@ -221,10 +174,11 @@ class SessionChangelog {
             : "Copy the records in order to a new topic and process that";
     return {
         Errc::kInvalidConfig,
-        fmt::format("group {0} would {1}, because partitions were added to topic {2}: {3}. "
-                    "Nothing was changed. {4}, or set SessionProcessorOptions::accepted_changes "
-                    "to \"keep:{2}\" to {5}",
-                    options_.group, loss, topic, obstacle, remedy, keep)};
+        fmt::format("group {0} would split the state of sessions, because partitions were added "
+                    "to topic {1}: {2}. Nothing was changed. {3}, or set "
+                    "SessionProcessorOptions::accepted_changes to \"keep:{1}\" to let a session "
+                    "start with empty state in its new partition",
+                    options_.group, topic, obstacle, remedy)};
   }
 
   Status check_stopped() const {

@@ -11,7 +11,8 @@ namespace weir::internal {
 
 // At start: returns the number of families of `input`, and creates the changelog. Sessions move only
 // if that number must change: on request, or because `input` has grown to no multiple of it.
-// `given` is the number that an application has chosen, or 0.
+// `given` is the number that an application has chosen, or 0. For a processor without a store, both
+// functions return FamilyLayout::grown_from instead, and refuse no growth.
 // Errors: kInvalidConfig if a session would lose its state or order (nothing was changed); the log's.
 Result<std::int32_t> prepare_session_families(Backend& log, const SessionProcessorOptions& options,
                                               const TopicDescription& input, std::int32_t given);

@@ -26,6 +26,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace weir {
@@ -81,6 +82,9 @@ class SessionProcessorImpl final : public SessionProcessor {
   Status start();
   Status run_once(Duration timeout) override {
     find_awaited_commits();
+    if (families_->holds_partitions()) {
+      timeout = std::min(timeout, FamilyGroup::kHeldReviewInterval);
+    }
     Status done = engine_->run_once(timeout);
     if (done.ok() && transactions_ != nullptr) {
       done = transactions_->failure();
@@ -208,7 +212,11 @@ Result<std::unique_ptr<Group>> SessionProcessorImpl::make_member(
   };
   auto group = std::make_unique<FamilyGroup>(
       std::move(member), backend_, shared_.clock,
-      FamilyGroup::Options{options().group, options().replication_factor, refit});
+      FamilyGroup::Options{.group = options().group,
+                           .replication_factor = options().replication_factor,
+                           .refit = refit,
+                           .is_stateless = !has_store(options()) && shared_.host.families == 0,
+                           .read_committed = reads_committed()});
   families_ = group.get();
   for (const auto& [topic, families] : inputs) {
     families_->add_input(topic, families);
@@ -335,11 +343,11 @@ void SessionProcessorImpl::release_partition(std::uint32_t number) {
 
 void SessionProcessorImpl::find_awaited_commits() {
   awaited_.clear();
-  if (!source_->is_waiting_for_commit()) {
+  if (!source_->is_waiting_for_commit() && !families_->holds_partitions()) {
     return;
   }
   for (const auto& [partition, position] : engine_->positions()) {
-    if (source_->awaits(partition, position)) {
+    if (source_->awaits(partition, position) || families_->awaits(partition, position)) {
       awaited_.push_back(numbers_.at(partition));
     }
   }
@@ -486,9 +494,8 @@ SessionStatus SessionProcessorImpl::status(const SessionQuery& query) {
     asked.wait = Duration::zero();  // nobody polls any more
   }
   status.report = engine_->report(asked);
-  for (WaitingPartition& child : source_->waiting()) {
-    status.report.waiting.push_back(std::move(child));
-  }
+  std::ranges::move(source_->waiting(), std::back_inserter(status.report.waiting));
+  std::ranges::move(families_->waiting(), std::back_inserter(status.report.waiting));
   Quarantine::report(shared_, query, status.report);
   const auto& by_code = shared_.counters.failures_by_code;
   for (std::size_t code = 0; code < by_code.size(); ++code) {

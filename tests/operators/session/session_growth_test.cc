@@ -80,8 +80,8 @@ class GrowingSessions : public ::testing::TestWithParam<Mode> {
     }
     // Time stands still in a rebalance, so a previous owner's handler may not have ended.
     const std::pair turn(name, record.fence);
-    EXPECT_TRUE(running.insert(turn).second) << name << " runs twice at the same time";
-    EXPECT_GE(record.fence, fences[name]) << name;
+    EXPECT_TRUE(running.insert(turn).second || may_overlap) << name << " runs twice at once";
+    EXPECT_TRUE(record.fence >= fences[name] || may_overlap) << name;
     fences[name] = record.fence;
     instances[name] = instance;
     const auto read = [&](ByteView field) {
@@ -99,7 +99,7 @@ class GrowingSessions : public ::testing::TestWithParam<Mode> {
       EXPECT_TRUE(session.put_as("count", count + 1).ok());
       EXPECT_TRUE(session.put_as("hash", fold(hash, number)).ok());
     }
-    if (record.fence == fences[name]) {
+    if (record.fence == fences[name] || may_overlap) {
       handled[name].push_back(number);
     }
     co_return to_outcome(session.emit_as(0, name, std::to_string(number)));
@@ -269,6 +269,7 @@ class GrowingSessions : public ::testing::TestWithParam<Mode> {
   KeyHash hash_of_keys = KeyHash::kMurmur2;
   std::set<std::pair<std::string, std::int64_t>> failing;
   bool fails_for_good = false;
+  bool may_overlap = false;  // a session has records in two partitions with their own owners
   std::map<std::string, std::int64_t> sent;
   std::map<std::string, Numbers> handled;
   std::set<std::pair<std::string, FencingToken>> running;
@@ -292,6 +293,9 @@ INSTANTIATE_TEST_SUITE_P(, GrowingState, ::testing::Values(kAtLeastOnce, kPrefix
 class GrowingGroup : public GrowingSessions {};
 INSTANTIATE_TEST_SUITE_P(, GrowingGroup, ::testing::Values(kAtLeastOnce, kStateless), mode_name);
 
+class GrowingWithoutState : public GrowingSessions {};
+INSTANTIATE_TEST_SUITE_P(, GrowingWithoutState, ::testing::Values(kStateless), mode_name);
+
 TEST_P(GrowingSessions, TwoInstancesKeepTheirFamiliesThroughTwoGrowths) {
   Rng rng(testing::seed_of_run());
   open(0);
@@ -312,7 +316,7 @@ TEST_P(GrowingSessions, TwoInstancesKeepTheirFamiliesThroughTwoGrowths) {
     run(1);
   }
   expect_serial();
-  EXPECT_EQ(instances, before);
+  EXPECT_TRUE(!options.has_state || instances == before);
   EXPECT_EQ(restored(), restored_before);
   EXPECT_EQ(processors.at(0)->positions().size(), 6U);
   EXPECT_EQ(stale_records(), 0);
@@ -368,7 +372,8 @@ TEST_P(GrowingGroup, FamiliesStayBalancedWhenInstancesComeAndGo) {
   close(0);
   close(2);
   expect_shares(6);
-  EXPECT_EQ(admin().describe_topic("bots-chat-session-families").value().partitions, 4);
+  const auto stand_in = admin().describe_topic("bots-chat-session-families");
+  EXPECT_EQ(stand_in.ok() ? stand_in->partitions : 0, options.has_state ? 4 : 0);
   expect_serial();
 }
 
@@ -466,6 +471,8 @@ TEST_P(GrowingSessions, AStaleRecordReachesTheOneStateOfItsSession) {
   grow_plainly(6);
   send_all();
   run_to_end();
+  run(110);  // without state, until the children's commits have been read
+  may_overlap = !options.has_state;
   int stale = 0;
   for (int round = 0; round < 4; ++round) {
     send_all(2);
@@ -560,7 +567,77 @@ TEST_P(GrowingGroup, ARedriveFollowsTheKeyAfterEveryKindOfGrowth) {
   }
 }
 
-TEST_P(GrowingGroup, GrowthByAnotherNumberStopsUntilARestart) {
+TEST_P(GrowingWithoutState, ARedriveDoesNotTakeCrc32ForMurmur2) {
+  use_memory();
+  hash_of_keys = KeyHash::kCrc32;
+  fails_for_good = true;
+  for (std::uint64_t session = 0; session < kSessions; ++session) {
+    failing.emplace(name_of(session), 0);
+  }
+  open();
+  send_all();
+  close();
+  grow_plainly(6);
+  redrive();
+  for (const auto& [session, count] : sent) {
+    EXPECT_THAT(partitions_with(session), ::testing::UnorderedElementsAre(
+                                              home(session, 2).value(), home(session, 6).value()));
+  }
+}
+
+TEST_P(GrowingWithoutState, AddedPartitionsServeMoreInstancesAfterTheirCuts) {
+  const std::string stuck = moving(0, 4);
+  failing = {{stuck, 0}};
+  open(0);
+  send_all();
+  run(20);
+  grow(4);
+  send_all();
+  for (int instance = 1; instance < 4; ++instance) {
+    open(instance);
+    run(40);
+  }
+  EXPECT_THAT(handled[stuck], IsEmpty());
+  failing.clear();
+  expect_serial();
+  for (const auto& [instance, processor] : processors) {
+    EXPECT_EQ(processor->positions().size(), 1U) << instance;
+  }
+}
+
+TEST_P(GrowingWithoutState, GrowthByAnotherNumberOnlyWarns) {
+  use_memory();
+  may_overlap = true;
+  open();
+  send_all();
+  run_to_end();
+  grow_plainly(3);
+  expect_serial();
+  EXPECT_THAT(lines.lines(), Contains(Pair(LogLevel::kWarn, HasSubstr("from=2 to=3"))));
+  close();
+  send_all();
+  grow_plainly(5);
+  open();
+  run_to_end();
+  expect_serial();
+  EXPECT_THAT(lines.lines(), Contains(Pair(LogLevel::kWarn, HasSubstr("from=3 to=5"))));
+}
+
+TEST_P(GrowingWithoutState, ANewGroupSkipsTheChildrensRecordsTooWithLatest) {
+  options.auto_offset_reset = "latest";
+  send_all();
+  grow(4);
+  send_all();
+  sent.clear();
+  open();
+  run(4);
+  expect_serial();
+  for (const auto& [session, count] : sent) {
+    EXPECT_EQ(handled[session], Numbers{0}) << session;
+  }
+}
+
+TEST_P(GrowingState, GrowthByAnotherNumberStopsUntilARestart) {
   use_memory();
   open();
   send_all();
@@ -575,7 +652,7 @@ TEST_P(GrowingGroup, GrowthByAnotherNumberStopsUntilARestart) {
   expect_serial();
 }
 
-TEST_P(GrowingGroup, ASplitGivesEachPartitionItsOwnFamilyOnceTheCutsArePassed) {
+TEST_P(GrowingState, ASplitGivesEachPartitionItsOwnFamilyOnceTheCutsArePassed) {
   open();
   send_all();
   close();
@@ -598,11 +675,6 @@ TEST_P(GrowingGroup, ASplitGivesEachPartitionItsOwnFamilyOnceTheCutsArePassed) {
   expect_serial();
   for (const auto& [instance, processor] : processors) {
     EXPECT_EQ(processor->positions().size(), 2U);
-  }
-  if (!options.has_state) {
-    processors.clear();
-    rewind(admin().group_offsets("bots").value().front().second.metadata);
-    EXPECT_THAT(try_open(0).error().message(), HasSubstr("before a growth"));
   }
 }
 

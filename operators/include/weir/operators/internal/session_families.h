@@ -12,11 +12,20 @@ namespace weir::internal {
 
 // The name in CommitMetadata::processors.
 inline constexpr const char* kFamiliesEntry = "session-families";
+// Without state, each partition is a family. This entry then has the count from which the input has
+// grown by multiples, if that is lower.
+inline constexpr const char* kGrownFromEntry = "session-grown-from";
+
+// What the commits of a group say about one input. The numbers are the highest, or 0.
+struct RecordedLayout {
+  bool has_commits = false;
+  std::int32_t families = 0;
+  std::int32_t grown_from = 0;  // the families of a commit without that entry
+};
 
 // 0 if the commit does not have it.
 std::int32_t recorded_families(const CommittedOffset& committed);
-// The highest number in the group's commits for `input`; 0 if there is none.
-Result<std::int32_t> recorded_families(Admin& admin, const std::string& group,
+Result<RecordedLayout> recorded_layout(Admin& admin, const std::string& group,
                                        const std::string& input);
 // From the changelog, or else from the commits; 0 if neither has it.
 Result<std::int32_t> families_of_group(Admin& admin, const std::string& group,
