@@ -50,6 +50,14 @@ Status check_not_internal(LogHandle& log, const TopicGrowOptions& options) {
       }
     }
   }
+  if (name.ends_with(".dlq") && !options.force) {
+    return growth_refusal(
+        "topic {} has the name of a dead-letter topic, whose records are placed by session and "
+        "would "
+        "be refused after the growth; it need not grow with its input. Add --force if no session "
+        "processor or lanes write to it",
+        name);
+  }
   for (const char* suffix : {"-changelog", "-repartition", "-session-lane-map"}) {
     if (name.ends_with(suffix) && !options.force) {
       return growth_refusal(

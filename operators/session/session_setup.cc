@@ -6,11 +6,27 @@
 #include "operators/session/dead_letter_writer.h"
 #include "operators/session/session_changelog.h"
 
+#include <weir/runtime/internal/topic_growth.h>
+#include <weir/runtime/logger.h>
 #include <weir/runtime/session_settings.h>
 
 #include <fmt/core.h>
 
 namespace weir::internal {
+namespace {
+
+void warn_if_keys_are_checked(Admin& admin, const std::string& dead_letters) {
+  Result<TopicDescription> topic = admin.describe_topic(dead_letters);
+  if (topic.ok() && topic->config.contains(kGrowthSetting) &&
+      parse_key_hash(topic->config[kKeyHashSetting]).has_value()) {
+    WEIR_WARN(
+        "dead-letter topic {0} has grown in order and refuses records that are placed by session; "
+        "run `weir topic alter {0} --delete-config weir.key.hash`",
+        dead_letters);
+  }
+}
+
+}  // namespace
 
 Status check_processor_options(const SessionProcessorOptions& given) {
   if (given.group.empty() || given.topics.empty()) {
@@ -78,6 +94,7 @@ Result<std::vector<SessionInput>> prepare_session_topics(Backend& backend,
         backend.admin(),
         {dead_letter_topic_of(options, topic), input.partitions,
          with_durability(keep_all, options.internal_durability), options.replication_factor}));
+    warn_if_keys_are_checked(backend.admin(), dead_letter_topic_of(options, topic));
     WEIR_TRY(prepare_lane_maps(backend, options, topic));
     changelogs.push_back(changelog_of(options, topic));
   }
