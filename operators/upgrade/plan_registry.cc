@@ -172,6 +172,17 @@ Status PlanRegistry::end_move(const std::string& changelog) {
   return put("move/" + changelog, std::nullopt);
 }
 
+std::string PlanRegistry::saved_times(const std::string& group, const std::string& topic) const {
+  const auto found = entries_.find(fmt::format("times/{}/{}", group, topic));
+  return found == entries_.end() ? std::string() : found->second;
+}
+
+Status PlanRegistry::save_times(const std::string& group, const std::string& topic,
+                                const std::string& times) {
+  return put(fmt::format("times/{}/{}", group, topic),
+             times.empty() ? std::nullopt : std::optional(times));
+}
+
 std::string PlanRegistry::placement(const std::string& group, const std::string& topic) const {
   const auto found = entries_.find(placement_key(group, topic));
   return found == entries_.end() ? std::string() : found->second;

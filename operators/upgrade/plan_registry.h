@@ -58,6 +58,11 @@ class PlanRegistry {
   Status begin_move(const std::string& changelog, KeyHash hash = KeyHash::kMurmur2);
   Status end_move(const std::string& changelog);
 
+  // What TaskInheritance has saved of the tasks that will read `topic`; empty if nothing.
+  std::string saved_times(const std::string& group, const std::string& topic) const;
+  // Empty `times` erase them.
+  Status save_times(const std::string& group, const std::string& topic, const std::string& times);
+
   // What a PlacementGuard has noted about an input of a group; empty if nothing.
   std::string placement(const std::string& group, const std::string& topic) const;
   Status put_placement(const std::string& group, const std::string& topic, const std::string& note);

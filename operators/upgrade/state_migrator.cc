@@ -438,6 +438,12 @@ Status StateMigrator::inherit(const Migration& migration, std::span<const TopicS
   std::set<std::string> sources;
   for (const Succession& succession : migration.successions) {
     WEIR_TRY(inheritances.emplace_back(log_, recorded_, next, succession).collect());
+    const auto is_recreated = [&](const std::string& topic) {
+      return next.obsolete_topics.contains(topic) && next.find_repartition(topic) != nullptr;
+    };
+    if (std::ranges::any_of(succession.from, is_recreated)) {
+      WEIR_TRY(inheritances.back().save(registry_));
+    }
     sources.insert(succession.to.begin(), succession.to.end());
   }
   for (const TopicSpec& spec : topics) {
@@ -485,6 +491,9 @@ Status StateMigrator::apply(const Migration& migration, RecordedPlan next,
   }
   WEIR_TRY(inherit(migration, topics, next));
   WEIR_TRY(record(next));
+  for (const Succession& succession : migration.successions) {
+    WEIR_TRY(registry_.save_times(succession.to_group, succession.to.front(), {}));
+  }
   for (const std::string& warning : migration.warnings) {
     WEIR_WARN("{} application={}", warning, options_.application_id);
   }

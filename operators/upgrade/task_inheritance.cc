@@ -1,5 +1,6 @@
 #include "operators/upgrade/task_inheritance.h"
 
+#include "operators/task/byte_fields.h"
 #include "operators/task/operator_times.h"
 #include "operators/upgrade/plan_comparison.h"
 
@@ -81,6 +82,25 @@ Status TaskInheritance::collect() {
     }
   }
   return {};
+}
+
+// The format is in docs/internals/formats/recorded_plan.md.
+Status TaskInheritance::save(PlanRegistry& registry) {
+  std::string bytes;
+  append_number(before_.generation, bytes);
+  append_number(succession_.families, bytes);
+  const std::string saved = registry.saved_times(succession_.to_group, succession_.to.front());
+  const bool is_current = saved.starts_with(bytes);
+  ByteFieldReader fields(is_current ? ByteView(saved).substr(bytes.size()) : ByteView());
+  for (Times& times : times_) {
+    if (is_current) {
+      times.add({kNoOffset, kNoLeaderEpoch, std::string(fields.with_length().view_or_empty())});
+    }
+    CommittedOffset all;
+    times.pass_to(all, false);
+    append_with_length(ByteView(all.metadata), bytes);
+  }
+  return registry.save_times(succession_.to_group, succession_.to.front(), bytes);
 }
 
 Status TaskInheritance::commit_topic(const std::string& group, const std::string& topic,

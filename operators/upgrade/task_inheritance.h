@@ -3,6 +3,7 @@
 #include "operators/commit/log_scan.h"
 #include "operators/plan/recorded_plan.h"
 #include "operators/task/input_progress.h"
+#include "operators/upgrade/plan_registry.h"
 
 #include <weir/runtime/commit_metadata.h>
 
@@ -34,6 +35,9 @@ class TaskInheritance {
 
   // Reads the times of the previous tasks.
   Status collect();
+  // Adds what an interrupted migration has saved, and saves the result. Call it before a topic is
+  // deleted together with the offsets that hold the times.
+  Status save(PlanRegistry& registry);
   // Requires: the topics exist, and their groups have no members.
   Status commit(UncommittedStart uncommitted) const;
 

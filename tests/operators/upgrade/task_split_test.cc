@@ -153,6 +153,7 @@ class Scenario : public Base {
     }
   }
 
+  void set_program(Topology program) { program_ = std::move(program); }
   Admin& log_admin() { return this->backend->admin(); }
   std::int32_t count_of(const Text& topic) { return log_admin().describe_topic(topic)->partitions; }
 
@@ -548,6 +549,31 @@ TEST(UnevenGrowth, KeepsTheTimesWhenTheStartWithARepartitionCrashes) {
     ASSERT_TRUE(succeeds(world.run("repartition:in"))) << "call " << call;
     ASSERT_EQ(world.results(), expected) << "call " << call;
   }
+}
+
+template <std::int32_t Partitions>
+void repartitioned_windows(StreamBuilder& b) {
+  write_windows(b.from(kIn)
+                    .repartition({.name = "r", .partitions = Partitions})
+                    .group_by_key()
+                    .windowed_by(TimeWindows::tumbling(Ms(100), kNoGrace))
+                    .count(WindowStore<Text, Long>{"counts"}));
+}
+
+TEST(RecreatedRepartition, KeepsTheTimesThroughACrash) {
+  const Results expected = without_growth(program_of(repartitioned_windows<2>));
+  Scenario<> world(program_of(repartitioned_windows<2>));
+  world.send_first();
+  world.send_second();
+  ASSERT_TRUE(succeeds(world.run()));
+  world.set_program(program_of(repartitioned_windows<4>));
+  world.memory.fail_next(testing::MemoryBackend::FaultPoint::kCommit, Error(Errc::kIo, "crash"));
+  ASSERT_FALSE(world.run().ok());
+  ASSERT_EQ(world.log_admin().group_offsets("wc").value().size(), 2U);  // only those of "in"
+  world.send_third();
+  ASSERT_TRUE(succeeds(world.run()));
+  EXPECT_EQ(world.count_of("wc-r-repartition"), 4);
+  EXPECT_EQ(world.results(), expected);
 }
 
 TEST(UnevenGrowth, LowersNoFencingToken) {
