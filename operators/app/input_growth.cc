@@ -16,19 +16,22 @@ std::vector<PartitionId> InputGrowth::Topic::family(PartitionId first) const {
 }
 
 // A custom partitioner's keys are misplaced for neither hash, or for both only by chance.
-bool InputGrowth::Topic::is_misplaced(ByteView key, PartitionId partition) const {
-  bool is_in_family = false;
+std::optional<PartitionId> InputGrowth::Topic::missed_home(ByteView key,
+                                                           PartitionId partition) const {
+  std::optional<PartitionId> home;
   for (const KeyHash candidate : {KeyHash::kMurmur2, KeyHash::kCrc32}) {
     if (hash.value_or(candidate) != candidate) {
       continue;
     }
     const PartitionId place = place_key(candidate, key, partitions);
     if (place == partition) {
-      return false;
+      return std::nullopt;
     }
-    is_in_family = is_in_family || place.value() % families == partition.value() % families;
+    if (!home.has_value() && place.value() % families == partition.value() % families) {
+      home = place;
+    }
   }
-  return is_in_family;
+  return home;
 }
 
 Status InputGrowth::reset(const KnownTopics& known) {

@@ -39,8 +39,8 @@ class InputGrowth {
 
     // The partitions of the task that reads partition `first`, in ascending order.
     std::vector<PartitionId> family(PartitionId first) const;
-    // Whether the key was placed with an earlier partition count.
-    bool is_misplaced(ByteView key, PartitionId partition) const;
+    // If the key was placed with an earlier partition count: the partition that it has now.
+    std::optional<PartitionId> missed_home(ByteView key, PartitionId partition) const;
     friend bool operator==(const Topic&, const Topic&) = default;
   };
 

@@ -8,6 +8,7 @@
 #include <weir/runtime/internal/growth_gate.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -75,6 +76,8 @@ class TaskInputs {
   struct KeyCheck {
     InputGrowth::Topic topic;
     Offset cut;
+    // The timestamp of the first record of a child; INT64_MAX if there is none.
+    std::map<PartitionId, Timestamp> first_times = {};
   };
   struct Input {
     Task* task = nullptr;
@@ -163,7 +166,8 @@ class TaskInputs {
   Status release_delayed(std::set<const Task*>& received);
   void schedule_release();
   Status deliver_delayed(Input& input, std::set<const Task*>& received);
-  void count_misplaced(const Input& input, std::span<const RecordView> records);
+  Timestamp first_time(const TopicPartition& child, KeyCheck& check) const;
+  void count_misplaced(Input& input, std::span<const RecordView> records);
 
   AppCore& core_;
   Group* group_ = nullptr;

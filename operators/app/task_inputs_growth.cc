@@ -1,6 +1,7 @@
 #include "operators/app/task_inputs.h"
 #include "operators/commit/guarantee.h"
 
+#include <weir/runtime/internal/partition_scanner.h>
 #include <weir/runtime/logger.h>
 
 #include <algorithm>
@@ -105,20 +106,47 @@ Status TaskInputs::describe(Input& input) {
   return {};
 }
 
-void TaskInputs::count_misplaced(const Input& input, std::span<const RecordView> records) {
-  const auto& [topic, cut] = *input.placement;
+Timestamp TaskInputs::first_time(const TopicPartition& child, KeyCheck& check) const {
+  const auto [entry, is_new] = check.first_times.try_emplace(child.partition, INT64_MAX);
+  Timestamp& time = entry->second;
+  if (!is_new) {
+    return time;
+  }
+  if (Result<PartitionOffsets> log = core_.backend().admin().offsets(child); log.ok()) {
+    PartitionScanner(core_.backend(), PartitionScanner::Isolation::kUncommitted)
+        .scan(child, log->log_start, log->high_watermark,
+              [&time](const RecordView& record) {
+                time = record.timestamp;
+                return false;
+              })
+        .ignore("the task's own source meets the error");
+  }
+  return time;
+}
+
+// A growth by other tools has no offset, so only its timestamp shows that a record of the backlog
+// was written after it.
+void TaskInputs::count_misplaced(Input& input, std::span<const RecordView> records) {
+  KeyCheck& check = *input.placement;
   for (const RecordView& record : records) {
-    if (record.offset < cut || record.key.view_or_empty().empty() ||
-        !topic.is_misplaced(record.key.view(), input.partition.partition)) {
+    const bool is_below_cut = record.offset < check.cut;
+    if ((is_below_cut && check.topic.step.has_value()) || record.key.view_or_empty().empty()) {
+      continue;
+    }
+    const auto home = check.topic.missed_home(record.key.view(), input.partition.partition);
+    if (!home.has_value() ||
+        (is_below_cut && record.timestamp <= first_time({input.partition.topic, *home}, check))) {
       continue;
     }
     input.task->misplaced_counter().add(1);
     if (core_.now() >= next_misplaced_warning_) {
       next_misplaced_warning_ = core_.now() + kMisplacedWarningInterval;
       WEIR_WARN(
-          "a producer still uses an earlier partition count; its records reach their key's state, "
-          "but may be out of order. Restart it or lower its metadata.max.age.ms application={} "
-          "partition={} offset={}",
+          "{} an earlier partition count; its records reach their key's state, but may be out of "
+          "order. Restart it or lower its metadata.max.age.ms application={} partition={} "
+          "offset={}",
+          is_below_cut ? "unless its timestamps are out of order, a producer has kept using"
+                       : "a producer still uses",
           core_.options().application_id, input.partition.to_string(), record.offset.value());
     }
   }

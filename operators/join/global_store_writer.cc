@@ -1,6 +1,10 @@
 #include "operators/join/global_store_writer.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
+
+#include <utility>
 
 namespace weir::internal {
 
@@ -49,6 +53,13 @@ Status GlobalStoreWriter::put(const RecordView& row) {
     WEIR_TRY_ASSIGN(const auto deleted, deletions_->peek(key));
     if ((stored.has_value() && stored->timestamp > row.timestamp) ||
         (deleted.has_value() && deleted->timestamp > row.timestamp)) {
+      if (!std::exchange(has_warned_of_order_, true)) {
+        WEIR_WARN(
+            "a global table ignores a record that is older than its key's row, because keys with "
+            "schema ids are ordered by timestamp once their topic has several partitions topic={} "
+            "offset={} timestamp={}",
+            table_.topic, row.offset.value(), row.timestamp);
+      }
       return {};
     }
     if (row.value.is_null() || deleted.has_value()) {

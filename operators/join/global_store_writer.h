@@ -43,6 +43,7 @@ class GlobalStoreWriter {
   SerdeContexts contexts_;
   state::KeyValueStore* deletions_ = nullptr;
   bool is_paused_ = false;
+  bool has_warned_of_order_ = false;
 };
 
 }  // namespace weir::internal

@@ -144,6 +144,17 @@ Result<std::optional<PartitionGroup::Run>> PartitionGroup::next(std::size_t reco
   return std::optional<Run>(Run{index, rest.first(count)});
 }
 
+void PartitionGroup::time_first_tombstones(std::size_t partition, Timestamp time) {
+  Fifo& fifo = fifos_[partition];
+  for (RecordView& record : std::span(fifo.blocks.front().records).subspan(fifo.head)) {
+    if (record.timestamp != 0 || !record.value.is_null()) {
+      break;
+    }
+    record.timestamp = time;
+  }
+  raise_time(fifo);
+}
+
 Error PartitionGroup::negative_timestamp(const RecordView& record) {
   return {Errc::kInvalidTimestamp,
           fmt::format("record at offset {} has timestamp {}: negative timestamps have no "

@@ -65,6 +65,8 @@ class PartitionGroup {
   std::span<const RecordView> front(std::size_t partition) const {
     return std::span(fifos_[partition].blocks.front().records).subspan(fifos_[partition].head);
   }
+  // Gives `time` to the tombstones at time 0 with which front() begins.
+  void time_first_tombstones(std::size_t partition, Timestamp time);
   static Error negative_timestamp(const RecordView& record);
   // The first `count` records of the last run were processed.
   void take(std::size_t partition, std::size_t count);

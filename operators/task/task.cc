@@ -512,14 +512,40 @@ Result<std::optional<PartitionGroup::Run>> Task::next_run(std::size_t records_ma
           fmt::format("task {} ({})", parts_.id.to_string(), inputs_.front().topic));
     }
     std::optional<PartitionGroup::Run>& chosen = *run;
-    if (!gate_.is_active() || !chosen.has_value()) [[likely]] {
+    if (!chosen.has_value()) {
       return run;
     }
-    chosen->records = chosen->records.first(gate_.admit(*chosen));
-    if (!chosen->records.empty()) {
+    if (gate_.is_active()) {
+      chosen->records = chosen->records.first(gate_.admit(*chosen));
+      if (chosen->records.empty()) {
+        continue;
+      }
+    }
+    if (!inherit_partition_time(*chosen)) [[likely]] {
       return run;
     }
   }
+}
+
+// A tombstone has no time to extract. At the start of a partition that a growth added, it gets the
+// time that the family has reached, which the gate has let pass the cut. Returns whether it did.
+bool Task::inherit_partition_time(const PartitionGroup::Run& run) {
+  const std::size_t child = run.partition;
+  if (run.records.empty() || run.records.front().timestamp != 0 ||
+      !run.records.front().value.is_null() || ordered_input(child) != nullptr ||
+      !readers_[child].timestamps.has_extractor() || loads_first(child)) {
+    return false;
+  }
+  Timestamp time = 0;
+  for (std::size_t i = 0; i < child; ++i) {
+    if (readers_[i].source == readers_[child].source) {
+      time = std::max(time, std::min(fifos_.partition_time(i), fifos_.stream_time()));
+    }
+  }
+  if (time > 0) {
+    fifos_.time_first_tombstones(child, time);
+  }
+  return time > 0;
 }
 
 Status Task::release_before(const std::optional<PartitionGroup::Run>& run) {

@@ -287,6 +287,7 @@ class Task final : private ProcessorHost {
   void flush_caches(bool early);
   Status flush_sinks();
   Result<std::optional<PartitionGroup::Run>> next_run(std::size_t records_max);
+  bool inherit_partition_time(const PartitionGroup::Run& run);
   Status release_before(const std::optional<PartitionGroup::Run>& run);
   Result<std::size_t> process_next(PartitionGroup::Run run);
   void take(const PartitionGroup::Run& run, std::size_t count);

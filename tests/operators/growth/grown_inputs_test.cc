@@ -131,6 +131,40 @@ TEST_F(GrownInputs, CountARecordOfAStaleProducerAndKeepItsOneState) {
   EXPECT_THAT(log.text(), HasSubstr("still uses an earlier partition count"));
 }
 
+TEST_F(GrownInputs, CountARecordOfAStaleProducerInTheBacklog) {
+  ASSERT_TRUE(succeeds(start(recent_values())));
+  app_.reset();
+  send(0, moves_, "a", 10);
+  ASSERT_TRUE(succeeds(admin().grow_topic("in", 2)));
+  send(1, moves_, "b", 20);
+  send(0, stays_, "c", 30);
+  send(0, moves_, "d", 40);
+  ASSERT_TRUE(succeeds(start(recent_values())));
+
+  EXPECT_EQ(results().size(), 4U);
+  EXPECT_EQ(metric_total(*app_, "weir_task_misplaced_records_total"), 1);
+}
+
+TEST_F(GrownInputs, GiveTheFirstTombstoneOfAChildTheTimeOfItsParent) {
+  send(0, moves_, "500", 1);
+  send(0, stays_, "700", 2);
+  grow_in_order("in", 2);
+  world_.produce("in", 1, {{ByteView(moves_), {}, 3, {}}});
+  StreamBuilder builder;
+  builder
+      .table_from(Topic<Text, Text>{"in"}, KvStore<Text, Text>{"rows"},
+                  [](const Text& value) { return Timestamp(std::stoll(value)); })
+      .to_stream()
+      .to(Topic<Text, Text>{"out"});
+  ASSERT_TRUE(succeeds(start(std::move(builder).build())));
+  ASSERT_TRUE(succeeds(drain(world_, *app_)));
+
+  const auto records = world_.memory.records({"out", PartitionId(0)});
+  ASSERT_EQ(records.size(), 3U);
+  EXPECT_FALSE(records.back().value.has_value());
+  EXPECT_EQ(records.back().timestamp, 700);
+}
+
 TEST_F(GrownInputs, ReadANewPartitionFromItsStartWhateverTheOffsetReset) {
   options_.auto_offset_reset = "latest";
   ASSERT_TRUE(succeeds(start(recent_values())));
