@@ -8,6 +8,7 @@
 
 #include <weir/log/consumer.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/split_key_watch.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
@@ -63,6 +64,7 @@ class ConsumeRun final : private GroupListener {
     WEIR_TRY_ASSIGN(plan_, plan_consume(log_.backend(), options_, settings_));
     WEIR_TRY(waits_out(plan_.failure) ? plan_.failure : Status());
     note_failure(plan_.failure);
+    split_keys_.emplace(log_.backend(), options_.topic, plan_.topic.partitions);
     if (!settings_.group_id.empty()) {
       WEIR_TRY(report::check_group_may_move(access_of(log_, common_), settings_.group_id));
     }
@@ -263,6 +265,7 @@ class ConsumeRun final : private GroupListener {
 
   Status print(const log::ConsumerRecords& records) {
     for (const log::ConsumerBatch& batch : records.batches()) {
+      split_keys_->observe(batch.partition->partition, batch.records);
       print_batch(batch);
     }
     out_.flush();
@@ -358,6 +361,7 @@ class ConsumeRun final : private GroupListener {
   bool may_hint_;
   bool is_member_ = false;
   ConsumePlan plan_;
+  std::optional<internal::SplitKeyWatch> split_keys_;
   Status failure_;  // the first one
   std::unique_ptr<log::Consumer> consumer_;
   Output out_;

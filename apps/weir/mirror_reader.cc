@@ -54,7 +54,8 @@ Result<std::unique_ptr<MirrorReader>> MirrorReader::open(
                                        log, topic, starts,
                                        {.source = {.read_committed = true},
                                         .known_partitions = reader->options_.known_partitions,
-                                        .finished = finished}));
+                                        .finished = finished,
+                                        .warns_of_split_keys = true}));
   WEIR_TRY(reader->source_->fit_ends(ends));
   for (std::size_t i = 0; i < ends.size(); ++i) {
     reader->inputs_[i].end = ends[i];

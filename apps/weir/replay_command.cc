@@ -9,6 +9,7 @@
 
 #include <weir/log/stored_log.h>
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/split_key_watch.h>
 #include <weir/runtime/internal/topic_growth.h>
 
 #include <fmt/core.h>
@@ -334,10 +335,12 @@ class Replay {
   }
 
   Status copy(Target& target) {
+    internal::SplitKeyWatch split_keys(*stored_, topic_.name, 0);
     while (!stop_ && choose_next_partitions()) {
       WEIR_TRY_ASSIGN(const std::vector<RecordBlock> blocks, source_->poll(kReplayPollTimeout));
       for (const RecordBlock& block : blocks) {
         WEIR_TRY(block.status);
+        split_keys.observe(partitions_[block.assignment].partition, block.records);
         for (const RecordView& record : block.records) {
           WEIR_TRY(target.take(partitions_[block.assignment], record));
         }

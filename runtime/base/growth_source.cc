@@ -28,7 +28,8 @@ GrowthSource::GrowthSource(Backend& log, const std::string& topic, GrowthSourceO
       options_(std::move(options)),
       gate_(log, topic,
             {.known_partitions = options_.known_partitions,
-             .read_committed = options_.source.read_committed}) {
+             .read_committed = options_.source.read_committed}),
+      split_keys_(log, topic, options_.known_partitions) {
   if (!options_.finished) {
     options_.finished = [this](PartitionId parent) { return position(assignment_of(parent)); };
   }
@@ -59,7 +60,15 @@ Result<std::unique_ptr<GrowthSource>> GrowthSource::open(Backend& log, const std
 
 Result<std::vector<RecordBlock>> GrowthSource::poll(Duration timeout) {
   WEIR_TRY(release());
-  return source_->poll(holds_partitions() ? std::min(timeout, kHeldPollWaitMax) : timeout);
+  WEIR_TRY_ASSIGN(
+      std::vector<RecordBlock> blocks,
+      source_->poll(holds_partitions() ? std::min(timeout, kHeldPollWaitMax) : timeout));
+  if (options_.warns_of_split_keys && partitions_.size() > 1) {
+    for (const RecordBlock& block : blocks) {
+      split_keys_.observe(partition_at(block.assignment), block.records);
+    }
+  }
+  return blocks;
 }
 
 void GrowthSource::pause(std::uint32_t partition) {

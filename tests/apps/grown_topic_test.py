@@ -104,6 +104,25 @@ class Mirrors(GrownCase):
         self.assertEqual(self.mirror("--accept-loss"), 36)
 
 
+class OtherTools(GrownCase):
+    def test_new_readers_warn_once_of_keys_that_have_moved(self) -> None:
+        self.create(self.source, 2)
+        self.send(82)
+        self.weir(*self.source, "topic", "alter", "orders", "--partitions", "4")
+        self.send(82)
+        for arguments in [(*self.source, "consume", "orders"), self.arguments(),
+                          ("replay", "--from-dir", os.path.join(self.data, "log"), "--topic", "orders"),
+                          (*self.source, "export", "orders", "--to-dir", os.path.join(self.folder, "files"),
+                           "--value-format", "string")]:
+            self.weir(*arguments)
+            self.assertEqual(self.stderr.count("may be read out of order"), 1, arguments)
+
+    def test_a_dead_letter_topic_does_not_grow_in_order(self) -> None:
+        self.weir(*self.source, "topic", "create", "orders.dlq")
+        self.assert_fails(2, "dead-letter topic",
+                          arguments=(*self.source, "topic", "grow", "orders.dlq", "--partitions", "2"))
+
+
 class Tiered(GrownCase, ServeCase):
     def test_a_topic_that_grew_twice_keeps_its_order_in_every_copy(self) -> None:
         bucket = pathlib.Path(self.folder, "bucket")

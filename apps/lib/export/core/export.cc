@@ -169,7 +169,8 @@ class ExportRun {
                         log_, options_.topic, starts,
                         {.source = {.poll_bytes_max = kPollBytesMax, .read_committed = true},
                          .known_partitions = position.grown_from,
-                         .finished = delivered}));
+                         .finished = delivered,
+                         .warns_of_split_keys = !destination_.applies_tombstones()}));
     if (options_.follow) {
       return {};
     }

@@ -3,6 +3,7 @@
 #include <weir/runtime/backend.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/internal/growth_gate.h>
+#include <weir/runtime/internal/split_key_watch.h>
 
 #include <cstdint>
 #include <memory>
@@ -21,7 +22,8 @@ struct GrowthSourceOptions {
   std::int32_t known_partitions = 0;  // as in GrowthGateOptions
   // For a reader that buffers blocks. By default, whatever poll() has returned is finished.
   GrowthGate::Finished finished = {};
-  const Clock* clock = nullptr;  // null selects the system's
+  const Clock* clock = nullptr;      // null selects the system's
+  bool warns_of_split_keys = false;  // see SplitKeyWatch
 };
 
 // Reads the partitions from 0 up, so an assignment is a partition number. A partition that was added
@@ -71,6 +73,7 @@ class GrowthSource {
   const std::string topic_;
   GrowthSourceOptions options_;
   GrowthGate gate_;
+  SplitKeyWatch split_keys_;
   std::unique_ptr<RecordSource> source_;
   std::vector<Partition> partitions_;
   std::size_t held_ = 0;
