@@ -31,7 +31,8 @@ void print_extent(const char* program, const log::StoredPartitionReport& report,
         report.bucket);
   }
   if (report.folder.empty() && report.lost.empty()) {
-    say("{}: {}: has no folder and is read as empty\n", program, name);
+    say("{}: {}: has no folder, like a partition that was never written, and is read as empty\n",
+        program, name);
   } else if (report.offsets.high_watermark < report.offsets.log_end) {
     say("{}: {}: read up to offset {}, where an unfinished transaction begins; the log continues "
         "to {}\n",

@@ -82,8 +82,9 @@ void define_topic_alter(CommandLine& line, CLI::App& topic) {
   add_topic_name(command, options.name);
   command.add_option("--partitions", options.partitions, "New, larger number of partitions")
       ->check(CLI::Range(1, kPartitionsMax));
-  command.add_flag("--force", options.force,
-                   "Add partitions even if weir.ordered=true; keys then map to other partitions");
+  command.add_flag(
+      "--force", options.force,
+      "Add partitions despite weir.ordered=true; weir.key.hash still requires a multiple");
   repeatable(command.add_option("--config", options.config, "Setting to change"), "K=V");
   repeatable(command.add_option("--delete-config", options.delete_config,
                                 "Setting to reset to its default"),

@@ -88,6 +88,12 @@ Status check_growth_count(const std::string& topic, std::int32_t present, std::i
   if (partitions % present == 0) {
     return {};
   }
+  if (partitions < present) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("topic {} has {} partitions, and none can be removed; copy it with "
+                             "`weir mirror --partitions`",
+                             topic, present));
+  }
   const std::int32_t lower = std::max(partitions / present, 2) * present;
   return Error(Errc::kInvalidArgument,
                fmt::format("topic {} has {} partitions, and keeps its keys in order only if it "

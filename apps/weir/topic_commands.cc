@@ -166,7 +166,7 @@ Status add_partitions(LogHandle& log, const std::string& name, std::int32_t part
     }
     return grown;
   }
-  say("{0}: warning: most keys of topic {1} now belong to another partition, and running producers "
+  say("{0}: warning: keys of topic {1} now belong to other partitions, and running producers "
       "use the old count until they refresh their metadata; restart them. If an application with "
       "state then stops, start it with weir.upgrade.accept=repartition:{1}. `weir topic grow` adds "
       "partitions and keeps the keys in order\n",

@@ -220,11 +220,20 @@ class Planner {
                              const std::map<std::string, std::int32_t>& inputs) const {
     const bool has_join = std::ranges::any_of(
         sub_topology.nodes, [&](NodeId id) { return !plan_.nodes[id].join_inputs.empty(); });
-    const char* remedy =
+    std::string entries;
+    for (const std::string& topic : sub_topology.source_topics) {
+      if (!plan_.is_repartition_topic(topic)) {
+        entries += (entries.empty()
+                        ? "; if partitions were added, also set weir.upgrade.accept=repartition:"
+                        : ",repartition:") +
+                   topic;
+      }
+    }
+    const std::string remedy =
         has_join
             ? "joined and must have equally many: call repartition() without a partition count "
-              "on one side (for a table: from(topic).repartition().to_table()); if partitions "
-              "were added to an input, set weir.upgrade.accept=repartition:<input>"
+              "on one side (for a table: from(topic).repartition().to_table())" +
+                  entries
             : "aggregated together and must have equally many: call repartition() before the "
               "aggregation";
     for (const auto& [topic, count] : inputs) {

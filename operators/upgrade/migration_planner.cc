@@ -315,7 +315,12 @@ Status MigrationPlanner::place_state(Migration::State state) {
           : fmt::format("changelog {} has {} partitions, input {} has {}", state.before.changelog,
                         state.partitions_before, fmt::join(state.after.sources, ", "),
                         state.partitions);
-  WEIR_TRY_ASSIGN(const std::string remedies, move_remedies(state));
+  WEIR_TRY_ASSIGN(std::string remedies, move_remedies(state));
+  if (std::ranges::any_of(conflicts_, [&](const std::string& conflict) {
+        return conflict.find(remedies) != std::string::npos;
+      })) {
+    remedies = "Use the same remedy";
+  }
   return refuse_state(
       state,
       fmt::format(

@@ -124,7 +124,11 @@ Status TaskInheritance::commit_topic(const std::string& group, const std::string
       WEIR_TRY_ASSIGN(const PartitionOffsets log, admin.offsets(partition));
       const bool skips =
           !is_repartition && p < known->partitions && uncommitted == UncommittedStart::kLatest;
-      offsets.push_back({partition, {skips ? log.last_stable : log.log_start, kNoLeaderEpoch, {}}});
+      // Without metadata, the start would report an offset that a tool has set.
+      const bool is_bare = inherits || group != after_.application_id;
+      offsets.push_back({partition,
+                         {skips ? log.last_stable : log.log_start, kNoLeaderEpoch,
+                          is_bare ? std::string() : encode_commit_metadata({})}});
     } else if (inherits && (group == after_.application_id || !own->second.metadata.empty())) {
       offsets.emplace_back(*own);  // without metadata, lanes know that a tool has set the offset
     } else {

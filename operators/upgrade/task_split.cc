@@ -171,7 +171,9 @@ Result<std::set<std::string>> find_ready_splits(const MigrationParts& parts,
     if (!wanted.ok()) {
       obstacle = "it is joined with a repartition topic, which keeps its partition count";
     } else if (wanted->source_topics == unsplit.source_topics) {
-      obstacle = "first grow the topics that it is joined with";
+      obstacle =
+          "no larger number of tasks divides all partition counts; grow the topics that it is "
+          "joined with to the same count";
     } else if (other.has_value()) {
       obstacle = fmt::format(
           "another instance is running (client {}). Stop all instances and start again", *other);

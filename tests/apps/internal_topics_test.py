@@ -32,7 +32,7 @@ class WrongState(support.Case):
             try:
                 support.wait_until(has_committed)
                 self.weir("topic", "alter", "quotes", "--partitions", "3", "--force")
-                self.assertIn("warning: most keys of topic quotes now belong to another partition", self.stderr)
+                self.assertIn("warning: keys of topic quotes now belong to other partitions", self.stderr)
                 support.wait_until(lambda: changelog_partitions() == 3)
                 produce(b"D=20\n", "--partition", "1")
                 error = app.communicate(timeout=support.TIMEOUT)[1].decode()
