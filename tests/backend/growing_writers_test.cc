@@ -17,6 +17,8 @@ using internal::KeyHash;
 using internal::KeyLayout;
 using testing::KeyHistory;
 
+constexpr Timestamp kPlacedAt = 1000;
+
 class GrowingWriters : public BackendFixture {
  protected:
   std::string create_keyed(const std::string& suffix, const char* hash = "murmur2") {
@@ -47,7 +49,9 @@ class GrowingWriters : public BackendFixture {
                             KeyHistory& history, int count) {
     for (int i = 0; i < count; ++i) {
       const auto [key, value] = history.next();
-      const RecordRef record{ByteView(key), ByteView(value), kNoTimestamp, {}};
+      Headers headers;
+      headers.add("value", ByteView(value));
+      const RecordRef record{ByteView(key), ByteView(value), kPlacedAt, headers.view()};
       WEIR_TRY(sink.send(topic.info().handle, layout.place(ByteView(key)), {&record, 1}));
     }
     return {};
@@ -125,6 +129,11 @@ TEST_P(GrowingWriters, PausedWritersLoseAndRepeatNothing) {
   must(send_placed(*plain, first, must(first.layout()), histories[0], 50));
   must(plain->flush());
   histories[0].expect_in(*backend_, topics[0]);
+  KeyHistory::read(*backend_, topics[0], [](PartitionId /*partition*/, const RecordView& record) {
+    EXPECT_EQ(record.timestamp, kPlacedAt);
+    ASSERT_EQ(record.headers.count(), 1U);
+    EXPECT_EQ((*record.headers.begin()).value.view(), record.value.view());
+  });
 
   for (int attempt = 0;; ++attempt) {
     ASSERT_LT(attempt, backend_->is_shared() ? 3 : 1);

@@ -21,6 +21,15 @@ ReturnedRecord::Cause cause_of_return(const rd_kafka_message_t& message) {
              : ReturnedRecord::Cause::kUncertain;
 }
 
+// librdkafka hides the timestamp of a message that has an error.
+Timestamp timestamp_despite_error(const rd_kafka_message_t& message) {
+  auto& writable = const_cast<rd_kafka_message_t&>(message);
+  const Code error = std::exchange(writable.err, kNoError);
+  const Timestamp time = rd_kafka_message_timestamp(&message, nullptr);
+  writable.err = error;
+  return time;
+}
+
 }  // namespace
 
 ReturnedRecord ReturnedRecord::of(const rd_kafka_message_t& message, SinkTopic topic,
@@ -33,7 +42,7 @@ ReturnedRecord ReturnedRecord::of(const rd_kafka_message_t& message, SinkTopic t
       .cause = cause_of_return(message),
       .key = bytes_at(message.key, message.key_len).to_owned(),
       .value = bytes_at(message.payload, message.len).to_owned(),
-      .timestamp = rd_kafka_message_timestamp(&message, nullptr),
+      .timestamp = timestamp_despite_error(message),
       .sent_at = system_clock().monotonic() - age - earlier_age};
   rd_kafka_headers_t* list = nullptr;
   rd_kafka_message_headers(&message, &list);
