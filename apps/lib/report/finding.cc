@@ -11,10 +11,23 @@
 
 namespace weir::report {
 
+std::string object_of(const Finding& finding) {
+  const FindingTarget& target = finding.target;
+  if (!finding.object.empty() || target.name.empty()) {
+    return finding.object.empty() ? "cluster" : finding.object;
+  }
+  if (target.view == "topic" || target.view == "deadLetters") {
+    return "topic " + target.name;
+  }
+  return (target.view == "group" ? "group " : "application ") + target.name;
+}
+
 Json finding_json(const Finding& finding) {
   constexpr std::array<const char*, 3> kSeverities = {"critical", "warning", "notice"};
   return {{"severity", kSeverities.at(static_cast<std::size_t>(finding.severity))},
           {"kind", finding.kind},
+          {"object", object_of(finding)},
+          {"since", wide(finding.since)},
           {"text", finding.text},
           {"advice", null_if_empty(finding.advice)},
           {"target",

@@ -2,6 +2,8 @@
 
 #include "apps/lib/report/json.h"
 
+#include <weir/runtime/types.h>
+
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -24,14 +26,21 @@ struct FindingTarget {
   std::optional<std::int32_t> partition = {};
 };
 
-// Something that needs attention, for the console's overview.
+// Something that needs attention. The console, `weir status` and the alert rules show it.
 struct Finding {
   Severity severity = Severity::kWarning;
   std::string kind = {};    // a stable identifier, such as "offlinePartitions"
   std::string text = {};    // one sentence that names the object and what is wrong
   std::string advice = {};  // the next step; may be empty
   FindingTarget target = {};
+  // What it is about, such as "node 2". If it is empty, object_of() takes it from the target.
+  // With the kind, it identifies the finding from one reading to the next.
+  std::string object = {};
+  std::optional<Timestamp> since = {};  // when the condition began, if that is known
 };
+
+// "topic orders", "group billing", "application totals", "node 2" or "cluster".
+std::string object_of(const Finding& finding);
 
 Json finding_json(const Finding& finding);
 
