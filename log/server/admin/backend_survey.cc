@@ -111,7 +111,7 @@ Status BackendSurvey::describe(SurveyedGroup& group) {
   if (group.type != "share") {
     WEIR_TRY_ASSIGN(const auto committed, backend_.admin().group_offsets(id));
     for (const auto& [partition, at] : committed) {
-      group.positions.push_back({partition, at.offset});
+      group.positions.push_back({partition, at.offset, std::nullopt, at.metadata});
     }
   }
   return {};

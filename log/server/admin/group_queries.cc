@@ -122,7 +122,8 @@ Status add_positions(const protocol::OffsetFetchResponse::Group& found, Surveyed
       WEIR_TRY(check_group_code(one.error_code, action));
       if (one.committed_offset >= 0) {
         group.positions.push_back(
-            {{topic.name, PartitionId(one.partition_index)}, Offset(one.committed_offset)});
+            {{topic.name, PartitionId(one.partition_index)}, Offset(one.committed_offset),
+             std::nullopt, one.metadata.value_or("")});
       }
     }
   }

@@ -24,6 +24,7 @@ struct SurveyedGroup {
     TopicPartition partition = {};
     std::optional<Offset> offset = {};     // committed, or the start offset of a share group
     std::optional<std::int64_t> lag = {};  // only the coordinator of a share group knows it
+    std::string metadata = {};             // of a committed offset
   };
   GroupDescription description = {};  // `generation` is negative if it is unknown
   std::string type = {};              // "classic", "consumer", "share", "streams"; empty if unknown
