@@ -9,6 +9,9 @@
 namespace weir::log::kafka {
 namespace {
 
+constexpr std::int16_t kFindCoordinatorKey = 10;
+constexpr std::int16_t kTxnOffsetCommitKey = 28;
+
 Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
   const ClientConfig& config = context.config();
   Properties all = spec.required;
@@ -169,6 +172,13 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
         }
       });
   install_socket_callbacks(conf);
+  rd_kafka_conf_interceptor_add_on_new(
+      conf, "weir",
+      [](rd_kafka_t* handle, const rd_kafka_conf_t*, void* self, char*, std::size_t) {
+        static_cast<Client*>(self)->install_interceptors(handle);
+        return kNoError;
+      },
+      this);
   if (config().oauth_token) {
     rd_kafka_conf_enable_sasl_queue(conf, 1);
     rd_kafka_conf_set_oauthbearer_token_refresh_cb(
@@ -185,6 +195,9 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
 }
 
 void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
+  rd_kafka_conf_set_closesocket_cb(conf, [](int descriptor, void* self) {
+    return static_cast<Client*>(self)->close_socket(descriptor);
+  });
   if (!config().unix_socket.empty()) {
     rd_kafka_conf_set_socket_cb(conf, [](int, int, int, void*) { return open_unix_socket(); });
     rd_kafka_conf_set_connect_cb(
@@ -198,9 +211,48 @@ void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
         return static_cast<Client*>(self)->context_->connections().connect(
             descriptor, address, static_cast<socklen_t>(size), broker_address(broker));
       });
-  rd_kafka_conf_set_closesocket_cb(conf, [](int descriptor, void* self) {
-    return static_cast<Client*>(self)->context_->connections().close(descriptor);
-  });
+}
+
+void Client::install_interceptors(rd_kafka_t* handle) {
+  rd_kafka_interceptor_add_on_request_sent(
+      handle, "weir",
+      [](rd_kafka_t*, int descriptor, const char*, std::int32_t, std::int16_t api_key, std::int16_t,
+         std::int32_t, std::size_t, void* self) {
+        static_cast<Client*>(self)->on_request(api_key, descriptor);
+        return kNoError;
+      },
+      this);
+}
+
+void Client::on_request(std::int16_t api_key, int descriptor) {
+  if (api_key == kFindCoordinatorKey) {
+    const MutexLock lock(mutex_);
+    lookup_socket_ = descriptor;
+  } else if (api_key == kTxnOffsetCommitKey) {
+    forget_coordinator_lookup();
+  }
+}
+
+int Client::close_socket(int descriptor) {
+  {
+    const MutexLock lock(mutex_);
+    if (lookup_socket_ == descriptor) {
+      lookup_socket_.reset();
+    }
+  }
+  return context_->connections().close(descriptor);
+}
+
+void Client::restart_coordinator_lookup() {
+  const MutexLock lock(mutex_);
+  if (const std::optional<int> descriptor = std::exchange(lookup_socket_, std::nullopt)) {
+    ::shutdown(*descriptor, SHUT_RDWR);  // librdkafka notices and closes it
+  }
+}
+
+void Client::forget_coordinator_lookup() {
+  const MutexLock lock(mutex_);
+  lookup_socket_.reset();
 }
 
 void Client::refresh_token(rd_kafka_t* handle) {

@@ -80,6 +80,12 @@ class Client {
   Result<EventPtr> request(std::string_view action, Duration timeout, const Request& send,
                            const std::atomic<bool>* cancel = nullptr);
 
+  // librdkafka abandons the lookup of a group's coordinator for a transaction after three refusals,
+  // and resumes it only when a connection changes its state. So this closes the connection of the
+  // last lookup, unless offsets have been sent or forget_coordinator_lookup() was called since.
+  void restart_coordinator_lookup();
+  void forget_coordinator_lookup();
+
   // Runs pending error and delivery callbacks.
   void serve() const { rd_kafka_poll(handle_, 0); }
   // Whether a topic was reported missing or forbidden since the last call.
@@ -105,6 +111,9 @@ class Client {
   explicit Client(std::shared_ptr<ClientContext> context) : context_(std::move(context)) {}
   void install_callbacks(rd_kafka_conf_t* conf);
   void install_socket_callbacks(rd_kafka_conf_t* conf) const;
+  void install_interceptors(rd_kafka_t* handle);
+  void on_request(std::int16_t api_key, int descriptor);
+  int close_socket(int descriptor);
   void refresh_token(rd_kafka_t* handle);
   void on_error(Code code, const char* reason);
   ConnectionFailure recent_failure();
@@ -115,6 +124,7 @@ class Client {
   std::atomic<bool> topic_alert_{false};
   Mutex mutex_;
   ConnectionFailure failure_ WEIR_GUARDED_BY(mutex_);
+  std::optional<int> lookup_socket_ WEIR_GUARDED_BY(mutex_);  // always an open descriptor
 };
 
 }  // namespace weir::log::kafka

@@ -2,6 +2,8 @@
 
 #include "log/client/kafka/client.h"
 
+#include <future>
+
 namespace weir::log::kafka {
 
 // The transactions of one producer, with librdkafka's three error classes mapped to RecordSink's
@@ -9,8 +11,9 @@ namespace weir::log::kafka {
 // Threading: confined to its sink.
 class Transaction {
  public:
-  Transaction(Client& client, std::string id, Duration timeout)
-      : client_(client), id_(std::move(id)), timeout_(timeout) {}
+  // `client` is shared with a call of send_offsets() that was abandoned.
+  Transaction(std::shared_ptr<Client> client, std::string id, Duration timeout)
+      : client_(std::move(client)), id_(std::move(id)), timeout_(timeout) {}
   // Tries briefly to abort an open transaction, which would block read_committed readers.
   ~Transaction();
   Transaction(const Transaction&) = delete;
@@ -21,6 +24,7 @@ class Transaction {
   // Waits until the brokers have probably completed the last commit, if its transaction was brief.
   void await_markers() const;
   Status begin();
+  // Errors: kFenced also if there is no outcome within the timeout plus socket.timeout.ms.
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   Result<TransactionOutcome> end(bool commit);
 
@@ -36,15 +40,17 @@ class Transaction {
 
   Status check(const ErrorPtr& error, std::string_view verb);
   Status check_alive();
+  Status await_offsets(std::future<ErrorPtr> outcome, const std::string& group);
   Status check_can_end(bool commit) const;
 
-  Client& client_;
+  const std::shared_ptr<Client> client_;
   const std::string id_;
   const Duration timeout_;
   State state_ = State::kIdle;
   MonotonicTime began_at_{};
   Deadline completion_{Duration::zero()};  // of the last commit, estimated
   Status failure_;
+  Status abandoned_;       // librdkafka has not returned from a call, and accepts no other
   Status unsent_offsets_;  // until send_offsets() is repeated successfully
 };
 
