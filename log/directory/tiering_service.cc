@@ -5,6 +5,7 @@
 #include "log/storage/tiering/tiered_view.h"
 #include "log/storage/tiering/tiering_rules.h"
 
+#include <weir/log/internal/outage_start.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 
@@ -23,6 +24,16 @@ constexpr Duration kBucketRetryInterval = std::chrono::seconds(5);
 // A request of an earlier leader may still create objects, so a deleted topic is looked at again.
 constexpr Duration kPurgeRecheckInterval = std::chrono::minutes(10);
 constexpr std::uint64_t kTieringSalt = 0x746965726564;
+
+// A failure that follows another keeps the start of that outage.
+Status dated_bucket_status(const Status& next, const Status& previous, Timestamp now) {
+  if (next.ok()) {
+    return next;
+  }
+  std::string earlier = previous.ok() ? "" : previous.error().message();
+  return Error(next.error().code(),
+               with_outage_start(next.error().message(), take_outage_start(earlier).value_or(now)));
+}
 
 std::vector<std::string> active_directories(const MetadataImage& image) {
   std::vector<std::string> directories;
@@ -339,7 +350,7 @@ void TieringService::check_bucket() {
     }
   }
   if (!is_stopped_) {
-    status_.set_bucket(status);
+    status_.set_bucket(dated_bucket_status(status, status_.bucket(), context_.clock.now()));
     reader_->set_bucket(status, bucket_.is_readable());
   }
   first_error_ = first_error_.ok() ? status : first_error_;

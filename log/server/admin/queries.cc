@@ -3,6 +3,8 @@
 #include "log/format/metadata/endpoint.h"
 #include "log/format/protocol/error_codes.h"
 
+#include <weir/log/internal/outage_start.h>
+
 #include <algorithm>
 #include <charconv>
 #include <map>
@@ -60,6 +62,9 @@ void add_voter_problems(const QuorumView& quorum, std::map<std::int32_t, NodeSta
       node.problem = "has a new directory, which is not a voter yet";
     } else if (!node.metadata_lag) {
       node.problem = "is a voter, but does not follow the controller";
+      if (voter.last_fetch_timestamp > 0) {
+        node.problem = with_outage_start(node.problem, voter.last_fetch_timestamp);
+      }
     }
   }
 }
