@@ -20,6 +20,7 @@ PAGE = ROOT / "docs/reference/metrics.md"
 
 # Title, introduction, and a pattern for the start of the names. The first match wins.
 SECTIONS = (
+    ("Findings", "The console exports its [findings](findings.md) at `/api/v1/metrics`.", "weir_finding"),
     ("Topics and partitions", "Every node reports all topics, and the replicas that it hosts. Use `max` over the nodes "
      "for topics and offsets,\nand `sum` for traffic and size.", "weir_(topic|partition)_"),
     ("Groups", "The coordinator of a group reports it. [Monitoring](monitoring.md#lag) defines the lag.",
@@ -39,6 +40,8 @@ SECTIONS = (
 
 # A pattern for the whole name, and its labels. The first match wins.
 LABELS = (
+    ("weir_finding", "kind object severity"),
+    ("weir_findings", "severity"),
     ("weir_topic_.*", "topic"),
     ("weir_partition_.*", "topic partition"),
     ("weir_group_(expired_offsets_total|coordinator_up)", ""),

@@ -18,18 +18,52 @@ namespace {
 
 using report::ClusterReport;
 
-Result<ClusterReport> await_healthy_cluster(log::ClusterAdmin& admin,
-                                            const ClusterStatusOptions& options) {
+// What --wait still waits for, or null. Nodes must be able to restart during an outage of the bucket.
+const report::Finding* awaited_finding(const ClusterReport& found) {
+  const auto awaited = std::ranges::find_if(found.findings, [](const report::Finding& one) {
+    return report::makes_unhealthy(one) && one.kind != "tieringOutage" && one.kind != "notChecked";
+  });
+  return awaited == found.findings.end() ? nullptr : &*awaited;
+}
+
+Result<ClusterReport> read_cluster(const CommonOptions& common, log::ClusterAdmin& admin,
+                                   const ClusterStatusOptions& options) {
+  WEIR_TRY_ASSIGN(const log::NodeAccess access, LogHandle::locate_cluster(common));
+  WEIR_TRY_ASSIGN(const auto survey,
+                  log::LogSurvey::of_servers(access.bootstrap_servers, access.kafka_options));
   const MonotonicTime end =
       system_clock().monotonic() + std::chrono::seconds(options.timeout_seconds);
   for (;;) {
-    Result<ClusterReport> found = report::read_cluster_report(admin, options.excluded_nodes);
+    Result<ClusterReport> found =
+        report::read_cluster_report(admin, *survey, options.excluded_nodes);
     const bool is_final =
-        found.ok() ? found->health.problems.empty() : exit_code(found.error()) != kTimedOut;
-    if (is_final || system_clock().monotonic() >= end) {
+        found.ok() ? awaited_finding(*found) == nullptr : exit_code(found.error()) != kTimedOut;
+    if (!options.wait || is_final || system_clock().monotonic() >= end) {
       return found;
     }
     Bell().wait(std::chrono::milliseconds(250));
+  }
+}
+
+void print_verdict(const ClusterReport& found, Output& out) {
+  for (const report::Finding& one : found.findings) {
+    if (!report::makes_unhealthy(one)) {
+      out.line(escaped(fmt::format("{}: {} {}",
+                                   one.severity == report::Severity::kNotice ? "Note" : "Warning",
+                                   one.text, one.advice)));
+    }
+  }
+  out.line(found.problems().empty() ? "The cluster is healthy." : "The cluster is not healthy:");
+  for (const report::Finding& one : found.findings) {
+    if (report::makes_unhealthy(one)) {
+      out.line(escaped(fmt::format("  {} {}", one.text, one.advice)));
+    }
+  }
+  if (found.cluster.controller < 0) {
+    out.line(
+        "Without a controller, this is one node's view and does not show which disks have the "
+        "data. Do not wipe a disk because of it. If a majority of the voters' disks is lost, see "
+        "`weir cluster recover --help`.");
   }
 }
 
@@ -61,46 +95,26 @@ void print_cluster(const ClusterReport& found, Output& out) {
                     *found.partitions, health.under_replicated, health.under_min_isr,
                     health.offline, health.unreplicated, health.reassigning));
   }
-  out.line(health.problems.empty() ? "The cluster is healthy." : "The cluster is not healthy:");
-  for (const std::string& problem : health.problems) {
-    out.line(fmt::format("  {}", escaped(problem)));
-  }
-  if (health.unreplicated > 0 && cluster.nodes.size() > 1) {
-    out.line(fmt::format(
-        "Warning: {} only one replica and would be lost with a node's disk. To replicate, run: "
-        "weir cluster rebalance --replication-factor {} --execute",
-        health.unreplicated == 1 ? "1 partition has"
-                                 : fmt::format("{} partitions have", health.unreplicated),
-        std::min<std::size_t>(cluster.nodes.size(), 3)));
-  }
-  if (cluster.controller < 0) {
-    out.line(
-        "Without a controller, this is one node's view and does not show which disks have the "
-        "data. "
-        "Do not wipe a disk because of it.");
-  }
+  print_verdict(found, out);
 }
 
 }  // namespace
 
 int cluster_status(const CommonOptions& common, const ClusterStatusOptions& options) {
   return with_cluster(common, [&](log::ClusterAdmin& admin) -> Result<int> {
-    WEIR_TRY_ASSIGN(const ClusterReport found,
-                    options.wait ? await_healthy_cluster(admin, options)
-                                 : report::read_cluster_report(admin, options.excluded_nodes));
+    WEIR_TRY_ASSIGN(const ClusterReport found, read_cluster(common, admin, options));
     Output out;
     if (common.format == Format::kJson) {
       out.line(report::json_text(report::cluster_json(found)));
     } else {
       print_cluster(found, out);
     }
-    const bool is_healthy = found.health.problems.empty();
-    if (options.wait && !is_healthy) {
-      return Error(Errc::kTimedOut,
-                   fmt::format("the cluster is not healthy after {} s: {}", options.timeout_seconds,
-                               found.health.problems.front()));
+    if (const report::Finding* const awaited = awaited_finding(found);
+        options.wait && awaited != nullptr) {
+      return Error(Errc::kTimedOut, fmt::format("the cluster is not healthy after {} s: {}",
+                                                options.timeout_seconds, awaited->text));
     }
-    return int{is_healthy || !options.check ? kOk : kRuntimeFailure};
+    return int{!options.check || found.problems().empty() ? kOk : kRuntimeFailure};
   });
 }
 

@@ -5,17 +5,19 @@ namespace weir::cli {
 namespace {
 
 void define_cluster_status(CommandLine& line, CLI::App& cluster) {
-  auto [command, options] = line.add(cluster,
-                                     {"status",
-                                      "Show the nodes, the controller and the state of replication",
-                                      {"weir cluster status --bootstrap-server node1:9092",
-                                       "weir cluster status --data DIR --wait"},
-                                      "A cluster is healthy if it has a controller, every node "
-                                      "answers and is active, and no partition is\n"
-                                      "offline, under-replicated or being reassigned."},
-                                     cluster_status);
+  auto [command, options] =
+      line.add(cluster,
+               {"status",
+                "Show the nodes, the controller and the state of replication",
+                {"weir cluster status --bootstrap-server node1:9092",
+                 "weir cluster status --data DIR --wait"},
+                "A cluster is healthy if it has a controller, every node "
+                "answers, is active and can use its disk and\n"
+                "the bucket, and no partition is offline, under-replicated or being reassigned."},
+               cluster_status);
   command.add_flag("--check", options.check, "Exit with 1 if the cluster is not healthy");
-  CLI::Option* wait = command.add_flag("--wait", options.wait, "Wait until the cluster is healthy");
+  CLI::Option* wait = command.add_flag("--wait", options.wait,
+                                       "Wait until the cluster is healthy, except for the bucket");
   command
       .add_option("--timeout", options.timeout_seconds, "Seconds after which --wait exits with 4")
       ->capture_default_str()

@@ -4,12 +4,14 @@
 #include "apps/weir/command_line.h"
 #include "apps/weir/completion.h"
 #include "apps/weir/export_command.h"
+#include "apps/weir/status_command.h"
 
 namespace weir::cli {
 namespace {
 
 int run_tool(int argc, char** argv) {
   CommandLine line;
+  define_status_command(line);
   define_topic_commands(line);
   define_record_commands(line);
   define_export_command(line);

@@ -361,7 +361,7 @@ class CutOff(DisasterCase):
         self.assertRegex(self.nodes.weir("topic", "describe", "orders"), r"Leader: [23]\t.*Isr: [23],[23]\s")
         status = self.nodes.rows("cluster", "status")[0]
         self.assertIn(status["controller"], (2, 3))
-        self.assertIn("node 1 is fenced", status["problems"])
+        self.assertRegex("\n".join(status["problems"]), "Node 1 .*is fenced")
 
 
 class Credentials(DisasterCase):

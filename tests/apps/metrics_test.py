@@ -16,6 +16,7 @@ import urllib.request
 
 import http_test
 import raw_client
+from console_support import Console
 from nodes import Nodes
 from support import BIN, FULL, TIMEOUT, log_bytes, wait_until
 
@@ -40,10 +41,11 @@ needs_yaml = unittest.skipUnless(yaml, "python3-yaml is missing; run scripts/set
 class Scrape:
     """The samples of one or more processes."""
 
-    def __init__(self, *addresses):
+    def __init__(self, *addresses, texts=()):
         get = urllib.request.build_opener(urllib.request.ProxyHandler({})).open
         self.began = time.time()
         self.texts = [get(f"http://{address}/metrics", timeout=TIMEOUT).read().decode() for address in addresses]
+        self.texts += texts
         self.ended = time.time()
         self.samples = [(name, dict(labels), value) for text in self.texts
                         for (name, labels), value in http_test.parse_prometheus(text)[0].items()]
@@ -153,7 +155,11 @@ class Standalone(MetricsCase):
 
     def test_a_program_that_holds_the_log_reports_it_without_a_listener(self):
         self.weir("topic", "create", "t", "--partitions", "3")
-        self.fill(self.weir_text)
+        self.fill(self.weir_text)        console = Console(self.command("weir", "console", "--listen", "0"))
+        self.addCleanup(console.close)
+        findings = []
+        wait_until(lambda: findings.append(console.request("metrics").text) or "weir_finding{" in findings[-1])
+
         self.start("word_count", "app", "--application-id", "app", "--text", "-")
         self.process.stdin.write(b"a b\nc\n")
         self.process.stdin.flush()
@@ -248,7 +254,7 @@ class Files(unittest.TestCase):
 
 class Names(MetricsCase):
     def scrape_everything(self):
-        """A server with tiering and groups, a node, a pipeline and a session processor."""
+        """A server with tiering and groups, its console, a node, a pipeline and a session processor."""
         bucket = pathlib.Path(self.folder, "bucket")
         bucket.mkdir()
         server = self.serve(f"weir.remote.url=file://{bucket}", "remote.log.manager.task.interval.ms=50")
@@ -270,7 +276,7 @@ class Names(MetricsCase):
         self.data = os.path.join(self.folder, "sessions")
         self.start("chat_sessions", "travel-bot", "--sessions", "10", "--messages", "1000000", "--rate", "100")
         scrape_until(lambda one: one.values("weir_gap_age_seconds"), self.address)
-        return Scrape(server, pipeline, self.address, *self.start_nodes(1).values())
+        return Scrape(server, pipeline, self.address, *self.start_nodes(1).values(), texts=findings[-1:])
 
     def assert_is_exported(self, expression, text, seen):
         """`text` names labels of the result, as in a legend or a summary."""

@@ -338,7 +338,8 @@ class Cluster(ModelCase):
         self.remove_some_files(self.nodes.data(node))
         self.nodes.start(node)
         process = self.nodes.processes[node]
-        wait_until(lambda: process.poll() is not None or self.nodes.run("cluster", "status", "--check").returncode == 0)
+        wait_until(lambda: process.poll() is not None
+                   or self.nodes.run("cluster", "status", "--wait", "--timeout", "0").returncode == 0)
         if process.poll() is not None:
             shutil.rmtree(self.nodes.data(node))
             self.nodes.start(node)

@@ -163,6 +163,7 @@ class Help(ToolCase):
                 names.add((group,))
         self.assertEqual(names, {verb.words for verb in VERBS} | {("help",), ("completion",)} | SERVER_COMMANDS
                          | CLUSTER_COMMANDS | COMPONENT_COMMANDS | {("log", "take-over")}  # see tiering_test.py
+                         | {("status",)}  # see status_test.py
                          | {("backup", "list"), ("backup", "verify"), ("restore",)})  # backup_test.py runs these
 
     def test_cluster_commands_have_examples_and_name_mistakes(self):

@@ -159,6 +159,8 @@ class ConsoleOnKafka(unittest.TestCase):
         self.assertEqual(sorted(texts), ["groupStopped", "notChecked"], overview)
         self.assertEqual(texts["groupStopped"], "Group billing has no members and 6 unread records.")
         self.assertIn("The acks of producers and tiered storage were not checked", texts["notChecked"])
+        status, = self.rows("status", "--fail-on", "critical")
+        self.assertIn(texts["groupStopped"], [found["text"] for found in status["findings"]])
 
         reset = {"to": "time", "time": str(MARCH_1 + 7000)}
         moves = [{"topic": "bills", "partition": partition, "currentOffset": "2", "newOffset": offset}

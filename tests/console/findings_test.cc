@@ -1,4 +1,7 @@
 #include "apps/lib/report/activity_watch.h"
+#include "apps/lib/report/cluster_report.h"
+#include "apps/lib/report/diagnosis.h"
+#include "apps/lib/report/finding_history.h"
 #include "apps/lib/report/json_values.h"
 
 #include <gtest/gtest.h>
@@ -150,10 +153,64 @@ TEST(UsageFindings, NameDisksAndHideTopicsFromARestrictedReader) {
       texts_of(rank_findings(findings)),
       (Texts{"The disk of /c on node 1 is full or has failed, so writes are refused.",
              "The disk of /b on node 1 has only 0.5 GB (10.0%) available.",
-             "On node 1, tiered storage is interrupted.",
              "Disks and producers were not checked: node 2: no response in time.",
+             "On node 1, tiered storage is interrupted.",
              ("The acks of producers and tiered storage were not checked: only Weir 0.3 and later "
               "report them.")}));
+}
+
+TEST(ClusterVerdict, FollowsTheFindingsOfNodesThatAreNotExcluded) {
+  const log::ClusterState cluster{
+      .controller = 1, .nodes = {{.id = 1, .address = "a:1"}, {.id = 2, .address = "b:1"}}};
+  const std::vector<log::PartitionState> states = {
+      {.name = {"t", PartitionId(0)}, .leader = 1, .replicas = {1}, .isr = {1}}};
+  UsageByNode usage;
+  usage.emplace(1, log::ServerUsage{.log_dirs = {{"/a", 100, 5}}, .has_activity = true});
+  usage.emplace(2, log::ServerUsage{.has_activity = true,
+                                    .tiering_problems = "it fails (since 1970-01-02T00:00:01Z)\n"});
+  const ClusterReport whole = summarize_cluster(cluster, states, usage, {}, {});
+  EXPECT_EQ(whole.problems(), Texts{"On node 2, it fails."});
+  ASSERT_EQ(whole.findings.size(), 3U);
+  EXPECT_EQ(whole.findings[0].kind, "diskLow");
+  EXPECT_EQ(object_of(whole.findings[1]), "node 2");
+  EXPECT_EQ(whole.findings[1].since, 86'401'000);
+  EXPECT_EQ(whole.findings[2].kind, "unreplicated");
+  const std::vector<std::int32_t> excluded = {2};
+  EXPECT_EQ(summarize_cluster(cluster, states, usage, {}, excluded).problems(), Texts());
+  EXPECT_EQ(summarize_cluster(cluster, states, {}, {}, {}).problems(),
+            Texts{"Disks and producers were not checked: there was no answer in time."});
+}
+
+TEST(FindingHistory, StartsAgainAfterARepairOrAGap) {
+  using Coverage = FindingHistory::Coverage;
+  FindingHistory history;
+  const auto first_seen = [&](Timestamp now) {
+    std::vector<Finding> findings = {{.kind = "diskFull", .object = "node 1"}};
+    history.observe(findings, now, Coverage::kWhole);
+    return findings.front().first_seen;
+  };
+  EXPECT_EQ(first_seen(1000), 1000);
+  history.observe({}, 2000, Coverage::kPartial);
+  EXPECT_EQ(first_seen(3000), 1000);
+  history.observe({}, 4000, Coverage::kWhole);
+  EXPECT_EQ(first_seen(5000), 5000);
+  EXPECT_EQ(first_seen(155'000), 5000);
+  EXPECT_EQ(first_seen(305'001), 305'001);
+}
+
+TEST(DiagnosisMetrics, CountAllFindingsAndNameFiveOfAKind) {
+  Diagnosis found;
+  for (int i = 0; i < 100; ++i) {
+    found.findings.push_back({.kind = "groupStopped", .target = {"group", std::to_string(i)}});
+  }
+  const std::vector<MetricSample> samples = diagnosis_metrics(found);
+  EXPECT_EQ(samples.size(), 3U + 5U);
+  const std::string text = prometheus_text(samples);
+  for (const char* line :
+       {R"(weir_findings{severity="critical"} 0)", R"(weir_findings{severity="warning"} 100)",
+        R"(weir_finding{kind="groupStopped",object="group 0",severity="warning"} 1)"}) {
+    EXPECT_NE(text.find(line), std::string::npos) << text;
+  }
 }
 
 TEST(RankFindings, KeepsFiveOfAKindAndCountsTheRest) {

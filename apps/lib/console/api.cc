@@ -65,12 +65,15 @@ Result<bool> is_write(const Route& route, const Json& body) {
   return execute->get<bool>();
 }
 
-HttpAnswer answer_for(const Caller& caller, const Result<Json>& result) {
+HttpAnswer answer_for(const Caller& caller, const Result<Json>& result,
+                      const std::string& content_type = {}) {
   if (!caller.failure().ok()) {
     return error_answer(caller.failure().error());
   }
   if (result.ok()) {
-    return json_answer(200, *result);
+    return content_type.empty()
+               ? json_answer(200, *result)
+               : HttpAnswer{.content_type = content_type, .body = result->get<std::string>()};
   }
   const Error& error = result.error();
   if (error.code() == Errc::kUnknownTopic && !caller.is_unrestricted()) {
@@ -118,7 +121,7 @@ std::vector<HttpRoute> Api::http_routes() {
   for (const Route& route : routes_) {
     add(http_method(route), route.path,
         [this, &route](const HttpRequest& http, const Sender& sender) {
-          return answer_for(sender.caller, call(route, http, sender.caller));
+          return answer_for(sender.caller, call(route, http, sender.caller), route.content_type);
         });
   }
   return all;

@@ -1,6 +1,4 @@
-#include "apps/lib/console/application_routes.h"
 #include "apps/lib/console/log_source.h"
-#include "apps/lib/console/record_routes.h"
 #include "apps/lib/console/route.h"
 #include "apps/lib/report/cluster_report.h"
 #include "apps/lib/report/group_reset.h"
@@ -17,23 +15,6 @@
 namespace weir::console {
 namespace {
 
-report::LogReporter& reporter_of(const Request& request) {
-  return request.view().state->get<report::LogReporter>([&] {
-    return std::make_shared<report::LogReporter>(report::open_survey(log_access_of(request)));
-  });
-}
-
-report::Visibility visibility_of(const Request& request) {
-  const Caller& caller = request.caller();
-  return {[&caller](const std::string& name) {
-            return caller.may_access_topic(Operation::kDescribe, name);
-          },
-          [&caller](const std::string& name) {
-            return caller.may_access_group(Operation::kDescribe, name);
-          },
-          caller.may_access_cluster(Operation::kDescribe), caller.is_unrestricted()};
-}
-
 Result<report::ListFilter> list_filter_of(const Request& request) {
   WEIR_TRY_ASSIGN(const auto offset, request.integer("offset"));
   WEIR_TRY_ASSIGN(const auto limit, request.integer("limit", {.min = 1, .max = 1000}));
@@ -42,21 +23,6 @@ Result<report::ListFilter> list_filter_of(const Request& request) {
                             has_internal,
                             {static_cast<std::size_t>(offset.value_or(0)),
                              static_cast<std::size_t>(limit.value_or(100))}};
-}
-
-Result<Json> get_overview(Request& request) {
-  // Together with the wait for the dead letters, these limit the overview to about three seconds.
-  constexpr Duration kLogTime = std::chrono::milliseconds(2600);
-  constexpr Duration kApplicationsTimeMin = std::chrono::milliseconds(300);
-  constexpr Duration kApplicationsTimeMax = std::chrono::seconds(2);
-  const MonotonicTime deadline = system_clock().monotonic() + kLogTime;
-  return reporter_of(request).overview(visibility_of(request), deadline, [&] {
-    std::vector<report::Finding> findings = application_findings(
-        request, std::clamp<Duration>(deadline - system_clock().monotonic(), kApplicationsTimeMin,
-                                      kApplicationsTimeMax));
-    std::ranges::move(dead_letter_findings(request), std::back_inserter(findings));
-    return findings;
-  });
 }
 
 Result<Json> get_cluster(Request& request) {
@@ -252,13 +218,29 @@ report::LogAccess log_access_of(const Request& request) {
           view.state_directory.empty() ? "weir-state" : view.state_directory};
 }
 
+report::LogReporter& reporter_of(const Request& request) {
+  return request.view().state->get<report::LogReporter>([&] {
+    return std::make_shared<report::LogReporter>(report::open_survey(log_access_of(request)));
+  });
+}
+
+report::Visibility visibility_of(const Request& request) {
+  const Caller& caller = request.caller();
+  return {[&caller](const std::string& name) {
+            return caller.may_access_topic(Operation::kDescribe, name);
+          },
+          [&caller](const std::string& name) {
+            return caller.may_access_group(Operation::kDescribe, name);
+          },
+          caller.may_access_cluster(Operation::kDescribe), caller.is_unrestricted()};
+}
+
 log::LogSurvey& survey_of(const Request& request) {
   return reporter_of(request).survey();
 }
 
 std::vector<Route> cluster_routes() {
-  return {{.path = "/overview", .handler = get_overview},
-          {.path = "/cluster", .query = {"offset", "limit"}, .handler = get_cluster},
+  return {{.path = "/cluster", .query = {"offset", "limit"}, .handler = get_cluster},
           {.path = "/topics",
            .query = {"offset", "limit", "search", "internal"},
            .handler = get_topics},

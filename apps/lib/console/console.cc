@@ -1,6 +1,7 @@
 #include "apps/lib/console/api.h"
 #include "apps/lib/console/directory_views.h"
 #include "apps/lib/console/endpoint_options.h"
+#include "apps/lib/console/overview_routes.h"
 #include "apps/lib/console/web_files.h"
 
 #include <weir/console/console.h>
@@ -37,7 +38,7 @@ std::vector<Application> applications_of(const ConsoleScope& scope) {
 
 std::vector<Route> all_routes() {
   std::vector<Route> routes;
-  for (const auto make : {cluster_routes, record_routes, application_routes}) {
+  for (const auto make : {overview_routes, cluster_routes, record_routes, application_routes}) {
     std::ranges::move(make(), std::back_inserter(routes));
   }
   return routes;

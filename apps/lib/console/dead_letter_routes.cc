@@ -12,22 +12,7 @@
 namespace weir::console {
 namespace {
 
-using std::chrono::milliseconds;
 using std::chrono::seconds;
-
-constexpr std::size_t kDeadLetterFindingsMax = 20;
-
-// Its thread outlives the request, so it has a survey of its own.
-report::DeadLetterIndex& dead_letter_index(const Request& request) {
-  return request.view().state->get<report::DeadLetterIndex>([&request] {
-    std::unique_ptr<log::LogSurvey> survey;
-    if (const auto& cluster = request.view().cluster) {
-      auto opened = log::LogSurvey::of_servers(cluster->bootstrap_servers, cluster->kafka_options);
-      survey = opened.ok() ? *std::move(opened) : nullptr;
-    }
-    return std::make_shared<report::DeadLetterIndex>(request.backend(), std::move(survey));
-  });
-}
 
 Result<std::vector<report::DeadLetterTopic>> readable_letter_topics(
     const Request& request, const report::DeadLetterIndex::Demand& demand) {
@@ -138,25 +123,16 @@ Result<Json> post_redrive(Request& request) {
 
 }  // namespace
 
-std::vector<report::Finding> dead_letter_findings(Request& request) {
-  auto topics =
-      readable_letter_topics(request, {.wait_max = milliseconds(200), .pause_factor = 50});
-  if (!topics.ok()) {
-    return {{.severity = report::Severity::kNotice,
-             .kind = "uncountedDeadLetters",
-             .text = "The dead-letter records have not been counted yet.",
-             .target = {.view = "deadLetters"}}};
-  }
-  std::ranges::stable_sort(*topics, std::greater(),
-                           [](const report::DeadLetterTopic& one) { return one.counts.pending; });
-  std::vector<report::Finding> findings;
-  for (const report::DeadLetterTopic& topic : *topics) {
-    if (auto finding = report::dead_letter_finding(topic);
-        finding && findings.size() < kDeadLetterFindingsMax) {
-      findings.push_back(*std::move(finding));
+// Its thread outlives the request, so it has a survey of its own.
+report::DeadLetterIndex& dead_letter_index(const Request& request) {
+  return request.view().state->get<report::DeadLetterIndex>([&request] {
+    std::unique_ptr<log::LogSurvey> survey;
+    if (const auto& cluster = request.view().cluster) {
+      auto opened = log::LogSurvey::of_servers(cluster->bootstrap_servers, cluster->kafka_options);
+      survey = opened.ok() ? *std::move(opened) : nullptr;
     }
-  }
-  return findings;
+    return std::make_shared<report::DeadLetterIndex>(request.backend(), std::move(survey));
+  });
 }
 
 std::vector<Route> dead_letter_routes() {

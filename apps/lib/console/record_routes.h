@@ -1,7 +1,6 @@
 #pragma once
 
 #include "apps/lib/console/route.h"
-#include "apps/lib/report/finding.h"
 #include "apps/lib/report/scan_environment.h"
 
 #include <fmt/core.h>
@@ -10,14 +9,17 @@
 #include <string_view>
 #include <vector>
 
+namespace weir::report {
+class DeadLetterIndex;
+}
+
 namespace weir::console {
 
 // Parts of record_routes().
 std::vector<Route> schema_routes();
 std::vector<Route> dead_letter_routes();
 
-// For the overview. It waits at most 200 ms, and names only topics that the caller may read.
-std::vector<report::Finding> dead_letter_findings(Request& request);
+report::DeadLetterIndex& dead_letter_index(const Request& request);
 
 // Reading schemas requires Read on this topic, as in the registry's REST API.
 inline constexpr std::string_view kSchemasResource = "_schemas";

@@ -22,6 +22,8 @@ struct Route {
   Effect effect = Effect::kNone;
   std::vector<std::string> query = {};  // the parameters that it accepts; any other is an error
   std::function<Result<Json>(Request&)> handler = {};
+  // Set if the response is not JSON. The handler then returns the body as a string.
+  std::string content_type = {};
 };
 
 // Each is called once for a console. State that outlives a request is captured by the handlers.

@@ -1,6 +1,9 @@
 #include "apps/lib/report/cluster_findings.h"
 
+#include "apps/lib/report/background_calls.h"
 #include "apps/lib/report/cluster_report.h"
+
+#include <weir/log/internal/outage_start.h>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -14,6 +17,13 @@ namespace {
 
 FindingTarget cluster_view() {
   return {"cluster"};
+}
+
+Finding about_node(std::int32_t node, Finding finding, std::optional<Timestamp> since = {}) {
+  finding.target = cluster_view();
+  finding.object = node < 0 ? "" : fmt::format("node {}", node);
+  finding.since = since;
+  return finding;
 }
 
 std::string nodes_text(const std::vector<std::int32_t>& nodes) {
@@ -95,6 +105,9 @@ std::optional<Finding> replication_finding(TopicPartitions topic, const Outage& 
     case PartitionHealth::kUnderReplicated:
       return Finding{Severity::kWarning, "underReplicated", subject + " under-replicated.", check,
                      target};
+    case PartitionHealth::kReassigning:
+      return Finding{Severity::kNotice, "reassigning", subject + " being reassigned.",
+                     "Wait for it with: weir cluster status --wait", target};
     default:
       return std::nullopt;
   }
@@ -105,20 +118,21 @@ void find_disk_problems(std::int32_t node, const log::LogDirUsage& disk,
   constexpr double kAvailablePercentMin = 10;
   const char* const advice = "Free space there, or shorten the retention of large topics.";
   if (disk.has_storage_error) {
-    findings.push_back(
+    findings.push_back(about_node(
+        node,
         {Severity::kCritical, "diskFull",
          fmt::format("The disk of {} on node {} is full or has failed, so writes are refused.",
                      disk.path, node),
-         advice, cluster_view()});
+         advice}));
   } else if (disk.capacity_bytes > 0 && disk.available_bytes) {
     const auto available = static_cast<double>(*disk.available_bytes);
     const double percent = 100 * available / static_cast<double>(*disk.capacity_bytes);
     if (percent <= kAvailablePercentMin) {
-      findings.push_back(
-          {Severity::kWarning, "diskLow",
-           fmt::format("The disk of {} on node {} has only {:.1f} GB ({:.1f}%) available.",
-                       disk.path, node, available / 1e9, percent),
-           advice, cluster_view()});
+      findings.push_back(about_node(
+          node, {Severity::kWarning, "diskLow",
+                 fmt::format("The disk of {} on node {} has only {:.1f} GB ({:.1f}%) available.",
+                             disk.path, node, available / 1e9, percent),
+                 advice}));
     }
   }
 }
@@ -143,6 +157,80 @@ Finding weak_acks_finding(const log::LowAcksProducer& producer) {
           {"topic", producer.topic}};
 }
 
+void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
+  if (cluster.controller < 0) {
+    const bool has_cause =
+        !cluster.quorum_problem.empty() && !cluster.quorum_problem.ends_with("has no controller");
+    findings.push_back(
+        {Severity::kCritical, "noController",
+         "The cluster has no controller, so no leader can be elected and the states shown may be "
+         "outdated." +
+             (has_cause ? " Cause: " + cluster.quorum_problem + "." : ""),
+         quorum_advice(Outage::of(cluster)), cluster_view()});
+  }
+  for (const log::NodeState& node : cluster.nodes) {
+    // A dedicated Kafka controller is not a broker either, but it follows the metadata.
+    const char* const down = !node.is_reachable.value_or(true) ? "does not answer"
+                             : node.is_fenced ? "is fenced: it has stopped or lost contact"
+                             : !node.is_broker() && !node.metadata_lag
+                                 ? "has not joined the cluster"
+                                 : nullptr;
+    const std::string name = node.is_broker() ? fmt::format("Node {} at {}", node.id, node.address)
+                                              : fmt::format("Node {}", node.id);
+    std::string problem = node.problem;
+    const std::optional<Timestamp> since = log::take_outage_start(problem);
+    if (down != nullptr) {
+      findings.push_back(about_node(
+          node.id,
+          {Severity::kCritical, "nodeDown", fmt::format("{} {}.", name, down),
+           "Start it if its process has ended. Otherwise it hangs or is cut off: see its log, and "
+           "restart it."},
+          since));
+    } else if (!problem.empty()) {
+      findings.push_back(about_node(
+          node.id,
+          {Severity::kWarning, "nodeProblem", fmt::format("{} {}.", name, problem), "See its log."},
+          since));
+    }
+  }
+}
+
+void find_replication_problems(TopicPartitions topic, const Outage& outage,
+                               std::vector<Finding>& findings) {
+  const std::string& name = topic_name(topic);
+  const std::optional<Finding> silent = silent_leader_finding(topic, outage);
+  if (silent) {
+    findings.push_back(*silent);
+  }
+  // The ISR of a leader that does not answer is outdated, so a mere warning would mislead.
+  if (std::optional<Finding> finding = replication_finding(topic, outage);
+      finding && (!silent || finding->severity == Severity::kCritical)) {
+    findings.push_back(*std::move(finding));
+  }
+  const std::size_t replicas = topic.front().replication_factor();
+  if (replicas > 1 && topic.front().min_isr == 1 && !log::is_log_topic(name)) {
+    findings.push_back(
+        {Severity::kNotice,
+         "minIsrOne",
+         fmt::format(
+             "Topic {} has {} replicas but min.insync.replicas=1, so an acknowledged record "
+             "may be on one node only.",
+             name, replicas),
+         replicas > 2 ? fmt::format("Run: weir topic alter {} --config min.insync.replicas=2", name)
+                      : "Use 3 replicas and min.insync.replicas=2.",
+         {"topic", name}});
+  }
+}
+
+Finding unreplicated_finding(std::ptrdiff_t partitions, std::ptrdiff_t brokers) {
+  return {Severity::kNotice, "unreplicated",
+          fmt::format("{} {} only one replica and would be lost with a node's disk.", partitions,
+                      partitions == 1 ? "partition has" : "partitions have"),
+          fmt::format("To replicate, run: weir cluster rebalance --replication-factor {} --execute",
+                      std::min<std::ptrdiff_t>(brokers, 3)),
+          cluster_view()};
+}
+
 }  // namespace
 
 Outage Outage::of(const log::ClusterState& cluster) {
@@ -155,36 +243,22 @@ Outage Outage::of(const log::ClusterState& cluster) {
   return outage;
 }
 
-Finding not_checked(const std::string& what, const std::string& why) {
-  return {Severity::kNotice, "notChecked", fmt::format("{} were not checked: {}.", what, why), "",
-          cluster_view()};
+Finding not_checked(const std::string& what, const Error& why) {
+  const std::string text = fmt::format("{} were not checked: {}.", what, why.message());
+  if (why.code() == Errc::kUnauthorized || why.code() == Errc::kUnsupported) {
+    return {Severity::kNotice, "notChecked", text,
+            why.code() == Errc::kUnauthorized ? "Ask for the permission, or use another user."
+                                              : "Watch them with the servers' own metrics.",
+            cluster_view()};
+  }
+  return {Severity::kWarning, "notChecked", text, kUnknownAdvice, cluster_view()};
 }
 
-void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
-  if (cluster.controller < 0) {
-    findings.push_back({Severity::kCritical, "noController",
-                        "The cluster has no controller, so no leader can be elected and the states "
-                        "shown may be outdated.",
-                        quorum_advice(Outage::of(cluster)), cluster_view()});
-  }
-  for (const log::NodeState& node : cluster.nodes) {
-    // A dedicated Kafka controller is not a broker either, but it follows the metadata.
-    const char* const down = !node.is_reachable.value_or(true) ? "does not answer"
-                             : node.is_fenced ? "is fenced: it has stopped or lost contact"
-                             : !node.is_broker() && !node.metadata_lag
-                                 ? "has not joined the cluster"
-                                 : nullptr;
-    const std::string name = node.is_broker() ? fmt::format("Node {} at {}", node.id, node.address)
-                                              : fmt::format("Node {}", node.id);
-    if (down != nullptr) {
-      findings.push_back({Severity::kCritical, "nodeDown", fmt::format("{} {}.", name, down),
-                          "Check its process and its log.", cluster_view()});
-    } else if (!node.problem.empty()) {
-      findings.push_back({Severity::kWarning, "nodeProblem",
-                          fmt::format("{} {}.", name, node.problem), "See its log.",
-                          cluster_view()});
-    }
-  }
+Finding unreachable_finding(const Error& why) {
+  return {Severity::kCritical, "clusterUnreachable",
+          fmt::format("The topics cannot be listed: {}.", row_error(why)),
+          "Check that the servers are running, and that this machine can reach them.",
+          cluster_view()};
 }
 
 std::vector<std::string> tiering_problems(const log::ServerUsage& usage,
@@ -204,23 +278,27 @@ void find_usage_problems(const UsageByNode& usage, std::span<const log::Partitio
                          const Visibility& visibility, std::vector<Finding>& findings) {
   if (std::ranges::any_of(
           usage, [](const auto& node) { return node.second.ok() && !node.second->has_activity; })) {
-    findings.push_back(not_checked("The acks of producers and tiered storage",
-                                   "only Weir 0.3 and later report them"));
+    findings.push_back(
+        not_checked("The acks of producers and tiered storage",
+                    Error(Errc::kUnsupported, "only Weir 0.3 and later report them")));
   }
   std::set<std::pair<std::string, std::string>> producers;  // one writes to several nodes
   for (const auto& [node, of_node] : usage) {
     if (!of_node.ok()) {
-      findings.push_back(not_checked("Disks and producers", of_node.error().message()));
+      findings.push_back(about_node(node, not_checked("Disks and producers", of_node.error())));
       continue;
     }
     for (const log::LogDirUsage& disk : of_node->log_dirs) {
       find_disk_problems(node, disk, findings);
     }
-    if (const auto problems = tiering_problems(*of_node, visibility); !problems.empty()) {
-      findings.push_back({Severity::kWarning, "tieringOutage",
-                          fmt::format("On node {}, {}.", node, problems.front()),
-                          "Check the bucket. Until it is back, segments stay on the local disk.",
-                          cluster_view()});
+    if (auto problems = tiering_problems(*of_node, visibility); !problems.empty()) {
+      const std::optional<Timestamp> since = log::take_outage_start(problems.front());
+      findings.push_back(
+          about_node(node,
+                     {Severity::kWarning, "tieringOutage",
+                      fmt::format("On node {}, {}.", node, problems.front()),
+                      "Check the bucket. Until it is back, segments stay on the local disk."},
+                     since));
     }
     for (const log::LowAcksProducer& producer : of_node->low_acks_producers) {
       if (visibility.topic(producer.topic) && can_lose_records(producer, states) &&
@@ -231,18 +309,47 @@ void find_usage_problems(const UsageByNode& usage, std::span<const log::Partitio
   }
 }
 
-void find_topic_problems(TopicPartitions topic, std::span<const Result<Offset>> ends,
-                         const Outage& outage, std::vector<Finding>& findings) {
-  const std::string& name = topic_name(topic);
-  const std::optional<Finding> silent = silent_leader_finding(topic, outage);
-  if (silent) {
-    findings.push_back(*silent);
+void find_cluster_problems(const Result<log::ClusterState>& cluster,
+                           const Result<std::vector<log::PartitionState>>& states,
+                           const UsageByNode& usage, const Visibility& visibility,
+                           std::vector<Finding>& findings) {
+  const TopicPartitions all = states.ok() ? TopicPartitions(*states) : TopicPartitions();
+  const Outage outage = cluster.ok() ? Outage::of(*cluster) : Outage();
+  if (!states.ok()) {
+    findings.push_back(unreachable_finding(states.error()));
   }
-  // The ISR of a leader that does not answer is outdated, so a mere warning would mislead.
-  if (std::optional<Finding> finding = replication_finding(topic, outage);
-      finding && (!silent || finding->severity == Severity::kCritical)) {
-    findings.push_back(*std::move(finding));
+  if (cluster.ok()) {
+    find_node_problems(*cluster, findings);
+    if (usage.empty()) {
+      findings.push_back(not_checked("Disks and producers", no_answer_in_time()));
+    }
+    find_usage_problems(usage, all, visibility, findings);
+    // That a node is down also says that its disks are unknown.
+    for (const std::int32_t node : outage.nodes) {
+      std::erase_if(findings, [object = about_node(node, {}).object](const Finding& one) {
+        return one.kind == "notChecked" && one.object == object;
+      });
+    }
+  } else {
+    findings.push_back(not_checked("Nodes, disks and producers", cluster.error()));
   }
+  std::ptrdiff_t unreplicated = 0;
+  for (const TopicPartitions topic : split_by_topic(all)) {
+    if (visibility.topic(topic_name(topic))) {
+      find_replication_problems(topic, outage, findings);
+      unreplicated +=
+          std::ranges::count(topic, std::size_t{1}, &log::PartitionState::replication_factor);
+    }
+  }
+  const std::ptrdiff_t brokers =
+      cluster.ok() ? std::ranges::count_if(cluster->nodes, &log::NodeState::is_broker) : 0;
+  if (unreplicated > 0 && brokers > 1) {
+    findings.push_back(unreplicated_finding(unreplicated, brokers));
+  }
+}
+
+void find_unreadable_partitions(TopicPartitions topic, std::span<const Result<Offset>> ends,
+                                const Outage& outage, std::vector<Finding>& findings) {
   std::vector<std::size_t> unreadable;
   for (std::size_t i = 0; i < ends.size(); ++i) {
     if (!ends[i].ok() && ends[i].error().code() != Errc::kUnknownTopic &&
@@ -259,21 +366,8 @@ void find_topic_problems(TopicPartitions topic, std::span<const Result<Offset>> 
          "unreadablePartitions",
          fmt::format("{} not readable: {}.", partitions_are(first, std::ssize(unreadable)),
                      ends[unreadable.front()].error().message()),
-         "",
-         {"topic", name, first.name.partition.value()}});
-  }
-  const std::size_t replicas = topic.front().replication_factor();
-  if (replicas > 1 && topic.front().min_isr == 1 && !log::is_log_topic(name)) {
-    findings.push_back(
-        {Severity::kNotice,
-         "minIsrOne",
-         fmt::format(
-             "Topic {} has {} replicas but min.insync.replicas=1, so an acknowledged record "
-             "may be on one node only.",
-             name, replicas),
-         replicas > 2 ? fmt::format("Run: weir topic alter {} --config min.insync.replicas=2", name)
-                      : "Use 3 replicas and min.insync.replicas=2.",
-         {"topic", name}});
+         "See the log of its leader.",
+         {"topic", first.name.topic, first.name.partition.value()}});
   }
 }
 

@@ -6,39 +6,41 @@
 #include <array>
 
 namespace weir::report {
-namespace {
 
-log::ClusterHealth cluster_health(log::ClusterState cluster,
-                                  std::span<const log::PartitionState> states,
-                                  std::span<const std::int32_t> excluded_nodes) {
-  std::erase_if(cluster.nodes, [excluded_nodes](const log::NodeState& node) {
-    return std::ranges::count(excluded_nodes, node.id) > 0;
-  });
-  log::ClusterHealth health = log::assess_health(cluster, states);
-  if (cluster.controller < 0) {
-    health.problems.emplace_back(
-        "the nodes' logs say why there is no controller; if a majority of the voters' disks is "
-        "lost, see `weir cluster recover --help`");
-  }
-  return health;
+bool makes_unhealthy(const Finding& finding) {
+  return finding.severity == Severity::kNotice ? finding.kind == "reassigning"
+                                               : finding.kind != "diskLow";
 }
 
-}  // namespace
+std::vector<std::string> ClusterReport::problems() const {
+  std::vector<std::string> texts;
+  for (const Finding& finding : findings) {
+    if (makes_unhealthy(finding)) {
+      texts.push_back(finding.text);
+    }
+  }
+  return texts;
+}
 
 ClusterReport summarize_cluster(log::ClusterState cluster,
                                 const Result<std::vector<log::PartitionState>>& states,
+                                UsageByNode usage, const Visibility& visibility,
                                 std::span<const std::int32_t> excluded_nodes) {
   ClusterReport found;
-  found.cluster = std::move(cluster);
+  found.cluster = cluster;
   for (const log::NodeState& node : found.cluster.nodes) {
     found.hosted.try_emplace(node.id);
   }
+  for (const std::int32_t id : excluded_nodes) {
+    std::erase_if(cluster.nodes, [id](const log::NodeState& node) { return node.id == id; });
+    usage.erase(id);
+  }
+  find_cluster_problems(std::move(cluster), states, usage, visibility, found.findings);
+  found.findings = rank_findings(std::move(found.findings));
   if (!states.ok()) {
-    found.health = cluster_health(found.cluster, {}, excluded_nodes);
-    found.health.problems.push_back(states.error().message());
     return found;
   }
-  found.health = cluster_health(found.cluster, *states, excluded_nodes);
+  found.health = log::assess_health(found.cluster, *states);
   found.partitions = states->size();
   for (const log::PartitionState& state : *states) {
     ++found.hosted[state.leader].leaders;
@@ -49,10 +51,11 @@ ClusterReport summarize_cluster(log::ClusterState cluster,
   return found;
 }
 
-Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin,
+Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin, log::LogSurvey& survey,
                                           std::span<const std::int32_t> excluded_nodes) {
   WEIR_TRY_ASSIGN(log::ClusterState cluster, admin.cluster());
-  return summarize_cluster(std::move(cluster), admin.partitions(""), excluded_nodes);
+  const auto states = admin.partitions("");
+  return summarize_cluster(std::move(cluster), states, survey.usage(), {}, excluded_nodes);
 }
 
 const char* quorum_role_name(const log::NodeState& node) {
@@ -95,8 +98,9 @@ Json cluster_json(const ClusterReport& found) {
   return {{"clusterId", found.cluster.cluster_id},
           {"controller", of_controller(found.cluster.controller)},
           {"controllerEpoch", of_controller(found.cluster.controller_epoch)},
-          {"healthy", health.problems.empty()},
-          {"problems", health.problems},
+          {"healthy", found.problems().empty()},
+          {"problems", found.problems()},
+          {"findings", array_of(found.findings, finding_json)},
           {"nodes", array_of(found.cluster.nodes, node_entry)},
           {"partitions", or_null(found.partitions)},
           {"underReplicated", count(health.under_replicated)},

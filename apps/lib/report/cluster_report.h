@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/report/cluster_findings.h"
 #include "apps/lib/report/json.h"
 
 #include <weir/log/cluster_admin.h>
@@ -18,21 +19,29 @@ struct ClusterReport {
   };
 
   log::ClusterState cluster;
-  log::ClusterHealth health;
+  log::ClusterHealth health;              // for its counts
+  std::vector<Finding> findings;          // ranked
   std::optional<std::size_t> partitions;  // unknown if the node has not caught up
   std::map<std::int32_t, Hosted> hosted;  // has every node
 
+  // The texts of the findings that make the cluster unhealthy.
+  std::vector<std::string> problems() const;
   // A count that depends on the partitions.
   std::optional<std::size_t> if_counted(std::size_t value) const {
     return partitions ? std::optional(value) : std::nullopt;
   }
 };
 
-// The health leaves out the problems of `excluded_nodes`.
+// Whether a cluster with this finding is not healthy. One that is being reassigned is not, and one
+// whose disks still have some space is.
+bool makes_unhealthy(const Finding& finding);
+
+// The findings leave out the problems of `excluded_nodes`.
 ClusterReport summarize_cluster(log::ClusterState cluster,
                                 const Result<std::vector<log::PartitionState>>& states,
+                                UsageByNode usage, const Visibility& visibility,
                                 std::span<const std::int32_t> excluded_nodes);
-Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin,
+Result<ClusterReport> read_cluster_report(log::ClusterAdmin& admin, log::LogSurvey& survey,
                                           std::span<const std::int32_t> excluded_nodes);
 Json cluster_json(const ClusterReport& found);
 

@@ -22,12 +22,17 @@ std::string object_of(const Finding& finding) {
   return (target.view == "group" ? "group " : "application ") + target.name;
 }
 
-Json finding_json(const Finding& finding) {
+const char* severity_name(Severity severity) {
   constexpr std::array<const char*, 3> kSeverities = {"critical", "warning", "notice"};
-  return {{"severity", kSeverities.at(static_cast<std::size_t>(finding.severity))},
+  return kSeverities.at(static_cast<std::size_t>(severity));
+}
+
+Json finding_json(const Finding& finding) {
+  return {{"severity", severity_name(finding.severity)},
           {"kind", finding.kind},
           {"object", object_of(finding)},
           {"since", wide(finding.since)},
+          {"firstSeen", wide(finding.first_seen)},
           {"text", finding.text},
           {"advice", null_if_empty(finding.advice)},
           {"target",

@@ -36,12 +36,14 @@ struct Finding {
   // What it is about, such as "node 2". If it is empty, object_of() takes it from the target.
   // With the kind, it identifies the finding from one reading to the next.
   std::string object = {};
-  std::optional<Timestamp> since = {};  // when the condition began, if that is known
+  std::optional<Timestamp> since = {};       // when the condition began, if that is known
+  std::optional<Timestamp> first_seen = {};  // by this process; FindingHistory sets it
 };
 
 // "topic orders", "group billing", "application totals", "node 2" or "cluster".
 std::string object_of(const Finding& finding);
 
+const char* severity_name(Severity severity);
 Json finding_json(const Finding& finding);
 
 // Sorts by severity and keeps five of each kind. The last of them says how many were left out.

@@ -42,6 +42,10 @@ void add_node_usage(const log::NodeState& node, const log::ServerUsage* usage,
                     const Visibility& visibility, Json& json) {
   std::vector<std::string> problems =
       usage != nullptr ? tiering_problems(*usage, visibility) : std::vector<std::string>();
+  if (usage != nullptr &&
+      std::ranges::any_of(usage->log_dirs, &log::LogDirUsage::has_storage_error)) {
+    problems.insert(problems.begin(), "has a full or failed disk");
+  }
   if (!node.problem.empty()) {
     problems.insert(problems.begin(), node.problem);
   }
@@ -93,39 +97,21 @@ std::map<std::string, std::int64_t> rebalances_of(const UsageByNode& usage) {
   return counts;
 }
 
-// Returns the topics that the reader may see, except the log's own, which go to `internal`.
-std::vector<TopicPartitions> visible_topics(std::span<const log::PartitionState> states,
-                                            const Visibility& visibility,
-                                            std::vector<TopicPartitions>& internal) {
-  std::vector<TopicPartitions> visible;
-  for (const TopicPartitions one : split_by_topic(states)) {
-    if (visibility.topic(topic_name(one))) {
-      (log::is_log_topic(topic_name(one)) ? internal : visible).push_back(one);
-    }
-  }
-  return visible;
-}
-
 }  // namespace
 
-Json LogReporter::overview(const Visibility& visibility, MonotonicTime deadline,
-                           const std::function<std::vector<Finding>()>& others) {
-  Json json = {{"sampledAt", wide(system_clock().now())},
-               {"nodes", nullptr},
-               {"topics", nullptr},
-               {"partitions", nullptr},
-               {"groups", nullptr}};
+Diagnosis LogReporter::check(const Visibility& visibility, MonotonicTime deadline) {
+  Diagnosis found{.sampled_at = system_clock().now()};
   // Meanwhile, because it waits for a controller that hangs.
   auto asked = visibility.cluster
                    ? calls_.start<log::ClusterState>([this] { return survey_->cluster(); })
                    : std::future<Result<log::ClusterState>>();
   TimedSurvey timed(*survey_, calls_, deadline);
-  std::vector<Finding> own;
-  Result<States> listed = timed.partitions("");
-  const Status listing = listed.status();
-  const States states = listing.ok() ? *std::move(listed) : States();
-  std::vector<TopicPartitions> internal;
-  const std::vector<TopicPartitions> visible = visible_topics(states, visibility, internal);
+  const Result<States> states = timed.partitions("");
+  std::vector<TopicPartitions> visible =
+      split_by_topic(states.ok() ? TopicPartitions(*states) : TopicPartitions());
+  std::erase_if(visible, [&](TopicPartitions one) {
+    return log::is_log_topic(topic_name(one)) || !visibility.topic(topic_name(one));
+  });
   const auto ends = timed.offsets(partition_pointers(visible), log::SurveyedOffset::kHighWatermark);
   Activity activity;
   activity.time = system_clock().monotonic();
@@ -135,39 +121,25 @@ Json LogReporter::overview(const Visibility& visibility, MonotonicTime deadline,
     first += one.size();
   }
   const UsageByNode usage = timed.usage();
-  if (listing.ok()) {
+  if (states.ok()) {
     activity.rebalances = rebalances_of(usage);
-    json["topics"] = visible.size();
-    json["partitions"] = ends.size();
-    json["groups"] = or_null(check_groups(timed, visibility, states, activity, own));
-  } else {
-    own.push_back({Severity::kCritical,
-                   "clusterUnreachable",
-                   fmt::format("The topics cannot be listed: {}.", row_error(listing.error())),
-                   "Check that the servers are running.",
-                   {"cluster"}});
+    found.topics = visible.size();
+    found.partitions = ends.size();
+    found.groups = check_groups(timed, visibility, *states, activity, found.findings);
   }
   const Result<log::ClusterState> nodes =
       asked.valid()
           ? answer_by(deadline, std::move(asked))
           : Error(Errc::kUnauthorized, "you do not have the Describe permission on the cluster");
   if (nodes.ok()) {
-    json["nodes"] = nodes->nodes.size();
-    find_node_problems(*nodes, own);
-    find_usage_problems(usage, states, visibility, own);
-  } else {
-    own.push_back(not_checked("Nodes, disks and producers", nodes.error().message()));
+    found.nodes = nodes->nodes.size();
   }
+  find_cluster_problems(nodes, states, usage, visibility, found.findings);
   const Outage outage = nodes.ok() ? Outage::of(*nodes) : Outage();
-  for (const TopicPartitions one : internal) {
-    find_topic_problems(one, {}, outage, own);
-  }
   for (const Activity::Topic& topic : activity.topics) {
-    find_topic_problems(topic.partitions, topic.ends, outage, own);
+    find_unreadable_partitions(topic.partitions, topic.ends, outage, found.findings);
   }
-  std::ranges::move(others(), std::back_inserter(own));
-  json["findings"] = array_of(rank_findings(std::move(own)), finding_json);
-  return json;
+  return found;
 }
 
 std::optional<std::size_t> LogReporter::check_groups(log::LogSurvey& survey,
@@ -181,7 +153,8 @@ std::optional<std::size_t> LogReporter::check_groups(log::LogSurvey& survey,
   activity.groups = progress;
   watch_.observe(activity, findings);
   for (const std::string& warning : warnings) {
-    findings.push_back({Severity::kNotice, "notChecked", warning, "", {"cluster"}});
+    findings.push_back(
+        {Severity::kWarning, "notChecked", warning, kUnknownAdvice, {"group"}, "groups"});
   }
   return warnings.empty() ? std::optional(progress.size()) : std::nullopt;
 }
@@ -225,14 +198,7 @@ Result<Json> LogReporter::cluster(const Visibility& visibility, const Page& page
       warnings.push_back(fmt::format("Some disks are unknown: {}.", of_node.error().message()));
     }
   }
-  for (log::NodeState& node : state.nodes) {
-    const log::ServerUsage* const of_node = usage_of_node(usage, node.id);
-    if (of_node != nullptr &&
-        std::ranges::any_of(of_node->log_dirs, &log::LogDirUsage::has_storage_error)) {
-      node.problem = "has a full or failed disk";
-    }
-  }
-  const ClusterReport found = summarize_cluster(std::move(state), states, {});
+  const ClusterReport found = summarize_cluster(std::move(state), states, usage, visibility, {});
   Json json = cluster_json(found);
   for (std::size_t i = 0; i < found.cluster.nodes.size(); ++i) {
     const log::NodeState& node = found.cluster.nodes[i];

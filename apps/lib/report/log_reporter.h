@@ -2,12 +2,11 @@
 
 #include "apps/lib/report/activity_watch.h"
 #include "apps/lib/report/background_calls.h"
-#include "apps/lib/report/finding.h"
+#include "apps/lib/report/diagnosis.h"
 #include "apps/lib/report/json.h"
 #include "apps/lib/report/log_access.h"
 #include "apps/lib/report/unread_records.h"
 
-#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -32,10 +31,8 @@ class LogReporter {
 
   log::LogSurvey& survey() { return *survey_; }
 
-  // What has not been read by `deadline` is reported as unknown. `others` is called last, and
-  // returns the findings of other reports.
-  Json overview(const Visibility& visibility, MonotonicTime deadline,
-                const std::function<std::vector<Finding>()>& others);
+  // The log's part of diagnose(). What has not been read by `deadline` is reported as unknown.
+  Diagnosis check(const Visibility& visibility, MonotonicTime deadline);
   Result<Json> cluster(const Visibility& visibility, const Page& page);
   Result<Json> topics(const Visibility& visibility, const ListFilter& filter);
   // Always includes "settings"; the caller removes them for a reader that may not see them.

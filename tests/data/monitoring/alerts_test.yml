@@ -6,6 +6,10 @@ tests:
     interval: 1m
     input_series:
       # A short restart of a node.
+      - series: 'weir_finding{job="weir", instance="c", kind="nodeDown", object="node 1", severity="critical"}'
+        values: _x10 1 stale
+      - series: 'weir_finding{job="weir", instance="c", kind="minIsrOne", object="topic t", severity="notice"}'
+        values: 1+0x60
       - {series: 'up{job="weir", instance="n1"}', values: 1+0x9 0 1+0x49}
       - {series: 'weir_controller_active_controllers{job="weir", instance="n1"}', values: 1+0x9 0 1+0x49}
       - {series: 'weir_controller_active_controllers{job="weir", instance="n2"}', values: 0+0x60}
@@ -215,6 +219,9 @@ tests:
         values: 0+60x60
       # WeirDeadLetters
       - {series: 'weir_dlq_total{job="weir40", instance="n1", group="g", reason="exhausted"}', values: 0+0x34 1+0x25}
+      # WeirFinding
+      - series: 'weir_finding{job="weir42", instance="c", kind="diskFull", object="node 1", severity="critical"}'
+        values: _x20 1+0x40
       # WeirSessionOrderViolated
       - {series: 'weir_order_violations_total{job="weir41", instance="n1", group="g"}', values: 0+0x19 1+0x40}
     promql_expr_test:
@@ -263,6 +270,7 @@ tests:
           - {labels: '{job="weir39", alertname="WeirSessionStuck"}', value: 1}
           - {labels: '{job="weir40", alertname="WeirDeadLetters"}', value: 1}
           - {labels: '{job="weir41", alertname="WeirSessionOrderViolated"}', value: 1}
+          - {labels: '{job="weir42", alertname="WeirFinding"}', value: 1}
     alert_rule_test:
       - alertname: WeirHotPartition
         eval_time: 40m

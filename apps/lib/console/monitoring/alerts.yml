@@ -1,6 +1,15 @@
 # Prometheus alert rules for Weir. docs/reference/monitoring.md says what to do about each alert.
 # Scrape all nodes of one cluster in one job, and give every Weir job a name that starts with "weir".
 groups:
+  # This group needs a job that scrapes /api/v1/metrics of a console.
+  - name: weir-findings
+    rules:
+      - alert: WeirFinding
+        expr: max by (job, kind, object, severity) (weir_finding{severity=~"critical|warning"})
+        for: 2m
+        annotations:
+          summary: "{{ $labels.object }} has the finding {{ $labels.kind }}; `weir status` shows the next step."
+
   - name: weir-availability
     rules:
       - alert: WeirTargetDown

@@ -16,6 +16,7 @@ declare namespace Api {
 
   interface Finding {
     severity: "critical" | "warning" | "notice"; kind: string; text: string; advice: string | null;
+    object: string; since: MaybeInt; firstSeen: MaybeInt;
     target: { view: string; name: string | null; partition: number | null } | null;
   }
   interface Overview {

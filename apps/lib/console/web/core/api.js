@@ -5,6 +5,8 @@ import { address } from "./router.js";
 
 /** Longer than the server works on any request. */
 const TIMEOUT_MS = 60000;
+/** The overview takes about three seconds at most, and must not keep its verdict while the server hangs. */
+const OVERVIEW_TIMEOUT_MS = 15000;
 
 export class ApiError extends Error {
   /**
@@ -43,7 +45,8 @@ async function send(method, target, { body, signal, bearer = token() }) {
     ...(bearer && { Authorization: `Bearer ${bearer}` }),
     ...(body && { "Content-Type": "application/json" }),
   };
-  const limit = AbortSignal.any([AbortSignal.timeout(TIMEOUT_MS), ...(signal ? [signal] : [])]);
+  const timeout = target === "overview" ? OVERVIEW_TIMEOUT_MS : TIMEOUT_MS;
+  const limit = AbortSignal.any([AbortSignal.timeout(timeout), ...(signal ? [signal] : [])]);
   let response, source;
   try {
     response = await fetch(`api/v1/${target}`, { method, headers, body: JSON.stringify(body), signal: limit });

@@ -1,7 +1,7 @@
 // What needs attention now.
 
 import { h } from "../core/dom.js";
-import { count, plural } from "../core/format.js";
+import { count, dateTime, duration, plural } from "../core/format.js";
 import { SLOWLY, poll, serverInfo } from "../core/resource.js";
 import { href } from "../core/router.js";
 import { icon } from "../widgets/icons.js";
@@ -9,7 +9,7 @@ import { commaList, link, partitionHref, topicLink } from "../widgets/links.js";
 import { loaded } from "../widgets/loaded.js";
 import { badge, banners, card, empty, heading, stateBadge, stats } from "../widgets/parts.js";
 import { integerColumn, table, textColumn } from "../widgets/table.js";
-import { sentence } from "../widgets/text.js";
+import { sentence, text } from "../widgets/text.js";
 
 /** @type {Record<string, [path: string, label: string]>} */
 const VIEWS = {
@@ -22,6 +22,9 @@ const VIEWS = {
   deadLetters: ["dead-letters", "Dead letters"],
 };
 
+/** The kinds that name something that could not be read. */
+const UNCHECKED = /^notChecked$|^uncounted|Unchecked$/;
+
 /** @param {Api.Finding["target"]} target */
 function causeLink(target) {
   if (!target || !(target.view in VIEWS)) return null;
@@ -32,20 +35,44 @@ function causeLink(target) {
   return h("a", { href: cause }, label, icon("right"));
 }
 
-/** @param {Api.Finding} finding */
-function findingItem({ severity, kind, text, advice, target }) {
+/**
+ * @param {Api.Finding} finding
+ * @param {Api.Int} now
+ */
+function start({ since, firstSeen }, now) {
+  if (since != null) return `Since ${dateTime(since)} (${duration(Math.max(0, Number(now) - Number(since)))})`;
+  return `Since ${dateTime(firstSeen)} or earlier`;
+}
+
+/**
+ * @param {Api.Finding} finding
+ * @param {Api.Int} now
+ */
+function findingItem(finding, now) {
+  const { severity, kind, object, advice, target } = finding;
   const tone = severity === "notice" ? "info" : severity;
-  const [lead, ...rest] = text.split(/(?<=\.) (?=[A-Z])/);
-  const key = `${kind} ${target?.name} ${target?.partition}`;
+  const [lead, ...rest] = finding.text.split(/(?<=\.) (?=[A-Z])/);
+  const key = `${kind} ${object} ${target?.partition}`;
   return h("li.finding", { key, "class": tone, "data-kind": kind },
     h("span", { "role": "img", "aria-label": severity }, icon(tone)),
     h("div", null, h("p", null, h("strong", null, sentence(lead)), " ", sentence(rest.join(" "))),
-      advice && h("p.muted", null, sentence(advice))),
+      advice && h("p", null, h("span.muted", null, "Next step: "), sentence(advice)),
+      h("p.muted", null, h("span.object", null, text(object)), " · ", start(finding, now))),
     causeLink(target));
 }
 
-/** @param {Api.Finding[]} findings */
-function findingCards(findings) {
+/** @param {Api.Finding[]} notices */
+function allClear(notices) {
+  return notices.some((finding) => UNCHECKED.test(finding.kind))
+    ? empty("info", "No problem in what could be checked", "The notes below name what is unknown.")
+    : empty("good", "Nothing needs attention",
+      "The console checks nodes, partitions, groups, applications and dead letters while this page is open.",
+      { tone: "good" });
+}
+
+/** @param {Api.Overview} overview */
+function findingCards({ findings, sampledAt }) {
+  const list = (/** @type {Api.Finding[]} */ some) => h("ul", null, some.map((one) => findingItem(one, sampledAt)));
   const having = (/** @type {string} */ severity) => findings.filter((finding) => finding.severity === severity);
   const [critical, warnings, notices] = [having("critical"), having("warning"), having("notice")];
   const counts = [
@@ -54,11 +81,8 @@ function findingCards(findings) {
   ];
   return [
     critical.length + warnings.length > 0
-      ? card("Needs attention", counts, h("ul", null, [...critical, ...warnings].map(findingItem)))
-      : card(null, null, empty("good", "Nothing needs attention",
-        "The console checks nodes, partitions, groups, applications and dead letters while this page is open.",
-        { tone: "good" })),
-    notices.length > 0 && card("Worth knowing", null, h("ul", null, notices.map(findingItem))),
+      ? card("Needs attention", counts, list([...critical, ...warnings])) : card(null, null, allClear(notices)),
+    notices.length > 0 && card("Worth knowing", null, list(notices)),
   ];
 }
 
@@ -87,11 +111,13 @@ export function overviewScreen() {
   const total = (label, value, path) => ({ label, value: link(href([path]), count(value)) });
   return [
     heading("Overview", serverInfo().data?.restricted && "Only what your ACLs allow you to describe is shown."),
-    loaded(overview, (data) => [
+    // An earlier response could say that all is well.
+    overview.error && overview.data ? card(null, null, empty("critical", "The state is unknown",
+      [sentence(overview.error.message), ` The last reading is from ${dateTime(overview.data.sampledAt)}.`],
+      { tone: "critical" })) : loaded(overview, (data) => [
       card(null, null, stats(total("Nodes", data.nodes, "nodes"), total("Topics", data.topics, "topics"),
         total("Partitions", data.partitions, "topics"), total("Groups", data.groups, "groups"))),
-      // The card of the applications shows its own errors.
-      findingCards(data.findings.filter((finding) => !apps.data?.errors.includes(finding.text))),
+      findingCards(data),
       apps.data && applications(apps.data),
     ]),
   ];
