@@ -155,11 +155,7 @@ class Standalone(MetricsCase):
 
     def test_a_program_that_holds_the_log_reports_it_without_a_listener(self):
         self.weir("topic", "create", "t", "--partitions", "3")
-        self.fill(self.weir_text)        console = Console(self.command("weir", "console", "--listen", "0"))
-        self.addCleanup(console.close)
-        findings = []
-        wait_until(lambda: findings.append(console.request("metrics").text) or "weir_finding{" in findings[-1])
-
+        self.fill(self.weir_text)
         self.start("word_count", "app", "--application-id", "app", "--text", "-")
         self.process.stdin.write(b"a b\nc\n")
         self.process.stdin.flush()
@@ -268,6 +264,10 @@ class Names(MetricsCase):
             connection.sendall(raw_client.blob(request + raw_client.blob(raw_client.batch(b"x"))))
             scrape_until(lambda one: one.values("weir_broker_low_acks_requests_total", acks="0")
                          and one.values("weir_tiered_upload_lag_bytes"), server)
+        console = Console(self.command("weir", "console", "--listen", "0"))
+        self.addCleanup(console.close)
+        findings = []
+        wait_until(lambda: findings.append(console.request("metrics").text) or "weir_finding{" in findings[-1])
 
         self.start("word_count", "app", "--application-id", "app", "--text", "-")
         pipeline = self.address
