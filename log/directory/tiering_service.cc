@@ -21,6 +21,8 @@ namespace {
 
 constexpr Duration kTopicChangeDelay = std::chrono::milliseconds(500);
 constexpr Duration kBucketRetryInterval = std::chrono::seconds(5);
+// So that an idle node reports an outage within half a minute.
+constexpr Duration kBucketCheckIntervalMax = std::chrono::seconds(20);
 // A request of an earlier leader may still create objects, so a deleted topic is looked at again.
 constexpr Duration kPurgeRecheckInterval = std::chrono::minutes(10);
 constexpr std::uint64_t kTieringSalt = 0x746965726564;
@@ -258,8 +260,14 @@ Duration TieringService::step() {
       begin_round();
       return Duration::zero();
     }
+    const MonotonicTime check_due =
+        bucket_.is_configured() ? checked_at_ + kBucketCheckIntervalMax : MonotonicTime::max();
+    if (again_.empty() && now < check_due) {
+      return std::min(*round_began_ + interval, check_due) - now;
+    }
     if (again_.empty()) {
-      return *round_began_ + interval - now;
+      check_bucket();
+      return Duration::zero();
     }
     todo_ = std::exchange(again_, {});
   }
