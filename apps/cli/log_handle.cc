@@ -24,6 +24,20 @@ Result<Properties> client_properties(const LogLocation& location) {
   return properties;
 }
 
+// Any other property suggests that the user meant a cluster.
+Status check_directory_properties(const LogLocation& location) {
+  if (location.command_config.empty()) {
+    return {};
+  }
+  WEIR_TRY_ASSIGN(const Properties properties, read_properties_file(location.command_config));
+  if (properties.size() == 1 && properties.contains("default.api.timeout.ms")) {
+    return {};
+  }
+  return Error(Errc::kInvalidArgument,
+               "--command-config requires --bootstrap-server, or the --data of a running node, "
+               "unless it sets only default.api.timeout.ms");
+}
+
 Result<std::unique_ptr<log::SharedLog>> open_shared(const LogLocation& location) {
   log::SharedLogOptions options;
   options.cluster = location.node;
@@ -57,10 +71,10 @@ Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, 
     handle->state_directory_ =
         is_node_directory ? join_path(location.data, "state")
                           : join_path("./weir-state", state_folder_of(handle->cluster_id()));
-  } else if (!location.command_config.empty() && !is_node_directory && !location.node.is_set()) {
-    return Error(Errc::kInvalidArgument,
-                 "--command-config requires --bootstrap-server, or the --data of a running node");
   } else {
+    if (!is_node_directory && !location.node.is_set()) {
+      WEIR_TRY(check_directory_properties(location));
+    }
     WEIR_TRY(handle->open_directory(location, access));
   }
   if (!location.state_dir.empty()) {

@@ -1,10 +1,12 @@
 #pragma once
 
+#include <weir/runtime/clock.h>
 #include <weir/runtime/executor.h>
 
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 
 namespace weir::cli {
 
@@ -14,6 +16,9 @@ class StopSignal {
  public:
   // `on_stop` runs once, on the private thread that takes the signals, so it must not block.
   explicit StopSignal(std::function<void()> on_stop);
+
+  // When any StopSignal of this process first received a signal. Any thread.
+  static std::optional<MonotonicTime> first_signal_time();
 
  private:
   std::atomic<bool> stopped_{false};

@@ -10,7 +10,8 @@ namespace {
 void add_backup_timeout(CLI::App& command, BackupArguments& arguments) {
   command
       .add_option("--timeout", arguments.timeout_seconds,
-                  "Seconds of an outage after which the command exits with 4")
+                  "Seconds of an outage after which the command exits with 4; unless it is given, "
+                  "default.api.timeout.ms applies to the log's servers")
       ->capture_default_str();
 }
 

@@ -1,5 +1,7 @@
 #include "apps/weir/command_line.h"
 
+#include "apps/weir/outage_policy.h"
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -31,7 +33,11 @@ CLI::App& CommandLine::add(CLI::App& parent, const CommandHelp& help,
 
 int CommandLine::run(int argc, char** argv) {
   int code = 0;
-  return parse(root_, argc, argv, common_, &code) ? selected_(common_) : code;
+  if (!parse(root_, argc, argv, common_, &code)) {
+    return code;
+  }
+  apply_outage_policy(root_, common_);
+  return selected_(common_);
 }
 
 const CLI::App* find_command(const CLI::App& parent, const std::string& name) {

@@ -110,7 +110,8 @@ void define_produce(CommandLine& line) {
   command
       .add_option(
           "--acks", options.acks,
-          "Wait until records are durable (all, the default), appended (1), or not at all (0)")
+          "Wait until records are durable (all, the default), appended (1), or not at all (0, "
+          "which is sent as 1 to a server or to the holder of a directory)")
       ->type_name("all|1|0");
   command
       .add_option("--compression,--compression-codec", options.compression,

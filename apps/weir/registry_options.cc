@@ -2,6 +2,7 @@
 
 #include "apps/cli/properties_file.h"
 
+#include <weir/log/internal/remote_waits.h>
 #include <weir/registry/builtin_registry.h>
 #include <weir/state/registry/schema_registry_client.h>
 
@@ -40,8 +41,9 @@ Result<SerdeEnvironment> open_remote_registry(const RegistryOptions& options) {
 Result<SerdeEnvironment> open_registry(const RegistryOptions& options, Backend& log) {
   WEIR_TRY_ASSIGN(SerdeEnvironment environment, open_remote_registry(options));
   if (environment.schema_registry == nullptr) {
-    WEIR_TRY_ASSIGN(environment.schema_registry,
-                    open_builtin_registry(log, {.creates_topic = false}));
+    BuiltinRegistryOptions builtin{.creates_topic = false};
+    builtin.timeout = std::max(builtin.timeout, log::api_timeout_of(log).value_or(Duration()));
+    WEIR_TRY_ASSIGN(environment.schema_registry, open_builtin_registry(log, builtin));
   }
   return environment;
 }

@@ -1,23 +1,19 @@
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/output.h"
 #include "apps/weir/commands.h"
+#include "apps/weir/outage_policy.h"
 
 #include <weir/log/cluster_admin.h>
+#include <weir/log/internal/remote_waits.h>
 
 namespace weir::cli {
 namespace {
 
 // librdkafka takes the cluster's metadata from any bootstrap server. One that is cut off from the
 // others would report stale leaders, and itself as the controller.
-CommonOptions avoid_stale_servers(const CommonOptions& common) {
+CommonOptions avoid_stale_servers(const CommonOptions& common, const log::NodeAccess& cluster) {
   CommonOptions location = common;
-  if (location.bootstrap_server.find(',') == std::string::npos) {
-    return location;
-  }
-  const Result<log::NodeAccess> access = LogHandle::locate_cluster(location);
-  const auto admin = access.ok()
-                         ? log::ClusterAdmin::open(access->bootstrap_servers, access->kafka_options)
-                         : access.error();
+  const auto admin = log::ClusterAdmin::open(cluster.bootstrap_servers, cluster.kafka_options);
   const Result<std::string> server = admin.ok() ? (*admin)->find_current_server() : admin.error();
   if (server.ok()) {
     location.bootstrap_server = *server;
@@ -33,7 +29,16 @@ CommonOptions avoid_stale_servers(const CommonOptions& common) {
 
 int with_log(const CommonOptions& common, Access access,
              const std::function<Status(LogHandle&)>& command) {
-  return with_log_for_transfer(avoid_stale_servers(common), access, command);
+  if (common.bootstrap_server.find(',') == std::string::npos) {
+    return with_log_for_transfer(common, access, command);
+  }
+  const Result<log::NodeAccess> cluster = LogHandle::locate_cluster(common);
+  if (!cluster.ok()) {
+    return report(kProgram, cluster.error());
+  }
+  // The choice of a server and the connection to it share one timeout.
+  const auto watch = log::watch_silence(cluster->bootstrap_servers, cluster->kafka_options);
+  return with_log_for_transfer(avoid_stale_servers(common, *cluster), access, command);
 }
 
 int with_log_for_transfer(const CommonOptions& common, Access access,
@@ -42,14 +47,13 @@ int with_log_for_transfer(const CommonOptions& common, Access access,
   if (!log.ok()) {
     return report(kProgram, log.error());
   }
-  const Status done = command(**log);
-  const Status closed = (*log)->close();
-  for (const Status* status : {&done, &closed}) {
-    if (!status->ok()) {
-      return report(kProgram, status->error());
-    }
+  Status done = command(**log);
+  if (!done.ok() && exit_code(done.error()) == kTimedOut && (*log)->embedded() == nullptr) {
+    done = as_incomplete(done.error());
   }
-  return kOk;
+  const Status closed = (*log)->close();
+  const Status& outcome = done.ok() ? closed : done;
+  return outcome.ok() ? kOk : report(kProgram, outcome.error());
 }
 
 }  // namespace weir::cli

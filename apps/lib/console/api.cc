@@ -5,6 +5,7 @@
 #include "apps/lib/console/web_files.h"
 #include "apps/lib/report/json_values.h"
 
+#include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -121,6 +122,7 @@ std::vector<HttpRoute> Api::http_routes() {
   for (const Route& route : routes_) {
     add(http_method(route), route.path,
         [this, &route](const HttpRequest& http, const Sender& sender) {
+          const log::CancellableWaits waits(parts_.context.is_stopping);
           return answer_for(sender.caller, call(route, http, sender.caller), route.content_type);
         });
   }

@@ -51,8 +51,27 @@ std::vector<ConnectionActivity> BrokerConnections::activity() const {
   return all;
 }
 
+std::optional<std::string> BrokerConnections::any_established() const {
+  const MutexLock lock(mutex_);
+  for (const auto& [descriptor, connection] : connections_) {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    if (::getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+        info.tcpi_state == TCP_ESTABLISHED) {
+      return connection.broker;
+    }
+  }
+  return std::nullopt;
+}
+
+BrokerAddresses BrokerConnections::listed() const {
+  const MutexLock lock(mutex_);
+  return listed_;
+}
+
 void BrokerConnections::learn(const BrokerAddresses& listed) {
   const MutexLock lock(mutex_);
+  listed_ = listed;
   liveness_.learn(listed);
 }
 

@@ -4,6 +4,7 @@
 
 #include <weir/runtime/thread_annotations.h>
 
+#include <optional>
 #include <sys/socket.h>
 
 namespace weir::log::kafka {
@@ -22,6 +23,11 @@ class BrokerConnections {
   int connect(int descriptor, const sockaddr* address, socklen_t size, std::string broker);
   int close(int descriptor);
 
+  // The address of a broker that has accepted a connection which is still open.
+  std::optional<std::string> any_established() const;
+  // The brokers of the latest call of learn().
+  BrokerAddresses listed() const;
+
   // As in BrokerLiveness.
   void learn(const BrokerAddresses& listed);
   BrokerAddresses witnesses() const;
@@ -39,6 +45,7 @@ class BrokerConnections {
 
   mutable Mutex mutex_;
   std::map<int, Connection> connections_ WEIR_GUARDED_BY(mutex_);  // by descriptor
+  BrokerAddresses listed_ WEIR_GUARDED_BY(mutex_);
   BrokerLiveness liveness_ WEIR_GUARDED_BY(mutex_);
 };
 

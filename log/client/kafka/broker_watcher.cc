@@ -6,7 +6,6 @@ namespace {
 constexpr Duration kWatchInterval = std::chrono::milliseconds(500);
 constexpr Duration kWatchTimeoutMin = std::chrono::seconds(1);
 constexpr Duration kWatchTimeoutMax = std::chrono::seconds(3);
-constexpr const char* kWatchTopicFallback = "weir-broker-watcher";  // need not exist
 
 }  // namespace
 
@@ -48,10 +47,7 @@ Status BrokerWatcher::ask(const BrokerAddresses& witnesses) {
                                  {"enable.sparse.connections", "true"}};
     WEIR_TRY_ASSIGN(client_, Client::create(context_, {.required = required}));
   }
-  // Without a topic, librdkafka asks for all topics of the cluster. Naming one that the backend
-  // uses avoids a denied request in the broker's authorization log.
-  const std::string sample = context_->sample_topic();
-  WEIR_TRY_ASSIGN(TopicPtr topic, client_->topic(sample.empty() ? kWatchTopicFallback : sample));
+  WEIR_TRY_ASSIGN(TopicPtr topic, client_->topic(context_->sample_topic()));
   const rd_kafka_metadata_t* response = nullptr;
   Code code = rd_kafka_metadata(client_->get(), 0, topic.get(), &response, to_ms(timeout_));
   topic.reset();  // before the client

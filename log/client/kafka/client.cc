@@ -74,6 +74,16 @@ bool is_rejected_login(Code code, std::string_view reason) {
          !mentions("Timed out") && !mentions("Disconnected");
 }
 
+// librdkafka blames a handshake that timed out on the broker's version.
+std::string without_version_guess(std::string reason) {
+  if (const std::size_t at = reason.find("ApiVersionRequest failed: Local: Timed out");
+      at != std::string::npos) {
+    reason.resize(at);
+    reason += "the server accepted the connection, but the first request timed out";
+  }
+  return reason;
+}
+
 // These logins also fail while the service that issues the credentials is unavailable.
 bool needs_login_service(const ClientConfig& config) {
   const std::string mechanism = config.property("sasl.mechanism");
@@ -111,7 +121,7 @@ void ClientContext::prefer_servers(const BrokerAddresses& servers) {
 
 std::string ClientContext::sample_topic() {
   const MutexLock lock(mutex_);
-  return sample_topic_;
+  return sample_topic_.empty() ? "weir-broker-watcher" : sample_topic_;
 }
 
 void ClientContext::note_topic(const std::string& name) {
@@ -222,6 +232,16 @@ void Client::install_interceptors(rd_kafka_t* handle) {
         return kNoError;
       },
       this);
+  rd_kafka_interceptor_add_on_response_received(
+      handle, "weir",
+      [](rd_kafka_t*, int, const char*, std::int32_t, std::int16_t, std::int16_t, std::int32_t,
+         std::size_t, std::int64_t, Code code, void* self) {
+        if (code == kNoError) {  // otherwise the request has failed without a response
+          static_cast<Client*>(self)->context_->note_response();
+        }
+        return kNoError;
+      },
+      this);
 }
 
 void Client::on_request(std::int16_t api_key, int descriptor) {
@@ -295,7 +315,8 @@ void Client::on_error(Code code, const char* reason) {
                           !(context_->has_logged_in() && needs_login_service(config()));
     const MutexLock lock(mutex_);
     // librdkafka repeats an unchanged failure every 30 seconds.
-    failure_ = {config().redact(reason), is_login, Deadline(std::chrono::seconds(35))};
+    failure_ = {without_version_guess(config().redact(reason)), is_login,
+                Deadline(std::chrono::seconds(35))};
   }
 }
 
@@ -323,6 +344,30 @@ Status Client::check_fatal(std::string_view action) {
   return code == kNoError ? Status() : describe(code, action, reason);
 }
 
+std::string Client::explain_outage(Code code, const std::string& cause) {
+  if (!config().unix_socket.empty()) {
+    return fmt::format("the process that serves {} exited or does not respond; try again",
+                       config().unix_socket);
+  }
+  const Duration silence = system_clock().monotonic() - context_->last_response();
+  const std::string failure = recent_failure().cause;
+  if (silence >= std::chrono::seconds(1) &&
+      (failure.empty() || failure.find("timed out") != std::string::npos)) {
+    if (const std::optional<std::string> server = context_->connections().any_established()) {
+      return fmt::format(
+          "the server at {} accepted the connection but has not responded for {} s; check whether "
+          "it is paused, overloaded or cut off",
+          *server, std::chrono::round<std::chrono::seconds>(silence).count());
+    }
+  }
+  return fmt::format("{}; check that Kafka is reachable at {} and that security.protocol matches{}",
+                     cause, config().bootstrap_servers,
+                     code == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
+                         ? ", and that the partition has a leader and enough in-sync replicas "
+                           "(weir cluster status)"
+                         : "");
+}
+
 Error Client::describe(Code code, std::string_view action, const char* detail) {
   Errc errc = errc_of(code);
   std::string cause =
@@ -338,16 +383,7 @@ Error Client::describe(Code code, std::string_view action, const char* detail) {
       errc = Errc::kUnavailable;
       cause = failure.cause;
     }
-    cause = config().unix_socket.empty()
-                ? fmt::format(
-                      "{}; check that Kafka is reachable at {} and that security.protocol matches",
-                      cause, config().bootstrap_servers)
-                : fmt::format("the process that serves {} exited or does not respond; try again",
-                              config().unix_socket);
-    if (code == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && config().unix_socket.empty()) {
-      cause +=
-          ", and that the partition has a leader and enough in-sync replicas (weir cluster status)";
-    }
+    cause = explain_outage(code, cause);
   }
   return Error(errc, fmt::format("cannot {}: {}", action, cause));
 }

@@ -22,9 +22,13 @@ class ClientContext {
   std::string bootstrap_servers();
   // Replaces the configured bootstrap servers for half a minute.
   void prefer_servers(const BrokerAddresses& servers);
-  // The first topic that a client described, for requests that must name one. Empty until then.
+  // For requests that must name a topic, or else ask for all. It is the first one that a client
+  // described, which avoids a denial in the broker's authorization log, and need not exist.
   std::string sample_topic();
   void note_topic(const std::string& name);
+  // When any client last received a response; at first, when the context was created.
+  MonotonicTime last_response() const { return last_response_; }
+  void note_response() { last_response_ = system_clock().monotonic(); }
   TokenCache& tokens() { return tokens_; }
   // Whether a broker has accepted a login with this configuration.
   bool has_logged_in() const { return has_logged_in_; }
@@ -39,6 +43,7 @@ class ClientContext {
   BrokerConnections connections_;
   TokenCache tokens_;
   std::atomic<bool> has_logged_in_{false};
+  std::atomic<MonotonicTime> last_response_{system_clock().monotonic()};
   std::atomic<MonotonicTime> next_warning_{MonotonicTime::max()};
   Mutex mutex_;
   std::string preferred_servers_ WEIR_GUARDED_BY(mutex_);
@@ -117,6 +122,8 @@ class Client {
   void refresh_token(rd_kafka_t* handle);
   void on_error(Code code, const char* reason);
   ConnectionFailure recent_failure();
+  // The cause of a timeout or a transport failure, with the next step.
+  std::string explain_outage(Code code, const std::string& cause);
 
   const std::shared_ptr<ClientContext> context_;  // shared: see ~GroupMember
   std::function<void(const rd_kafka_message_t&)> on_delivery_;

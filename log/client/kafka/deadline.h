@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/thread_annotations.h>
@@ -23,15 +24,18 @@ class Deadline {
 
 // Repeats `attempt(timeout)` while it fails with kUnavailable or kTimedOut, for up to `total`. The
 // timeout starts short and doubles, because librdkafka reports a rejected login only as a timeout.
+// It obeys the thread's CancellableWaits.
 // Threading: blocks the calling thread and shares nothing.
 template <class Attempt>
 auto with_retries(Duration total, const Attempt& attempt) {
   const Deadline deadline(total);
-  Duration timeout = std::chrono::seconds(1);
+  const Duration timeout_max =
+      CancellableWaits::is_active() ? CancellableWaits::kAttemptMax : total;
+  Duration timeout = std::chrono::milliseconds(CancellableWaits::is_cancelled() ? 100 : 1000);
   Duration backoff = std::chrono::milliseconds(5);
   for (;;) {
     auto result = attempt(std::min(timeout, deadline.left()));
-    if (result.ok() || deadline.left() <= 2 * backoff ||
+    if (result.ok() || deadline.left() <= 2 * backoff || CancellableWaits::is_cancelled() ||
         (result.error().code() != Errc::kUnavailable && result.error().code() != Errc::kTimedOut)) {
       return result;
     }
@@ -39,7 +43,7 @@ auto with_retries(Duration total, const Attempt& attempt) {
     const MutexLock lock(mutex);
     CondVar().wait_for(mutex, backoff);
     backoff = std::min<Duration>(2 * backoff, std::chrono::milliseconds(250));
-    timeout = std::min(2 * timeout, total);
+    timeout = std::min(2 * timeout, timeout_max);
   }
 }
 

@@ -44,13 +44,14 @@ class KafkaAdmin final : public Admin {
   Result<GroupDescription> describe_group(const std::string& group) override;
   Status delete_group(const std::string& group) override { return groups_.delete_group(group); }
 
+  Duration api_timeout() const { return client_.config().api_timeout; }
+
  private:
   using GroupStates = std::map<std::string, rd_kafka_consumer_group_state_t>;
   Result<GroupStates> group_states();
   using TopicResults = const rd_kafka_topic_result_t** (*)(const rd_kafka_event_t*, std::size_t*);
   using OffsetMap = std::map<TopicPartition, Offset>;
 
-  Duration api_timeout() const { return client_.config().api_timeout; }
   Status change_topic(const std::string& action, TopicResults results, const Client::Request& send);
   Status request_topic(const TopicSpec& spec);
   Status request_portable_topic(TopicSpec spec);

@@ -4,6 +4,7 @@
 #include "log/client/kafka/kafka_group.h"
 #include "log/client/kafka/kafka_sink.h"
 #include "log/client/kafka/kafka_source.h"
+#include "log/client/kafka/silence_watch.h"
 
 #include <weir/log/kafka_backend.h>
 
@@ -16,6 +17,7 @@ struct KafkaBackend::State {
         client(std::move(uncommitted)),
         stable_client(std::move(committed)) {}
 
+  std::unique_ptr<kafka::SilenceWatch> silence_watch = {};  // first: the destructors can block
   std::shared_ptr<kafka::ClientContext> context;
   std::unique_ptr<kafka::Client> client;
   std::unique_ptr<kafka::Client> stable_client;
@@ -31,6 +33,7 @@ Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& boot
                                                          const KafkaOptions& options) {
   WEIR_TRY_ASSIGN(auto config, kafka::ClientConfig::parse(bootstrap_servers, options));
   const auto context = std::make_shared<kafka::ClientContext>(std::move(config));
+  auto silence_watch = kafka::SilenceWatch::start(context);
   const auto spec_of = [](const char* isolation) {
     return kafka::ClientSpec{.required = {{"isolation.level", isolation}}};
   };
@@ -39,6 +42,7 @@ Result<std::unique_ptr<KafkaBackend>> KafkaBackend::open(const std::string& boot
   context->set_logged_in();
   WEIR_TRY_ASSIGN(auto stable_client, kafka::Client::create(context, spec_of("read_committed")));
   auto state = std::make_unique<State>(context, std::move(client), std::move(stable_client));
+  state->silence_watch = std::move(silence_watch);
   char* id = rd_kafka_clusterid(state->client->get(), kafka::to_ms(timeout));
   state->cluster_id = kafka::text_of(id);
   rd_kafka_mem_free(state->client->get(), id);

@@ -133,6 +133,9 @@ Result<std::vector<RecordBlock>> KafkaSource::poll(Duration timeout) {
   constexpr Duration kLongestWait = std::chrono::milliseconds(250);  // between checks of the topics
   const Deadline deadline(timeout);
   for (;;) {
+    if (CancellableWaits::is_cancelled()) {
+      return Error(Errc::kClosed, "the program is stopping");
+    }
     WEIR_TRY(collect());
     std::vector<RecordBlock> blocks = take_blocks();
     const bool is_done = update_ends() || !blocks.empty() || deadline.expired();

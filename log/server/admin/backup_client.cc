@@ -6,6 +6,7 @@
 #include "log/storage/remote/bucket.h"
 
 #include <weir/log/backup_client.h>
+#include <weir/log/internal/remote_waits.h>
 
 #include <fmt/core.h>
 
@@ -62,6 +63,7 @@ Result<BackupResult> back_up_cluster(const std::string& bootstrap_servers,
     addresses.push_back(address);
   }
   admin::RemoteBackupSource source(std::move(addresses), std::move(security), config.api_timeout);
+  const auto watch = watch_silence(bootstrap_servers, client);
   WEIR_TRY(check_backup_store(store, options.transfer));
   return backup::run_backup(source, store, options);
 }

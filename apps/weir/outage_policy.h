@@ -1,0 +1,18 @@
+#pragma once
+
+#include "apps/cli/options.h"
+
+namespace weir::cli {
+
+// Decides what the parsed command does when no server of a remote log responds, whichever call it is
+// blocked in. After default.api.timeout.ms the process exits with kTimedOut; a command that follows,
+// or that was given a limit of its own, warns instead. After SIGINT or SIGTERM, it exits with
+// kInterrupted within seconds. Call it once, before the command runs.
+//
+// Such an exit is as safe as a crash, and an orderly one would wait for the same servers.
+void apply_outage_policy(const CLI::App& root, const CommonOptions& common);
+
+// Adds that the command ended early.
+Error as_incomplete(const Error& outage);
+
+}  // namespace weir::cli

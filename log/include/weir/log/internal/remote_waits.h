@@ -1,0 +1,56 @@
+#pragma once
+
+#include <weir/log/kafka_backend.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+// Limits the waits for remote servers. For the weir tool and the console; not a stable API. Link
+// weir::kafka.
+
+namespace weir::log {
+
+// For how long none of the servers of one backend has responded to any request.
+struct Silence {
+  Duration length{};
+  Duration api_timeout{};
+  Status cause = {};  // an error once the silence has lasted a second
+};
+
+// From this call on, every KafkaBackend that is opened has a thread that passes its silence to
+// `observer` several times a second, and that pings the servers while the backend is idle. Call it
+// once, before there are other threads. `observer` must be thread-safe, and may end the process.
+void observe_silence(std::function<void(const Silence&)> observer);
+
+// Does the same while the result lives, for servers that are used without a KafkaBackend. Null
+// without an observer, or if the arguments are invalid.
+std::shared_ptr<void> watch_silence(const std::string& bootstrap_servers,
+                                    const KafkaOptions& options);
+
+// The default.api.timeout.ms of a remote log, or nullopt for a log in this process.
+std::optional<Duration> api_timeout_of(Backend& log);
+
+// While it lives, this thread's queries and polls of any KafkaBackend fail within kAttemptMax after
+// `is_cancelled` has become true. A query that takes longer than that is sent again.
+// Threading: confined to its thread. `is_cancelled` outlives it.
+class CancellableWaits {
+ public:
+  static constexpr Duration kAttemptMax = std::chrono::seconds(3);
+
+  explicit CancellableWaits(const std::atomic<bool>& is_cancelled);
+  ~CancellableWaits();
+  CancellableWaits(const CancellableWaits&) = delete;
+  CancellableWaits& operator=(const CancellableWaits&) = delete;
+
+  // Both refer to the innermost instance of the calling thread.
+  static bool is_active();
+  static bool is_cancelled();
+
+ private:
+  const std::atomic<bool>* const outer_;
+};
+
+}  // namespace weir::log
