@@ -151,7 +151,7 @@ Result<std::unique_ptr<RecordSink>> KafkaSink::create(std::shared_ptr<ClientCont
     WEIR_TRY(sink->connect());
     WEIR_TRY(
         sink->transaction_
-            .emplace(sink->client_, options.transactional_id, sink->client_->config().api_timeout)
+            .emplace(*sink->client_, options.transactional_id, sink->client_->config().api_timeout)
             .init());
   }
   return std::unique_ptr<RecordSink>(std::move(sink));

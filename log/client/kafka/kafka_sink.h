@@ -100,7 +100,7 @@ class KafkaSink final : public RecordSink, public weir::internal::KeyedSink {
   TopicCatalog& catalog_;
   PartitionWatcher& watcher_;
   SinkOptions options_;
-  std::shared_ptr<Client> client_;  // shared with transaction_
+  std::unique_ptr<Client> client_;
   std::optional<Transaction> transaction_;
   std::vector<Topic> topics_;
   std::size_t batch_bytes_ = 0;

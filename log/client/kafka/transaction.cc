@@ -1,8 +1,10 @@
 #include "log/client/kafka/transaction.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
-#include <thread>
+#include <future>
 
 namespace weir::log::kafka {
 namespace {
@@ -11,20 +13,20 @@ namespace {
 constexpr Duration kBriefTransactionMax = std::chrono::milliseconds(50);
 constexpr Duration kMarkerWaitMax = std::chrono::milliseconds(10);
 constexpr Duration kLookupWaitMin = std::chrono::seconds(1);
+constexpr Duration kLookupWaitMax = std::chrono::seconds(16);
 
 }  // namespace
 
 Transaction::~Transaction() {
   if (state_ == State::kOpen) {
     const ErrorPtr unused(
-        rd_kafka_abort_transaction(client_->get(), to_ms(std::chrono::seconds(1))));
+        rd_kafka_abort_transaction(client_.get(), to_ms(std::chrono::seconds(1))));
   }
 }
 
 // Whatever made the producer unusable, the remedy is a new sink, unless its settings are the cause.
 Status Transaction::check_alive() {
-  WEIR_TRY(abandoned_);
-  Status fatal = client_->check_fatal("use transactional.id " + id_);
+  Status fatal = client_.check_fatal("use transactional.id " + id_);
   if (fatal.ok() || fatal.error().code() == Errc::kUnauthorized ||
       fatal.error().code() == Errc::kInvalidConfig) {
     return fatal;
@@ -37,7 +39,7 @@ Status Transaction::check(const ErrorPtr& error, std::string_view verb) {
     return {};
   }
   const Status status =
-      client_->check(error.get(), fmt::format("{} a transaction of {}", verb, id_));
+      client_.check(error.get(), fmt::format("{} a transaction of {}", verb, id_));
   WEIR_TRY(check_alive());
   Errc code = status.error().code();
   if (rd_kafka_error_txn_requires_abort(error.get()) != 0) {
@@ -52,9 +54,9 @@ Status Transaction::check(const ErrorPtr& error, std::string_view verb) {
 
 Status Transaction::init() {
   // Without a connection, librdkafka delays the coordinator lookup by half a second.
-  WEIR_TRY(client_->connect(client_->config().api_timeout));
+  WEIR_TRY(client_.connect(client_.config().api_timeout));
   Status status =
-      check(ErrorPtr(rd_kafka_init_transactions(client_->get(), to_ms(timeout_))), "initialize");
+      check(ErrorPtr(rd_kafka_init_transactions(client_.get(), to_ms(timeout_))), "initialize");
   if (!status.ok() && status.error().code() == Errc::kTimedOut) {
     return Error(Errc::kTimedOut,
                  status.error().message() +
@@ -77,7 +79,7 @@ bool Transaction::requires_abort() const {
     return false;
   }
   // This call always fails inside a transaction, with the pending abortable error if there is one.
-  const ErrorPtr pending(rd_kafka_begin_transaction(client_->get()));
+  const ErrorPtr pending(rd_kafka_begin_transaction(client_.get()));
   return pending && rd_kafka_error_txn_requires_abort(pending.get()) != 0;
 }
 
@@ -88,7 +90,7 @@ Error Transaction::fail(Error error) {
     return error;
   } else if (failure_.ok()) {
     // This call always fails inside a transaction, with the pending abortable error if there is one.
-    const ErrorPtr pending(rd_kafka_begin_transaction(client_->get()));
+    const ErrorPtr pending(rd_kafka_begin_transaction(client_.get()));
     const bool has_cause = pending && rd_kafka_error_txn_requires_abort(pending.get()) != 0;
     failure_ = has_cause ? check(pending, "continue") : Status(std::move(error));
   }
@@ -110,8 +112,8 @@ Status Transaction::begin() {
   if (state_ == State::kCommitting || state_ == State::kAborting) {
     WEIR_TRY_ASSIGN(const TransactionOutcome outcome, end(state_ == State::kCommitting));
     if (outcome == TransactionOutcome::kUnknown) {
-      return client_->describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
-                               "end the previous transaction of " + id_);
+      return client_.describe(RD_KAFKA_RESP_ERR__TIMED_OUT,
+                              "end the previous transaction of " + id_);
     }
   }
   WEIR_TRY(check_alive());
@@ -119,7 +121,7 @@ Status Transaction::begin() {
     return Error(Errc::kInvalidArgument,
                  fmt::format("{} already has an open transaction; end it first", id_));
   }
-  const ErrorPtr error(rd_kafka_begin_transaction(client_->get()));
+  const ErrorPtr error(rd_kafka_begin_transaction(client_.get()));
   if (error && rd_kafka_error_txn_requires_abort(error.get()) != 0) {
     // A late response to an aborted transaction. The next call aborts again.
     state_ = State::kAborting;
@@ -143,52 +145,31 @@ Status Transaction::send_offsets(std::span<const PartitionOffset> offsets,
             "cannot commit the offsets of group {}: this client is not in the current generation",
             group.group_id)));
   }
-  GroupMetadataPtr member(rd_kafka_consumer_group_metadata_new_with_genid(
+  const GroupMetadataPtr member(rd_kafka_consumer_group_metadata_new_with_genid(
       group.group_id.c_str(), group.generation, group.member_id.c_str(),
       group.instance_id.empty() ? nullptr : group.instance_id.c_str()));
   // While it looks for the group's coordinator, librdkafka ignores the timeout, and nothing can
-  // interrupt the call. So it runs on a thread that can be left behind.
-  std::promise<ErrorPtr> promise;
-  std::future<ErrorPtr> outcome = promise.get_future();
-  client_->forget_coordinator_lookup();
-  std::thread call([client = client_, list = offset_list(offsets), sender = std::move(member),
-                    timeout = to_ms(timeout_), done = std::move(promise)]() mutable {
-    done.set_value(ErrorPtr(
-        rd_kafka_send_offsets_to_transaction(client->get(), list.get(), sender.get(), timeout)));
+  // interrupt the call. So it runs on another thread, and this one keeps the lookup going.
+  client_.forget_coordinator_lookup();
+  std::future<ErrorPtr> outcome = std::async(std::launch::async, [&] {
+    return ErrorPtr(rd_kafka_send_offsets_to_transaction(client_.get(), offset_list(offsets).get(),
+                                                         member.get(), to_ms(timeout_)));
   });
-  Status sent = await_offsets(std::move(outcome), group.group_id);
-  if (abandoned_.ok()) {
-    call.join();
-  } else {
-    call.detach();
+  // The wait doubles, so that a slow lookup gets to finish.
+  for (Duration wait = kLookupWaitMin; outcome.wait_for(wait) != std::future_status::ready;
+       wait = std::min(2 * wait, kLookupWaitMax)) {
+    if (wait == kLookupWaitMax) {
+      WEIR_WARN("a transaction is waiting for a coordinator transactional_id={} group={}", id_,
+                group.group_id);
+    }
+    client_.restart_coordinator_lookup();
   }
+  Status sent = check(outcome.get(), fmt::format("add the offsets of group {} to", group.group_id));
   unsent_offsets_ = sent;
   if (!sent.ok() && !is_retriable(sent.error().code())) {
     failure_ = sent;
   }
   return sent;
-}
-
-Status Transaction::await_offsets(std::future<ErrorPtr> outcome, const std::string& group) {
-  // A request that was sent just before the timeout still ends by itself.
-  const Duration limit =
-      timeout_ + std::chrono::milliseconds(std::stol(client_->property("socket.timeout.ms")));
-  const Deadline deadline(limit);
-  // The wait doubles, so that a slow lookup is not restarted forever.
-  for (Duration wait = kLookupWaitMin;
-       outcome.wait_for(std::min(wait, deadline.left())) != std::future_status::ready; wait *= 2) {
-    if (deadline.expired()) {
-      abandoned_ =
-          Error(Errc::kFenced,
-                fmt::format(
-                    "cannot add the offsets of group {} to a transaction of {}: the group had no "
-                    "reachable coordinator for {} s; check the brokers, and create a new producer",
-                    group, id_, limit / std::chrono::seconds(1)));
-      return abandoned_;
-    }
-    client_->restart_coordinator_lookup();
-  }
-  return check(outcome.get(), fmt::format("add the offsets of group {} to", group));
 }
 
 Status Transaction::check_can_end(bool commit) const {
@@ -214,7 +195,7 @@ Result<TransactionOutcome> Transaction::end(bool commit) {
   if (status.ok()) {
     WEIR_TRY(state_ == ending ? Status() : check_can_end(commit));
     const ErrorPtr error((commit ? rd_kafka_commit_transaction : rd_kafka_abort_transaction)(
-        client_->get(), to_ms(timeout_)));
+        client_.get(), to_ms(timeout_)));
     status = check(error, commit ? "commit" : "abort");
   }
   if (status.ok()) {

@@ -2,8 +2,6 @@
 
 #include "log/client/kafka/client.h"
 
-#include <future>
-
 namespace weir::log::kafka {
 
 // The transactions of one producer, with librdkafka's three error classes mapped to RecordSink's
@@ -11,9 +9,8 @@ namespace weir::log::kafka {
 // Threading: confined to its sink.
 class Transaction {
  public:
-  // `client` is shared with a call of send_offsets() that was abandoned.
-  Transaction(std::shared_ptr<Client> client, std::string id, Duration timeout)
-      : client_(std::move(client)), id_(std::move(id)), timeout_(timeout) {}
+  Transaction(Client& client, std::string id, Duration timeout)
+      : client_(client), id_(std::move(id)), timeout_(timeout) {}
   // Tries briefly to abort an open transaction, which would block read_committed readers.
   ~Transaction();
   Transaction(const Transaction&) = delete;
@@ -24,7 +21,7 @@ class Transaction {
   // Waits until the brokers have probably completed the last commit, if its transaction was brief.
   void await_markers() const;
   Status begin();
-  // Errors: kFenced also if there is no outcome within the timeout plus socket.timeout.ms.
+  // Outlasts the timeout for as long as the group has no reachable coordinator.
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   Result<TransactionOutcome> end(bool commit);
 
@@ -40,17 +37,15 @@ class Transaction {
 
   Status check(const ErrorPtr& error, std::string_view verb);
   Status check_alive();
-  Status await_offsets(std::future<ErrorPtr> outcome, const std::string& group);
   Status check_can_end(bool commit) const;
 
-  const std::shared_ptr<Client> client_;
+  Client& client_;
   const std::string id_;
   const Duration timeout_;
   State state_ = State::kIdle;
   MonotonicTime began_at_{};
   Deadline completion_{Duration::zero()};  // of the last commit, estimated
   Status failure_;
-  Status abandoned_;       // librdkafka has not returned from a call, and accepts no other
   Status unsent_offsets_;  // until send_offsets() is repeated successfully
 };
 
