@@ -39,12 +39,14 @@ struct StatusSubject {
 // A directory is read through its holder, because only that knows the state of the bucket.
 Status open_status_subject(const CommonOptions& common, StatusSubject& subject) {
   ConsoleScope scope{.state_directory = common.state_dir};
-  if (!common.is_cluster() && common.command_config.empty()) {
+  if (common.is_cluster() || !common.command_config.empty()) {
+    WEIR_TRY_ASSIGN(subject.cluster, LogHandle::open(common, Access::kRead));
+  }
+  if (subject.cluster == nullptr || subject.cluster->embedded() != nullptr) {
     WEIR_TRY_ASSIGN(subject.view,
                     console::DirectoryViews(common.data, scope, {}).view(console::ViewUse::kRead));
     return {};
   }
-  WEIR_TRY_ASSIGN(subject.cluster, LogHandle::open(common, Access::kRead));
   LogHandle& cluster = *subject.cluster;
   scope.cluster = {cluster.cluster_id(), cluster.bootstrap_servers(), cluster.kafka_options()};
   scope.state_directory = cluster.state_directory();

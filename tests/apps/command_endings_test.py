@@ -63,6 +63,18 @@ def commands(*words):
         yield from commands(*words, child)
 
 
+def port_of(address):
+    return int(address.rpartition(":")[2])
+
+
+def refusing(address):
+    """A socket that keeps the servers of other tests from taking a port that has just been closed."""
+    reserved = socket.socket()
+    reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    reserved.bind(("127.0.0.1", port_of(address)))
+    return reserved
+
+
 class Tripwire:
     """A proxy that calls `trip` in the middle of a transfer, and forwards nothing afterwards."""
 
@@ -113,8 +125,7 @@ class Run:
         with self.output.open("w") as output:
             self.process = subprocess.Popen(
                 ["env", "--default-signal=INT", WEIR, *location, "--command-config", "client", *arguments], cwd=folder,
-                stdin=subprocess.DEVNULL, stdout=output if line.startswith("status") else subprocess.DEVNULL,
-                stderr=output)
+                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=output)
         test.addCleanup(self.process.wait)
         test.addCleanup(self.process.kill)
         self.since = time.monotonic()
@@ -176,7 +187,7 @@ class BeforeTheCall(EndingCase):
     def all_fail(self, location, message, lines=LINES):
         def check(line):
             run = Run(self, line, location, BRIEF)
-            self.assertIn(run.wait(), (1, 4) if line.startswith("status") else (4,), run.text())
+            self.assertEqual(run.wait(), 4, run.text())
             self.assertRegex(run.text(), message)
             self.assertNotIn("broker version", run.text())
             return run
@@ -189,10 +200,8 @@ class BeforeTheCall(EndingCase):
         server, address, _ = self.serve()
         server.kill()
         server.wait()
-        with socket.socket() as reserved:  # no other test's server may take the port
-            reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            reserved.bind(("127.0.0.1", int(address.rpartition(":")[2])))
-            self.all_fail(("--bootstrap-server", address), address)
+        self.enterContext(refusing(address))
+        self.all_fail(("--bootstrap-server", address), address)
 
     def test_a_paused_server(self):
         server, address, _ = self.serve()
@@ -234,7 +243,8 @@ class DuringTheCall(EndingCase):
             server.send_signal(fault)
             if fault == signal.SIGKILL:
                 proxy.close()
-        forwarding = threading.Thread(target=proxy.forward, args=(int(address.rpartition(":")[2]), trip), daemon=True)
+                proxy.listener = refusing(proxy.address)
+        forwarding = threading.Thread(target=proxy.forward, args=(port_of(address), trip), daemon=True)
         forwarding.start()
         run = Run(self, line, ("--bootstrap-server", proxy.address), timeout_ms)
         wait_until(lambda: proxy.tripped.wait(0.1) or run.process.poll() is not None)
@@ -287,13 +297,16 @@ class OneNodeIsLost(ConsoleCase):
         print("before", file=producer.stdin, flush=True)
         nodes.wait_until(lambda: nodes.weir("consume", "t") == "before\n")
         console = Console([WEIR, "--bootstrap-server", nodes.bootstrap, "--command-config",
-                           self.write("endless", f"default.api.timeout.ms={ENDLESS}"), "console", "--listen", "0"])
+                           self.write("endless", f"default.api.timeout.ms={ENDLESS}"), "console", "--listen", "0",
+                           "--allow-writes"])
         self.addCleanup(console.close)
 
         nodes.kill(victim)
         waiting = self.enterContext(contextlib.closing(console.connect()))
-        waiting.request("GET", "/api/v1/topics/lone/records", headers=bearer(console.token))
+        waiting.request("POST", "/api/v1/dead-letters/lone/redrive", "{}",
+                        bearer(console.token) | {"Content-Type": "application/json"})
         time.sleep(12)  # longer than the producer would wait for its only bootstrap server
+        self.assertFalse(select.select([waiting.sock], [], [], 0)[0], "the request is not waiting for a leader")
         began = time.monotonic()
         self.assertEqual(console.stop(), 0)
         print(f"the console stopped after {time.monotonic() - began:.1f} s")

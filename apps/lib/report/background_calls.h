@@ -1,9 +1,11 @@
 #pragma once
 
+#include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/clock.h>
 #include <weir/runtime/result.h>
 #include <weir/runtime/thread_annotations.h>
 
+#include <atomic>
 #include <functional>
 #include <future>
 #include <utility>
@@ -18,11 +20,13 @@ inline Error no_answer_in_time() {
 // Runs blocking calls on other threads, so that a request can stop waiting for them. A call can
 // outlive its request, so it must not refer to it.
 //
-// Threading: thread-safe. The destructor waits for the calls.
+// Threading: thread-safe. The destructor cancels the calls' Kafka queries, and waits for the calls.
 // Bounds:    kRunningMax calls; a further one fails at once.
 class BackgroundCalls {
  public:
   static constexpr std::size_t kRunningMax = 64;
+
+  ~BackgroundCalls() { is_closing_ = true; }
 
   template <class T>
   std::future<Result<T>> start(std::function<Result<T>()> call) {
@@ -37,11 +41,15 @@ class BackgroundCalls {
     }
     std::packaged_task<Result<T>()> task(std::move(call));
     std::future<Result<T>> answer = task.get_future();
-    running_.push_back(std::async(std::launch::async, std::move(task)));
+    running_.push_back(std::async(std::launch::async, [this, run = std::move(task)]() mutable {
+      const log::CancellableWaits waits(is_closing_);
+      run();
+    }));
     return answer;
   }
 
  private:
+  std::atomic<bool> is_closing_{false};
   Mutex mutex_;
   std::vector<std::future<void>> running_ WEIR_GUARDED_BY(mutex_);
 };

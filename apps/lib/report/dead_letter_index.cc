@@ -3,6 +3,7 @@
 #include "apps/lib/report/json_values.h"
 
 #include <weir/log/internal/log_survey.h>
+#include <weir/log/internal/remote_waits.h>
 
 #include <fmt/core.h>
 
@@ -109,6 +110,7 @@ Result<std::vector<DeadLetterTopic>> DeadLetterIndex::topics(const Demand& deman
 }
 
 void DeadLetterIndex::run_refresh() {
+  const log::CancellableWaits waits(is_closing_);
   const MonotonicTime began = system_clock().monotonic();
   Result<std::vector<DeadLetterTopic>> result = refresh();
   const MutexLock lock(mutex_);
