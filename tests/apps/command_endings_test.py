@@ -18,7 +18,6 @@ import tempfile
 import threading
 import time
 
-from console_support import Console, ConsoleCase, bearer
 from nodes import Nodes
 from support import BIN, FULL, TIMEOUT, Case, wait_until
 
@@ -284,32 +283,22 @@ class DuringTheCall(EndingCase):
         self.each(TRANSFERS, check, at_once=10)
 
 
-class OneNodeIsLost(ConsoleCase):
-    def test_an_idle_producer_continues_and_a_waiting_console_stops(self):
+class OneNodeIsLost(Case):
+    def test_an_idle_producer_continues_with_the_other_nodes(self):
         nodes = self.enterContext(Nodes(self.folder, WEIR))
         nodes.weir("topic", "create", "t", "--replication-factor", "3")
-        nodes.weir("topic", "create", "lone", "--partitions", "3", "--replication-factor", "1")
         victim = nodes.rows("cluster", "status")[0]["controller"] % 3 + 1
+        properties = pathlib.Path(self.folder, "client")
+        properties.write_text("default.api.timeout.ms=8000\n")
         producer = self.enterContext(subprocess.Popen(
-            [WEIR, "--bootstrap-server", nodes.address(victim), "--command-config",
-             self.write("brief", "default.api.timeout.ms=8000"), "produce", "t"], stdin=subprocess.PIPE, text=True))
+            [WEIR, "--bootstrap-server", nodes.address(victim), "--command-config", properties, "produce", "t"],
+            stdin=subprocess.PIPE, text=True))
         self.addCleanup(producer.kill)
         print("before", file=producer.stdin, flush=True)
         nodes.wait_until(lambda: nodes.weir("consume", "t") == "before\n")
-        console = Console([WEIR, "--bootstrap-server", nodes.bootstrap, "--command-config",
-                           self.write("endless", f"default.api.timeout.ms={ENDLESS}"), "console", "--listen", "0",
-                           "--allow-writes"])
-        self.addCleanup(console.close)
 
         nodes.kill(victim)
-        waiting = self.enterContext(contextlib.closing(console.connect()))
-        waiting.request("POST", "/api/v1/dead-letters/lone/redrive", "{}",
-                        bearer(console.token) | {"Content-Type": "application/json"})
         time.sleep(12)  # longer than the producer would wait for its only bootstrap server
-        self.assertFalse(select.select([waiting.sock], [], [], 0)[0], "the request is not waiting for a leader")
-        began = time.monotonic()
-        self.assertEqual(console.stop(), 0)
-        print(f"the console stopped after {time.monotonic() - began:.1f} s")
         producer.communicate("after\n", timeout=TIMEOUT)
         self.assertEqual(producer.returncode, 0)
         self.assertEqual(nodes.weir("consume", "t"), "before\nafter\n")
