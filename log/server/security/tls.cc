@@ -2,6 +2,7 @@
 
 #include "log/server/security/certificate_subject.h"
 
+#include <weir/runtime/clock.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
@@ -15,6 +16,7 @@
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -110,23 +112,65 @@ std::string certificate_time(const ASN1_TIME* time) {
                      parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec);
 }
 
-void warn_of_validity(SSL_CTX* context, const std::string& file) {
-  for (const X509* certificate : own_certificates(context)) {
-    const std::string subject = quoted_name(X509_get_subject_name(certificate));
-    if (const ASN1_TIME* end = X509_get0_notAfter(certificate); X509_cmp_current_time(end) < 0) {
-      WEIR_WARN(
-          "ssl.keystore.location: the certificate of {} in {} expired at {}, so clients and nodes "
-          "will refuse it; renew it",
-          subject, file, certificate_time(end));
-    }
-    if (const ASN1_TIME* start = X509_get0_notBefore(certificate);
-        X509_cmp_current_time(start) > 0) {
-      WEIR_WARN(
-          "ssl.keystore.location: the certificate of {} in {} is not valid before {}, so clients "
-          "and nodes will refuse it until then; check this machine's clock",
-          subject, file, certificate_time(start));
+// What is wrong with the dates of a certificate; empty if nothing is.
+std::string validity_problem(const X509* certificate) {
+  constexpr std::time_t kSoonSeconds = std::time_t{30} * 24 * 3600;
+  const ASN1_TIME* const start = X509_get0_notBefore(certificate);
+  const ASN1_TIME* const end = X509_get0_notAfter(certificate);
+  if (X509_cmp_current_time(end) < 0) {
+    return fmt::format("expired at {}, so connections that depend on it fail; renew it",
+                       certificate_time(end));
+  }
+  if (X509_cmp_current_time(start) > 0) {
+    return fmt::format(
+        "is not valid before {}, so connections that depend on it fail until then; check this "
+        "machine's clock",
+        certificate_time(start));
+  }
+  std::time_t soon = system_clock().now() / 1000 + kSoonSeconds;
+  return X509_cmp_time(end, &soon) < 0
+             ? fmt::format("expires soon, at {}; renew it before then", certificate_time(end))
+             : "";
+}
+
+// The listeners, the node transport and the HTTP endpoints each load the same files.
+bool is_repeated_warning(const std::string& warning) {
+  constexpr std::size_t kWarningsMax = 64;  // above it, all are forgotten
+  static Mutex mutex;
+  static std::set<std::string> given;
+  const MutexLock lock(mutex);
+  if (given.size() >= kWarningsMax) {
+    given.clear();
+  }
+  return !given.insert(warning).second;
+}
+
+void warn_of_validity(const std::vector<const X509*>& certificates, const std::string& file) {
+  constexpr int kWarningsMax = 5;  // a bundle of public CAs can have many
+  int count = 0;
+  for (const X509* certificate : certificates) {
+    const std::string problem = validity_problem(certificate);
+    if (!problem.empty() && ++count <= kWarningsMax) {
+      const std::string warning =
+          fmt::format("the certificate of {} in {} {}",
+                      quoted_name(X509_get_subject_name(certificate)), file, problem);
+      if (!is_repeated_warning(warning)) {
+        WEIR_WARN("{}", warning);
+      }
     }
   }
+}
+
+std::vector<const X509*> trusted_certificates(SSL_CTX* context) {
+  std::vector<const X509*> all;
+  const STACK_OF(X509_OBJECT)* const objects =
+      X509_STORE_get0_objects(SSL_CTX_get_cert_store(context));
+  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
+    if (const X509* certificate = X509_OBJECT_get0_X509(sk_X509_OBJECT_value(objects, i))) {
+      all.push_back(certificate);
+    }
+  }
+  return all;
 }
 
 // OpenSSL does not keep a certificate that it has rejected, so it is described here.
@@ -283,7 +327,8 @@ Result<std::unique_ptr<TlsContext>> TlsContext::read_server(const TlsOptions& op
   WEIR_TRY_ASSIGN(auto owner, create());
   WEIR_TRY(load_identity(owner->context_, options));
   WEIR_TRY(load_trust(owner->context_, options));
-  warn_of_validity(owner->context_, options.certificate_file);
+  warn_of_validity(own_certificates(owner->context_), options.certificate_file);
+  warn_of_validity(trusted_certificates(owner->context_), options.trust_file);
   owner->mapper_ = options.mapper;
   return owner;
 }

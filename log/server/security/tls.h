@@ -97,8 +97,8 @@ class TlsSession {
 // Threading: thread-safe.
 class TlsContext {
  public:
-  // Every certificate of a trust store is a trust anchor, as in Java. load() warns of a certificate
-  // of the key store that is not valid now.
+  // Every certificate of a trust store is a trust anchor, as in Java. load() warns of each
+  // certificate of the key store and the trust store that is not valid now or expires soon.
   // Errors: kInvalidConfig, which names the setting and the file.
   static Result<std::unique_ptr<TlsContext>> load(const TlsOptions& options);
   static Result<std::unique_ptr<TlsContext>> load_client(const TlsClientOptions& options);
