@@ -40,11 +40,48 @@ class FailingSource final : public test::ForwardingSource {
   std::uint32_t failing_;
 };
 
+// The queries of a scan, as a log without topic ids answers them.
+class AdminWithoutIds final : public Admin {
+ public:
+  explicit AdminWithoutIds(Admin& inner) : inner_(inner) {}
+
+  Result<TopicDescription> describe_topic(const std::string& name) override {
+    WEIR_TRY_ASSIGN(TopicDescription topic, inner_.describe_topic(name));
+    topic.id = Uuid();
+    return topic;
+  }
+  Result<PartitionOffsets> offsets(const TopicPartition& partition) override {
+    return inner_.offsets(partition);
+  }
+
+ private:
+  using MaybeOffset = Result<std::optional<Offset>>;
+  using Name = const std::string&;
+  using Partition = const TopicPartition&;
+
+  static Error unused() { return {Errc::kInternal, "a tail does not need this"}; }
+  Result<TopicDescription> create_topic(const TopicSpec&) override { return unused(); }
+  Result<std::vector<TopicDescription>> list_topics() override { return unused(); }
+  Status delete_topic(Name) override { return unused(); }
+  MaybeOffset offset_for_time(Partition, Timestamp) override { return unused(); }
+  MaybeOffset epoch_end_offset(Partition, LeaderEpoch) override { return unused(); }
+  MaybeOffset tombstone_horizon(Partition) override { return unused(); }
+  Status delete_records(Partition, Offset) override { return unused(); }
+  Status grow_topic(Name, std::int32_t, OrderedGrowth) override { return unused(); }
+  Status alter_topic(Name, const TopicConfig&, const Texts&) override { return unused(); }
+  Result<std::vector<TopicSetting>> topic_settings(Name) override { return unused(); }
+  Result<Texts> list_groups() override { return unused(); }
+  Result<std::vector<PartitionOffset>> group_offsets(Name) override { return unused(); }
+  Status delete_group_offsets(Name, std::span<const TopicPartition>) override { return unused(); }
+
+  Admin& inner_;
+};
+
 class RecordScans : public ::testing::Test, public Backend {
  public:
   RecordScans() { fixture.open(); }
 
-  Admin& admin() override { return fixture.log->admin(); }
+  Admin& admin() override { return without_ids ? *without_ids : fixture.log->admin(); }
   Result<std::unique_ptr<RecordSource>> make_source(const SourceOptions& options) override {
     return std::unique_ptr<RecordSource>(
         std::make_unique<FailingSource>(*fixture.log->make_source(options), failing));
@@ -109,6 +146,7 @@ class RecordScans : public ::testing::Test, public Backend {
   }
 
   testing::LogFixture fixture;
+  std::optional<AdminWithoutIds> without_ids;
   const ScanEnvironment environment{.log = *this};
   std::uint32_t failing = UINT32_MAX;
   Timestamp time = 1000;
@@ -273,6 +311,27 @@ TEST_F(RecordScans, StartsOverInARecreatedTopicAlsoWithoutTopicIds) {
     EXPECT_EQ(next(*query), (Texts{"x", "y", "z"}));
     EXPECT_EQ(notices(), Texts{"recreated"});
   }
+}
+
+TEST_F(RecordScans, AWaitingTailWithoutTopicIdsNoticesARecreatedTopic) {
+  create(1);
+  send(0, {"a", "b"});
+  without_ids.emplace(fixture.log->admin());
+  auto scan = *RecordScan::read(environment, query_of(kOldest, "latest"));
+  send(0, {"c"});
+  ASSERT_TRUE(succeeds(scan->wait(std::chrono::minutes(1))));
+  page = scan->take_page();
+  EXPECT_EQ(values_of_page(), Texts{"c"});
+  EXPECT_EQ(notices(), Texts());
+
+  scan = *RecordScan::read(environment, query_of(kOldest, "latest"));
+  ASSERT_TRUE(succeeds(fixture.log->admin().delete_topic("t")));
+  ASSERT_TRUE(succeeds(fixture.log->admin().create_topic({"t", 1, {}}).status()));
+  send(0, {"w", "x", "y", "z"});
+  ASSERT_TRUE(succeeds(scan->wait(std::chrono::minutes(1))));
+  page = scan->take_page();
+  EXPECT_EQ(values_of_page(), (Texts{"w", "x", "y", "z"}));
+  EXPECT_EQ(notices(), Texts{"recreated"});
 }
 
 TEST_F(RecordScans, AnUnreadablePartitionKeepsItsPlace) {

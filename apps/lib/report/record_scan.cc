@@ -172,9 +172,24 @@ Status RecordScan::wait(Duration timeout) {
     }
     next_check = now >= next_check ? now + kTopicCheckTime : next_check;
     WEIR_TRY(reader_->extend(std::min(began + limit - now, kTailPollTime)));
+    if (plan_->topic.id.is_zero() && !may_wait()) {
+      WEIR_TRY(plan_again());
+    }
     WEIR_TRY(read_available());
   }
   return {};
+}
+
+// Without a topic id, only a new plan tells whether the records that have arrived belong to the
+// same topic.
+Status RecordScan::plan_again() {
+  query_.cursor = plan_->cursor;
+  for (std::size_t i = 0; i < plan_->partitions.size(); ++i) {
+    const std::int32_t partition = plan_->partitions[i].range.partition.partition.value();
+    query_.cursor.positions[partition] = reader_->position(i);
+  }
+  reader_.reset();
+  return start();
 }
 
 RecordPage RecordScan::take_page() {

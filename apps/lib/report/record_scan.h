@@ -68,6 +68,7 @@ class RecordScan {
   RecordScan(const ScanEnvironment& environment, RecordQuery query);
 
   Status start();
+  Status plan_again();
   Status read_available();
   bool is_full() const;
   bool has_unreadable_partition() const;
