@@ -11,6 +11,8 @@
 #include "apps/weir/growth_driver.h"
 #include "apps/weir/report_access.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -160,7 +162,12 @@ Status add_partitions(LogHandle& log, const std::string& name, std::int32_t part
   if (hash && partitions > topic.partitions) {
     return grow_in_order(log.backend(), {name, partitions, *hash}, {});
   }
-  if (Status grown = log.admin().grow_topic(name, partitions, ordered); !grown.ok()) {
+  // A log in this process would give the warning below a second time.
+  const LogLevel level = log_level();
+  set_log_level(std::max(level, LogLevel::kError));
+  Status grown = log.admin().grow_topic(name, partitions, ordered);
+  set_log_level(level);
+  if (!grown.ok()) {
     if (topic.config["weir.ordered"] == "true" && partitions > topic.partitions) {
       say("{}: `weir topic grow` adds partitions and keeps the keys in order\n", kProgram);
     }
