@@ -6,6 +6,7 @@
 #include "apps/cli/stop_signal.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/backup_progress.h"
+#include "apps/weir/backup_record.h"
 #include "apps/weir/commands.h"
 
 #include <weir/log/backup_client.h>
@@ -15,6 +16,7 @@
 #include <fmt/format.h>
 
 #include <csignal>
+#include <filesystem>
 
 namespace weir::cli {
 namespace {
@@ -87,15 +89,56 @@ std::string backup_summary(const log::BackupInfo& backup) {
                      count_with_noun(backup.topics, "topic"), size_text(backup.bytes));
 }
 
-Result<log::BackupResult> back_up_selected_log(const CommonOptions& common, ObjectStore& store,
-                                               const log::BackupOptions& options) {
+// The same for every spelling of a folder.
+std::string backup_location(const std::string& url) {
+  constexpr std::string_view kFileScheme = "file://";
+  if (!url.starts_with(kFileScheme)) {
+    return url;
+  }
+  std::error_code ignored;  // the store reports a path that cannot be used
+  const auto folder = std::filesystem::absolute(url.substr(kFileScheme.size()), ignored);
+  return (folder / "").lexically_normal().parent_path().string();
+}
+
+// A single backup is no schedule, so it leaves no trace in the log. After an outage, which may be
+// that of the log, a single run ends without a further wait.
+bool is_worth_recording(const Result<log::BackupResult>& result, const BackupAttempt& attempt) {
+  return attempt.every_ms > 0 ||
+         (result.ok() ? result->backup.id > 1 : !is_retriable(result.error().code()));
+}
+
+Status record_backup_in_cluster(const log::NodeAccess& cluster, const BackupAttempt& attempt) {
+  WEIR_TRY_ASSIGN(const auto client,
+                  log::KafkaBackend::open(cluster.bootstrap_servers, cluster.kafka_options));
+  return record_backup(*client, attempt);
+}
+
+Result<log::BackupResult> back_up_selected_log(const CommonOptions& common, BackupSession& session,
+                                               const log::BackupOptions& options, Duration every) {
+  ObjectStore& store = session.store();
+  BackupAttempt attempt{.url = backup_location(store.url()),
+                        .began = system_clock().now(),
+                        .every_ms = every / std::chrono::milliseconds(1)};
+  const auto record = [&](const Result<log::BackupResult>& result, const auto& write) {
+    attempt.ended = system_clock().now();
+    attempt.outcome = result.status();
+    const bool is_wanted = !session.is_stopped() && is_worth_recording(result, attempt);
+    if (const Status written = is_wanted ? write() : Status(); !written.ok() && result.ok()) {
+      say("{}: warning: the backup is complete, but monitoring does not know of it: {}\n", kProgram,
+          written.error().message());
+    }
+  };
   if (common.is_cluster() || log::SharedLog::find_node(common.data)) {
     WEIR_TRY_ASSIGN(const log::NodeAccess cluster, LogHandle::locate_cluster(common));
-    return log::back_up_cluster(cluster.bootstrap_servers, cluster.kafka_options, store, options);
+    Result<log::BackupResult> result =
+        log::back_up_cluster(cluster.bootstrap_servers, cluster.kafka_options, store, options);
+    record(result, [&] { return record_backup_in_cluster(cluster, attempt); });
+    return result;
   }
   // If no process holds the directory, this one does, and serves it like any other holder.
   WEIR_TRY_ASSIGN(const std::unique_ptr<LogHandle> holder, LogHandle::open(common, Access::kWrite));
   Result<log::BackupResult> result = log::back_up_directory(common.data, store, options);
+  record(result, [&] { return record_backup(holder->backend(), attempt); });
   if (const Status closed = holder->close(); !closed.ok()) {
     say("{}: warning: {}\n", kProgram, closed.error().message());
   }
@@ -107,8 +150,9 @@ Result<int> take_one_backup(const CommonOptions& common, const BackupArguments& 
   std::optional<TransferProgress> progress(std::in_place, common, "copied");
   WEIR_TRY_ASSIGN(
       const log::BackupResult result,
-      back_up_selected_log(common, session.store(),
-                           {arguments.keep, arguments.full, session.transfer(&*progress)}));
+      back_up_selected_log(common, session,
+                           {arguments.keep, arguments.full, session.transfer(&*progress)},
+                           std::chrono::seconds(arguments.every_seconds)));
   progress.reset();
   if (common.format == Format::kJson) {
     Output().line(backup_line(result.backup, {{"removedBackups", result.removed_backups},

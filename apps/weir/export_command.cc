@@ -9,6 +9,9 @@
 #include <weir/export/export.h>
 #include <weir/export/file_destination.h>
 #include <weir/export/postgres_destination.h>
+#include <weir/log/directory_holder.h>
+#include <weir/log/internal/remote_waits.h>
+#include <weir/log/kafka_backend.h>
 
 #include <fmt/core.h>
 
@@ -109,10 +112,26 @@ void print_export_summary(const CommonOptions& common, const ExportOptions& opti
   }
 }
 
+// An export only reads the files of a directory, so that it never keeps a server from starting.
+Result<std::unique_ptr<Backend>> connect_to_holder(const std::string& directory) {
+  if (!log::is_directory_served(directory)) {
+    return Error(Errc::kReadOnly, fmt::format("no process serves {}", directory));
+  }
+  log::NodeAccess holder = log::holder_access(directory);
+  holder.kafka_options.api_timeout = std::chrono::seconds(5);
+  WEIR_TRY_ASSIGN(auto client,
+                  log::KafkaBackend::open(holder.bootstrap_servers, holder.kafka_options));
+  return std::unique_ptr<Backend>(std::move(client));
+}
+
 Status export_from(LogHandle& log, const CommonOptions& common, const ExportCommandOptions& command,
                    ExportOptions options) {
   WEIR_TRY_ASSIGN(const SerdeEnvironment serdes, open_registry(command.registry, log.backend()));
   options.schema_registry = serdes.schema_registry;
+  if (log.embedded() != nullptr && options.on_error != ExportErrorPolicy::kDeadLetter) {
+    log::observe_silence({});  // the silence of the holder must not end this export
+    options.open_publishing_log = std::bind_front(connect_to_holder, common.data);
+  }
   std::stop_source stop;
   options.stop = stop.get_token();
   const StopSignal signal([&stop] { stop.request_stop(); });

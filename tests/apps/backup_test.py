@@ -130,7 +130,8 @@ class Directory(BackupCase):
         first, second = (json.loads(timer.stdout.readline()) for _ in range(2))
         timer.terminate()
         self.assertEqual(timer.wait(TIMEOUT), 0)
-        self.assertEqual((first["addedBytes"], second["addedBytes"]), (first["bytes"], 0))
+        self.assertEqual(first["addedBytes"], first["bytes"])
+        self.assertLess(second["addedBytes"], second["bytes"])  # the record of the first backup is new
         self.assertRegex(self.weir("backup", "list", "--from", self.url).decode(), r"^ID +TIME.*\n\d+ +20\d\d-")
         self.assertIn(b"intact", self.weir("backup", "verify", "--from", self.url))
         self.assert_fails(2, "already holds 'log'", arguments=("restore", "--from", self.url))

@@ -5,6 +5,7 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
 #include <deque>
 
 namespace weir::export_test {
@@ -94,6 +95,46 @@ TEST_F(Export, ContinuesAtTheStoredPosition) {
   EXPECT_TRUE(run()->is_complete);
   EXPECT_THAT(list.values, UnorderedElementsAre("1", "2", "3"));
   EXPECT_THAT(*list.stored, HasSubstr(R"("offsets":[1,2],"tombstone_horizons":[0,0]})"));
+}
+
+TEST_F(Export, PublishesAFailureButNeverResumesFromWhatItPublished) {
+  topic.send(0, "1");
+  topic.send(0, "\"bad\"");
+  topic.send(0, "2");
+  EXPECT_THAT(failure(), HasSubstr("it is bad"));
+  Admin& admin = topic.log.admin();
+  const std::string group = admin.list_groups().value().at(0);
+  EXPECT_THAT(group, StartsWith("weir.export.t."));
+  std::vector<PartitionOffset> published = admin.group_offsets(group).value();
+  EXPECT_EQ(published.at(0).second.offset, Offset(1));
+  EXPECT_THAT(published.at(0).second.metadata, StartsWith("weir-job-1 failed 0 "));
+  EXPECT_THAT(published.at(0).second.metadata, HasSubstr("\nthe list\ntopic t, partition 0"));
+
+  published.at(0).second.offset = Offset(3);
+  ASSERT_TRUE(succeeds(topic.log.make_group(group).value()->commit(published)));
+  options.on_error = ExportErrorPolicy::kSkip;
+  EXPECT_TRUE(run()->is_complete);
+  EXPECT_THAT(list.values, ElementsAre("1", "2"));
+  EXPECT_THAT(admin.group_offsets(group)->at(0).second.metadata, StartsWith("weir-job-1 finished"));
+}
+
+TEST_F(Export, ContinuesIfItCannotPublish) {
+  topic.send(0, "1");
+  std::stop_source stop;
+  std::atomic<bool> was_refused = false;
+  options.follow = true;
+  options.stop = stop.get_token();
+  options.open_publishing_log = [&]() -> Result<std::unique_ptr<Backend>> {
+    was_refused = true;
+    return Error(Errc::kUnauthorized, "no ACL allows it");
+  };
+  options.on_progress = [&](const ExportProgress& progress) {
+    if (was_refused && progress.read > 0) {
+      stop.request_stop();
+    }
+  };
+  EXPECT_EQ(run()->exported, 1U);
+  EXPECT_THAT(warnings.text(), HasSubstr("cannot publish its position"));
 }
 
 TEST_F(Export, LeavesOutAbortedRecords) {

@@ -4,6 +4,8 @@
 #include "apps/lib/report/group_offsets.h"
 #include "apps/lib/report/json_values.h"
 
+#include <weir/runtime/internal/job_record.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -25,6 +27,9 @@ const log::PartitionState* find_state(std::span<const log::PartitionState> state
 std::vector<PartitionProgress> partitions_of_group(log::SurveyedGroup& group,
                                                    std::span<const log::PartitionState> states,
                                                    const Visibility::Filter& is_wanted) {
+  if (group.description.group_id.starts_with(weir::internal::kBackupGroupPrefix)) {
+    return {};  // its offset only carries a record
+  }
   std::map<const log::PartitionState*, PartitionProgress> rows;  // in the order of `states`
   const auto row_of = [&](const TopicPartition& name) -> PartitionProgress* {
     const log::PartitionState* const state =
@@ -120,7 +125,10 @@ void add_ages(log::LogSurvey& survey, UnreadRecords& unread, std::vector<BehindR
   for (std::size_t i = 0; i < behind.size(); ++i) {
     PartitionProgress& row = *behind[i].row;
     if (records[i] && records[i]->offset >= *row.end) {
-      row.lag = row.lag_ms = 0;
+      // A share group reads aborted records by default, so the lag of its coordinator stands.
+      if (!behind[i].is_share) {
+        row.lag = row.lag_ms = 0;
+      }
     } else if (records[i] && records[i]->timestamp.value_or(kNoTimestamp) >= 0) {
       row.lag_ms = std::max<std::int64_t>(0, now - *records[i]->timestamp);
     }

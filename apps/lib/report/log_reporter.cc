@@ -2,6 +2,7 @@
 
 #include "apps/lib/report/cluster_report.h"
 #include "apps/lib/report/group_offsets.h"
+#include "apps/lib/report/job_findings.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/lib/report/timed_survey.h"
 #include "apps/lib/report/topic_report.h"
@@ -150,13 +151,15 @@ std::optional<std::size_t> LogReporter::check_groups(log::LogSurvey& survey,
   std::vector<GroupProgress> progress =
       all_groups(survey, visibility, states, visibility.topic, warnings);
   measure_progress(survey, unread_, progress);
+  const std::size_t count = progress.size();
+  find_job_problems(progress, system_clock().now(), findings);
   activity.groups = progress;
   watch_.observe(activity, findings);
   for (const std::string& warning : warnings) {
     findings.push_back(
         {Severity::kWarning, "notChecked", warning, kUnknownAdvice, {"group"}, "groups"});
   }
-  return warnings.empty() ? std::optional(progress.size()) : std::nullopt;
+  return warnings.empty() ? std::optional(count) : std::nullopt;
 }
 
 std::vector<GroupProgress> LogReporter::all_groups(log::LogSurvey& survey,

@@ -4,6 +4,8 @@
 #include "log/coordinator/group/group_shard.h"
 #include "log/coordinator/share/share_coordinator.h"
 
+#include <weir/runtime/internal/job_record.h>
+
 #include <set>
 #include <utility>
 
@@ -58,6 +60,10 @@ void add_uncommitted_partitions(GroupShard& shard, const ListedGroup& listed,
 }
 
 void survey_group(GroupShard& shard, ListedGroup listed, GroupSurvey& survey) {
+  if (listed.group.starts_with(weir::internal::kBackupGroupPrefix)) {  // it reads nothing
+    survey.groups.push_back({std::move(listed)});
+    return;
+  }
   if (survey.positions.size() >= GroupSurvey::kPositionsMax) {
     survey.omitted[listed.group] += shard.count_offsets(listed.group);
     survey.groups.push_back({std::move(listed)});
@@ -88,7 +94,7 @@ GroupSurvey survey_groups(const ShardHost& host, ShardSet<GroupShard>& groups,
     for (const auto& [key, entry] : shard.table().entries()) {
       if (std::optional<TopicPartition> name = partition_named(host, key.partition);
           name && entry.state.progress.start >= Offset(0)) {
-        add_surveyed_position(survey, {key.group, *std::move(name), entry.state.progress});
+        add_surveyed_position(survey, {key.group, *std::move(name), entry.state.progress, true});
       }
     }
   });

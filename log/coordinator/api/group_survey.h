@@ -28,6 +28,7 @@ struct GroupSurvey {
     std::string group = {};
     TopicPartition partition = {};
     ShareProgress progress = {};  // only a share group has ranges
+    bool is_share = false;
   };
 
   std::vector<Group> groups = {};

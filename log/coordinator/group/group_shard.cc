@@ -4,6 +4,7 @@
 #include "log/coordinator/group/offset_expiry.h"
 #include "log/coordinator/runtime/shard_set.h"
 
+#include <weir/runtime/internal/job_record.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/rng.h>
 
@@ -335,7 +336,9 @@ std::vector<TopicPartition> GroupShard::expired_offsets_of(const std::string& gr
                                                            Timestamp at) const {
   const std::optional<Timestamp> used_at =
       locals_ == nullptr ? elected_at_ : locals_->closed_at(group);
-  if (!used_at || !offsets_.in_flight(group).empty() || has_changelog(group)) {
+  // The record of an export or a backup matters most when nothing renews it.
+  if (!used_at || !offsets_.in_flight(group).empty() || has_changelog(group) ||
+      weir::internal::is_job_group(group)) {
     return {};
   }
   return expired_offsets(snapshot, offsets_.stored(group), *used_at, options_.offsets_retention_ms,

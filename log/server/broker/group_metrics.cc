@@ -48,8 +48,9 @@ bool add_lag_samples(const GroupSurvey::Position& position, const LagReading& re
   }
   ShareProgress progress = position.progress;
   progress.merge({.start = reading.log_start});
+  // A share group reads aborted records by default, and passes markers when it fetches.
   const std::int64_t lag =
-      reading.state == LagReading::State::kCaughtUp
+      reading.state == LagReading::State::kCaughtUp && !position.is_share
           ? 0
           : reading.high_watermark.value() - progress.start.value() - progress.finished_count();
   list.add("weir_group_lag_records", std::max<std::int64_t>(lag, 0),

@@ -157,6 +157,13 @@ TEST_P(LogMetricsOf, MarkersAndAbortedRecordsAreNoLag) {
   EXPECT_EQ(value("weir_partition_bytes_in_total", kLines), (3 * 77) + (2 * 78));
 }
 
+TEST_P(LogMetricsOf, AbortedRecordsAreLagOfAShareGroup) {
+  client.call(wire::AlterShareGroupOffsetsRequest{"g", {{"lines", {{0, 0}}}}});
+  begin_transaction();
+  end_transaction(false, 3);
+  EXPECT_TRUE(eventually([&] { return value("weir_group_lag_records", kReader) == 3; }));
+}
+
 TEST_P(LogMetricsOf, TheLagOfAShareGroupExcludesFinishedRecords) {
   client.produce("lines", batch_of({"a", "b", "c", "d", "e"}));
   client.call(wire::AlterShareGroupOffsetsRequest{"g", {{"lines", {{0, 0}}}}});

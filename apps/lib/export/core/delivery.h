@@ -32,6 +32,7 @@ class Delivery {
   Status commit();
   // With nothing to commit, it checks from time to time that the destination has kept its position.
   Status commit_if_due();
+  const std::optional<ExportPosition>& stored() const { return stored_; }
   bool is_committed() const { return stored_ == position_; }
 
  private:

@@ -1,5 +1,6 @@
 #include "apps/lib/export/core/delivery.h"
 #include "apps/lib/export/core/position_check.h"
+#include "apps/lib/export/core/position_publisher.h"
 
 #include <weir/export/export.h>
 #include <weir/runtime/internal/growth_source.h>
@@ -42,9 +43,17 @@ class ExportRun {
         destination_(destination),
         options_(options),
         check_(log, destination, options),
-        delivery_(log, destination, options, progress_) {}
+        delivery_(log, destination, options, progress_),
+        publisher_(log, destination, options) {}
 
   Result<ExportProgress> run() {
+    Result<ExportProgress> outcome = attempt_until_done();
+    publisher_.set_outcome(outcome.status());
+    return outcome;
+  }
+
+ private:
+  Result<ExportProgress> attempt_until_done() {
     while (!options_.stop.stop_requested()) {
       const Status status = attempt();
       if (status.ok()) {
@@ -58,19 +67,24 @@ class ExportRun {
     return progress_;
   }
 
- private:
   Status attempt() {
     if (!ends_topic_id_) {
       // A misspelled topic leaves no trace in the destination.
       WEIR_TRY(log_.admin().describe_topic(options_.topic).status());
     }
     WEIR_TRY_ASSIGN(const std::optional<ExportPosition> stored, delivery_.open());
+    if (stored) {
+      publisher_.move_to(*stored);
+    }
     check_.distrust();
     WEIR_TRY_ASSIGN(ExportPosition start, check_.resolve(stored ? stored : fresh_start_));
     if (stored) {
       WEIR_TRY(check_.warn_of_old_tombstones(start));
     }
     fresh_start_ = stored ? std::nullopt : std::optional(start);
+    if (fresh_start_) {
+      publisher_.move_to(start);
+    }
     move_to(std::move(start));
     const Status read = read_topic();
     // Whatever ended the reading, the records before it are kept.
@@ -99,6 +113,7 @@ class ExportRun {
     WEIR_WARN("export of {} to {} is paused, retrying in {} ms: {}", options_.topic,
               destination_.name(), wait / std::chrono::milliseconds(1), error.message());
     progress_.is_paused = true;
+    publisher_.pause(error);
     report_progress();
     wait_unless_stopped(wait, options_.stop);
     return {};
@@ -111,6 +126,10 @@ class ExportRun {
       WEIR_WARN("export of {} to {} has resumed", options_.topic, destination_.name());
       progress_.is_paused = false;
       failures_ = 0;
+      publisher_.resume();
+    }
+    if (delivery_.stored()) {
+      publisher_.move_to(*delivery_.stored());
     }
     is_idle_ = false;
     if (options_.on_progress) {
@@ -259,6 +278,7 @@ class ExportRun {
   ExportProgress progress_;
   PositionCheck check_;
   Delivery delivery_;
+  PositionPublisher publisher_;
   std::unique_ptr<internal::GrowthSource> source_;
   // Reveals a loss while the destination has no position yet.
   std::optional<ExportPosition> fresh_start_;

@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include <filesystem>
 #include <map>
 
 namespace weir {
@@ -22,6 +23,11 @@ class FileDestination final : public ExportDestination {
       : options_(std::move(options)), files_(files), staged_(files) {}
 
   std::string name() const override { return "directory " + options_.directory; }
+  std::string location(const std::string& /*topic*/) const override {
+    std::error_code ignored;  // open() reports a path that cannot be used
+    const std::filesystem::path folder = std::filesystem::absolute(options_.directory, ignored);
+    return "directory " + (folder / "").lexically_normal().parent_path().string();
+  }
   Duration commit_interval() const override { return options_.roll_interval; }
 
   Result<std::optional<ExportPosition>> open(const std::string& topic) override {

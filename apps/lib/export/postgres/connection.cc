@@ -209,6 +209,26 @@ Status check_parameters(const std::string& parameters) {
 
 }  // namespace
 
+std::string database_of(const std::string& parameters) {
+  if (!check_parameters(parameters).ok()) {
+    return "an invalid connection string";
+  }
+  const std::unique_ptr<PQconninfoOption, void (*)(PQconninfoOption*)> options(
+      PQconninfoParse(parameters.c_str(), nullptr), PQconninfoFree);
+  if (options == nullptr) {
+    return "dbname=" + parameters;
+  }
+  std::string text;
+  for (const PQconninfoOption* one = options.get(); one->keyword != nullptr; ++one) {
+    const std::string_view name = one->keyword;
+    if (one->val != nullptr &&
+        (name == "service" || name == "host" || name == "port" || name == "dbname")) {
+      text += fmt::format("{}{}={}", text.empty() ? "" : " ", name, one->val);
+    }
+  }
+  return text.empty() ? "the default database" : text;
+}
+
 std::int64_t leading_integer(std::string_view text) {
   std::int64_t number = 0;
   std::from_chars(text.data(), text.data() + text.size(), number);

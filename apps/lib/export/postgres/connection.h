@@ -14,6 +14,9 @@ namespace weir::exporting {
 // The integer with which `text` starts, or 0.
 std::int64_t leading_integer(std::string_view text);
 
+// The host, port and database that a connection string names, without its other parameters.
+std::string database_of(const std::string& parameters);
+
 // The result of a statement, in text format.
 class Rows {
  public:

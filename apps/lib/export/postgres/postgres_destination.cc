@@ -37,6 +37,11 @@ class PostgresDestination final : public ExportDestination {
       : options_(std::move(options)), table_text_(options_.table) {}
 
   std::string name() const override { return "table " + table_text_; }
+  std::string location(const std::string& topic) const override {
+    return fmt::format("table {} ({})",
+                       options_.table.empty() ? default_table(topic) : options_.table,
+                       database_of(options_.connection));
+  }
   Duration commit_interval() const override { return options_.commit_interval; }
   bool applies_tombstones() const override {
     return options_.mode == PostgresDestinationOptions::Mode::kUpsert;

@@ -52,7 +52,10 @@ export function groupColumns(groups, sampledAt, topic) {
       (error ? h("span", { title: plain(error) }, badge("critical", "Unreadable")) : stateBadge(state))),
     integerColumn("Members", (group) => group.members),
     topic == null && { title: "Topics", kind: "names", cell: (group) => commaList(group.topics, topicLink, 1) },
-    { title: "Read rate", kind: "number", cell: (group) => rate(speed(group)), sort: speed },
+    {
+      title: "Read rate", kind: "number", help: "Offsets per second, including transaction markers",
+      cell: (group) => rate(speed(group)), sort: speed,
+    },
     integerColumn("Time behind", (group) => group.lagMs, duration),
     integerColumn("Lag", (group) => group.lag, (lag, group) => atLeast(group, count(lag))),
     { title: "Lag trend", cell: (group) => sparkline(valuePoints(histories.get(group)?.lag ?? [])) },
@@ -75,6 +78,10 @@ function groupList({ groups, total, sampledAt, warnings }) {
  * @param {ReturnType<typeof history>} samples
  */
 function diagnosis(group, samples) {
+  if (/^weir\.(export|backup)\./.test(group.group)) {
+    return banner("info", "This group shows the progress of an export or a backup, and never has members. ",
+      link(href([]), "The overview"), " says if it has stopped.");
+  }
   if (big(group.lag) === 0n) return null;
   const worst = group.offsets.find((row) => row.lag != null);
   const series = `commit ${group.group} ${worst && partitionName(worst)}`;
@@ -154,9 +161,9 @@ function groupDetails(group) {
     banners("warning", [group.error, ...group.warnings]),
     diagnosis(group, samples),
     card(null, null, stats(
-      { label: "Lag", value: atLeast(group, count(group.lag)), note: "Unread records" },
+      { label: "Lag", value: atLeast(group, count(group.lag)), note: "Unread offsets; 0 if only aborted records remain" },
       { label: "Time behind", value: duration(group.lagMs), note: "Age of the oldest unread record" },
-      { label: "Read rate", value: rate(read), note: `Written: ${rate(written)}` },
+      { label: "Read rate", value: rate(read), note: `Written: ${rate(written)}, both with transaction markers` },
       { label: "Members", value: count(group.memberCount), note: stateBadge(group.state) })),
     h("div.columns", null,
       chart("Lag in records", valuePoints(samples.lag), compact),

@@ -122,14 +122,14 @@ function topicDetails(topic) {
     card(null, null, stats(
       { label: "Records", value: atLeast(topic, count(topic.records)), note: "Including transaction markers" },
       { label: "Size", value: atLeast(topic, bytes(topic.sizeBytes)), note: "On the leaders' disks" },
-      { label: "Write rate", value: rate(rateOf(samples)) },
+      { label: "Write rate", value: rate(rateOf(samples)), note: "Including transaction markers" },
       { label: "Partitions", value: count(topic.total), note: health(topic) },
       { label: "Replicas", value: count(topic.replicationFactor), note: `Minimum ISR ${count(topic.minIsr)}` })),
     tabs(
       {
         name: "Partitions", count: count(topic.total),
         content: () =>
-          [card(null, null, partitionTable(topic)), chart("Records per second", ratePoints(samples), compact)],
+          [card(null, null, partitionTable(topic)), chart("Offsets per second", ratePoints(samples), compact)],
       },
       { name: "Consumers", count: topic.groups.length, content: () => card(null, null, consumers()) },
       { name: "Settings", content: () => card(null, null, settingsTable(topic.settings)) }),

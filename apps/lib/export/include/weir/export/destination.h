@@ -152,6 +152,9 @@ class ExportDestination {
   /// the topic grows. For each such count, a key's records in partition `p % count` are written
   /// before its records in partition `p`, and are older whatever their timestamps.
   virtual void set_earlier_partition_counts(std::span<const std::int32_t> /*counts*/) {}
+  /// Returns where `topic` is exported to. Monitoring tells the exports of a topic apart by it, so
+  /// it is the same in every run, also before `open()`. It must not contain a password.
+  virtual std::string location(const std::string& /*topic*/) const { return name(); }
 };
 
 }  // namespace weir

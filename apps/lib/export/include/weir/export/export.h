@@ -73,6 +73,14 @@ struct ExportOptions {
 
   /// Called on the export's thread after each batch, commit and failed attempt.
   std::function<void(const ExportProgress&)> on_progress = {};
+
+  /// Whether to publish the position and the state for monitoring, as the offsets of a group
+  /// (`docs/reference/export.md`). The export never resumes from them, and continues if it cannot
+  /// publish them.
+  bool publishes_position = true;
+  /// If set, it opens the log for publishing, on another thread. This serves an export that reads
+  /// a directory without writing to it. After an error, it is called again later.
+  std::function<Result<std::unique_ptr<Backend>>()> open_publishing_log = {};
 };
 
 /// Returns the values of `ExportOptions::key_format` and `ExportOptions::value_format`.

@@ -1,0 +1,82 @@
+#pragma once
+
+#include <weir/runtime/crc32c.h>
+#include <weir/runtime/types.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <sstream>
+#include <string>
+#include <string_view>
+
+// Not a stable API. docs/internals/formats/job_records.md describes the stored form.
+
+namespace weir::internal {
+
+inline constexpr std::string_view kExportGroupPrefix = "weir.export.";
+inline constexpr std::string_view kBackupGroupPrefix = "weir.backup.";
+
+inline bool is_job_group(std::string_view group) {
+  return group.starts_with(kExportGroupPrefix) || group.starts_with(kBackupGroupPrefix);
+}
+
+inline std::string export_group(std::string_view topic, std::string_view location) {
+  return fmt::format("{}{}.{:08x}", kExportGroupPrefix, topic, crc32c(location));
+}
+
+inline std::string backup_group(std::string_view location) {
+  return fmt::format("{}{:08x}", kBackupGroupPrefix, crc32c(location));
+}
+
+// What an export or a backup says about itself, in the metadata of an offset of a group of its own.
+// It is only displayed: no job resumes from it.
+struct JobRecord {
+  enum class State : std::uint8_t { kRunning, kPaused, kStopped, kFailed, kFinished };
+  static constexpr std::array<std::string_view, 5> kStates = {"running", "paused", "stopped",
+                                                              "failed", "finished"};
+  // How often a running export writes its record.
+  static constexpr std::int64_t kHeartbeatMs = 5000;
+
+  State state = State::kRunning;
+  bool is_continuous = false;    // --follow, or --every
+  Timestamp time = 0;            // of an export's last report, or of the last complete backup
+  Timestamp since = 0;           // when `state` began
+  std::int64_t interval_ms = 0;  // between commits or backups; 0 if it is unknown
+  std::string location = {};
+  std::string error = {};
+
+  // Long texts are cut, so that the result fits into the metadata of an offset.
+  std::string encode() const {
+    std::string line = location.substr(0, 300);
+    std::ranges::replace(line, '\n', ' ');
+    return fmt::format("weir-job-1 {} {} {} {} {}\n{}\n{}",
+                       kStates.at(static_cast<std::size_t>(state)), is_continuous ? 1 : 0, time,
+                       since, interval_ms, line, error.substr(0, 1000));
+  }
+
+  // nullopt for any other text. The numbers of a result are small enough to be added.
+  static std::optional<JobRecord> decode(const std::string& text) {
+    std::istringstream in(text);
+    JobRecord record;
+    std::string format;
+    std::string name;
+    std::string later_fields;
+    in >> format >> name >> record.is_continuous >> record.time >> record.since >>
+        record.interval_ms;
+    const auto* const found = std::ranges::find(kStates, name);
+    const auto [least, most] = std::minmax({record.time, record.since, record.interval_ms});
+    if (!std::getline(in, later_fields) || !std::getline(in, record.location) ||
+        format != "weir-job-1" || found == kStates.end() || least < 0 || most > INT64_MAX / 8) {
+      return std::nullopt;
+    }
+    record.state = static_cast<State>(found - kStates.begin());
+    std::getline(in, record.error, '\0');
+    return record;
+  }
+};
+
+}  // namespace weir::internal
