@@ -6,6 +6,8 @@
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 
+#include <weir/log/internal/remote_waits.h>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -95,6 +97,8 @@ int with_cluster(const CommonOptions& common,
                  const std::function<Result<int>(log::ClusterAdmin&)>& command) {
   const auto run = [&]() -> Result<int> {
     WEIR_TRY_ASSIGN(const auto access, LogHandle::locate_cluster(common));
+    // All requests of the command share one timeout while no server responds.
+    const auto watch = log::watch_silence(access.bootstrap_servers, access.kafka_options);
     WEIR_TRY_ASSIGN(const auto admin,
                     log::ClusterAdmin::open(access.bootstrap_servers, access.kafka_options));
     return command(*admin);

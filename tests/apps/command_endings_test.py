@@ -187,7 +187,7 @@ class BeforeTheCall(EndingCase):
         def check(line):
             run = Run(self, line, location, BRIEF)
             self.assertEqual(run.wait(), 4, run.text())
-            self.assertRegex(run.text(), message)
+            self.assertRegex(run.text(), f"{message}|no bootstrap server responded")
             self.assertNotIn("broker version", run.text())
             return run
         self.each(lines, check, at_once=40)
