@@ -97,7 +97,7 @@ class CertificateDates(Case):
         cases = [(form, terms) for form in FORMS for terms in TERMS]
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             outputs = list(pool.map(lambda case: self.start_and_stop(*case), cases))
-        for (form, terms), output in zip(cases, outputs):
+        for (form, terms), output in zip(cases, outputs, strict=True):
             with self.subTest(form=form, terms=terms):
                 self.assertIn("listening on", output)
                 self.assertEqual(self.warnings_in(output), self.warnings[terms], output)

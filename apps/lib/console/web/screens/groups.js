@@ -161,7 +161,10 @@ function groupDetails(group) {
     banners("warning", [group.error, ...group.warnings]),
     diagnosis(group, samples),
     card(null, null, stats(
-      { label: "Lag", value: atLeast(group, count(group.lag)), note: "Unread offsets; 0 if only aborted records remain" },
+      {
+        label: "Lag", value: atLeast(group, count(group.lag)),
+        note: group.type === "share" ? "Unfinished offsets" : "Unread offsets; 0 if only aborted records remain",
+      },
       { label: "Time behind", value: duration(group.lagMs), note: "Age of the oldest unread record" },
       { label: "Read rate", value: rate(read), note: `Written: ${rate(written)}, both with transaction markers` },
       { label: "Members", value: count(group.memberCount), note: stateBadge(group.state) })),
