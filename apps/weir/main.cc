@@ -25,7 +25,7 @@ int run_tool(int argc, char** argv) {
   line.root().footer(
       "Examples:\n  weir topic create lines\n  weir produce lines FILE\n  weir consume lines\n\n"
       "If no server responds for default.api.timeout.ms (15000, set in --command-config), a\n"
-      "command exits with 4. With --follow or --every, it warns and waits instead.\n\n"
+      "command exits with 4. Followers and a running producer warn and wait instead.\n\n"
       "Exit codes: 0 success, 1 failure, 2 usage error, 3 not found, 4 timeout, 6 damaged data");
   if (argc > 2 && argv[1] == kCompleteCommand) {
     return print_completions(line.root(), {argv + 2, argv + argc});

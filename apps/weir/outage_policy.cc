@@ -24,21 +24,16 @@ constexpr Duration kOutageWarningInterval = std::chrono::seconds(30);
 struct PatientOption {
   std::string_view command;
   const char* option;
-  std::string_view value_prefix = {};
 };
-constexpr PatientOption kPatientOptions[] = {
-    {"consume", "--follow"}, {"mirror", "--follow"},
-    {"export", "--follow"},  {"export", "--max-outage"},
-    {"backup", "--every"},   {"backup", "--timeout"},
-    {"status", "--wait"},    {"produce", "--config", "delivery.timeout.ms="}};
+constexpr PatientOption kPatientOptions[] = {{"consume", "--follow"}, {"mirror", "--follow"},
+                                             {"export", "--follow"},  {"export", "--max-outage"},
+                                             {"backup", "--every"},   {"backup", "--timeout"},
+                                             {"status", "--wait"}};
 
 bool has_patient_option(const CLI::App& command) {
   return std::ranges::any_of(kPatientOptions, [&](const PatientOption& patient) {
     const CLI::Option* const option = command.get_option_no_throw(patient.option);
-    return patient.command == command.get_name() && option != nullptr &&
-           std::ranges::any_of(option->results(), [&](const std::string& value) {
-             return value.starts_with(patient.value_prefix);
-           });
+    return patient.command == command.get_name() && option != nullptr && option->count() > 0;
   });
 }
 
@@ -107,7 +102,9 @@ void apply_outage_policy(const CLI::App& root, const CommonOptions& common) {
     return;  // a node outlasts its peers, and must hand over its partitions when it stops
   }
   const bool is_console = command->get_name() == "console";
-  Reaction reaction = has_patient_option(*command) ? Reaction::kWarn : Reaction::kExit;
+  // A producer has delivery.timeout.ms, and could not be repeated without losing or repeating input.
+  const bool is_patient = has_patient_option(*command) || command->get_name() == "produce";
+  Reaction reaction = is_patient ? Reaction::kWarn : Reaction::kExit;
   if (is_console) {
     // The holder of a directory may exit at any time.
     reaction = common.is_cluster() ? Reaction::kWarn : Reaction::kNone;

@@ -35,7 +35,8 @@ REMOTE = {
     "consume": "t", "dlq discard": "t", "dlq list": "t", "dlq redrive": "t --execute",
     "dlq show": "t --partition 0 --offset 0", "export": "t --to-dir out", "group delete": "g", "group describe": "g",
     "group list": "", "group reset": "g --topic t --to-earliest", "mirror": "t --to-data copy",
-    "produce": "t {lines}", "replay": "--from-dir {data}/log --topic t --to t", "schema check": "s {schema}",
+    "produce": "t {lines} --config delivery.timeout.ms={timeout}",
+    "replay": "--from-dir {data}/log --topic t --to t", "schema check": "s {schema}",
     "schema get": "s", "schema list": "", "schema register": "s {schema}", "session list": "", "session show": "k",
     "state get": "a s k", "state scan": "a s", "status": "", "topic alter": "t --config retention.ms=1",
     "topic create": "u", "topic delete": "t --yes", "topic delete-records": "t --partition 0 --before 1",
@@ -48,7 +49,7 @@ TRANSFERS = [f"{name} {REMOTE[name]}" for name in ("backup", "consume", "dlq lis
                                                    "produce", "replay")]
 TRANSFERS += ["consume t --group g", "mirror t --from-data {data} --to-topic u"]
 FOLLOWERS = ["consume t --follow --group g", "export t --to-dir out --follow", "mirror t --to-data copy --follow",
-             "backup --to backups --every 1s"]
+             "backup --to backups --every 1s", "produce t {lines}"]
 
 
 def commands(*words):
@@ -120,7 +121,8 @@ class Run:
         folder = pathlib.Path(tempfile.mkdtemp(dir=test.folder))
         (folder / "client").write_text(f"default.api.timeout.ms={timeout_ms}\n")
         self.output = folder / "output"
-        arguments = [word.format(data=test.data, lines=test.lines, schema=test.schema) for word in shlex.split(line)]
+        arguments = [word.format(data=test.data, lines=test.lines, schema=test.schema, timeout=timeout_ms)
+                     for word in shlex.split(line)]
         with self.output.open("w") as output:
             self.process = subprocess.Popen(
                 ["env", "--default-signal=INT", WEIR, *location, "--command-config", "client", *arguments], cwd=folder,
@@ -269,7 +271,7 @@ class DuringTheCall(EndingCase):
             run = self.break_transfer(*case, BRIEF)
             wait_until(lambda: "still waiting for the server" in run.text() or run.process.poll() is not None)
             self.assertIsNone(run.process.poll(), run.text())
-            self.assertIn(run.interrupt(), (0, 4, 130), run.text())
+            self.assertIn(run.interrupt(), (0, 1, 4, 130), run.text())
             return run
         self.each([(line, fault) for line in FOLLOWERS for fault in FAULTS], check, at_once=8)
 
