@@ -10,7 +10,17 @@ std::function<void(const Silence&)>& silence_observer() {
   return observer;
 }
 
+std::atomic<int> g_expected_silences{0};
+
 }  // namespace
+
+ExpectedSilence::ExpectedSilence() {
+  ++g_expected_silences;
+}
+
+ExpectedSilence::~ExpectedSilence() {
+  --g_expected_silences;
+}
 
 void observe_silence(std::function<void(const Silence&)> observer) {
   silence_observer() = std::move(observer);
@@ -63,6 +73,10 @@ void SilenceWatch::run() {
   int pings = 0;  // during this silence
   for (MonotonicTime previous = system_clock().monotonic(); pause();) {
     const MonotonicTime now = system_clock().monotonic();
+    if (g_expected_silences > 0) {
+      previous = now;
+      continue;
+    }
     if (context_->last_response() >= previous) {
       silence = {.api_timeout = silence.api_timeout};
       pings = 0;

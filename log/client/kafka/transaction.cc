@@ -149,14 +149,15 @@ Status Transaction::send_offsets(std::span<const PartitionOffset> offsets,
       group.group_id.c_str(), group.generation, group.member_id.c_str(),
       group.instance_id.empty() ? nullptr : group.instance_id.c_str()));
   // While it looks for the group's coordinator, librdkafka ignores the timeout, and nothing can
-  // interrupt the call. So it runs on another thread, and this one keeps the lookup going.
+  // interrupt the call. So it runs on another thread, and this one keeps the lookup going. If no
+  // thread can be started, it is deferred to get().
   client_.forget_coordinator_lookup();
-  std::future<ErrorPtr> outcome = std::async(std::launch::async, [&] {
+  std::future<ErrorPtr> outcome = std::async(std::launch::async | std::launch::deferred, [&] {
     return ErrorPtr(rd_kafka_send_offsets_to_transaction(client_.get(), offset_list(offsets).get(),
                                                          member.get(), to_ms(timeout_)));
   });
   // The wait doubles, so that a slow lookup gets to finish.
-  for (Duration wait = kLookupWaitMin; outcome.wait_for(wait) != std::future_status::ready;
+  for (Duration wait = kLookupWaitMin; outcome.wait_for(wait) == std::future_status::timeout;
        wait = std::min(2 * wait, kLookupWaitMax)) {
     if (wait == kLookupWaitMax) {
       WEIR_WARN("a transaction is waiting for a coordinator transactional_id={} group={}", id_,

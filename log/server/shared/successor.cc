@@ -2,6 +2,7 @@
 
 #include "log/directory/log_directory.h"
 
+#include <weir/log/internal/remote_waits.h>
 #include <weir/runtime/logger.h>
 
 namespace weir::log {
@@ -46,6 +47,7 @@ void Successor::attempt() {
                path_);
     return;
   }
+  const ExpectedSilence recovery;
   Result<std::unique_ptr<HeldLog>> held =
       identity.ok() ? HeldLog::hold(path_, options_) : identity.error();
   if (held.ok()) {
@@ -71,6 +73,7 @@ void Successor::collect_metrics(std::vector<MetricSample>& samples) {
 Status Successor::close() {
   const MutexLock lock(mutex_);
   is_closed_ = true;
+  const ExpectedSilence shutdown;
   return held_ != nullptr ? std::exchange(held_, nullptr)->close() : Status();
 }
 

@@ -30,6 +30,16 @@ void observe_silence(std::function<void(const Silence&)> observer);
 std::shared_ptr<void> watch_silence(const std::string& bootstrap_servers,
                                     const KafkaOptions& options);
 
+// While one exists, no silence is counted: this process is itself opening or closing the log that
+// its clients wait for.
+class ExpectedSilence {
+ public:
+  ExpectedSilence();
+  ~ExpectedSilence();
+  ExpectedSilence(const ExpectedSilence&) = delete;
+  ExpectedSilence& operator=(const ExpectedSilence&) = delete;
+};
+
 // The default.api.timeout.ms of a remote log, or nullopt for a log in this process.
 std::optional<Duration> api_timeout_of(Backend& log);
 
