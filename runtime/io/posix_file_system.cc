@@ -3,6 +3,7 @@
 #include "runtime/io/syncfs_support.h"
 
 #include <weir/runtime/file_system.h>
+#include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/thread_annotations.h>
 
 #include <algorithm>
@@ -637,6 +638,26 @@ bool register_process_hooks() {
 FileSystem& posix_file_system() {
   [[maybe_unused]] static const bool registered = register_process_hooks();
   return the_file_system();
+}
+
+std::optional<bool> internal::is_file_locked(const FileSystem& files, const std::string& path) {
+  if (&files != &posix_file_system()) {
+    return std::nullopt;
+  }
+  const Result<Descriptor> descriptor = open_descriptor("open", path, O_RDONLY);
+  if (!descriptor.ok()) {
+    return std::nullopt;
+  }
+  // Unlike F_GETLK, the first command also sees a lock of this process.
+  for (const int command : {F_OFD_GETLK, F_GETLK}) {
+    struct flock whole{};
+    whole.l_type = F_WRLCK;
+    whole.l_whence = SEEK_SET;
+    if (::fcntl(descriptor->get(), command, &whole) == 0) {
+      return whole.l_type != F_UNLCK;
+    }
+  }
+  return std::nullopt;
 }
 
 }  // namespace weir

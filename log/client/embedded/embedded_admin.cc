@@ -5,35 +5,11 @@
 #include "log/directory/directory_share_groups.h"
 #include "log/storage/partition/await.h"
 
+#include <weir/runtime/internal/lock_probe.h>
+
 #include <fmt/core.h>
 
 namespace weir::log {
-namespace {
-
-// The lock file says "pid 17 (name)". Trying the lock could make a program that is starting fail.
-bool has_holder_ended(LogDirectory& directory) {
-  FileSystem& files = *directory.options().files;
-  const Result<std::string> holder = read_file(files, directory.layout().lock);
-  constexpr std::string_view kPrefix = "pid ";
-  if (!holder.ok() || !holder->starts_with(kPrefix) || !path_exists(files, "/proc/self")) {
-    return false;
-  }
-  const std::string rest = holder->substr(kPrefix.size());
-  return !path_exists(files, "/proc/" + rest.substr(0, rest.find(' ')));
-}
-
-// The files list these members until the next holder removes them.
-void remove_members_of_ended_holder(GroupSnapshot& snapshot) {
-  const std::size_t removed = std::erase_if(snapshot.members, [](const GroupMemberValue& member) {
-    return member.client_host == kInProcessHost || member.client_host == kAttachedHost;
-  });
-  if (removed > 0 && snapshot.members.empty()) {
-    snapshot.state = GroupState::kEmpty;
-    snapshot.protocol.clear();
-  }
-}
-
-}  // namespace
 
 Result<TopicDescription> EmbeddedAdmin::create_topic(const TopicSpec& spec) {
   if (is_internal_topic(spec.name)) {
@@ -159,8 +135,13 @@ Result<GroupDescription> EmbeddedAdmin::describe_group(const std::string& group)
   if (snapshot.state == GroupState::kDead) {
     return Error(Errc::kNotFound, fmt::format("there is no group {}", group));
   }
-  if (directory_.read_only() && !snapshot.members.empty() && has_holder_ended(directory_)) {
-    remove_members_of_ended_holder(snapshot);
+  // The files list the members of a holder that has ended until the next holder removes them.
+  if (directory_.read_only() && !snapshot.members.empty() &&
+      weir::internal::is_file_locked(*directory_.options().files, directory_.layout().lock) ==
+          false) {
+    snapshot.members.clear();
+    snapshot.state = GroupState::kEmpty;
+    snapshot.protocol.clear();
   }
   return description_of(group, snapshot);
 }

@@ -1,6 +1,7 @@
 #include "tests/support/sanitizer.h"
 
 #include <weir/runtime/file_system.h>
+#include <weir/runtime/internal/lock_probe.h>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -328,6 +329,18 @@ TEST(PosixFileSystem, TellsASecondProcessWhoHoldsTheLock) {
   });
 
   EXPECT_TRUE(child.said_yes());
+}
+
+// In another PID namespace, the holder's id is that of no process, or of an unrelated one.
+TEST(PosixFileSystem, ProbesALockWhicheverProcessItsTextNames) {
+  const TemporaryFolder folder;
+  const std::string path = folder.path(".lock");
+  FileSystem& files = posix_file_system();
+  EXPECT_EQ(weir::internal::is_file_locked(files, path), std::nullopt);
+  ASSERT_TRUE(files.lock(path, "pid 1").ok());
+  EXPECT_EQ(weir::internal::is_file_locked(files, path), false);
+  const auto lock = files.lock(path, "pid 99999999");
+  EXPECT_EQ(weir::internal::is_file_locked(files, path), true);
 }
 
 TEST(PosixFileSystem, GivesTheLockUpWhenItsProcessIsKilled) {
