@@ -1,6 +1,7 @@
 #include "operators/app/take_snapshot.h"
 
 #include "operators/commit/guarantee.h"
+#include "operators/plan/join_step.h"
 
 #include <weir/operators/lanes.h>
 #include <weir/runtime/memory_budget.h>
@@ -69,8 +70,11 @@ void set_operator_counts(const Plan& plan, std::span<const OperatorCount> counts
                          std::vector<OperatorSnapshot>& operators) {
   for (const SubTopology& part : plan.sub_topologies) {
     for (const NodeId id : part.lanes.has_value() ? std::vector<NodeId>() : part.nodes) {
-      operators[id].records_in = static_cast<std::int64_t>(counts[id].in);
-      operators[id].records_out = static_cast<std::int64_t>(counts[id].out);
+      if (plan.nodes[id].kind != NodeKind::kProcessor ||
+          dynamic_cast<const JoinStepFactory*>(plan.nodes[id].factory.get()) == nullptr) {
+        operators[id].records_in = static_cast<std::int64_t>(counts[id].in);
+        operators[id].records_out = static_cast<std::int64_t>(counts[id].out);
+      }
       for (std::size_t reason = 0; reason < kDropReasons; ++reason) {
         if (const std::uint64_t dropped = counts[id].dropped.at(reason); dropped > 0) {
           operators[id].dropped.emplace(drop_reason_name(static_cast<DropReason>(reason)), dropped);

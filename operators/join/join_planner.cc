@@ -1,6 +1,7 @@
 #include "operators/join/join_planner.h"
 
 #include "operators/join/table_reader.h"
+#include "operators/plan/join_step.h"
 
 #include <fmt/core.h>
 
@@ -8,16 +9,6 @@
 #include <utility>
 
 namespace weir::internal {
-namespace {
-
-class JoinStepFactory final : public NodeFactory {
- public:
-  std::unique_ptr<Node> make(const NodeSlot& /*slot*/, Wiring& /*wiring*/) const override {
-    return nullptr;
-  }
-};
-
-}  // namespace
 
 JoinPlanner::JoinPlanner(const JoinInput& left, std::string_view name)
     : builder_(left.handle.plan), name_(name) {

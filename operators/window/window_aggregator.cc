@@ -300,6 +300,12 @@ Timestamp WindowAggregator::next_release_time() {
   return pending_from_ == INT64_MAX ? INT64_MAX : shape_.closes_at(pending_from_);
 }
 
+// pending_from_ is only a lower bound after a restart, after its window has closed, and in a cogroup.
+bool WindowAggregator::tracks_oldest_position() const {
+  return shape_.is_aligned() && options_.clock == WindowClock::kSingleInput &&
+         pending_from_ >= std::max<Timestamp>(open_from_, 1);
+}
+
 // A scan makes the store keep its keys in order, so it is used only where emission needs that anyway.
 std::optional<Timestamp> WindowAggregator::oldest_open_position() {
   const Timestamp first = std::max<Timestamp>(open_from_, 0);
@@ -307,9 +313,8 @@ std::optional<Timestamp> WindowAggregator::oldest_open_position() {
   if (last < first) {
     return std::nullopt;
   }
-  if (shape_.is_aligned()) {
-    const bool is_cogroup = options_.clock != WindowClock::kSingleInput;
-    return is_cogroup ? first : std::clamp(pending_from_, first, last);
+  if (tracks_oldest_position()) {
+    return std::min(pending_from_, last);
   }
   if (!emits_on_close()) {
     return last;
@@ -336,7 +341,7 @@ OperatorClock WindowAggregator::clock() {
     now.close_rule = is_session ? "last record plus gap and grace" : "end plus grace";
     now.window_start = is_session ? kNoTimestamp : *position;
     now.window_end = shape_.end_of(*position);
-    now.is_newest = !shape_.is_aligned() && !emits_on_close();
+    now.is_newest = !tracks_oldest_position() && !emits_on_close();
   }
   return now;
 }

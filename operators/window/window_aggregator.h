@@ -132,6 +132,7 @@ class WindowAggregator : public WindowLogic, public StoreCache::Emission {
   void emit_closed(ByteView first_row, const Flow& flow);
   void retain_unemitted();
   Timestamp last_closed_at() const;
+  bool tracks_oldest_position() const;
   std::optional<Timestamp> oldest_open_position();
 
   NodeSite site_;

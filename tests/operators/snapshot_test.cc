@@ -203,6 +203,19 @@ TEST_F(Snapshot, TellsWhenTheOldestWindowClosesAndWhichRecordAdvancedTime) {
   EXPECT_EQ(std::tuple(window.time, window.closes_at), std::tuple(6200, 7200));
 }
 
+TEST_F(Snapshot, NeverReportsAnEmptyWindowAsTheOldest) {
+  builder_.from(kIn)
+      .group_by_key()
+      .windowed_by(TimeWindows::tumbling(Ms(1000), Grace{Ms(5000)}))
+      .count(kWindows);
+  start();
+  send({at(1100), at(20'100)});
+
+  const OperatorTimeSnapshot window = time_of("window");
+  EXPECT_EQ(window.window_start, 20'000);
+  EXPECT_TRUE(window.is_newest);
+}
+
 TEST_F(Snapshot, TellsWhenASuppressedResultIsDue) {
   count_in_windows().suppress(Suppressed::until_window_closes().named("final"));
   start();
@@ -231,6 +244,7 @@ TEST_F(Snapshot, TellsWhenAnUnmatchedRecordOfAJoinIsDue) {
             std::tuple("pairs-merge", 1020, 1000 + 100 + 50 + 1));
   const std::vector<Text> all = counts();
   EXPECT_THAT(std::span(all).last(2), ElementsAre("processor 3>1", "sink 1>1"));
+  EXPECT_EQ(std::ranges::count(all, "processor -1>-1"), 4);  // the two steps of each side
 }
 
 TEST_F(Snapshot, KeepsItsCountsAfterAFailure) {
