@@ -44,7 +44,8 @@ class App::Impl {
         registry_(std::make_shared<internal::StoreRegistry>(core_.options().application_id,
                                                             core_.plan().all_stores())),
         lanes_(lanes_runtime_of(core_, *registry_)),
-        purger_(core_) {
+        purger_(core_),
+        recorder_(core_) {
     pipeline_metrics_ = core_.metrics_registry().add([this](std::vector<MetricSample>& samples) {
       internal::collect_pipeline_metrics(internal::snapshot_of_tasks(core_), samples);
     });
@@ -73,6 +74,7 @@ class App::Impl {
   std::shared_ptr<internal::StoreRegistry> registry_;  // shared: query handles may outlive the App
   std::unique_ptr<internal::LanesRuntime> lanes_;      // null if the plan has no lanes
   internal::RepartitionPurger purger_;                 // stepped with the first runner
+  internal::RunRecorder recorder_;
   std::vector<std::unique_ptr<internal::Runner>> runners_;
   std::vector<std::thread> threads_;
   MetricsRegistry::Handle restore_metrics_;
@@ -139,7 +141,7 @@ Status App::Impl::open() {
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
     runners_.push_back(lanes_->make_runner(count + i));
   }
-  runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_));
+  runners_.push_back(std::make_unique<internal::PeerWatcher>(core_, *registry_, recorder_));
   if (!core_.plan().global_tables.empty()) {  // last, so that it is destroyed after the tasks
     auto globals = std::make_unique<internal::GlobalRunner>(core_, *registry_);
     WEIR_TRY_ASSIGN(core_.global_stores(), globals->load());
@@ -234,6 +236,7 @@ Status App::Impl::stop(Duration deadline) {
   Status outcome = core_.stop_outcome();
   if (outcome.ok()) {
     purger_.finish();
+    recorder_.finish();  // before the members leave, or a tool would take this for a crash
   }
   runners_.clear();
   Status closed = core_.close();

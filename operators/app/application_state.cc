@@ -5,6 +5,8 @@
 #include "operators/upgrade/state_migrator.h"
 
 #include <weir/operators/application_state.h>
+#include <weir/operators/internal/application_runs.h>
+#include <weir/runtime/internal/lock_probe.h>
 #include <weir/runtime/settings.h>
 
 #include <fmt/core.h>
@@ -82,14 +84,6 @@ ApplicationPlan public_plan(internal::RecordedPlan recorded) {
                           layout_or_serde(from.state_layout, from.state_serde)});
   }
   return plan;
-}
-
-// Whether the process that a lock's text names may be there. The lock itself is tried only then:
-// trying it would refuse an application that starts in that moment.
-bool may_live(FileSystem& files, std::string_view holder) {
-  const std::string process(holder.substr(holder.find_last_of(' ') + 1));
-  return !path_exists(files, "/proc/self") ||
-         (!process.empty() && path_exists(files, "/proc/" + process));
 }
 
 }  // namespace
@@ -228,6 +222,9 @@ Status forget_application_plan(Backend& log, FileSystem& files, const Applicatio
     WEIR_TRY(registry.end_move(state.changelog));
     WEIR_TRY(registry.erase_placements(state.group, state.sources));
   }
+  WEIR_TRY_ASSIGN(auto runs, internal::read_application_runs(log));
+  WEIR_TRY(internal::write_application_runs(log, folder.application_id, runs[folder.application_id],
+                                            {}));
   return registry.reset_plan(folder.application_id, plan->generation);
 }
 
@@ -268,8 +265,8 @@ Result<std::optional<std::string>> application_holder(FileSystem& files,
     return std::optional<std::string>();
   }
   WEIR_TRY_ASSIGN(std::string holder, read_file(files, path));
-  if (!may_live(files, holder)) {
-    return std::optional<std::string>();
+  if (const std::optional<bool> is_locked = internal::is_file_locked(files, path)) {
+    return *is_locked ? std::optional(std::move(holder)) : std::nullopt;
   }
   const Result<std::unique_ptr<FileLock>> lock = files.lock(path, holder);
   if (lock.ok()) {

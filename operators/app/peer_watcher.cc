@@ -38,9 +38,10 @@ std::vector<TopicPartition> sampled_inputs(const AppCore& core) {
 
 }  // namespace
 
-PeerWatcher::PeerWatcher(AppCore& core, StoreRegistry& registry)
+PeerWatcher::PeerWatcher(AppCore& core, StoreRegistry& registry, RunRecorder& recorder)
     : core_(core),
       registry_(registry),
+      recorder_(recorder),
       standbys_(core.backend(), core.stores(), core.environment().clock) {}
 
 void PeerWatcher::step(Duration timeout) {
@@ -52,6 +53,9 @@ void PeerWatcher::step(Duration timeout) {
   AppCore::Directive directive = core_.directive(slot, assignment_.generation);
   if (directive.stop) {
     standbys_.release();
+    if (core_.state() == AppState::kError) {
+      recorder_.finish();
+    }
     if (!directive.abort && core_.now() < directive.deadline) {
       core_.stores().retire_all().ignore("the next start reads more of the changelogs");
     }
@@ -82,7 +86,9 @@ Status PeerWatcher::run(Duration timeout) {
   }
   if (core_.peers().has_groups() && core_.now() >= next_refresh_) {
     next_refresh_ = core_.now() + kPeerRefreshInterval;
-    WEIR_TRY(refresh());
+    const Result<std::set<std::string>> instances = refresh();
+    recorder_.observe(instances.ok() ? std::optional(*instances) : std::nullopt);
+    WEIR_TRY(instances.status());
   }
   if (standbys_.empty()) {
     core_.wait_for_news(timeout);
@@ -91,15 +97,19 @@ Status PeerWatcher::run(Duration timeout) {
   return standbys_.step(timeout);
 }
 
-Status PeerWatcher::refresh() {
+Result<std::set<std::string>> PeerWatcher::refresh() {
   const std::string& application = core_.options().application_id;
   std::map<std::string, std::size_t> slots{{application, 0}};
   for (std::size_t i = 0; i < core_.lanes().size(); ++i) {
     const NodeId node = *core_.plan().sub_topologies[core_.lanes()[i]].lanes;
     slots[lanes_group(application, core_.plan().nodes[node])] = core_.first_lanes_slot() + i;
   }
+  std::set<std::string> instances;
   for (const auto& [group, slot] : slots) {
     WEIR_TRY_ASSIGN(const GroupView view, core_.peers().describe(group));
+    for (const GroupView::Member& member : view.members) {
+      instances.insert(member.instance.id);
+    }
     if (!view.is_stable) {
       continue;
     }
@@ -114,7 +124,7 @@ Status PeerWatcher::refresh() {
       WEIR_TRY(place_stores(view));
     }
   }
-  return {};
+  return instances;
 }
 
 // A growth moves no task, because the assignor is sticky. Later it would balance partitions that stand

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "operators/app/app_core.h"
+#include "operators/app/run_recorder.h"
 #include "operators/app/runner.h"
 #include "operators/instances/standbys.h"
 #include "operators/query/store_registry.h"
@@ -15,8 +16,8 @@ namespace weir::internal {
 // Threading: confined to one thread.
 class PeerWatcher final : public Runner {
  public:
-  // Borrows both.
-  PeerWatcher(AppCore& core, StoreRegistry& registry);
+  // Borrows all.
+  PeerWatcher(AppCore& core, StoreRegistry& registry, RunRecorder& recorder);
 
   void step(Duration timeout) override;
   void wake() override {}
@@ -24,7 +25,8 @@ class PeerWatcher final : public Runner {
 
  private:
   Status run(Duration timeout);
-  Status refresh();
+  // Returns the process ids of the members.
+  Result<std::set<std::string>> refresh();
   void check_leads(const GroupView& view);
   Status publish_offsets(const std::string& group, const GroupView& view, std::size_t slot);
   void publish_owners(const RecordedState& state, const GroupView& view);
@@ -33,6 +35,7 @@ class PeerWatcher final : public Runner {
 
   AppCore& core_;
   StoreRegistry& registry_;
+  RunRecorder& recorder_;
   Standbys standbys_;
   Assignment assignment_;
   std::set<std::string> members_;  // of the last stable group
