@@ -26,6 +26,33 @@ std::string joined(const std::vector<std::string>& texts) {
   return texts.empty() ? "-" : fmt::format("{}", fmt::join(texts, ", "));
 }
 
+std::string state_word(const report::AppCondition& condition) {
+  if (condition.state == "UNRESPONSIVE" || condition.state == "UNKNOWN") {
+    return condition.state == "UNKNOWN" ? "unknown" : "unresponsive";
+  }
+  if (condition.is_running) {
+    return "running";
+  }
+  if (condition.state == "ERROR") {
+    return "failed";
+  }
+  return condition.problem.has_value() ? "dead" : "stopped";
+}
+
+void print_condition(Output& out, const report::AppCondition& condition) {
+  const std::string state = state_word(condition);
+  const bool has_holder = condition.is_running && condition.holder.has_value();
+  out.line(fmt::format("Running: {}{}",
+                       state == "running"                           ? "yes"
+                       : condition.is_running || state == "unknown" ? state
+                                                                    : "no",
+                       has_holder ? ", " + escaped(*condition.holder) : ""));
+  if (condition.problem.has_value()) {
+    out.line("Problem: " + escaped(condition.problem->text));
+    out.line("Next step: " + escaped(condition.problem->advice));
+  }
+}
+
 // One row of `app list`; a plan that cannot be read is a row too.
 Status list_one(LogHandle& log, const CommonOptions& common, const std::string& id,
                 Columns& columns, Output& out) {
@@ -36,7 +63,7 @@ Status list_one(LogHandle& log, const CommonOptions& common, const std::string& 
   } else if (!app.damage.ok()) {
     columns.add({id, "damaged", "", "", ""});
   } else {
-    columns.add({id, app.holder ? "running" : "stopped", std::to_string(app.tasks),
+    columns.add({id, state_word(app.condition), std::to_string(app.tasks),
                  fmt::format("{}", fmt::join(app.input_topics, ",")),
                  fmt::format("{}", fmt::join(app.stores, ","))});
   }
@@ -74,7 +101,7 @@ void print_task_times(Output& out, const std::vector<TaskTime>& tasks) {
 
 void print_text(Output& out, const AppReport& all) {
   out.line(fmt::format("Application: {}", all.plan.application_id));
-  out.line(fmt::format("Running: {}", all.holder ? "yes, " + escaped(*all.holder) : "no"));
+  print_condition(out, all.condition);
   for (std::size_t i = 0; i < all.plan.sub_topologies.size(); ++i) {
     const ApplicationPlan::SubTopology& one = all.plan.sub_topologies[i];
     out.line(fmt::format("Sub-topology: {}\tTasks: {}\tSources: {}\tSinks: {}\tStores: {}", i,

@@ -91,7 +91,7 @@ class OwnProcess(ApplicationCase):
         self.assertEqual((window["kind"], window["operatorTime"], window["latenessMaxMs"]),
                          ("window", str(MARCH_1 + 2 * DAY_MS), str(2 * DAY_MS)))
         self.assertEqual(window["advancedBy"]["timestamp"], window["operatorTime"])
-        self.assertRegex(window["text"], r"^Closes at 2026-03-0\d 01:00:00 \(end plus grace\)\. Operator time is ")
+        self.assertRegex(window["text"], r"^The newest window closes at 2026-03-04 01:00:00 \(end plus grace\)\. ")
         self.assertEqual(console.get("apps/daily/time?task=0_0")["operators"], [])
         page = eventually(console, f"apps/daily/stores/window-means?key=A&fromTime={MARCH_1 + DAY_MS}",
                           lambda one: one["rows"])
@@ -130,27 +130,33 @@ class OtherProcess(ApplicationCase):
         self.assertEqual((group["state"], group["memberCount"]), ("Empty", 0))
         self.assertIn("is not running", console.get("apps/word-count/topology")["coverage"]["note"])
 
-    def test_two_instances_are_found_by_application_server_and_by_a_given_address(self):
+    def test_two_instances_are_found_by_their_announced_and_by_given_addresses(self):
         first, second = free_port(), free_port()
         given = self.outside_console("--app-address", f"127.0.0.1:{second}")
         plain = self.start("weir", "console", "--listen", "0")
         self.run_beside("word_count", self.write("text", TEXT), "--partitions", "4", "--state-dir", f"{self.folder}/a",
                         "--http", str(first), "--config", f"application.server=localhost:{first}")
         counted_words(plain)
-        self.run_beside("word_count", "--state-dir", f"{self.folder}/b", "--http", str(second))
+        served = self.run_beside("word_count", "--state-dir", f"{self.folder}/b", "--http", str(second))
 
         eventually(given, "apps/word-count/topology",
                    lambda one: len(one["tasks"]) == 8 and len({task["instance"] for task in one["tasks"]}) == 2
                    and one["state"] == "RUNNING")
-        coverage = eventually(plain, "apps/word-count/topology",
-                              lambda one: one["coverage"]["partial"] and len(one["tasks"]) == 4)["coverage"]
-        self.assertIn("covers 4 of 8 tasks", coverage["note"])
+        eventually(plain, "apps/word-count/topology", lambda one: len(one["tasks"]) == 8)
         for word, count in COUNTS.items():
-            for console, sources in ((given, {"live"}), (plain, {"live", "changelog"})):
-                page = eventually(console, f"apps/word-count/stores/counts?key={word}", lambda one: one["rows"])
-                self.assertEqual(rows(page), {word: count})
-                self.assertIn(page["source"], sources)
+            for console in (given, plain):
+                eventually(console, f"apps/word-count/stores/counts?key={word}",
+                           lambda one, expected={word: count}: (one["source"], rows(one)) == ("live", expected))
         self.assertFalse(given.get("apps/word-count/stores/counts")["complete"])
+
+        served.terminate()
+        served.wait()
+        self.run_beside("word_count", "--state-dir", f"{self.folder}/b")
+        eventually(plain, "apps/word-count/topology",
+                   lambda one: one["coverage"]["partial"] and "covers 4 of 8 tasks" in one["coverage"]["note"])
+        for word, count in COUNTS.items():
+            page = eventually(plain, f"apps/word-count/stores/counts?key={word}", lambda one: one["rows"])
+            self.assertEqual(rows(page), {word: count})
 
 
 class Sessions(ApplicationCase):

@@ -4,6 +4,7 @@
 #include "apps/lib/report/application_sessions.h"
 #include "apps/lib/report/application_time.h"
 #include "apps/lib/report/application_topology.h"
+#include "apps/lib/report/application_waiting.h"
 #include "apps/lib/report/cached_reading.h"
 #include "apps/lib/report/json_values.h"
 #include "tests/support/succeeds.h"
@@ -88,6 +89,23 @@ TEST_F(ApplicationReport, ExplainsAWindowWithoutInput) {
                                       "is held open by orders-3."));
   task().times[0].withholds_results = false;
   EXPECT_THAT(findings(), IsEmpty());
+}
+
+TEST_F(ApplicationReport, BlamesAPartitionOnlyIfAnotherHasPassedTheWindow) {
+  EXPECT_EQ(application_findings(status_, kNow).at(0).severity, Severity::kNotice);
+  app().tasks.push_back({.id = "0_2", .event_time = kNoon + 330'000});
+  const Finding held = application_findings(status_, kNow).at(0);
+  EXPECT_EQ(held.severity, Severity::kWarning);
+  EXPECT_EQ(held.since, kNoon + 250'000);
+}
+
+TEST_F(ApplicationReport, HidesTheMessageOfARecordedFailureButNotItsPlace) {
+  status_.failure = internal::RunFailure{kNoon, orders(3), Offset(77), "bad card 4111"};
+  status_.error = status_.failure->message;
+  const Finding failed = interruption_of(without_record_text(status_), kNow).value();
+  EXPECT_EQ(failed.since, kNoon);
+  EXPECT_THAT(failed.text + failed.advice, Not(HasSubstr("4111")));
+  EXPECT_THAT(failed.advice, HasSubstr("weir consume orders --partition 3 --offset 77"));
 }
 
 TEST_F(ApplicationReport, GivesTheMostImmediateReasonForAnOpenWindow) {
@@ -206,6 +224,41 @@ TEST(ApplicationSessions, ShowTheRecordThatBlocksTheCommitOfLanes) {
   EXPECT_THAT(blocker["text"].get<std::string>(), HasSubstr("The next attempt is in 59 minutes."));
   EXPECT_EQ(json["groups"][0]["handled"], 2);
   EXPECT_EQ(application_findings(*status, clock.now()).at(0).kind, "stuckSession");
+}
+
+TEST(WaitingInputs, AreDatedByTheirRecordOnTheFirstReading) {
+  testing::ManualClock clock;
+  testing::MemoryBackend log(clock);
+  ASSERT_TRUE(succeeds(log.admin().create_topic({"orders", 1, {}}).status()));
+  const auto sink = log.make_sink({}).value();
+  const RecordRef record{.key = {}, .value = ByteView("old"), .timestamp = 1000, .headers = {}};
+  const std::vector<RecordRef> records(3, record);
+  ASSERT_TRUE(succeeds(sink->send(sink->open_topic("orders")->handle, PartitionId(0), records)));
+  ASSERT_TRUE(succeeds(sink->flush().status()));
+  const ApplicationSources sources{.log = &log};
+  const std::vector<ApplicationInstance> members{{.id = "one", .partitions = {orders(0)}}};
+  const auto waiting_at = [&](std::int64_t committed) {
+    const InputSnapshot input{orders(0), Offset(committed), Offset(3), 3 - committed};
+    return find_waiting_input(sources, members, {}, {{"shop", {input}}});
+  };
+
+  const WaitingInput first = waiting_at(1).value();
+  EXPECT_EQ(std::tuple(first.offset, first.since, first.instance),
+            std::tuple(Offset(1), 1000, "one"));
+  EXPECT_FALSE(waiting_at(3).has_value());
+}
+
+TEST(ApplicationWatch, TrustsItsOwnObservationOnlyAfterARecentReading) {
+  ApplicationWatch watch;
+  const auto note = [&](std::uint64_t progress, Timestamp now) {
+    const ApplicationWatch::Standstill seen = watch.note_progress("shop/one", progress, now);
+    return std::pair(seen.seen_from, seen.may_be_older);
+  };
+  using Seen = std::pair<Timestamp, bool>;
+  EXPECT_EQ(note(1, 1000), Seen(1000, true));
+  EXPECT_EQ(note(2, 3000), Seen(3000, false));
+  EXPECT_EQ(note(2, 60'000), Seen(3000, false));
+  EXPECT_EQ(note(3, 120'000), Seen(120'000, true));
 }
 
 TEST(CachedReadings, AReadingThatHangsIsSharedAndDoesNotBlockRequests) {

@@ -126,6 +126,17 @@ TEST_F(Watched, StartingManyMembersIsNoStorm) {
   EXPECT_EQ(observe(311), Texts());
 }
 
+TEST_F(Watched, RestartsWithAKnownCauseAreNoStormAfterTheRepair) {
+  rebalances["g"] = 100;
+  EXPECT_EQ(observe(0), Texts());
+  rebalances["g"] = 120;
+  std::vector<Finding> findings{{Severity::kWarning, "rebalanceStorm", "own", "", {"group", "g"}},
+                                {Severity::kWarning, "groupStopped", "other", "", {"group", "h"}}};
+  watch.withdraw({"g"}, findings);
+  EXPECT_EQ(texts_of(findings), Texts{"other"});
+  EXPECT_EQ(observe(10), Texts());
+}
+
 TEST_F(Watched, ChangesOfMembersCountWithoutACounter) {
   for (int i = 0; i < 5; ++i) {
     set_members({std::to_string(i)});

@@ -2,8 +2,6 @@
 
 #include "apps/lib/console/log_source.h"
 #include "apps/lib/console/route.h"
-#include "apps/lib/report/application_cache.h"
-#include "apps/lib/report/application_findings.h"
 #include "apps/lib/report/application_reader.h"
 #include "apps/lib/report/application_sessions.h"
 #include "apps/lib/report/application_stores.h"
@@ -23,25 +21,9 @@ namespace {
 
 using StatusHandle = std::shared_ptr<const report::ApplicationStatus>;
 
-constexpr std::size_t kApplicationFindingsMax = 20;
 constexpr Duration kApplicationListTime = std::chrono::seconds(3);
 constexpr std::int64_t kTimeRowsMax = 2'000;
 constexpr std::int64_t kStoreRowsMax = 1'000;
-
-report::ApplicationCache& application_cache(const Request& request) {
-  return request.view().state->get<report::ApplicationCache>([&] {
-    report::ApplicationSources sources{.log = &request.backend(),
-                                       .state_dir = request.view().state_directory,
-                                       .addresses = request.app_addresses()};
-    for (const Application& local : request.applications()) {
-      sources.locals.push_back({local.id, local.app, local.processor});
-    }
-    if (request.view().cluster) {
-      sources.survey = report::open_survey(log_access_of(request));
-    }
-    return std::make_shared<report::ApplicationCache>(std::move(sources));
-  });
-}
 
 bool may_access_application(const Caller& caller, Operation operation,
                             const report::ApplicationStatus& status) {
@@ -74,50 +56,16 @@ Result<StatusHandle> requested_application(Request& request, Operation operation
   return visible_status(request.caller(), status);
 }
 
-// Calls `visit` for each application that the caller may describe, and returns a sentence for each
-// one that could not be read. Those that were read are cached, so the next request gets further.
-template <class Visit>
-std::vector<std::string> visit_applications(Request& request, Duration time_max, Visit visit) {
-  const Caller& caller = request.caller();
-  report::ApplicationCache& cache = application_cache(request);
-  const MonotonicTime deadline = system_clock().monotonic() + time_max;
-  const auto catalog = cache.catalog(time_max);
-  std::vector<std::string> errors;
-  if (caller.is_unrestricted()) {
-    errors = catalog->errors;
-  } else if (!catalog->errors.empty()) {
-    errors.emplace_back("Some applications may be missing, because a source cannot be read.");
-  }
-  std::int64_t skipped = 0;
-  for (const auto& [id, entry] : catalog->entries) {
-    if (!caller.may_access_group(Operation::kDescribe, id)) {
-      continue;
-    }
-    const Duration left = deadline - system_clock().monotonic();
-    if (request.is_stopping() || left <= Duration::zero()) {
-      ++skipped;
-    } else if (const Result<StatusHandle> status = cache.status(id, *catalog, left); !status.ok()) {
-      errors.push_back(fmt::format(
-          "Application {} cannot be read{}", id,
-          caller.is_unrestricted() ? ": " + report::outage_cause(status.error()) : "."));
-    } else if (may_access_application(caller, Operation::kDescribe, **status)) {
-      visit(*visible_status(caller, *status));
-    }
-  }
-  if (skipped > 0) {
-    errors.push_back(
-        fmt::format("There was no time to read {}.", report::count_words(skipped, "application")));
-  }
-  return errors;
-}
-
 Result<Json> get_applications(Request& request) {
-  Json list = Json::array();
-  const std::vector<std::string> errors = visit_applications(
-      request, kApplicationListTime, [&](const report::ApplicationStatus& status) {
-        list.push_back(report::application_summary_json(status));
-      });
-  return Json{{"applications", std::move(list)}, {"errors", errors}};
+  const report::ApplicationSurvey survey = report::survey_applications(
+      application_cache(request), application_reader(request), kApplicationListTime);
+  return Json{{"applications", report::array_of(survey.applications,
+                                                [](const StatusHandle& status) {
+                                                  return report::application_summary_json(*status);
+                                                })},
+              {"errors", report::array_of(survey.unread, [](const report::Finding& one) {
+                 return Json(one.text);
+               })}};
 }
 
 Result<Json> get_application_topology(Request& request) {
@@ -174,19 +122,29 @@ Result<Json> get_application_sessions(Request& request) {
 
 }  // namespace
 
-std::vector<report::Finding> application_findings(Request& request, Duration time_max) {
-  std::vector<report::Finding> findings;
-  const std::vector<std::string> errors =
-      visit_applications(request, time_max, [&](const report::ApplicationStatus& status) {
-        std::ranges::move(report::application_findings(status, system_clock().now()),
-                          std::back_inserter(findings));
-      });
-  for (const std::string& error : errors) {
-    findings.push_back({report::Severity::kNotice, "applicationsUnchecked", error});
-  }
-  std::ranges::stable_sort(findings, {}, &report::Finding::severity);
-  findings.resize(std::min(findings.size(), kApplicationFindingsMax));
-  return findings;
+report::ApplicationCache& application_cache(const Request& request) {
+  return request.view().state->get<report::ApplicationCache>([&] {
+    report::ApplicationSources sources = report::application_sources(log_access_of(request));
+    sources.state_dir = request.view().state_directory;
+    sources.addresses = request.app_addresses();
+    for (const Application& local : request.applications()) {
+      sources.locals.push_back({local.id, local.app, local.processor});
+    }
+    return std::make_shared<report::ApplicationCache>(std::move(sources));
+  });
+}
+
+report::ApplicationReader application_reader(const Request& request) {
+  const Caller& caller = request.caller();
+  return {[&caller](const std::string& id) {
+            return caller.may_access_group(Operation::kDescribe, id);
+          },
+          [&caller](const StatusHandle& status) {
+            return may_access_application(caller, Operation::kDescribe, *status)
+                       ? visible_status(caller, status)
+                       : nullptr;
+          },
+          caller.is_unrestricted()};
 }
 
 std::vector<Route> application_routes() {

@@ -17,10 +17,8 @@ report::Diagnosis diagnose_for(Request& request, report::DiagnosisPace pace) {
     return request.caller().may_access_topic(Operation::kRead, topic);
   };
   return report::diagnose(
-      {reporter_of(request), dead_letter_index(request), history},
-      {visibility_of(request), may_read,
-       [&](Duration time_max) { return application_findings(request, time_max); }},
-      pace);
+      {reporter_of(request), application_cache(request), dead_letter_index(request), history},
+      {visibility_of(request), may_read, application_reader(request)}, pace);
 }
 
 Result<Json> get_overview(Request& request) {

@@ -105,6 +105,16 @@ void ActivityWatch::observe(const Activity& activity, std::vector<Finding>& find
   }
 }
 
+void ActivityWatch::withdraw(const std::set<std::string>& groups, std::vector<Finding>& findings) {
+  std::erase_if(findings, [&](const Finding& one) {
+    return groups.contains(one.target.name) &&
+           (one.kind == "groupStopped" || one.kind == "groupLagging" ||
+            one.kind == "groupNotCommitting" || one.kind == "rebalanceStorm");
+  });
+  const MutexLock lock(mutex_);
+  std::erase_if(groups_, [&](const auto& entry) { return groups.contains(entry.first); });
+}
+
 void ActivityWatch::forget_before(MonotonicTime now) {
   drop_samples_before(topics_, now - kTopicWindow);
   drop_samples_before(groups_, now - kGroupWindow);

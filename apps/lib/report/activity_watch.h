@@ -7,6 +7,7 @@
 
 #include <deque>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -32,6 +33,9 @@ struct Activity {
 class ActivityWatch {
  public:
   void observe(const Activity& activity, std::vector<Finding>& findings);
+  // For groups whose trouble has a known cause: removes what observe() has found about them, and
+  // forgets their history, so that their restarts are no storm after the repair.
+  void withdraw(const std::set<std::string>& groups, std::vector<Finding>& findings);
 
  private:
   struct TopicSample {

@@ -1,5 +1,7 @@
 #include "apps/lib/report/app_report.h"
 
+#include "apps/lib/report/application_findings.h"
+#include "apps/lib/report/application_reader.h"
 #include "apps/lib/report/group_reset.h"
 #include "apps/lib/report/json_values.h"
 
@@ -27,6 +29,34 @@ Result<std::optional<std::string>> find_holder(const LogAccess& log, const Appli
     return local;
   }
   return remote_instances(log, plan);
+}
+
+Result<AppCondition> read_condition(const LogAccess& log, const ApplicationPlan& plan) {
+  AppCondition condition{.state = "UNKNOWN"};
+  WEIR_TRY_ASSIGN(condition.holder, find_holder(log, plan));
+  const auto read = [&]() -> Result<ApplicationStatus> {
+    WEIR_TRY_ASSIGN(auto runs, internal::read_application_runs(*log.backend));
+    return read_application_status(application_sources(log), plan.application_id,
+                                   {.plan = plan, .runs = std::move(runs[plan.application_id])});
+  };
+  const Result<ApplicationStatus> status = read();
+  if (!status.ok() && is_retriable(status.error().code())) {
+    return status.error();
+  }
+  condition.is_running = status.ok() ? status->is_running() : condition.holder.has_value();
+  if (status.ok()) {
+    condition.state = status->state;
+    condition.problem = interruption_of(*status, system_clock().now());
+  }
+  return condition;
+}
+
+Json condition_json(const std::string& id, const AppCondition& condition) {
+  return {{"application", id},
+          {"running", condition.is_running},
+          {"holder", or_null(condition.holder)},
+          {"state", condition.state},
+          {"problem", condition.problem ? finding_json(*condition.problem) : Json()}};
 }
 
 // An embedded log's plan file comes first, so that damage to it is reported. A starting application
@@ -148,7 +178,7 @@ Result<AppSummary> read_app_summary(const LogAccess& log, const std::string& id)
     app.damage = plan.status();
     return app;
   }
-  WEIR_TRY_ASSIGN(app.holder, find_holder(log, *plan));
+  WEIR_TRY_ASSIGN(app.condition, read_condition(log, *plan));
   for (const ApplicationPlan::SubTopology& sub_topology : plan->sub_topologies) {
     app.tasks += sub_topology.tasks;
   }
@@ -163,16 +193,16 @@ Json app_summary_json(const AppSummary& app) {
   if (!app.damage.ok()) {
     return {{"application", app.id}, {"error", app.damage.error().message()}};
   }
-  return {{"application", app.id},           {"running", app.holder.has_value()},
-          {"holder", or_null(app.holder)},   {"tasks", app.tasks},
-          {"inputTopics", app.input_topics}, {"stores", app.stores}};
+  Json json = condition_json(app.id, app.condition);
+  json.update({{"tasks", app.tasks}, {"inputTopics", app.input_topics}, {"stores", app.stores}});
+  return json;
 }
 
 Result<AppReport> read_app_report(const LogAccess& log, const std::string& id) {
   const ApplicationFolder folder{log.state_directory, id};
   AppReport all;
   WEIR_TRY_ASSIGN(all.plan, read_application_plan(*log.backend, posix_file_system(), folder));
-  WEIR_TRY_ASSIGN(all.holder, find_holder(log, all.plan));
+  WEIR_TRY_ASSIGN(all.condition, read_condition(log, all.plan));
   for (const std::string& group : groups_of_plan(all.plan)) {
     WEIR_TRY_ASSIGN(std::vector<GroupLag> lags, group_lags(*log.backend, group));
     all.lags.emplace_back(group, std::move(lags));
@@ -214,16 +244,15 @@ Json app_report_json(const AppReport& all) {
       committed.push_back(group_lag_json(group, lag));
     }
   }
-  return {{"application", all.plan.application_id},
-          {"running", all.holder.has_value()},
-          {"holder", or_null(all.holder)},
-          {"subTopologies", sub_topologies_json(all)},
-          {"stores", array_of(all.plan.stores, store_entry)},
-          {"lanes", array_of(all.plan.lanes, lanes_entry)},
-          {"topics", array_of(all.topics, topic_entry)},
-          {"committedOffsets", std::move(committed)},
-          {"orderedTopics", all.plan.ordered_topics},
-          {"tasks", raw_json(task_times_json(all.tasks))}};
+  Json json = condition_json(all.plan.application_id, all.condition);
+  json.update({{"subTopologies", sub_topologies_json(all)},
+               {"stores", array_of(all.plan.stores, store_entry)},
+               {"lanes", array_of(all.plan.lanes, lanes_entry)},
+               {"topics", array_of(all.topics, topic_entry)},
+               {"committedOffsets", std::move(committed)},
+               {"orderedTopics", all.plan.ordered_topics},
+               {"tasks", raw_json(task_times_json(all.tasks))}});
+  return json;
 }
 
 }  // namespace weir::report

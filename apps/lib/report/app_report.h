@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/report/finding.h"
 #include "apps/lib/report/group_offsets.h"
 #include "apps/lib/report/json.h"
 #include "apps/lib/report/log_access.h"
@@ -15,10 +16,18 @@
 
 namespace weir::report {
 
+// Whether an application runs, as the console shows it.
+struct AppCondition {
+  std::string state = "NOT_RUNNING";
+  bool is_running = false;
+  std::optional<std::string> holder = {};  // who runs it
+  std::optional<Finding> problem = {};     // why it does not process its input
+};
+
 struct AppSummary {
   std::string id = {};
   Status damage = {};  // why its plan cannot be read; the other fields are then empty
-  std::optional<std::string> holder = {};  // who runs it
+  AppCondition condition = {};
   std::int32_t tasks = 0;
   std::vector<std::string> input_topics = {};
   std::vector<std::string> stores = {};
@@ -33,7 +42,7 @@ struct AppReport {
     std::optional<std::int32_t> partitions;  // nullopt: does not exist
   };
   ApplicationPlan plan;
-  std::optional<std::string> holder;
+  AppCondition condition;
   std::vector<Topic> topics;
   std::vector<std::pair<std::string, std::vector<GroupLag>>> lags;  // by group
   // Partitions with records but no committed offset, which `lags` omits.

@@ -32,6 +32,7 @@ std::shared_ptr<const ApplicationCatalog> ApplicationCache::catalog(Duration age
   outdated->errors = {fmt::format(
       "Applications and session processors may be missing, because they cannot be listed: {}.",
       current.error().message())};
+  outdated->has_outage = true;
   return outdated;
 }
 

@@ -5,10 +5,12 @@
 
 #include <weir/operators/session_status.h>
 #include <weir/runtime/http_endpoint.h>
+#include <weir/runtime/internal/lock_probe.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <future>
 
 namespace weir::report {
 namespace {
@@ -26,6 +28,10 @@ Status add_recorded_plans(const ApplicationSources& sources, ApplicationCatalog&
       catalog.entries[id].plan_error = plan.error();
     }
   }
+  WEIR_TRY_ASSIGN(auto runs, internal::read_application_runs(log));
+  for (auto& [id, entry] : catalog.entries) {
+    entry.runs = std::move(runs[id]);
+  }
   return {};
 }
 
@@ -41,13 +47,18 @@ bool is_of_pipeline(const ApplicationCatalog& catalog, const std::string& group)
   });
 }
 
-bool has_session_files(const std::string& state_dir, const std::string& group) {
+bool has_session_files(const ApplicationSources& sources, const std::string& group) {
+  const std::string& state_dir = sources.state_dir;
   const std::string name = state_folder_of(group);
   if (path_exists(posix_file_system(), join_path(join_path(state_dir, name), kSessionStatusFile))) {
     return true;
   }
   const std::optional<std::string> address = read_http_address(state_dir, name);
-  return address.has_value() && query_instance(*address, {{group}, {}, kInstanceTimeout}).ok();
+  return address.has_value() &&
+         sources.watch
+             ->ask(*address,
+                   [&] { return query_instance(*address, {{group}, {}, kInstanceTimeout}); })
+             .ok();
 }
 
 Status add_session_groups(const ApplicationSources& sources, ApplicationCatalog& catalog) {
@@ -68,8 +79,8 @@ Status add_session_groups(const ApplicationSources& sources, ApplicationCatalog&
   for (const log::SurveyedGroup& listed : listing.groups) {
     const std::string& group = listed.description.group_id;
     if (!catalog.entries.contains(group) && !is_of_pipeline(catalog, group) &&
-        (has_session_topic(group, topics) || (folders.contains(state_folder_of(group)) &&
-                                              has_session_files(sources.state_dir, group)))) {
+        (has_session_topic(group, topics) ||
+         (folders.contains(state_folder_of(group)) && has_session_files(sources, group)))) {
       catalog.entries[group].is_sessions = true;
     }
   }
@@ -79,8 +90,8 @@ Status add_session_groups(const ApplicationSources& sources, ApplicationCatalog&
   return {};
 }
 
-Status add_given_address(const std::string& address, ApplicationCatalog& catalog) {
-  const Result<AppSnapshot> snapshot = query_snapshot(address);
+Status add_given_address(const std::string& address, const Result<AppSnapshot>& snapshot,
+                         ApplicationCatalog& catalog) {
   if (snapshot.ok()) {
     catalog.entries[snapshot->application_id].addresses.insert(address);
     return {};
@@ -103,13 +114,32 @@ Status add_given_address(const std::string& address, ApplicationCatalog& catalog
 
 }  // namespace
 
+ApplicationSources application_sources(const LogAccess& access) {
+  ApplicationSources sources{.log = access.backend, .state_dir = access.state_directory};
+  if (access.embedded != nullptr) {
+    sources.directory = access.directory;
+  } else if (!access.bootstrap_servers.empty()) {
+    sources.survey = open_survey(access);
+  }
+  return sources;
+}
+
+bool is_directory_at_rest(const ApplicationSources& sources) {
+  return !sources.directory.empty() &&
+         internal::is_file_locked(posix_file_system(), join_path(sources.directory, "log/.lock")) ==
+             false;
+}
+
 std::string outage_cause(const Error& error) {
   return error.message().substr(0, error.message().find("; check that Kafka is reachable"));
 }
 
-Result<AppSnapshot> query_snapshot(const std::string& address) {
-  WEIR_TRY_ASSIGN(const HttpAnswer answer,
-                  http_get(address, "/snapshot", kInstanceTimeout, kSnapshotBytesMax));
+Result<AppSnapshot> ask_for_snapshot(const ApplicationSources& sources,
+                                     const std::string& address) {
+  const auto get = [&] {
+    return http_get(address, "/snapshot", kInstanceTimeout, kSnapshotBytesMax);
+  };
+  WEIR_TRY_ASSIGN(const HttpAnswer answer, sources.watch->ask(address, get));
   if (answer.status != 200) {
     return Error(Errc::kNotFound,
                  fmt::format("http://{} has no page /snapshot; it must serve weir::app_pages() of "
@@ -128,14 +158,22 @@ ApplicationCatalog read_application_catalog(const ApplicationSources& sources) {
   const auto note = [&](const char* what, const Status& read) {
     if (!read.ok()) {
       catalog.errors.push_back(fmt::format("{}: {}", what, outage_cause(read.error())));
+      catalog.has_outage = catalog.has_outage || is_retriable(read.error().code());
     }
   };
+  std::vector<std::future<Result<AppSnapshot>>> answers;
+  answers.reserve(sources.addresses.size());
+  for (const std::string& address : sources.addresses) {
+    answers.push_back(
+        std::async(std::launch::async, ask_for_snapshot, std::cref(sources), address));
+  }
   note("The recorded plans cannot be read", add_recorded_plans(sources, catalog));
   for (const ApplicationSources::Local& local : sources.locals) {
     catalog.entries[local.id].is_sessions = local.processor != nullptr;
   }
-  for (const std::string& address : sources.addresses) {
-    note("An application address cannot be used", add_given_address(address, catalog));
+  for (std::size_t i = 0; i < answers.size(); ++i) {
+    note("An application address cannot be used",
+         add_given_address(sources.addresses[i], answers[i].get(), catalog));
   }
   note("Session processors may be missing", add_session_groups(sources, catalog));
   return catalog;

@@ -1,8 +1,12 @@
 #pragma once
 
+#include "apps/lib/report/application_watch.h"
+#include "apps/lib/report/log_access.h"
+
 #include <weir/log/internal/log_survey.h>
 #include <weir/operators/app_snapshot.h>
 #include <weir/operators/application_state.h>
+#include <weir/operators/internal/application_runs.h>
 #include <weir/runtime/backend.h>
 
 #include <chrono>
@@ -20,9 +24,6 @@ class SessionProcessor;
 
 namespace weir::report {
 
-// How long an instance may take to answer.
-inline constexpr Duration kInstanceTimeout = std::chrono::seconds(2);
-
 // Where applications are looked for. The log and the local applications outlive their users.
 struct ApplicationSources {
   struct Local {
@@ -37,7 +38,15 @@ struct ApplicationSources {
   std::vector<std::string> addresses = {};  // of status pages, as the operator gave them
   // Lists the groups and topics of a cluster, because Admin waits for a node that is down. May be null.
   std::shared_ptr<log::LogSurvey> survey = {};
+  std::string directory = {};  // the data directory, if `log` reads its files
+  // Never null. Copies of the sources share it.
+  std::shared_ptr<ApplicationWatch> watch = std::make_shared<ApplicationWatch>();
 };
+
+// The log and the state directory of `access`.
+ApplicationSources application_sources(const LogAccess& access);
+// Whether the log is a data directory that no process holds.
+bool is_directory_at_rest(const ApplicationSources& sources);
 
 // The applications that exist, whether or not they run.
 struct ApplicationCatalog {
@@ -46,10 +55,13 @@ struct ApplicationCatalog {
     std::optional<ApplicationPlan> plan = {};
     std::optional<Error> plan_error = {};
     std::set<std::string> addresses = {};  // those of ApplicationSources that have answered for it
+    internal::ApplicationRuns runs = {};
   };
 
   std::map<std::string, Entry> entries = {};
   std::vector<std::string> errors = {};  // of sources that could not be read
+  // False if only a permission is missing, or nothing listens at an address, as during a restart.
+  bool has_outage = false;
 };
 
 // Reads the recorded plans, the groups and the state directory, and asks each given address.
@@ -60,6 +72,6 @@ ApplicationCatalog read_application_catalog(const ApplicationSources& sources);
 std::string outage_cause(const Error& error);
 
 // Errors: those of http_get(); kNotFound (no such page); kCorrupt. None quotes the answer.
-Result<AppSnapshot> query_snapshot(const std::string& address);
+Result<AppSnapshot> ask_for_snapshot(const ApplicationSources& sources, const std::string& address);
 
 }  // namespace weir::report

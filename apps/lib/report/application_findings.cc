@@ -7,6 +7,7 @@
 #include <fmt/core.h>
 
 #include <algorithm>
+#include <map>
 
 namespace weir::report {
 namespace {
@@ -15,31 +16,37 @@ std::string more_words(std::int64_t total, std::string_view noun) {
   return total <= 1 ? "" : fmt::format(" The same applies to {}.", count_words(total - 1, noun));
 }
 
-void find_failures(const ApplicationStatus& status, std::vector<Finding>& findings) {
-  if (status.state == "ERROR") {
-    findings.push_back({Severity::kCritical,
-                        "applicationFailed",
-                        fmt::format("Application {} has failed: {}", status.id, status.error),
-                        "Correct the cause and start it again. It resumes from its last commit.",
-                        {status.is_sessions ? "sessions" : "topology", status.id}});
+void find_blocked_threads(const ApplicationStatus& status, Timestamp now,
+                          std::vector<Finding>& findings) {
+  std::int64_t silence_ms = 0;
+  for (const AppSnapshot* app : status.snapshots()) {
+    for (const ThreadSnapshot& thread : app->threads) {
+      silence_ms = std::max(silence_ms, thread.silence_ms);
+    }
   }
   if (const std::vector<std::string> blocked = blocked_threads(status); !blocked.empty()) {
     findings.push_back({Severity::kCritical,
                         "threadBlocked",
                         blocked.front() + more_words(std::ssize(blocked), "other thread"),
                         "Take a stack trace of the process. Move blocking calls into lanes.",
-                        {"topology", status.id}});
+                        {"topology", status.id},
+                        "",
+                        now - silence_ms});
   }
 }
 
-void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group,
+void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& group, Timestamp now,
                          std::vector<Finding>& findings) {
   std::vector<UnfinishedRecord> stuck;
   std::int64_t quarantined = 0;
   for (const InstanceStatus& instance : group.instances) {
-    const Result<std::vector<UnfinishedRecord>> records = unfinished_records(instance);
+    Result<std::vector<UnfinishedRecord>> records = unfinished_records(instance);
     if (!instance.is_current() || !records.ok()) {
       continue;
+    }
+    for (UnfinishedRecord& record : *records) {  // a saved status is some seconds old
+      record.age_ms = std::clamp<std::int64_t>(record.age_ms, 0, now) +
+                      (record.is_stuck() && !instance.is_live ? instance.age_ms : 0);
     }
     std::ranges::copy_if(*records, std::back_inserter(stuck), &UnfinishedRecord::is_stuck);
     const Json sessions = instance.json.value("sessionsQuarantined", Json());
@@ -51,12 +58,18 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
     const std::string count = std::ssize(stuck) == 1 ? "A session of group " + group.name + " is"
                                                      : fmt::format("{} sessions of group {} are",
                                                                    stuck.size(), group.name);
-    findings.push_back({Severity::kWarning,
-                        "stuckSession",
-                        fmt::format("{} stuck. {}", count, oldest.text()),
-                        "The committed offset cannot pass this record until it succeeds or is "
-                        "dead-lettered.",
-                        {"sessions", status.id, oldest.partition.partition.value()}});
+    findings.push_back(
+        {Severity::kWarning,
+         "stuckSession",
+         fmt::format("{} stuck. {}", count, oldest.text()),
+         oldest.failures == 0 && oldest.state == "running"
+             ? "Take a stack trace of the process, and give the handler's calls a timeout. The "
+               "committed offset cannot pass this record until the handler returns."
+             : "Correct the cause of the error. The committed offset cannot pass this record until "
+               "it succeeds or is dead-lettered.",
+         {"sessions", status.id, oldest.partition.partition.value()},
+         "",
+         now - oldest.age_ms});
   }
   if (quarantined > 0) {
     findings.push_back({Severity::kWarning,
@@ -65,6 +78,25 @@ void find_stuck_sessions(const ApplicationStatus& status, const SessionGroup& gr
                                     count_words(quarantined, "quarantined session")),
                         "Their records go to the dead-letter topic until they are redriven.",
                         {"sessions", status.id}});
+  }
+}
+
+// A held window or a slow session need not show in the commits.
+void find_unasked_instances(const ApplicationStatus& status, std::vector<Finding>& findings) {
+  const bool has_windows = std::ranges::any_of(status.graph().stores, [](const StoreSnapshot& one) {
+    return one.kind == "window" || one.kind == "session";
+  });
+  const bool is_unasked = !status.is_sessions && !status.is_live && status.state == "RUNNING";
+  if ((status.is_partial || is_unasked) && (has_windows || !status.sessions.empty())) {
+    findings.push_back(
+        {Severity::kNotice,
+         "instancesUnchecked",
+         fmt::format("{} of {} cannot be asked, so its {} may be stuck without a finding.",
+                     status.is_partial ? "An instance" : "The process", status.id,
+                     has_windows ? "windows" : "sessions"),
+         "Start each instance with --http. If it is still not found, give that address with "
+         "--app-address.",
+         {has_windows ? "time" : "sessions", status.id}});
   }
 }
 
@@ -88,26 +120,55 @@ void find_waiting_tasks(const ApplicationStatus& status, Timestamp now,
                       "taskWaiting",
                       fmt::format("Task {} of {} is not making progress. {}{}", task.id, status.id,
                                   cause, more_words(std::ssize(waiting), "other task")),
+                      task.outage.empty()
+                          ? "Check that the instance that reads that partition is running, and "
+                            "that no writer has left a transaction open there."
+                          : "Restore the schema registry. No record is skipped.",
+                      {"time", status.id},
                       "",
-                      {"time", status.id}});
+                      task.waiting_ms > 0 ? std::optional(now - task.waiting_ms) : std::nullopt});
 }
 
-Finding held_window_finding(const std::string& application, const AppSnapshot& app,
+// If no task has passed the window, the whole input is idle, and no partition is to blame.
+bool is_input_idle(const ApplicationStatus& status, const TaskSnapshot& task,
+                   const OperatorTimeSnapshot& time) {
+  return std::ranges::none_of(status.snapshots(), [&](const AppSnapshot* app) {
+    return std::ranges::any_of(app->tasks, [&](const TaskSnapshot& other) {
+      return other.sub_topology == task.sub_topology && other.event_time >= time.closes_at;
+    });
+  });
+}
+
+const char* held_window_step(std::string_view reason) {
+  if (reason == "upstream") {
+    return "";  // the text of the window has it
+  }
+  return reason == "filtered" ? " Check why the operators before it let no newer record pass."
+                              : " Check the producers of that partition.";
+}
+
+Finding held_window_finding(const ApplicationStatus& status, const AppSnapshot& app,
                             const TaskSnapshot& task, const OperatorTimeSnapshot& time,
                             const WindowReason& why, Timestamp now) {
-  return {Severity::kWarning,
-          "windowHeld",
-          fmt::format("A window of operator {} in task {} of {} is held open{}.", time.name,
-                      task.id, application, why.held_by ? " by " + why.held_by->to_string() : ""),
-          window_text(app, task, time, now),
-          {"time", application}};
+  const std::string& application = status.id;
+  const bool is_idle = why.reason == "no_input" && is_input_idle(status, task, time);
+  const std::int64_t waited_ms = why.reason == "upstream" ? task.waiting_ms : task.idle_ms;
+  return {
+      is_idle ? Severity::kNotice : Severity::kWarning,
+      "windowHeld",
+      fmt::format("A window of operator {} in task {} of {} is held open{}.", time.name, task.id,
+                  application, why.held_by ? " by " + why.held_by->to_string() : ""),
+      window_text(app, task, time, now) + held_window_step(why.reason),
+      {"time", application},
+      "",
+      why.reason == "filtered" || waited_ms < 0 ? std::nullopt : std::optional(now - waited_ms)};
 }
 
 void find_held_windows(const ApplicationStatus& status, Timestamp now,
                        std::vector<Finding>& findings) {
   std::optional<Finding> oldest;
   Timestamp oldest_close = INT64_MAX;
-  std::int64_t held = 0;
+  std::map<Severity, std::int64_t> held;
   for (const AppSnapshot* app : status.snapshots()) {
     for (const TaskSnapshot& task : app->tasks) {
       for (const OperatorTimeSnapshot& time : task.times) {
@@ -115,15 +176,18 @@ void find_held_windows(const ApplicationStatus& status, Timestamp now,
         if (!why.is_held || why.reason == "blocked") {  // that has a finding of its own
           continue;
         }
-        if (++held == 1 || time.closes_at < oldest_close) {
+        Finding found = held_window_finding(status, *app, task, time, why, now);
+        ++held[found.severity];
+        if (!oldest.has_value() ||
+            std::pair(found.severity, time.closes_at) < std::pair(oldest->severity, oldest_close)) {
           oldest_close = time.closes_at;
-          oldest = held_window_finding(status.id, *app, task, time, why, now);
+          oldest = std::move(found);
         }
       }
     }
   }
   if (oldest.has_value()) {
-    oldest->text += more_words(held, "other window");
+    oldest->text += more_words(held[oldest->severity], "other window");
     findings.push_back(*std::move(oldest));
   }
 }
@@ -173,11 +237,12 @@ void find_topology_warnings(const ApplicationStatus& status, std::vector<Finding
     return;
   }
   for (const std::string& warning : apps.front()->warnings) {
-    findings.push_back({Severity::kWarning,
-                        "topologyWarning",
-                        fmt::format("In application {}, {}.", status.id, warning),
-                        "",
-                        {"topology", status.id}});
+    findings.push_back(
+        {Severity::kWarning,
+         "topologyWarning",
+         fmt::format("In application {}, {}.", status.id, warning),
+         "Change the topology or its topics as the warning says, and start it again.",
+         {"topology", status.id}});
   }
 }
 
@@ -185,10 +250,14 @@ void find_topology_warnings(const ApplicationStatus& status, std::vector<Finding
 
 std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now) {
   std::vector<Finding> findings;
-  find_failures(status, findings);
-  for (const SessionGroup& group : status.sessions) {
-    find_stuck_sessions(status, group, findings);
+  if (std::optional<Finding> interruption = interruption_of(status, now)) {
+    findings.push_back(*std::move(interruption));
   }
+  find_blocked_threads(status, now, findings);
+  for (const SessionGroup& group : status.sessions) {
+    find_stuck_sessions(status, group, now, findings);
+  }
+  find_unasked_instances(status, findings);
   find_waiting_tasks(status, now, findings);
   find_held_windows(status, now, findings);
   find_drops(status, findings);

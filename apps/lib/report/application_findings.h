@@ -3,11 +3,16 @@
 #include "apps/lib/report/application_status.h"
 #include "apps/lib/report/finding.h"
 
+#include <optional>
 #include <vector>
 
 namespace weir::report {
 
-// What needs attention in one application: a failure, a blocked thread, stuck or quarantined
+// Why an application does not process its input: it has failed, does not respond, has timed out, or
+// does not commit. `now` is the wall-clock time.
+std::optional<Finding> interruption_of(const ApplicationStatus& status, Timestamp now);
+
+// What needs attention in one application: an interruption, a blocked thread, stuck or quarantined
 // sessions, a waiting task, a window that is held open, and dropped records. Each kind is reported
 // once for the application, or once for each session group. `now` is the wall-clock time.
 std::vector<Finding> application_findings(const ApplicationStatus& status, Timestamp now);

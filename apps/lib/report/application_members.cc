@@ -32,6 +32,26 @@ bool is_loopback_host(const std::string& numeric) {
   return numeric.starts_with("127.") || numeric == "::1";
 }
 
+// The client id of a session processor is GROUP/process/ID.
+InstanceInfo instance_of_member(const std::string& application_id,
+                                const GroupMemberDescription& member) {
+  const std::string prefix = application_id + "/process/";
+  const std::string& client = member.client_id;
+  if (client.starts_with(prefix) && Uuid::parse(client.substr(prefix.size())).ok()) {
+    return {client.substr(prefix.size()), {}, false};
+  }
+  return instance_of_client(application_id, client)
+      .value_or(InstanceInfo{member.member_id, {}, false});
+}
+
+// Pages on all addresses of a machine are also on the one from which it reaches the log.
+std::string announced_server(const internal::ApplicationRuns& runs, const std::string& instance) {
+  const auto run = runs.instances.find(instance);
+  const std::string address = run == runs.instances.end() ? "" : run->second.address;
+  const bool is_wildcard = address.starts_with("0.0.0.0:") || address.starts_with("[::]:");
+  return is_wildcard ? "any" + address.substr(address.rfind(':')) : address;
+}
+
 }  // namespace
 
 std::optional<std::string> member_address(std::string_view server, std::string_view member_host) {
@@ -56,7 +76,8 @@ std::optional<std::string> member_address(std::string_view server, std::string_v
 
 Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
                                                          const std::string& application_id,
-                                                         const std::vector<std::string>& groups) {
+                                                         const std::vector<std::string>& groups,
+                                                         const internal::ApplicationRuns& runs) {
   std::vector<ApplicationInstance> instances;
   for (const std::string& group : groups) {
     const Result<GroupDescription> found = admin.describe_group(group);
@@ -66,16 +87,19 @@ Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
     }
     for (std::size_t i = 0; found.ok() && i < found->members.size(); ++i) {
       const GroupMemberDescription& member = found->members[i];
-      const InstanceInfo named = instance_of_client(application_id, member.client_id)
-                                     .value_or(InstanceInfo{member.member_id, {}, false});
+      const InstanceInfo named = instance_of_member(application_id, member);
       auto instance = std::ranges::find(instances, named.id, &ApplicationInstance::id);
       if (instance == instances.end()) {
+        const std::string announced = announced_server(runs, named.id);
         instance = instances.insert(
-            instance, {.id = named.id,
-                       .server = named.server,
-                       .address = member_address(named.server, member.host).value_or("")});
+            instance,
+            {.id = named.id,
+             .server = named.server,
+             .address = member_address(announced, member.host)
+                            .value_or(member_address(named.server, member.host).value_or(""))});
       }
       instance->partitions.insert(member.partitions.begin(), member.partitions.end());
+      instance->member_ids.insert(fmt::format("{}/{}", group, member.member_id));
     }
   }
   return instances;

@@ -17,9 +17,11 @@ namespace weir::report {
 // address. No name is resolved.
 std::optional<std::string> member_address(std::string_view server, std::string_view member_host);
 
-// The instances that are members of these groups of an application. Errors: the log's.
+// The instances that are members of these groups of an application. An address that an instance
+// has recorded in `runs` is treated like its application.server. Errors: the log's.
 Result<std::vector<ApplicationInstance>> group_instances(Admin& admin,
                                                          const std::string& application_id,
-                                                         const std::vector<std::string>& groups);
+                                                         const std::vector<std::string>& groups,
+                                                         const internal::ApplicationRuns& runs);
 
 }  // namespace weir::report

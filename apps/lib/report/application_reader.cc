@@ -1,5 +1,6 @@
 #include "apps/lib/report/application_reader.h"
 
+#include "apps/lib/report/application_health.h"
 #include "apps/lib/report/application_members.h"
 #include "apps/lib/report/recorded_snapshot.h"
 
@@ -67,7 +68,8 @@ void add_answer(const std::string& address, const std::string& expected, Result<
   }
 }
 
-void ask_instances(const std::set<std::string>& trusted, ApplicationStatus& status) {
+void ask_instances(const ApplicationSources& sources, const std::set<std::string>& trusted,
+                   ApplicationStatus& status) {
   std::vector<std::pair<std::string, std::string>> asked;  // address and expected instance
   asked.reserve(trusted.size());
   for (const std::string& address : trusted) {
@@ -91,10 +93,15 @@ void ask_instances(const std::set<std::string>& trusted, ApplicationStatus& stat
   answers.reserve(asked.size());
   for (const auto& [address, expected] : asked) {
     answers.push_back(std::async(asked.size() == 1 ? std::launch::deferred : std::launch::async,
-                                 query_snapshot, address));
+                                 ask_for_snapshot, std::cref(sources), address));
   }
   for (std::size_t i = 0; i < asked.size(); ++i) {
     add_answer(asked[i].first, asked[i].second, answers[i].get(), status);
+  }
+  for (const ApplicationInstance& instance : status.instances) {
+    if (instance.is_live && !instance.is_local()) {
+      sources.watch->note_answer(instance.member_ids, {instance.address, system_clock().now()});
+    }
   }
 }
 
@@ -136,17 +143,37 @@ void summarize_live(ApplicationStatus& status) {
   }
 }
 
-void summarize_recorded(bool is_running, ApplicationStatus& status) {
-  status.state = is_running ? "RUNNING" : "NOT_RUNNING";
+// How an application that has not answered is, and how to see more of it.
+std::pair<const char*, const char*> recorded_state_words(const ApplicationStatus& status) {
+  if (status.state == "UNRESPONSIVE") {
+    return {"does not respond", "Check whether its process has ended or is paused."};
+  }
+  return {status.state == "UNKNOWN" ? "does not commit and cannot be asked"
+          : status.is_running()     ? "is running but cannot be asked"
+                                    : "is not running",
+          kLiveDataAdvice};
+}
+
+void note_recorded(ApplicationStatus& status) {
+  const auto [state, advice] = recorded_state_words(status);
   Timestamp latest = kNoTimestamp;
   for (const TaskSnapshot& task : status.graph().tasks) {
     latest = std::max(latest, task.event_time);
   }
-  status.note =
-      fmt::format("The application {}, so this is its recorded plan as of its last commits{}. {}",
-                  is_running ? "is running but cannot be asked" : "is not running",
-                  latest < 0 ? "" : ", which have reached event time " + event_time_text(latest),
-                  kLiveDataAdvice);
+  status.note = fmt::format(
+      "The application {}, so this is its recorded plan as of its last commits{}. {}", state,
+      latest < 0 ? "" : ", which have reached event time " + event_time_text(latest), advice);
+}
+
+// The files of a directory that nobody holds can list members that no longer exist.
+Result<std::vector<ApplicationInstance>> read_members(const ApplicationSources& sources,
+                                                      const std::string& id,
+                                                      const std::vector<std::string>& groups,
+                                                      const internal::ApplicationRuns& runs) {
+  if (is_directory_at_rest(sources)) {
+    return std::vector<ApplicationInstance>();
+  }
+  return group_instances(sources.log->admin(), id, groups, runs);
 }
 
 Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog::Entry& entry,
@@ -157,7 +184,7 @@ Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog
                            &ApplicationPlan::Lanes::group);
     status.planned_inputs = entry.plan->input_topics;
   }
-  const auto members = group_instances(sources.log->admin(), status.id, groups);
+  const auto members = read_members(sources, status.id, groups, entry.runs);
   status.instances = members.ok() ? *members : std::vector<ApplicationInstance>();
   for (const ApplicationSources::Local& local : sources.locals) {
     if (local.id == status.id && local.app != nullptr) {
@@ -166,7 +193,7 @@ Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog
       instance.address.clear();
     }
   }
-  ask_instances(known_addresses(sources, status.id, entry), status);
+  ask_instances(sources, known_addresses(sources, status.id, entry), status);
   if (std::ranges::any_of(status.instances, &ApplicationInstance::is_live)) {
     summarize_live(status);
     if (!members.ok()) {
@@ -181,17 +208,22 @@ Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog
   } else {
     WEIR_TRY(members.status());
     WEIR_TRY_ASSIGN(status.recorded, recorded_snapshot(*sources.log, *entry.plan));
-    summarize_recorded(!status.instances.empty(), status);
+    status.state = status.instances.empty() ? "NOT_RUNNING" : "RUNNING";
   }
   status.sessions = read_session_groups(sources, status, std::nullopt);
-  return {};
+  const Status assessed = assess_application(sources, entry, status.instances, status);
+  if (status.is_live) {
+    return {};  // an outage of the log has its own finding
+  }
+  note_recorded(status);
+  return assessed;
 }
 
-void summarize_sessions(const SessionGroup& group, ApplicationStatus& status) {
+void summarize_sessions(const SessionGroup& group, bool has_members, ApplicationStatus& status) {
   const bool has_member = std::ranges::any_of(
       group.unseen, [](const auto& entry) { return entry.second.owner.has_value(); });
   const bool is_running =
-      has_member || std::ranges::any_of(group.instances, &InstanceStatus::is_current);
+      has_members || std::ranges::any_of(group.instances, &InstanceStatus::is_current);
   status.state = is_running ? "RUNNING" : "NOT_RUNNING";
   for (const InstanceStatus& instance : group.instances) {
     status.is_live = status.is_live || instance.is_live;
@@ -203,6 +235,9 @@ void summarize_sessions(const SessionGroup& group, ApplicationStatus& status) {
     }
   }
   status.is_partial = status.is_live && has_member;
+}
+
+void note_sessions(const SessionGroup& group, ApplicationStatus& status) {
   if (status.is_partial) {
     status.note = fmt::format(
         "Other instances have {}. To include them, let each serve its status pages (--http or "
@@ -210,17 +245,28 @@ void summarize_sessions(const SessionGroup& group, ApplicationStatus& status) {
         "Console::start() with ConsoleScope::app_addresses).",
         count_words(std::ssize(group.unseen), "partition"));
   } else if (!status.is_live) {
+    const auto [state, advice] = recorded_state_words(status);
     status.note = fmt::format(
-        "The processor {}, so this is {}. {}",
-        is_running ? "is running but cannot be asked" : "is not running",
+        "The processor {}, so this is {}. {}", state,
         status.age_ms ? "the status that it saved " + duration_words(*status.age_ms) + " ago"
                       : "what the log knows of it",
-        kLiveDataAdvice);
+        advice);
   }
 }
 
-void read_processor(const ApplicationSources& sources, const ApplicationCatalog::Entry& entry,
-                    ApplicationStatus& status) {
+// A processor's status does not name its member, but has its partitions.
+void mark_answering_members(const SessionGroup& group, std::vector<ApplicationInstance>& members) {
+  for (ApplicationInstance& member : members) {
+    member.is_live = std::ranges::any_of(group.instances, [&](const InstanceStatus& one) {
+      return one.is_live && std::ranges::none_of(member.partitions, [&](const auto& partition) {
+               return group.unseen.contains(partition);
+             });
+    });
+  }
+}
+
+Status read_processor(const ApplicationSources& sources, const ApplicationCatalog::Entry& entry,
+                      ApplicationStatus& status) {
   for (const ApplicationSources::Local& local : sources.locals) {
     if (local.id == status.id) {
       status.instances.push_back({.id = "local", .processor = local.processor, .is_live = true});
@@ -236,13 +282,23 @@ void read_processor(const ApplicationSources& sources, const ApplicationCatalog:
                                                       &InstanceStatus::from) == 0;
   });
   status.recorded = session_group_snapshot(group);
-  summarize_sessions(group, status);
+  auto members = read_members(sources, status.id, {status.id}, {});
+  summarize_sessions(group, members.ok() && !members->empty(), status);
+  Status assessed = members.status();
+  if (members.ok()) {
+    mark_answering_members(group, *members);
+    assessed = assess_application(sources, entry, *members, status);
+  }
+  note_sessions(group, status);
+  return status.is_live ? Status() : assessed;
 }
 
-std::vector<InstanceStatus> ask_for_sessions(const ApplicationInstance& instance,
+std::vector<InstanceStatus> ask_for_sessions(const ApplicationSources& sources,
+                                             const ApplicationInstance& instance,
                                              const InstanceFilter& filter) {
   if (!instance.is_local()) {
-    Result<std::vector<InstanceStatus>> found = query_instance(instance.address, filter);
+    Result<std::vector<InstanceStatus>> found = sources.watch->ask(
+        instance.address, [&] { return query_instance(instance.address, filter); });
     return found.ok() ? std::move(found).value() : std::vector<InstanceStatus>();
   }
   const SessionQuery query{
@@ -266,11 +322,8 @@ Result<ApplicationStatus> read_application_status(const ApplicationSources& sour
                                                   const std::string& id,
                                                   const ApplicationCatalog::Entry& entry) {
   ApplicationStatus status{.id = id, .is_sessions = entry.is_sessions};
-  if (entry.is_sessions) {
-    read_processor(sources, entry, status);
-  } else {
-    WEIR_TRY(read_pipeline(sources, entry, status));
-  }
+  WEIR_TRY(entry.is_sessions ? read_processor(sources, entry, status)
+                             : read_pipeline(sources, entry, status));
   return status;
 }
 
@@ -286,11 +339,16 @@ std::vector<SessionGroup> read_session_groups(const ApplicationSources& sources,
   if (status.is_sessions) {
     filter.groups = {status.id};
   }
-  std::vector<InstanceStatus> found;
+  std::vector<std::future<std::vector<InstanceStatus>>> answers;
   for (const ApplicationInstance& instance : status.instances) {
     if (instance.is_live && !filter.groups.empty()) {
-      std::ranges::move(ask_for_sessions(instance, filter), std::back_inserter(found));
+      answers.push_back(std::async(answers.empty() ? std::launch::deferred : std::launch::async,
+                                   [&] { return ask_for_sessions(sources, instance, filter); }));
     }
+  }
+  std::vector<InstanceStatus> found;
+  for (auto& answer : answers) {
+    std::ranges::move(answer.get(), std::back_inserter(found));
   }
   if (!sources.state_dir.empty() && !filter.groups.empty()) {
     std::vector<Error> unreadable;  // their partitions are reported as unseen

@@ -15,7 +15,7 @@ namespace {
 constexpr std::size_t kSessionRowsMax = 500;
 constexpr std::int64_t kStuckAfterFailures = 3;
 constexpr std::int64_t kFailingStuckAfterMs = 10'000;
-constexpr std::int64_t kRunningStuckAfterMs = 60'000;
+constexpr std::int64_t kRunningStuckAfterMs = 20'000;
 
 // The functions on a status throw Json::exception if it has another format.
 

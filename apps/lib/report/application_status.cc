@@ -43,6 +43,9 @@ ApplicationStatus without_record_text(ApplicationStatus status) {
     text = text.empty() ? "" : "the message requires Read permission on the group and its inputs";
   };
   hide(status.error);
+  if (status.failure.has_value()) {
+    hide(status.failure->message);
+  }
   status.sessions.clear();
   for (ApplicationInstance& instance : status.instances) {
     if (instance.snapshot.has_value()) {

@@ -4,6 +4,7 @@
 #include "apps/lib/report/session_groups.h"
 
 #include <weir/operators/app_snapshot.h>
+#include <weir/operators/internal/application_runs.h>
 
 #include <cstdint>
 #include <optional>
@@ -29,8 +30,28 @@ struct ApplicationInstance {
   std::string error = {};
   std::optional<AppSnapshot> snapshot = {};
   std::set<TopicPartition> partitions = {};  // assigned to it
+  std::set<std::string> member_ids = {};
+  // Set if it is a member that should answer: how it does not, as in "does not answer at ADDRESS".
+  std::string silence = {};
+  std::optional<Timestamp> answered_at = {};  // before its silence
+  std::string holder = {};                    // its process, if a silent one still exists
 
   bool is_local() const { return app != nullptr || processor != nullptr; }
+};
+
+// Input behind the last commit of an instance that has not answered.
+struct WaitingInput {
+  TopicPartition partition = {};
+  Offset offset = kNoOffset;  // committed
+  Timestamp since = 0;
+  std::string instance = {};  // empty if no member has the partition
+};
+
+// An instance that has left its groups without a clean stop, and that nobody has replaced.
+struct LostRun {
+  std::string instance = {};
+  std::int64_t session_timeout_ms = 0;  // 0 if it is unknown
+  std::string holder = {};              // its process, if that still exists
 };
 
 // A pipeline, or a standalone session processor, at one moment.
@@ -48,7 +69,14 @@ struct ApplicationStatus {
   bool is_partial = false;
   std::optional<std::int64_t> age_ms = {};
   std::string note = {};
+  std::optional<internal::RunFailure> failure = {};  // recorded, and not overcome yet
+  std::optional<LostRun> lost = {};
+  std::optional<WaitingInput> waiting = {};
 
+  // Whether a process runs it, or may do so.
+  bool is_running() const {
+    return state != "NOT_RUNNING" && state != "ERROR" && state != "CREATED";
+  }
   // Those of the instances, or else the recorded one. Never empty.
   std::vector<const AppSnapshot*> snapshots() const;
   const AppSnapshot& graph() const { return *snapshots().front(); }

@@ -52,8 +52,10 @@ Diagnosis diagnose(const DiagnosisSources& sources, const DiagnosisReader& reade
     const Duration left = found.topics ? deadline - system_clock().monotonic() : least;
     return std::max(least, is_once ? left : std::min(left, polled_max));
   };
-  std::ranges::move(reader.applications(time_left(milliseconds(300), milliseconds(2000))),
-                    std::back_inserter(found.findings));
+  const std::set<std::string> explained =
+      find_application_problems(sources.applications, reader.applications,
+                                time_left(milliseconds(300), milliseconds(2000)), found.findings);
+  sources.log.activity().withdraw(explained, found.findings);
   find_dead_letters(sources.dead_letters.topics(
                         {time_left(milliseconds(200), milliseconds(200)), kLetterPauseFactor}),
                     reader.dead_letters, pace, found.findings);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/lib/report/application_survey.h"
 #include "apps/lib/report/dead_letter_index.h"
 #include "apps/lib/report/diagnosis.h"
 #include "apps/lib/report/finding_history.h"
@@ -10,6 +11,7 @@ namespace weir::report {
 // What reads one log. These objects cache their readings and compare them, so keep them between calls.
 struct DiagnosisSources {
   LogReporter& log;
+  ApplicationCache& applications;
   DeadLetterIndex& dead_letters;
   FindingHistory& history;
 };
@@ -18,7 +20,7 @@ struct DiagnosisSources {
 struct DiagnosisReader {
   Visibility log = {};
   Visibility::Filter dead_letters = [](const std::string&) { return true; };  // by topic
-  std::function<std::vector<Finding>(Duration)> applications = {};
+  ApplicationReader applications = {};
 };
 
 enum class DiagnosisPace {

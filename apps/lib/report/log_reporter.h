@@ -30,6 +30,7 @@ class LogReporter {
   explicit LogReporter(std::unique_ptr<log::LogSurvey> survey) : survey_(std::move(survey)) {}
 
   log::LogSurvey& survey() { return *survey_; }
+  ActivityWatch& activity() { return watch_; }
 
   // The log's part of diagnose(). What has not been read by `deadline` is reported as unknown.
   Diagnosis check(const Visibility& visibility, MonotonicTime deadline);

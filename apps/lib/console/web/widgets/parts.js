@@ -20,6 +20,7 @@ const STATE_TONES = {
   "under replicated": "warning",
   "dead letter": "critical", "error": "critical", "failed": "critical", "fenced": "critical", "offline": "critical",
   "under min isr": "critical", "unreachable": "critical", "unreadable": "critical", "unregistered": "critical",
+  "unresponsive": "critical",
 };
 
 /**
