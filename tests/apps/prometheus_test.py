@@ -207,6 +207,7 @@ class Scenarios(metrics_test.MetricsCase):
         weir("produce", "exported", stdin='{"a":1}\nnot json\n')
         with self.assertRaises(subprocess.CalledProcessError):
             weir("export", "exported", "--to-dir", f"{self.folder}/export", "--follow")
+        self.export_ended = time.time()
         self.until("Partitions A", "Not yet uploaded A")
         weir("topic", "alter", "hot", "--partitions", "3")
         shutil.rmtree(self.bucket)
@@ -235,12 +236,15 @@ class Scenarios(metrics_test.MetricsCase):
         nodes.weir("topic", "create", "single", "--partitions", "3", "--replication-factor", "1")
         nodes.weir("topic", "create", "t", "--replication-factor", "3")
         nodes.weir("topic", "create", "triple", "--replication-factor", "3", "--config", "min.insync.replicas=3")
-        nodes.weir("topic", "create", "pair", "--partitions", "3", "--replication-factor", "2", "--config",
-                   "min.insync.replicas=1", "--config", "unclean.leader.election.enable=true")
+        nodes.weir("topic", "create", "pair", "--replication-factor", "2", "--config", "min.insync.replicas=1",
+                   "--config", "unclean.leader.election.enable=true")
         nodes.weir("group", "reset", "reader", "--topic", "single", "--to-earliest", "--execute")
         nodes.weir("produce", "triple", "--acks", "1", stdin="x\n")
         leader = int(re.search(r"Leader: (\d)", nodes.weir("topic", "describe", "t"))[1])
         first, second = (node for node in nodes.ids if node != leader)
+        nodes.weir("cluster", "reassign", "pair", "--partition", "0", "--replicas", f"{second},{first}")
+        nodes.wait_until(lambda: re.search(rf"Replicas: {second},{first}\s+Isr: ({first},{second}|{second},{first})\s",
+                                           nodes.weir("topic", "describe", "pair")))
         with contextlib.closing(raw_client.RawClient(nodes.address(leader))) as client:
             client.produce(raw_client.batch(b"x"))
             self.until("ISR changes A", "Unclean elections A")
@@ -294,3 +298,9 @@ class Scenarios(metrics_test.MetricsCase):
                 staged.result()
         self.until(*(name for name, (expression, _) in self.queries.items()
                      if FULL or not NEEDS_A_MINUTE.search(expression)))
+        if FULL:  # of the groups without members, only that of the export outlives offsets.retention.minutes
+            while time.time() < self.export_ended + 65:
+                time.sleep(1)
+            seen = metrics_test.Scrape(*jobs["server"])
+            self.assertEqual(seen.values("weir_group_committed_offset", topic="exported"), [1])
+            self.assertEqual(seen.values("weir_group_committed_offset", group="slow"), [])
