@@ -5,6 +5,7 @@
 #include "log/storage/tiering/tiered_view.h"
 #include "log/storage/tiering/tiering_rules.h"
 
+#include <weir/log/internal/outage_start.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/memory_budget.h>
 
@@ -20,9 +21,21 @@ namespace {
 
 constexpr Duration kTopicChangeDelay = std::chrono::milliseconds(500);
 constexpr Duration kBucketRetryInterval = std::chrono::seconds(5);
+// So that an idle node reports an outage within half a minute.
+constexpr Duration kBucketCheckIntervalMax = std::chrono::seconds(20);
 // A request of an earlier leader may still create objects, so a deleted topic is looked at again.
 constexpr Duration kPurgeRecheckInterval = std::chrono::minutes(10);
 constexpr std::uint64_t kTieringSalt = 0x746965726564;
+
+// A failure that follows another keeps the start of that outage.
+Status dated_bucket_status(const Status& next, const Status& previous, Timestamp now) {
+  if (next.ok()) {
+    return next;
+  }
+  std::string earlier = previous.ok() ? "" : previous.error().message();
+  return Error(next.error().code(),
+               with_outage_start(next.error().message(), take_outage_start(earlier).value_or(now)));
+}
 
 std::vector<std::string> active_directories(const MetadataImage& image) {
   std::vector<std::string> directories;
@@ -247,8 +260,14 @@ Duration TieringService::step() {
       begin_round();
       return Duration::zero();
     }
+    const MonotonicTime check_due =
+        bucket_.is_configured() ? checked_at_ + kBucketCheckIntervalMax : MonotonicTime::max();
+    if (again_.empty() && now < check_due) {
+      return std::min(*round_began_ + interval, check_due) - now;
+    }
     if (again_.empty()) {
-      return *round_began_ + interval - now;
+      check_bucket();
+      return Duration::zero();
     }
     todo_ = std::exchange(again_, {});
   }
@@ -339,7 +358,7 @@ void TieringService::check_bucket() {
     }
   }
   if (!is_stopped_) {
-    status_.set_bucket(status);
+    status_.set_bucket(dated_bucket_status(status, status_.bucket(), context_.clock.now()));
     reader_->set_bucket(status, bucket_.is_readable());
   }
   first_error_ = first_error_.ok() ? status : first_error_;

@@ -9,6 +9,9 @@
 namespace weir::log::kafka {
 namespace {
 
+constexpr std::int16_t kFindCoordinatorKey = 10;
+constexpr std::int16_t kTxnOffsetCommitKey = 28;
+
 Properties merged_properties(ClientContext& context, const ClientSpec& spec) {
   const ClientConfig& config = context.config();
   Properties all = spec.required;
@@ -71,6 +74,16 @@ bool is_rejected_login(Code code, std::string_view reason) {
          !mentions("Timed out") && !mentions("Disconnected");
 }
 
+// librdkafka blames a handshake that timed out on the broker's version.
+std::string without_version_guess(std::string reason) {
+  if (const std::size_t at = reason.find("ApiVersionRequest failed: Local: Timed out");
+      at != std::string::npos) {
+    reason.resize(at);
+    reason += "the server accepted the connection, but the first request timed out";
+  }
+  return reason;
+}
+
 // These logins also fail while the service that issues the credentials is unavailable.
 bool needs_login_service(const ClientConfig& config) {
   const std::string mechanism = config.property("sasl.mechanism");
@@ -108,7 +121,7 @@ void ClientContext::prefer_servers(const BrokerAddresses& servers) {
 
 std::string ClientContext::sample_topic() {
   const MutexLock lock(mutex_);
-  return sample_topic_;
+  return sample_topic_.empty() ? "weir-broker-watcher" : sample_topic_;
 }
 
 void ClientContext::note_topic(const std::string& name) {
@@ -169,6 +182,13 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
         }
       });
   install_socket_callbacks(conf);
+  rd_kafka_conf_interceptor_add_on_new(
+      conf, "weir",
+      [](rd_kafka_t* handle, const rd_kafka_conf_t*, void* self, char*, std::size_t) {
+        static_cast<Client*>(self)->install_interceptors(handle);
+        return kNoError;
+      },
+      this);
   if (config().oauth_token) {
     rd_kafka_conf_enable_sasl_queue(conf, 1);
     rd_kafka_conf_set_oauthbearer_token_refresh_cb(
@@ -185,6 +205,9 @@ void Client::install_callbacks(rd_kafka_conf_t* conf) {
 }
 
 void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
+  rd_kafka_conf_set_closesocket_cb(conf, [](int descriptor, void* self) {
+    return static_cast<Client*>(self)->close_socket(descriptor);
+  });
   if (!config().unix_socket.empty()) {
     rd_kafka_conf_set_socket_cb(conf, [](int, int, int, void*) { return open_unix_socket(); });
     rd_kafka_conf_set_connect_cb(
@@ -198,9 +221,58 @@ void Client::install_socket_callbacks(rd_kafka_conf_t* conf) const {
         return static_cast<Client*>(self)->context_->connections().connect(
             descriptor, address, static_cast<socklen_t>(size), broker_address(broker));
       });
-  rd_kafka_conf_set_closesocket_cb(conf, [](int descriptor, void* self) {
-    return static_cast<Client*>(self)->context_->connections().close(descriptor);
-  });
+}
+
+void Client::install_interceptors(rd_kafka_t* handle) {
+  rd_kafka_interceptor_add_on_request_sent(
+      handle, "weir",
+      [](rd_kafka_t*, int descriptor, const char*, std::int32_t, std::int16_t api_key, std::int16_t,
+         std::int32_t, std::size_t, void* self) {
+        static_cast<Client*>(self)->on_request(api_key, descriptor);
+        return kNoError;
+      },
+      this);
+  rd_kafka_interceptor_add_on_response_received(
+      handle, "weir",
+      [](rd_kafka_t*, int, const char*, std::int32_t, std::int16_t, std::int16_t, std::int32_t,
+         std::size_t, std::int64_t, Code code, void* self) {
+        if (code == kNoError) {  // otherwise the request has failed without a response
+          static_cast<Client*>(self)->context_->note_response();
+        }
+        return kNoError;
+      },
+      this);
+}
+
+void Client::on_request(std::int16_t api_key, int descriptor) {
+  if (api_key == kFindCoordinatorKey) {
+    const MutexLock lock(mutex_);
+    lookup_socket_ = descriptor;
+  } else if (api_key == kTxnOffsetCommitKey) {
+    forget_coordinator_lookup();
+  }
+}
+
+int Client::close_socket(int descriptor) {
+  {
+    const MutexLock lock(mutex_);
+    if (lookup_socket_ == descriptor) {
+      lookup_socket_.reset();
+    }
+  }
+  return context_->connections().close(descriptor);
+}
+
+void Client::restart_coordinator_lookup() {
+  const MutexLock lock(mutex_);
+  if (const std::optional<int> descriptor = std::exchange(lookup_socket_, std::nullopt)) {
+    ::shutdown(*descriptor, SHUT_RDWR);  // librdkafka notices and closes it
+  }
+}
+
+void Client::forget_coordinator_lookup() {
+  const MutexLock lock(mutex_);
+  lookup_socket_.reset();
 }
 
 void Client::refresh_token(rd_kafka_t* handle) {
@@ -243,7 +315,8 @@ void Client::on_error(Code code, const char* reason) {
                           !(context_->has_logged_in() && needs_login_service(config()));
     const MutexLock lock(mutex_);
     // librdkafka repeats an unchanged failure every 30 seconds.
-    failure_ = {config().redact(reason), is_login, Deadline(std::chrono::seconds(35))};
+    failure_ = {without_version_guess(config().redact(reason)), is_login,
+                Deadline(std::chrono::seconds(35))};
   }
 }
 
@@ -271,6 +344,30 @@ Status Client::check_fatal(std::string_view action) {
   return code == kNoError ? Status() : describe(code, action, reason);
 }
 
+std::string Client::explain_outage(Code code, const std::string& cause) {
+  if (!config().unix_socket.empty()) {
+    return fmt::format("the process that serves {} exited or does not respond; try again",
+                       config().unix_socket);
+  }
+  const Duration silence = system_clock().monotonic() - context_->last_response();
+  const std::string failure = recent_failure().cause;
+  if (silence >= std::chrono::seconds(1) &&
+      (failure.empty() || failure.find("timed out") != std::string::npos)) {
+    if (const std::optional<std::string> server = context_->connections().any_established()) {
+      return fmt::format(
+          "the server at {} accepted the connection but has not responded for {} s; check whether "
+          "it is paused, overloaded or cut off",
+          *server, std::chrono::round<std::chrono::seconds>(silence).count());
+    }
+  }
+  return fmt::format("{}; check that Kafka is reachable at {} and that security.protocol matches{}",
+                     cause, config().bootstrap_servers,
+                     code == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT
+                         ? ", and that the partition has a leader and enough in-sync replicas "
+                           "(weir cluster status)"
+                         : "");
+}
+
 Error Client::describe(Code code, std::string_view action, const char* detail) {
   Errc errc = errc_of(code);
   std::string cause =
@@ -286,16 +383,7 @@ Error Client::describe(Code code, std::string_view action, const char* detail) {
       errc = Errc::kUnavailable;
       cause = failure.cause;
     }
-    cause = config().unix_socket.empty()
-                ? fmt::format(
-                      "{}; check that Kafka is reachable at {} and that security.protocol matches",
-                      cause, config().bootstrap_servers)
-                : fmt::format("the process that serves {} exited or does not respond; try again",
-                              config().unix_socket);
-    if (code == RD_KAFKA_RESP_ERR__MSG_TIMED_OUT && config().unix_socket.empty()) {
-      cause +=
-          ", and that the partition has a leader and enough in-sync replicas (weir cluster status)";
-    }
+    cause = explain_outage(code, cause);
   }
   return Error(errc, fmt::format("cannot {}: {}", action, cause));
 }

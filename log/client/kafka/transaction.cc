@@ -1,6 +1,10 @@
 #include "log/client/kafka/transaction.h"
 
+#include <weir/runtime/logger.h>
+
 #include <fmt/core.h>
+
+#include <future>
 
 namespace weir::log::kafka {
 namespace {
@@ -8,6 +12,8 @@ namespace {
 // A longer transaction was ended by a commit interval, beside which a back-off does not matter.
 constexpr Duration kBriefTransactionMax = std::chrono::milliseconds(50);
 constexpr Duration kMarkerWaitMax = std::chrono::milliseconds(10);
+constexpr Duration kLookupWaitMin = std::chrono::seconds(1);
+constexpr Duration kLookupWaitMax = std::chrono::seconds(16);
 
 }  // namespace
 
@@ -142,10 +148,24 @@ Status Transaction::send_offsets(std::span<const PartitionOffset> offsets,
   const GroupMetadataPtr member(rd_kafka_consumer_group_metadata_new_with_genid(
       group.group_id.c_str(), group.generation, group.member_id.c_str(),
       group.instance_id.empty() ? nullptr : group.instance_id.c_str()));
-  Status sent =
-      check(ErrorPtr(rd_kafka_send_offsets_to_transaction(client_.get(), offset_list(offsets).get(),
-                                                          member.get(), to_ms(timeout_))),
-            fmt::format("add the offsets of group {} to", group.group_id));
+  // While it looks for the group's coordinator, librdkafka ignores the timeout, and nothing can
+  // interrupt the call. So it runs on another thread, and this one keeps the lookup going. If no
+  // thread can be started, it is deferred to get().
+  client_.forget_coordinator_lookup();
+  std::future<ErrorPtr> outcome = std::async(std::launch::async | std::launch::deferred, [&] {
+    return ErrorPtr(rd_kafka_send_offsets_to_transaction(client_.get(), offset_list(offsets).get(),
+                                                         member.get(), to_ms(timeout_)));
+  });
+  // The wait doubles, so that a slow lookup gets to finish.
+  for (Duration wait = kLookupWaitMin; outcome.wait_for(wait) == std::future_status::timeout;
+       wait = std::min(2 * wait, kLookupWaitMax)) {
+    if (wait == kLookupWaitMax) {
+      WEIR_WARN("a transaction is waiting for a coordinator transactional_id={} group={}", id_,
+                group.group_id);
+    }
+    client_.restart_coordinator_lookup();
+  }
+  Status sent = check(outcome.get(), fmt::format("add the offsets of group {} to", group.group_id));
   unsent_offsets_ = sent;
   if (!sent.ok() && !is_retriable(sent.error().code())) {
     failure_ = sent;

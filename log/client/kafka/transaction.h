@@ -21,6 +21,7 @@ class Transaction {
   // Waits until the brokers have probably completed the last commit, if its transaction was brief.
   void await_markers() const;
   Status begin();
+  // Outlasts the timeout for as long as the group has no reachable coordinator.
   Status send_offsets(std::span<const PartitionOffset> offsets, const GroupMetadata& group);
   Result<TransactionOutcome> end(bool commit);
 
