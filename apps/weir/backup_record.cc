@@ -36,8 +36,11 @@ Status create_offsets_topic(Admin& admin, Group& group, const std::string& id) {
 Status record_backup(Backend& log, const BackupAttempt& attempt) {
   const std::string id = weir::internal::backup_group(attempt.url);
   WEIR_TRY_ASSIGN(const std::vector<PartitionOffset> stored, log.admin().group_offsets(id));
+  // The offset means nothing. This partition is the only one that every log with groups has.
+  const TopicPartition place{"__consumer_offsets", PartitionId(0)};
+  const auto last = std::ranges::find(stored, place, &PartitionOffset::first);
   std::optional<JobRecord> record =
-      stored.empty() ? std::nullopt : JobRecord::decode(stored.front().second.metadata);
+      last == stored.end() ? std::nullopt : JobRecord::decode(last->second.metadata);
   if (attempt.outcome.ok()) {
     record = JobRecord{.state = JobRecord::State::kFinished,
                        .is_continuous = attempt.every_ms > 0,
@@ -52,12 +55,12 @@ Status record_backup(Backend& log, const BackupAttempt& attempt) {
   } else {
     return {};
   }
-  // The offset means nothing. This partition is the only one that every log with groups has.
-  const PartitionOffset carrier{{"__consumer_offsets", PartitionId(0)},
-                                {Offset(0), kNoLeaderEpoch, record->encode()}};
+  const PartitionOffset carrier{place, {Offset(0), kNoLeaderEpoch, record->encode()}};
   WEIR_TRY_ASSIGN(const std::unique_ptr<Group> group, log.make_group(id));
-  if (!log.admin().describe_topic(carrier.first.topic).ok()) {
-    WEIR_TRY(create_offsets_topic(log.admin(), *group, id));
+  if (const Status exists = log.admin().describe_topic(place.topic).status(); !exists.ok()) {
+    WEIR_TRY(exists.error().code() == Errc::kUnknownTopic
+                 ? create_offsets_topic(log.admin(), *group, id)
+                 : exists);
   }
   return group->commit({&carrier, 1});
 }
