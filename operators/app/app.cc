@@ -236,7 +236,8 @@ Status App::Impl::stop(Duration deadline) {
   Status outcome = core_.stop_outcome();
   if (outcome.ok()) {
     purger_.finish();
-    recorder_.finish();  // before the members leave, or a tool would take this for a crash
+    // Before the members leave, or a tool would take this for a crash.
+    recorder_.finish(until - core_.now());
   }
   runners_.clear();
   Status closed = core_.close();

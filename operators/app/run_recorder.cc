@@ -3,6 +3,7 @@
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/logger.h>
 
+#include <algorithm>
 #include <chrono>
 #include <sstream>
 #include <utility>
@@ -12,6 +13,7 @@ namespace {
 
 // A shorter run writes nothing, and an instance that has left has recorded why by then.
 constexpr Duration kRunUpdateDelay = std::chrono::seconds(2);
+constexpr Duration kRunEndWaitMax = std::chrono::seconds(3);
 constexpr Duration kRunRetryDelay = std::chrono::seconds(30);
 // A failure without a record is over when an instance has run for this long.
 constexpr Duration kRecoveredAfter = std::chrono::seconds(10);
@@ -71,7 +73,7 @@ bool RunRecorder::has_overcome(const RunFailure& failure, Stage stage) const {
 
 void RunRecorder::observe(std::optional<std::set<std::string>> members) {
   is_log_reachable_ = members.has_value();
-  if (!is_enabled()) {
+  if (!is_enabled() || !await_update(Duration::zero())) {
     return;
   }
   const MonotonicTime now = core_.now();
@@ -91,14 +93,36 @@ void RunRecorder::observe(std::optional<std::set<std::string>> members) {
     return;
   }
   update_at_.reset();
-  if (const Status updated = update(Stage::kRunning); !updated.ok()) {
-    update_at_ = now + kRunRetryDelay;
-    WEIR_DEBUG("cannot record that the application runs; retrying application={} error=\"{}\"",
-               core_.options().application_id, updated.error().to_string());
-  }
+  start_update(Stage::kRunning);
 }
 
-void RunRecorder::finish() {
+void RunRecorder::start_update(Stage stage) {
+  // If no thread can be started, await_update() does the work.
+  update_ = std::async(std::launch::async | std::launch::deferred,
+                       [this, stage, earlier = std::move(update_)] {
+                         if (earlier.valid()) {
+                           earlier.wait();
+                         }
+                         return update(stage);
+                       });
+}
+
+bool RunRecorder::await_update(Duration wait) {
+  if (!update_.valid()) {
+    return true;
+  }
+  if (update_.wait_for(wait) == std::future_status::timeout) {
+    return false;
+  }
+  if (const Status updated = update_.get(); !updated.ok()) {
+    update_at_ = core_.now() + kRunRetryDelay;
+    WEIR_DEBUG("cannot record the run of the application application={} error=\"{}\"",
+               core_.options().application_id, updated.error().to_string());
+  }
+  return true;
+}
+
+void RunRecorder::finish(Duration wait) {
   // After an outage, the attempt would only delay the exit.
   const Status error = core_.error();
   const bool is_outage = !error.ok() && is_retriable(error.error().code()) &&
@@ -106,10 +130,8 @@ void RunRecorder::finish() {
   if (std::exchange(is_finished_, true) || !is_enabled() || is_outage) {
     return;
   }
-  if (const Status updated = update(Stage::kEnding); !updated.ok()) {
-    WEIR_DEBUG("cannot record the end of the application application={} error=\"{}\"",
-               core_.options().application_id, updated.error().to_string());
-  }
+  start_update(Stage::kEnding);
+  await_update(std::min(wait, kRunEndWaitMax));
 }
 
 Status RunRecorder::update(Stage stage) {

@@ -4,6 +4,7 @@
 
 #include <weir/operators/internal/application_runs.h>
 
+#include <future>
 #include <optional>
 #include <set>
 #include <string>
@@ -15,7 +16,8 @@ namespace weir::internal {
 // stops nothing. An application with manual stepping records nothing.
 //
 // Threading: confined to the peer watcher's thread, and to the one that stops the application after
-//            that thread has ended.
+//            that thread has ended. Updates run on a thread of their own, because the log may be slow
+//            to answer; the destructor waits for it.
 class RunRecorder {
  public:
   // Borrows `core`.
@@ -23,8 +25,9 @@ class RunRecorder {
 
   // `members`: the process ids in the application's groups, or nullopt if the log has not answered.
   void observe(std::optional<std::set<std::string>> members);
-  // Call after a fatal error or after the last commit of a clean stop. Only the first call counts.
-  void finish();
+  // Call after a fatal error or after the last commit of a clean stop. Only the first call counts. It
+  // waits for the write for up to `wait`, and at most three seconds.
+  void finish(Duration wait = Duration::max());
 
  private:
   enum class Stage { kRunning, kEnding };
@@ -32,15 +35,20 @@ class RunRecorder {
   bool is_enabled() const;
   bool has_overcome(const RunFailure& failure, Stage stage) const;
   Status update(Stage stage);
+  void start_update(Stage stage);
+  // Returns false if an update is still running after `wait`.
+  bool await_update(Duration wait);
 
   AppCore& core_;
   bool is_finished_ = false;
   bool is_log_reachable_ = true;
-  std::optional<std::set<std::string>> members_;
   std::optional<MonotonicTime> update_at_;
+  // While an update runs, only it uses these:
+  std::optional<std::set<std::string>> members_;
   std::optional<MonotonicTime> running_since_;
   std::optional<InstanceRun> own_;     // set once it has been a member for a while
   std::optional<RunFailure> failure_;  // as of the last update
+  std::future<Status> update_;
 };
 
 }  // namespace weir::internal
