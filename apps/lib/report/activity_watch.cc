@@ -1,5 +1,7 @@
 #include "apps/lib/report/activity_watch.h"
 
+#include <weir/runtime/internal/job_record.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -188,12 +190,16 @@ std::optional<Finding> ActivityWatch::lagging_group(const GroupProgress& progres
     return std::nullopt;
   }
   const std::string& id = progress.group.description.group_id;
-  return Finding{Severity::kWarning,
+  // Records with old timestamps look late until the export's next commit, however fast it is.
+  const bool is_export = weir::internal::is_job_group(id);
+  return Finding{is_export ? Severity::kNotice : Severity::kWarning,
                  "groupLagging",
                  fmt::format("Group {} is {} behind on partition {}, and has {} in all.", id,
                              lag_age_text(*worst->lag_ms), worst->state->name.to_string(),
                              unread_text(progress, *unread)),
-                 "Check whether its consumers are blocked or too few.",
+                 is_export
+                     ? "If this outlasts the export's --commit-interval, check its destination."
+                     : "Check whether its consumers are blocked or too few.",
                  {"group", id}};
 }
 

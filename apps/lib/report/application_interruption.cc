@@ -86,9 +86,10 @@ Finding timed_out_application(const ApplicationStatus& status, const LostRun& lo
                       ? fmt::format(" (session.timeout.ms={})", lost.session_timeout_ms)
                       : "",
                   lost.instance, commit_words(status, now)),
-      lost.holder.empty() ? "Start it again; it resumes from its last commit. If it is no longer "
-                            "needed, then stop it with SIGTERM."
-                          : existing_process_advice(lost.holder),
+      lost.holder.empty()
+          ? "Start it again, or resume it if it is paused; it continues from its last commit. To "
+            "retire it, start it once more and stop it with SIGTERM."
+          : existing_process_advice(lost.holder),
       application_target(status),
       "",
       status.waiting ? std::optional(status.waiting->since) : std::nullopt};
@@ -102,7 +103,8 @@ Finding stalled_application(const ApplicationStatus& status, const WaitingInput&
                       waiting.instance.empty() ? "it" : "instance " + waiting.instance,
                       last_commit_words(waiting, now)),
           "Check whether its process has ended, is paused, is blocked in a handler or is restoring "
-          "its state. With status pages (--http), it can be asked.",
+          "its state. To ask it, run it with --http, and give this reader its --state-dir or "
+          "--app-address.",
           application_target(status),
           "",
           waiting.since};

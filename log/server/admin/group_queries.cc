@@ -121,9 +121,10 @@ Status add_positions(const protocol::OffsetFetchResponse::Group& found, Surveyed
     for (const auto& one : topic.partitions) {
       WEIR_TRY(check_group_code(one.error_code, action));
       if (one.committed_offset >= 0) {
-        group.positions.push_back(
-            {{topic.name, PartitionId(one.partition_index)}, Offset(one.committed_offset),
-             std::nullopt, one.metadata.value_or("")});
+        group.positions.push_back({{topic.name, PartitionId(one.partition_index)},
+                                   Offset(one.committed_offset),
+                                   std::nullopt,
+                                   one.metadata.value_or("")});
       }
     }
   }
