@@ -59,7 +59,7 @@ class Grow(Case):
     def test_refuses_other_counts_and_assumes_murmur2_without_keys(self) -> None:
         self.weir("topic", "create", "t", "--partitions", "4", "--config", "weir.ordered=true")
         self.assert_refused("--partitions 8 or 12", partitions=10)
-        self.assert_refused("--partitions 8 or 12", partitions=2)
+        self.assert_refused("none can be removed", partitions=2)
         self.assert_fails(2, "weir topic grow", arguments=("topic", "alter", "t", "--partitions", "8"))
         self.assertEqual(self.grow(8)["keyHash"], "murmur2")
         self.assertIn("murmur2 is assumed", self.stderr)

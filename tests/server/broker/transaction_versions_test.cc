@@ -182,9 +182,12 @@ TEST_P(BrokerTransactions, AnOperatorFindsAndAbortsAnOpenTransaction) {
   restart({.authorizes = true, .super_users = {"User:admin"}});
   const wire::DescribeProducersRequest describe{{{"lines", {0, 1}}}};
   const auto partitions = client.call(describe).topics.at(0).partitions;
+  // A batch with old timestamps counts as written when it was appended.
+  const Timestamp written = partitions.at(0).active_producers.at(0).last_timestamp;
+  EXPECT_GE(written, kNow);
   EXPECT_THAT(partitions.at(0).active_producers,
-              ElementsAre(wire::DescribeProducersResponse::ActiveProducer{producer, epoch, 1, kNow,
-                                                                          -1, 0}));
+              ElementsAre(wire::DescribeProducersResponse::ActiveProducer{producer, epoch, 1,
+                                                                          written, -1, 0}));
   EXPECT_EQ(partitions.at(1).error_code, 3);
   const Client eve = connect("User:eve");
   EXPECT_EQ(eve.call(describe).topics.at(0).partitions.at(0).error_code, 29);
