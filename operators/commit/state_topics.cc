@@ -84,7 +84,7 @@ Status ensure_families_topic(Admin& admin, const std::string& name, std::int32_t
   if (found.ok() && found->partitions <= families) {
     return grow_internal_topic(admin, *found, families);
   }
-  const Status removed = found.ok() ? admin.delete_topic(name) : found.status();
+  Status removed = found.ok() ? admin.delete_topic(name) : found.status();
   if (!removed.ok() && removed.error().code() != Errc::kUnknownTopic) {
     return removed;
   }

@@ -103,6 +103,15 @@ Status TaskInheritance::save(PlanRegistry& registry) {
   return registry.save_times(succession_.to_group, succession_.to.front(), bytes);
 }
 
+namespace {
+
+// Without metadata, an application would report that a tool has set the offset.
+std::string first_commit_metadata(bool is_final) {
+  return is_final ? encode_commit_metadata({}) : std::string();
+}
+
+}  // namespace
+
 Status TaskInheritance::commit_topic(const std::string& group, const std::string& topic,
                                      UncommittedStart uncommitted) const {
   const bool is_repartition = after_.find_repartition(topic) != nullptr;
@@ -116,19 +125,19 @@ Status TaskInheritance::commit_topic(const std::string& group, const std::string
   const std::map<TopicPartition, CommittedOffset> commits(stored.begin(), stored.end());
   const bool inherits =
       group == succession_.to_group && std::ranges::count(succession_.to, topic) > 0;
+  const std::int32_t skipped =
+      !is_repartition && uncommitted == UncommittedStart::kLatest ? known->partitions : 0;
+  const std::string first_metadata =
+      first_commit_metadata(!inherits && group == after_.application_id);
   std::vector<PartitionOffset> offsets;
   for (std::int32_t p = 0; found && p < found->partitions; ++p) {
     const TopicPartition partition{topic, PartitionId(p)};
     const auto own = commits.find(partition);
     if (own == commits.end()) {
       WEIR_TRY_ASSIGN(const PartitionOffsets log, admin.offsets(partition));
-      const bool skips =
-          !is_repartition && p < known->partitions && uncommitted == UncommittedStart::kLatest;
-      // Without metadata, the start would report an offset that a tool has set.
-      const bool is_bare = inherits || group != after_.application_id;
-      offsets.push_back({partition,
-                         {skips ? log.last_stable : log.log_start, kNoLeaderEpoch,
-                          is_bare ? std::string() : encode_commit_metadata({})}});
+      offsets.push_back(
+          {partition,
+           {p < skipped ? log.last_stable : log.log_start, kNoLeaderEpoch, first_metadata}});
     } else if (inherits && (group == after_.application_id || !own->second.metadata.empty())) {
       offsets.emplace_back(*own);  // without metadata, lanes know that a tool has set the offset
     } else {

@@ -50,45 +50,55 @@ bool SuspectTurns::withdraw(MonotonicTime now, const Commit& commit) {
   return std::exchange(named_turn_, 0) == 0 || await(now, commit);
 }
 
+std::optional<SuspectTurns::Order> SuspectTurns::next_when_free(MonotonicTime now,
+                                                                const Commit& commit) {
+  if (named_turn_ == ended_turn_ && !withdraw(now, commit)) {
+    return std::nullopt;
+  }
+  if (waiting_.empty() || is_running_ || now < until_) {
+    return std::nullopt;
+  }
+  stage_ = Stage::kClearing;
+  since_ = now;
+  until_ = now + alone_max_;
+  quiet_ = 0;
+  return Order{{.kind = ShardCommand::Kind::kHold, .seq = ++hold_}, {}};
+}
+
+std::optional<SuspectTurns::Order> SuspectTurns::next_when_alone(MonotonicTime now,
+                                                                 const Commit& commit) {
+  const bool is_late = now >= until_;
+  if (!is_late && is_running_) {
+    return std::nullopt;
+  }
+  if (!is_late && !waiting_.empty()) {
+    return name_next(now, commit) ? std::optional(give_turn(now)) : std::nullopt;
+  }
+  if ((!is_running_ || named_turn_ != turn_) && !withdraw(now, commit)) {
+    return std::nullopt;
+  }
+  stage_ = Stage::kFree;
+  until_ = now + (now - since_);
+  return Order{{.kind = ShardCommand::Kind::kGoOn}, {}};
+}
+
 std::optional<SuspectTurns::Order> SuspectTurns::next(MonotonicTime now, const Commit& commit) {
   if (commit_by_.has_value() && !await(now, commit)) {
     return std::nullopt;
   }
-  const bool is_late = now >= until_;
   is_running_ = is_running_ && now < turn_end_;
   switch (stage_) {
     case Stage::kFree:
-      if (named_turn_ == ended_turn_ && !withdraw(now, commit)) {
-        return std::nullopt;
-      }
-      if (waiting_.empty() || is_running_ || !is_late) {
-        return std::nullopt;
-      }
-      stage_ = Stage::kClearing;
-      since_ = now;
-      until_ = now + alone_max_;
-      quiet_ = 0;
-      return Order{{.kind = ShardCommand::Kind::kHold, .seq = ++hold_}, {}};
+      return next_when_free(now, commit);
     case Stage::kClearing:
-      if ((quiet_ < workers_ && !is_late) || !name_next(now, commit)) {
+      if ((quiet_ < workers_ && now < until_) || !name_next(now, commit)) {
         return std::nullopt;
       }
       stage_ = Stage::kAlone;
       until_ = now + alone_max_;
       return give_turn(now);
     case Stage::kAlone:
-      if (!is_late && is_running_) {
-        return std::nullopt;
-      }
-      if (!is_late && !waiting_.empty()) {
-        return name_next(now, commit) ? std::optional(give_turn(now)) : std::nullopt;
-      }
-      if ((!is_running_ || named_turn_ != turn_) && !withdraw(now, commit)) {
-        return std::nullopt;
-      }
-      stage_ = Stage::kFree;
-      until_ = now + (now - since_);
-      return Order{{.kind = ShardCommand::Kind::kGoOn}, {}};
+      return next_when_alone(now, commit);
   }
   return std::nullopt;
 }

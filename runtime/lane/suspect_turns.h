@@ -53,6 +53,8 @@ class SuspectTurns {
     kAlone,     // a suspect runs
   };
 
+  std::optional<Order> next_when_free(MonotonicTime now, const Commit& commit);
+  std::optional<Order> next_when_alone(MonotonicTime now, const Commit& commit);
   Order give_turn(MonotonicTime now);
   // Whether commits name the suspect of the next turn, or none.
   bool name_next(MonotonicTime now, const Commit& commit);

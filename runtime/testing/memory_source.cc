@@ -13,7 +13,7 @@ constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
 
 class Source final : public RecordSource {
  public:
-  Source(Log& log, const SourceOptions& options) : log_(log), options_(options) {}
+  Source(Log& log, SourceOptions options) : log_(log), options_(std::move(options)) {}
 
   Status assign(std::vector<TopicPartition> partitions) override {
     MutexLock lock(log_.mutex);

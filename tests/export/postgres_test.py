@@ -168,7 +168,7 @@ class Postgres(PostgresCase):
         self.send([(key, {"n": 2}, MARCH_1 + 1) for key in keys[:16]])
         self.weir("topic", "grow", "t", "--partitions", "6")
         self.send([(key, {"n": 3}) for key in keys[:8]] + [(key, None) for key in ["large", *keys[12:20]]])
-        expected = dict(zip(keys, [3] * 8 + [2] * 4)) | dict.fromkeys(keys[20:], 1)
+        expected = dict(zip(keys, [3] * 8 + [2] * 4, strict=False)) | dict.fromkeys(keys[20:], 1)
         for table in ("t", "fresh"):
             self.export("--mode", "upsert", "--table", table)
             self.assertEqual(self.stderr, "")

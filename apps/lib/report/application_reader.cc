@@ -211,7 +211,7 @@ Status read_pipeline(const ApplicationSources& sources, const ApplicationCatalog
     status.state = status.instances.empty() ? "NOT_RUNNING" : "RUNNING";
   }
   status.sessions = read_session_groups(sources, status, std::nullopt);
-  const Status assessed = assess_application(sources, entry, status.instances, status);
+  Status assessed = assess_application(sources, entry, status.instances, status);
   if (status.is_live) {
     return {};  // an outage of the log has its own finding
   }

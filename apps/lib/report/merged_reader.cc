@@ -254,6 +254,17 @@ Result<bool> MergedReader::fill(MonotonicTime deadline) {
   return true;
 }
 
+namespace {
+
+template <class Queue>
+auto take_from_end(Queue& queue, bool is_back) {
+  auto taken = is_back ? queue.back() : queue.front();
+  is_back ? queue.pop_back() : queue.pop_front();
+  return taken;
+}
+
+}  // namespace
+
 Result<std::optional<MergedReader::Item>> MergedReader::next(MonotonicTime deadline) {
   for (;;) {
     if (!drained_.empty() || reading_ > 0) {
@@ -278,8 +289,7 @@ Result<std::optional<MergedReader::Item>> MergedReader::next(MonotonicTime deadl
       held_.push_back(index);
       continue;
     }
-    const Item item{index, is_backward() ? lane.records.back() : lane.records.front()};
-    is_backward() ? lane.records.pop_back() : lane.records.pop_front();
+    const Item item{index, take_from_end(lane.records, is_backward())};
     if (lane.records.empty()) {
       drained_.push_back(index);
     }

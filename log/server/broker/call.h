@@ -95,7 +95,7 @@ class Responder {
 };
 
 // One request. A handler either returns its response, or returns void and uses `responder`.
-struct Call {
+struct Call {  // NOLINT(cppcoreguidelines-pro-type-member-init): it has no default constructor
   Session& session;
   const Authorizer& access;
   const protocol::RequestFrame& frame;

@@ -27,7 +27,8 @@ std::int16_t produce(const RawClient& client, const protocol::ProduceRequest& re
 }
 
 // The log's clock stands still, so a growth stays announced until complete_growth().
-struct IdleProducers : net_testing::ServedLog {
+class IdleProducers : public net_testing::ServedLog {
+ protected:
   IdleProducers() {
     log_ = EmbeddedLog::open(
                scratch_.path("growing"),

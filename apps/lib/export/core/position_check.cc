@@ -9,6 +9,19 @@
 #include <charconv>
 
 namespace weir::exporting {
+namespace {
+
+ExportPosition fitted_to_topic(ExportPosition position, const TopicDescription& topic) {
+  const auto partitions = static_cast<std::size_t>(topic.partitions);
+  position.topic_id = topic.id.is_zero() ? position.topic_id : topic.id;
+  if (position.grown_from == 0 && position.partitions.size() < partitions) {
+    position.grown_from = static_cast<std::int32_t>(position.partitions.size());
+  }
+  position.partitions.resize(partitions);
+  return position;
+}
+
+}  // namespace
 
 Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition>& position) {
   WEIR_TRY_ASSIGN(const TopicDescription topic, admin_.describe_topic(options_.topic));
@@ -30,13 +43,8 @@ Result<ExportPosition> PositionCheck::resolve(const std::optional<ExportPosition
   }
   is_trusted_ = true;
   if (position && differs.empty()) {
-    ExportPosition next = *position;
-    next.topic_id = topic.id.is_zero() ? position->topic_id : topic.id;
+    ExportPosition next = fitted_to_topic(*position, topic);
     next.history = history ? history : position->history;
-    if (next.grown_from == 0 && next.partitions.size() < partitions_.size()) {
-      next.grown_from = static_cast<std::int32_t>(next.partitions.size());
-    }
-    next.partitions.resize(partitions_.size());
     for (std::size_t i = 0; i < partitions_.size(); ++i) {
       WEIR_TRY(check_partition(i, next));
     }
