@@ -28,7 +28,7 @@ std::int16_t produce(const RawClient& client, const protocol::ProduceRequest& re
 
 // The log's clock stands still, so a growth stays announced until complete_growth().
 class IdleProducers : public net_testing::ServedLog {
- protected:
+ public:
   IdleProducers() {
     log_ = EmbeddedLog::open(
                scratch_.path("growing"),
@@ -43,6 +43,7 @@ class IdleProducers : public net_testing::ServedLog {
     log_.reset();
   }
 
+ protected:
   std::string growth() { return log_->admin().describe_topic("keyed")->config["weir.growth"]; }
   void complete_growth() {
     ASSERT_TRUE(net_testing::eventually([this] {
