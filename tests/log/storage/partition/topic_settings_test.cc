@@ -66,9 +66,9 @@ TEST(TopicSettings, AreNamedOnceAndDocumented) {
 TEST(TopicSettings, StandInTheDocumentationWithTheirDefaults) {
   const std::string page = read_file(posix_file_system(), "docs/reference/settings.md").value();
   for (const Property<TopicSettings>& property : topic_properties()) {
-    EXPECT_NE(page.find(fmt::format("\n| `{}` | `{}` |", property.name,
-                                    property_text(property, TopicSettings()))),
-              std::string::npos)
+    const std::string text = property_text(property, TopicSettings());
+    const std::string cell = text.empty() ? text : "`" + text + "`";
+    EXPECT_NE(page.find(fmt::format("\n| `{}` | {} |", property.name, cell)), std::string::npos)
         << property.name;
   }
 }
