@@ -53,7 +53,8 @@ set(weir_unused_by_demo
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
-  "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule)" "^runtime/lane/(commit_metadata|lane_map|retry_policy)")
+  "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule)"
+  "^runtime/lane/(commit_metadata|lane_map|retry_policy|session_claim)")
 
 # weir_is_unused_by_demo(VARIABLE SOURCE): SOURCE is relative to the project's root.
 function(weir_is_unused_by_demo variable source)
