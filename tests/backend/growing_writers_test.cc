@@ -17,8 +17,6 @@ using internal::KeyHash;
 using internal::KeyLayout;
 using testing::KeyHistory;
 
-constexpr Timestamp kPlacedAt = 1000;
-
 class GrowingWriters : public BackendFixture {
  protected:
   std::string create_keyed(const std::string& suffix, const char* hash = "murmur2") {
@@ -45,17 +43,19 @@ class GrowingWriters : public BackendFixture {
     return {};
   }
   // Places the keys by `layout`, however old that is.
-  static Status send_placed(RecordSink& sink, const KeyedTopic& topic, const KeyLayout& layout,
-                            KeyHistory& history, int count) {
+  Status send_placed(RecordSink& sink, const KeyedTopic& topic, const KeyLayout& layout,
+                     KeyHistory& history, int count) const {
     for (int i = 0; i < count; ++i) {
       const auto [key, value] = history.next();
       Headers headers;
       headers.add("value", ByteView(value));
-      const RecordRef record{ByteView(key), ByteView(value), kPlacedAt, headers.view()};
+      const RecordRef record{ByteView(key), ByteView(value), placed_at_, headers.view()};
       WEIR_TRY(sink.send(topic.info().handle, layout.place(ByteView(key)), {&record, 1}));
     }
     return {};
   }
+
+  const Timestamp placed_at_ = system_clock().now() - 3'600'000;
 };
 
 INSTANTIATE_TEST_SUITE_P(
@@ -129,8 +129,8 @@ TEST_P(GrowingWriters, PausedWritersLoseAndRepeatNothing) {
   must(send_placed(*plain, first, must(first.layout()), histories[0], 50));
   must(plain->flush());
   histories[0].expect_in(*backend_, topics[0]);
-  KeyHistory::read(*backend_, topics[0], [](PartitionId /*partition*/, const RecordView& record) {
-    EXPECT_EQ(record.timestamp, kPlacedAt);
+  KeyHistory::read(*backend_, topics[0], [&](PartitionId /*partition*/, const RecordView& record) {
+    EXPECT_EQ(record.timestamp, placed_at_);
     ASSERT_EQ(record.headers.count(), 1U);
     EXPECT_EQ((*record.headers.begin()).value.view(), record.value.view());
   });

@@ -44,13 +44,18 @@ struct BatchIdentity {
     return identity;
   }
 
-  bool may_follow(const BatchIdentity& refused, Duration since) const {
+  // A partition that knows the producer refuses a gap by itself. It must get to do so, because the
+  // refused batch of an aborted transaction never returns.
+  bool may_follow(const BatchIdentity& refused, Duration since,
+                  const PartitionView& partition) const {
     if (producer != refused.producer || epoch != refused.epoch) {
       return false;
     }
-    return producer == kNoProducerId
-               ? *this != refused && since < kInFlightTimeMax
-               : sequence > refused.sequence && since < kIdempotentInFlightTimeMax;
+    if (producer == kNoProducerId) {
+      return *this != refused && since < kInFlightTimeMax;
+    }
+    return sequence > refused.sequence && since < kIdempotentInFlightTimeMax &&
+           (since < kInFlightTimeMax || partition.producers().find(producer) == nullptr);
   }
   friend bool operator==(const BatchIdentity&, const BatchIdentity&) = default;
 
@@ -181,7 +186,8 @@ Outcome ProducerNudges::admit(Session& session, const PartitionView& partition,
   const MonotonicTime now = session.waits.clock().monotonic();
   writer->is_idle = false;
   const BatchIdentity identity = BatchIdentity::of(header, batch);
-  if (has_earlier && identity.may_follow(earlier->second.batch, now - earlier->second.time)) {
+  if (has_earlier &&
+      identity.may_follow(earlier->second.batch, now - earlier->second.time, partition)) {
     return earlier->second.outcome;
   }
   writer->refusals.erase(log.name.partition);
