@@ -174,7 +174,10 @@ TEST_P(BrokerContract, AMemberLeavesAndJoinsAgain) {
   // Longer than eventually() waits, so that only leave() can empty the group.
   options.session_timeout = options.max_poll_interval = std::chrono::minutes(5);
   const auto member = join(partition.topic, options);
+  // A client that leaves during its JoinGroup request may remain a member until its session ends.
+  eventually([&] { return member->owns(1); });
   must(member->group->leave());
+  member->owned.clear();
   must(member->group->join({partition.topic}, "", *member));
   eventually([&] { return member->owns(1); });
   must(member->group->commit(offset_at(partition, 1)));
