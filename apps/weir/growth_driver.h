@@ -14,7 +14,7 @@ struct GrowthRequest {
   weir::internal::KeyHash hash = weir::internal::KeyHash::kMurmur2;
   // On a log that cannot seal a partition: for how long no misplaced key must have arrived.
   Duration quiet = std::chrono::seconds(30);
-  // The time for running applications, which cache a topic's settings, to see weir.key.hash.
+  // The time for running applications, which cache a topic's description, to see a change.
   Duration notice = std::chrono::milliseconds(1500);
 };
 

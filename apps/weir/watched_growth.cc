@@ -145,7 +145,7 @@ class GrowthWatch {
       WEIR_TRY_ASSIGN(const bool has_moved, read_parents());
       if (has_moved) {
         quiet_since = system_clock().monotonic();
-      } else if (now - quiet_since >= request_.quiet) {
+      } else if (now - quiet_since >= request_.quiet && now - start >= request_.notice) {
         return {};
       }
       WEIR_TRY(pause_growth(kWatchInterval, request_, listener_));

@@ -126,6 +126,9 @@ Status TaskInputs::add_all(std::span<const NewInput> added, TaskState state) {
       inputs_.back().gate = gate;
       inputs_.back().is_closed = true;
       core_.time_monitor().set_input_grown();
+      if (state == TaskState::kRunning) {
+        warn_if_noticed_late(inputs_.back());
+      }
     }
   }
   return assign();
@@ -324,6 +327,7 @@ Status TaskInputs::poll(Duration timeout) {
   WEIR_TRY(release_delayed(received));
   WEIR_TRY(follow_growth());
   WEIR_TRY(confirm_ends(received));
+  WEIR_TRY(follow_growth());
   // Merging inputs by timestamp needs a record of each, or the certainty that there is none.
   for (std::uint32_t i = 0; i < inputs_.size(); ++i) {
     if (PartitionGroup& fifos = inputs_[i].task->fifos(); fifos.size() > 1) {
@@ -356,7 +360,7 @@ Status TaskInputs::receive(std::span<RecordBlock> blocks, std::set<const Task*>&
       input.delayed.push_back(std::move(block));
       continue;
     }
-    if (input.uses_time && !input.is_delayed && !core_.backend().is_shared()) {
+    if (input.uses_time && !input.is_delayed) {
       timed.insert(input.partition.topic);
     }
     WEIR_TRY(deliver(input, std::move(block), received));
@@ -382,8 +386,8 @@ Status TaskInputs::deliver(Input& input, RecordBlock block, std::set<const Task*
 }
 
 // Partitions are fetched one after the other, so at_end() may be older than a record of another
-// input. Only an end offset that is read after that record was stored tells what precedes it. The
-// frontier does the same for a task that reads an ordered topic.
+// input. Only end offsets and partition counts that are read after that record was stored tell what
+// precedes it. The frontier does the same for a task that reads an ordered topic.
 Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
   if (core_.options().max_task_idle_ms < 0 || core_.options().repartition_order == "arrival") {
     return {};
@@ -399,9 +403,11 @@ Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
   }
   std::vector<Input*> inputs;
   OrderStage stage;
+  std::set<std::string_view> topics;
   for (Input& input : inputs_) {
     if (doubtful.contains(input.task) && !input.is_repartition) {
       inputs.push_back(&input);
+      topics.insert(input.partition.topic);
       stage.partitions.push_back(input.partition);
       stage.is_stable_only.push_back(reads_committed(core_.options()));
     }
@@ -410,7 +416,10 @@ Status TaskInputs::confirm_ends(const std::set<const Task*>& received) {
   if (inputs.empty() || began < confirm_at_) {
     return {};
   }
-  const Result<std::vector<ReadRange>> ranges = read_ranges(core_.backend().admin(), stage);
+  const auto ranges = [&]() -> Result<std::vector<ReadRange>> {
+    WEIR_TRY(notice_growth(topics));
+    return read_ranges(core_.backend().admin(), stage);
+  }();
   if (!ranges.ok() && is_retriable(ranges.error().code())) {
     WEIR_WARN("tasks with several inputs wait for their end offsets; retrying error=\"{}\"",
               ranges.error().to_string());

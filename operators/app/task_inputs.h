@@ -160,6 +160,7 @@ class TaskInputs {
   void list_family(Task& task, const TopicPartition& first, std::vector<NewInput>& missing) const;
   Status notice_growth(const std::set<std::string_view>& topics);
   Status follow_growth();
+  void warn_if_noticed_late(const Input& child) const;
   Status describe(Input& input);
   Status update_gates();
   Status update_gate(Input& input);

@@ -73,6 +73,19 @@ Status TaskInputs::follow_growth() {
   return followed;
 }
 
+// Only an ordered growth lasts longer than a shared log caches the partition count.
+void TaskInputs::warn_if_noticed_late(const Input& child) const {
+  const std::optional<InputGrowth::Topic> topic = core_.growth().find(child.partition.topic);
+  if (core_.backend().is_shared() && child.end_at_start > child.fetch_offset && topic.has_value() &&
+      !topic->grows_in_order && !topic->step.has_value() && uses_time(*child.task)) {
+    WEIR_WARN(
+        "a partition that another tool added had records before it was noticed, so joins and "
+        "windows may have processed later records first; add partitions with `weir topic grow` "
+        "application={} partition={} end_offset={}",
+        core_.options().application_id, child.partition.to_string(), child.end_at_start.value());
+  }
+}
+
 Status TaskInputs::describe(Input& input) {
   const std::optional<InputGrowth::Topic> topic = core_.growth().find(input.partition.topic);
   const auto is_other_input = [&](const TopicPartition& other) {

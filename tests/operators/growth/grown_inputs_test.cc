@@ -212,6 +212,26 @@ TEST_F(GrownInputs, LetTimeContinueIfAGrowthNeverEnds) {
   EXPECT_THAT(log.text(), HasSubstr("has been growing for a minute"));
 }
 
+TEST_F(GrownInputs, AreJoinedWithARowInAPartitionThatWasJustAdded) {
+  world_.make_topic("right", 1);
+  ASSERT_TRUE(succeeds(start(table_lookups())));
+  world_.produce("right", 0, {{ByteView(moves_), ByteView("old"), 10, {}}});
+  step(10);
+  // The clock stands still, so that the periodic check of the topics does not run.
+  const auto run = [&] {
+    for (int i = 0; i < 10; ++i) {
+      ASSERT_TRUE(succeeds(app_->run_once(Duration::zero())));
+    }
+  };
+  run();
+  ASSERT_TRUE(succeeds(admin().grow_topic("right", 2)));
+  world_.produce("right", 1, {{ByteView(moves_), ByteView("new"), 20, {}}});
+  send(0, moves_, "a", 30);
+  run();
+
+  EXPECT_THAT(results(), ElementsAre(moves_ + "=a+new"));
+}
+
 TEST_F(GrownInputs, AreJoinedOnlyIfTheyOnceHadEquallyManyPartitions) {
   ASSERT_TRUE(succeeds(admin().grow_topic("in", 4)));
   world_.make_topic("right", 2);
@@ -319,6 +339,32 @@ TEST_F(GrownInputsOfInstances, MoveNoTaskAndStayBalancedWhenInstancesJoin) {
   constexpr KvStore<Text, Text> kRecent{"recent"};
   const Text owner = apps_.at("a")->locate(kRecent, key).value().active.server;
   EXPECT_EQ(apps_.at(owner)->store(kRecent).get(key).value(), "x y");
+}
+
+TEST(GrownInputOfASharedLog, IsReportedIfItHadRecordsBeforeItWasNoticed) {
+  const testing::CapturedLog log;
+  SharedLogWorld world;
+  for (const char* topic : {"in", "right", "out"}) {
+    ASSERT_TRUE(succeeds(world.admin().create_topic({topic, 1, {}})));
+  }
+  const auto app = world.make_app(table_lookups(), world.options());
+  ASSERT_TRUE(succeeds(app->start()));
+  const auto run = [&] {
+    for (int i = 0; i < 15; ++i) {
+      ASSERT_TRUE(succeeds(app->run_once(Duration::zero())));
+      world.executor.run_ready();
+      world.clock.advance(std::chrono::milliseconds(100));
+    }
+  };
+  run();
+  ASSERT_TRUE(succeeds(world.admin().grow_topic("in", 2)));
+  run();
+  EXPECT_THAT(log.text(), Not(HasSubstr("before it was noticed")));
+
+  ASSERT_TRUE(succeeds(world.admin().grow_topic("right", 2)));
+  world.append({"right", PartitionId(1)}, key_in(1, 2), "row", 1);
+  run();
+  EXPECT_THAT(log.text(), ::testing::ContainsRegex("before it was noticed.*partition=right-1"));
 }
 
 TEST(CutGate, HoldsTheWholeChildWhileItsParentIsFarFromTheCut) {
