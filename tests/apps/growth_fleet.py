@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from session_fleet import Fleet, expected_replies
+from session_fleet import AT_LEAST_ONCE, Fleet, expected_replies
 from support import BIN, TIMEOUT
 
 PROGRAM = Path(BIN, "growth_program")
@@ -45,6 +45,7 @@ class GrowthFleet(Fleet):
         self.java: list[str] = []
         self.partitioner = "murmur2_random"
         self.producers: list[subprocess.Popen[str]] = []
+        self.pipelines: set[str] = set()
         self.rounds = 0
 
     def __enter__(self) -> "GrowthFleet":
@@ -69,6 +70,7 @@ class GrowthFleet(Fleet):
         settings = {"application.id": self.application, "processing.guarantee": self.guarantee,
                     "state.dir": self.file(f"state-{name}"), "session.timeout.ms": self.settings["session.timeout.ms"],
                     **(settings or {})}
+        self.pipelines.add(name)
         role = "pipeline" if self.bootstrap else "holder"
         self.processes[name] = self.spawn(name, PROGRAM, self.data or self.bootstrap, role, self.id,
                                           *(f"{key}={value}" for key, value in settings.items()))
@@ -77,10 +79,12 @@ class GrowthFleet(Fleet):
     def restart_producers(self) -> None:
         for producer in self.producers:
             producer.communicate(timeout=TIMEOUT)
+        # While Weir's producer waits for a growth, librdkafka is idle, and a single broker cannot make it refresh.
+        refresh = ["topic.metadata.refresh.interval.ms=100"] if self.data and "weir" in self.producer_names else []
         commands: dict[str, list[object]] = {
             "weir": [PROGRAM, self.data or self.bootstrap, "weir", self.id],
             "librdkafka": [PROGRAM, self.bootstrap, "librdkafka", self.id, f"partitioner={self.partitioner}",
-                           "enable.idempotence=true"],
+                           "enable.idempotence=true", *refresh],
             "java": [*self.java, self.bootstrap]}
         self.producers = [self.spawn(name, *commands[name], stdout=subprocess.PIPE) for name in self.producer_names]
 
@@ -121,11 +125,19 @@ class GrowthFleet(Fleet):
     def grow(self, topic: str, partitions: int, *options: str) -> None:
         self.weir("topic", "grow", topic, "--partitions", str(partitions), *options)
 
+    def may_repeat(self) -> bool:
+        """A growth causes a rebalance. If that refuses a commit, at_least_once repeats results, with a warning."""
+        return self.guarantee == AT_LEAST_ONCE and any("WARN " in self.log(name) for name in self.pipelines)
+
     def results(self, application: str) -> dict[str, dict[str, Rows]]:
         found: dict[str, dict[str, Rows]] = {key: collections.defaultdict(list) for key in KEYS}
-        for record in self.rows("consume", application + ".results", "--isolation-level", "read_committed"):
+        records = self.rows("consume", application + ".results", "--isolation-level", "read_committed")
+        may_repeat = self.may_repeat()
+        for record in records:
             operator, *numbers = record["value"].split()
-            found[record["key"]][operator].append(tuple(map(int, numbers)))
+            rows, row = found[record["key"]][operator], tuple(map(int, numbers))
+            if not (may_repeat and row in rows):
+                rows.append(row)
         return found
 
     def check_pipeline(self, application: str = "") -> None:
@@ -151,5 +163,5 @@ class GrowthFleet(Fleet):
         self.check_pipeline()
         assert any(record["partition"] >= 4 for record in self.rows("consume", self.input)), "no key has moved"
         holder = self.processes.pop("p") if self.data else None  # the others need it to stop cleanly
-        self.finish()
+        self.finish(may_repeat=True)
         assert holder is None or holder.poll() is None, "the holder has exited"
