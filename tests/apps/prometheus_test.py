@@ -61,11 +61,11 @@ ALERTS = {
     "WeirSessionStuck": (SESSIONS, "> 300", "> 1"),
     "WeirDeadLetters": (SESSIONS,),
     "WeirRecordsDropped": ({**PIPELINE, "reason": "future_timestamp"},),
-    # The sample programs cannot cause these. They must return their healthy series when the condition is inverted.
-    "WeirApplicationFailed": (PIPELINE, "== 1", "== 0"),
-    "WeirApplicationNotRunning": (PIPELINE, "== 1", "== 0"),
-    "WeirTasksRestarting": (PIPELINE, "> 3", "<= 3"),
-    "WeirThreadBlocked": (SESSIONS, "> 120", "<= 120"),
+    "WeirApplicationFailed": ({"job": "weir-failing"},),
+    "WeirApplicationNotRunning": ({"job": "weir-waiting"},),
+    "WeirTasksRestarting": ({"job": "weir-restarting"},),
+    "WeirThreadBlocked": ({"job": "weir-blocked"}, "> 120", "> 5"),
+    # Only a bug in Weir can cause this one, so its inverted condition must return the healthy series.
     "WeirSessionOrderViolated": (SESSIONS, "> 0", "== 0"),
 }
 # The job in whose scenario each panel has data.
@@ -286,6 +286,9 @@ class Scenarios(metrics_test.MetricsCase):
                                                "--back-off-ms", "3000")]
         jobs["pipeline"] = [self.start_program("word_count", "app", "--application-id", "app", "--text", "-",
                                                "--config", "weir.timestamp.after.max.ms=1000")]
+        _, address_of = self.spawn("alerts", pathlib.Path(BIN, "alert_program"), pathlib.Path(self.folder, "alerts"))
+        for name in ("failing", "blocked", "waiting", "restarting"):
+            jobs[name] = [address_of(rf"(?m)^{name} (\S+)\n")]
         self.start_prometheus(jobs)
 
         def stage_pipeline():
