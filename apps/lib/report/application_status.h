@@ -39,7 +39,7 @@ struct ApplicationInstance {
   bool is_local() const { return app != nullptr || processor != nullptr; }
 };
 
-// Input behind the last commit of an instance that has not answered.
+// Uncommitted input of an instance that has not responded.
 struct WaitingInput {
   TopicPartition partition = {};
   Offset offset = kNoOffset;  // committed

@@ -95,11 +95,11 @@ class Responder {
 };
 
 // One request. A handler either returns its response, or returns void and uses `responder`.
-struct Call {  // NOLINT(cppcoreguidelines-pro-type-member-init): it has no default constructor
+struct Call {
   Session& session;
   const Authorizer& access;
   const protocol::RequestFrame& frame;
-  std::int16_t version;
+  std::int16_t version = 0;
   Responder responder;
 };
 
