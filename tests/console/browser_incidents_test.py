@@ -17,6 +17,13 @@ WEIR = Path(BIN, "weir")
 # With the defaults, a failure is noticed later.
 QUICK = {} if FULL else {"broker.session.timeout.ms": 3000, "broker.heartbeat.interval.ms": 300,
                          "remote.log.manager.task.interval.ms": 200}
+RESTART_SECONDS = 25
+RESTART_KINDS = ("nodeDown", "atMinIsr", "underReplicated")
+
+
+def is_fenced_with_a_controller(findings):
+    return any("is fenced" in one["text"] for one in findings) and all(
+        one["kind"] != "noController" for one in findings)
 
 
 def now_ms():
@@ -55,7 +62,7 @@ class Cluster(IncidentCase):
         nodes.processes[hung].send_signal(signal.SIGCONT)
         self.see_no_finding()
 
-    def test_idle_periods_and_a_rolling_restart_leave_no_finding(self):
+    def test_idle_periods_and_a_rolling_restart_need_no_attention(self):
         self.start_cluster(3)
         nodes = self.nodes
         nodes.weir("topic", "create", "orders", "--partitions", "3")
@@ -66,11 +73,25 @@ class Cluster(IncidentCase):
         for node in nodes.ids:
             nodes.weir("produce", "orders", stdin="a\nb\n")
             time.sleep(70 if FULL else 1)
+            expires = time.monotonic() + RESTART_SECONDS
             nodes.stop(node)
+            for read in (self.from_api, self.from_status):
+                found = self.await_findings(read, is_fenced_with_a_controller)
+                severe = [one for one in found if one["kind"] in RESTART_KINDS and one["severity"] != "notice"]
+                self.assertTrue(not severe or time.monotonic() > expires, severe)
+            self.assertEqual(nodes.run("cluster", "status", "--check").returncode, 1)
             nodes.start(node)
             nodes.weir("cluster", "status", "--wait")
             self.see_no_finding()
         self.until(lambda: [one["lag"] for one in self.watched.request("groups").json.get("groups", [])], ["0"])
+
+    @unittest.skipUnless(FULL, "needs WEIR_TEST_FULL=1")
+    def test_a_node_that_does_not_return_needs_attention(self):
+        self.start_cluster(3)
+        self.nodes.stop(self.follower())
+        for read in (self.from_api, self.from_status):
+            self.await_findings(read, lambda found: any(
+                (one["kind"], one["severity"]) == ("nodeDown", "critical") and "fenced" in one["text"] for one in found))
 
     def test_an_unreachable_bucket(self):
         store = start_minio(self)

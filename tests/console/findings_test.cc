@@ -192,6 +192,45 @@ TEST(ClusterVerdict, FollowsTheFindingsOfNodesThatAreNotExcluded) {
             Texts{"Disks and producers were not checked: there was no answer in time."});
 }
 
+TEST(ClusterVerdict, ARestartIsANoticeUnlessItMakesDataUnavailable) {
+  log::ClusterState cluster{.controller = 1,
+                            .nodes = {{.id = 1, .address = "a:1"},
+                                      {.id = 2, .address = "b:1"},
+                                      {.id = 3, .address = "c:1", .is_fenced = true}}};
+  const auto partition = [](const char* topic, int number, std::vector<std::int32_t> isr,
+                            std::size_t min_isr) {
+    return log::PartitionState{.name = {topic, PartitionId(number)},
+                               .leader = 1,
+                               .replicas = {1, 2, 3},
+                               .isr = std::move(isr),
+                               .min_isr = min_isr};
+  };
+  const std::vector<log::PartitionState> states = {
+      partition("other", 0, {1, 2}, 2), partition("other", 1, {1, 3}, 2),
+      partition("strict", 0, {1, 2}, 3), partition("usual", 0, {1, 2}, 2)};
+  const auto report = [&] {
+    UsageByNode usage;
+    usage.emplace(1, log::ServerUsage{.has_activity = true});
+    return summarize_cluster(cluster, states, std::move(usage), {}, {});
+  };
+  const auto notices = [&] {
+    Texts objects;
+    for (const Finding& one : report().findings) {
+      if (one.severity == Severity::kNotice) {
+        objects.push_back(object_of(one));
+      }
+    }
+    std::ranges::sort(objects);
+    return objects;
+  };
+  EXPECT_EQ(notices(), Texts());
+  cluster.nodes[2].is_restarting = true;
+  EXPECT_EQ(notices(), (Texts{"node 3", "topic usual"}));
+  EXPECT_EQ(report().problems().size(), 4U);
+  cluster.controller = -1;
+  EXPECT_EQ(notices(), Texts());
+}
+
 TEST(FindingHistory, StartsAgainAfterARepairOrAGap) {
   using Coverage = FindingHistory::Coverage;
   FindingHistory history;

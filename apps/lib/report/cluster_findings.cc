@@ -78,16 +78,36 @@ std::optional<Finding> silent_leader_finding(TopicPartitions topic, const Outage
                  {"topic", first->name.topic, first->name.partition.value()}};
 }
 
+std::vector<std::int32_t> lagging_nodes(const log::PartitionState& state) {
+  std::vector<std::int32_t> lagging = state.replicas;
+  std::erase_if(lagging, [&](std::int32_t node) {
+    return std::ranges::count(state.isr, node) + std::ranges::count(state.adding, node) > 0;
+  });
+  return lagging;
+}
+
+bool lacks_only_restarting_nodes(TopicPartitions topic, const Outage& outage) {
+  return std::ranges::all_of(topic, [&](const log::PartitionState& state) {
+    return std::ranges::all_of(lagging_nodes(state), [&](std::int32_t node) {
+      return std::ranges::count(outage.restarting, node) > 0;
+    });
+  });
+}
+
+void expect_restart(Finding& finding, const std::vector<std::int32_t>& nodes) {
+  finding.severity = Severity::kNotice;
+  finding.advice = fmt::format(
+      "This follows a controlled shutdown of {}. Start it if it is not running, and wait with: "
+      "weir cluster status --wait",
+      nodes_text(nodes));
+}
+
 std::optional<Finding> replication_finding(TopicPartitions topic, const Outage& outage) {
   const log::PartitionState& worst = *std::ranges::min_element(topic, {}, partition_health);
   const PartitionHealth health = partition_health(worst);
   const std::string subject =
       partitions_are(worst, std::ranges::count(topic, health, partition_health));
-  std::vector<std::int32_t> lagging = worst.replicas;
-  std::erase_if(lagging, [&](std::int32_t node) {
-    return std::ranges::count(worst.isr, node) + std::ranges::count(worst.adding, node) > 0;
-  });
-  const std::string check = fmt::format("Check {}.", nodes_text(lagging));
+  const std::string check = fmt::format("Check {}.", nodes_text(lagging_nodes(worst)));
   const FindingTarget target{"topic", worst.name.topic, worst.name.partition.value()};
   switch (health) {
     case PartitionHealth::kOffline:
@@ -205,6 +225,9 @@ void find_replication_problems(TopicPartitions topic, const Outage& outage,
   // The ISR of a leader that does not answer is outdated, so a mere warning would mislead.
   if (std::optional<Finding> finding = replication_finding(topic, outage);
       finding && (!silent || finding->severity == Severity::kCritical)) {
+    if (finding->severity == Severity::kWarning && lacks_only_restarting_nodes(topic, outage)) {
+      expect_restart(*finding, outage.restarting);
+    }
     findings.push_back(*std::move(finding));
   }
   const std::size_t replicas = topic.front().replication_factor();
@@ -238,6 +261,9 @@ Outage Outage::of(const log::ClusterState& cluster) {
   for (const log::NodeState& node : cluster.nodes) {
     if (!node.is_reachable.value_or(!node.is_fenced)) {
       outage.nodes.push_back(node.id);
+    }
+    if (node.is_restarting && !outage.lacks_controller) {
+      outage.restarting.push_back(node.id);
     }
   }
   return outage;
@@ -329,6 +355,14 @@ void find_cluster_problems(const Result<log::ClusterState>& cluster,
       std::erase_if(findings, [object = about_node(node, {}).object](const Finding& one) {
         return one.kind == "notChecked" && one.object == object;
       });
+    }
+    for (const std::int32_t node : outage.restarting) {
+      for (Finding& one : findings) {
+        if (one.object == about_node(node, {}).object &&
+            (one.kind == "nodeDown" || one.kind == "nodeProblem")) {
+          expect_restart(one, {node});
+        }
+      }
     }
   } else {
     findings.push_back(not_checked("Nodes, disks and producers", cluster.error()));

@@ -17,6 +17,7 @@ using UsageByNode = log::LogSurvey::ByNode<log::ServerUsage>;
 struct Outage {
   std::vector<std::int32_t> nodes = {};  // fenced, or without an answer
   bool lacks_controller = false;
+  std::vector<std::int32_t> restarting = {};  // after a controlled shutdown; they may be up again
 
   static Outage of(const log::ClusterState& cluster);
   bool has(std::int32_t node) const { return std::ranges::count(nodes, node) > 0; }

@@ -4,11 +4,14 @@
 
 #include <algorithm>
 #include <array>
+#include <string_view>
 
 namespace weir::report {
 
 bool makes_unhealthy(const Finding& finding) {
-  return finding.severity == Severity::kNotice ? finding.kind == "reassigning"
+  constexpr std::array<std::string_view, 5> kTransitions = {
+      "reassigning", "nodeDown", "nodeProblem", "atMinIsr", "underReplicated"};
+  return finding.severity == Severity::kNotice ? std::ranges::count(kTransitions, finding.kind) > 0
                                                : finding.kind != "diskLow";
 }
 

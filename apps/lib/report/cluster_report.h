@@ -32,8 +32,8 @@ struct ClusterReport {
   }
 };
 
-// Whether a cluster with this finding is not healthy. One that is being reassigned is not, and one
-// whose disks still have some space is.
+// Whether a cluster with this finding is not healthy. One that is being reassigned or restarted is
+// not, and one whose disks still have some space is.
 bool makes_unhealthy(const Finding& finding);
 
 // The findings leave out the problems of `excluded_nodes`.

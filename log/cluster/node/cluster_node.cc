@@ -126,6 +126,11 @@ void ClusterNode::note_brokers(const std::map<NodeId, BrokerImage>& brokers) {
     ports_.transport.set_established();
   }
   is_ready_ = is_registered && !own->second.fenced;
+  if (is_ready_) {  // otherwise the changes may be old ones
+    for (const auto& [id, broker] : brokers) {
+      restarts_.observe(broker, context_.clock.monotonic());
+    }
+  }
 }
 
 void ClusterNode::shut_down(std::function<void()> done) {

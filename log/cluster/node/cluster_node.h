@@ -6,6 +6,7 @@
 #include "log/cluster/net/node_context.h"
 #include "log/cluster/node/coordinators.h"
 #include "log/cluster/node/lag_exchange.h"
+#include "log/cluster/node/restart_watch.h"
 #include "log/cluster/raft/quorum.h"
 #include "log/cluster/replica/replica_manager.h"
 
@@ -42,6 +43,9 @@ class ClusterNode {
   void shut_down(std::function<void()> done);
   // Whether this incarnation is registered and not fenced, as far as it knows.
   bool is_ready() const { return is_ready_; }
+  bool is_restarting(NodeId node) const {
+    return restarts_.is_restarting(node, context_.clock.monotonic());
+  }
   void collect(std::vector<MetricSample>& samples) const;
 
   const NodeContext& context() const { return context_; }
@@ -65,6 +69,7 @@ class ClusterNode {
   const Ports ports_;
   Messenger messenger_;
   NodeContext context_;
+  RestartWatch restarts_;
   Quorum quorum_;
   ControllerService controller_service_;
   ControllerClient controller_client_;

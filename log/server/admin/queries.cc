@@ -200,6 +200,7 @@ Result<ClusterState> query_cluster(ServerSession& server) {
     const Endpoint endpoint{"", broker.host, static_cast<std::uint16_t>(broker.port)};
     nodes[broker.broker_id] = {broker.broker_id, broker.port < 0 ? "" : endpoint.address(),
                                broker.rack.value_or(""), broker.is_fenced};
+    nodes[broker.broker_id].is_restarting = broker.is_restarting;
   }
   if (const Status described = quorum.ok() ? add_quorum(*quorum, cluster, nodes) : quorum.status();
       !described.ok()) {

@@ -79,8 +79,19 @@ Result<ClusterState> query_registered_nodes(ServerSession& server, const std::st
 
 using NodeViews = LogSurvey::ByNode<Result<ClusterState>>;
 
+// A node that has just started does not know of its own shutdown.
+bool is_restarting(const NodeViews& views, std::int32_t id) {
+  return std::ranges::any_of(views, [id](const auto& view) {
+    return view.second.ok() && view.second->ok() &&
+           std::ranges::any_of((**view.second).nodes, [id](const NodeState& node) {
+             return node.id == id && node.is_restarting;
+           });
+  });
+}
+
 void add_contact(const NodeViews& views, ClusterState& cluster) {
   for (NodeState& node : cluster.nodes) {
+    node.is_restarting = is_restarting(views, node.id);
     const auto found = views.find(node.id);
     if (found == views.end() || node.is_fenced) {
       continue;

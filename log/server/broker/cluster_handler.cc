@@ -103,7 +103,7 @@ protocol::DescribeClusterResponse ClusterHandler::describe_cluster(
   for (const BrokerAddress& broker :
        request.include_fenced_brokers ? mode_.brokers(call.session.client) : usable.all()) {
     response.brokers.push_back(
-        {broker.id, broker.host, broker.port, broker.rack, broker.is_fenced});
+        {broker.id, broker.host, broker.port, broker.rack, broker.is_fenced, broker.is_restarting});
   }
   if (request.include_cluster_authorized_operations) {
     response.cluster_authorized_operations = call.access.allowed_cluster_operations();

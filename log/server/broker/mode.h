@@ -60,6 +60,7 @@ struct BrokerAddress {
   std::int32_t port = -1;
   std::optional<std::string> rack = {};
   bool is_fenced = false;
+  bool is_restarting = false;  // see RestartWatch
 };
 
 // The cluster as this node knows it.

@@ -111,6 +111,9 @@ class NodeMode final : public Mode {
         all.push_back({.id = voter, .is_fenced = true});
       }
     }
+    for (BrokerAddress& broker : all) {
+      broker.is_restarting = node_.is_restarting(broker.id);
+    }
     std::ranges::sort(all, {}, &BrokerAddress::id);
     return all;
   }

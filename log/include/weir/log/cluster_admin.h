@@ -38,6 +38,8 @@ struct NodeState {
   std::optional<bool> is_reachable = {};
   /// Any other problem, such as a responding process that has not registered. Usually empty.
   std::string problem = {};
+  /// Whether it began a controlled shutdown in the last 25 seconds. Only Weir's nodes report this.
+  bool is_restarting = false;
 
   /// Returns whether the node is registered as a broker.
   bool is_broker() const { return !address.empty(); }
