@@ -345,7 +345,7 @@ TEST(GrownInputOfASharedLog, IsReportedIfItHadRecordsBeforeItWasNoticed) {
   const testing::CapturedLog log;
   SharedLogWorld world;
   for (const char* topic : {"in", "right", "out"}) {
-    ASSERT_TRUE(succeeds(world.admin().create_topic({topic, 1, {}})));
+    ASSERT_TRUE(succeeds(world.admin().create_topic({topic, 1, {}}).status()));
   }
   const auto app = world.make_app(table_lookups(), world.options());
   ASSERT_TRUE(succeeds(app->start()));
