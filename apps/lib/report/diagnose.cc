@@ -1,5 +1,7 @@
 #include "apps/lib/report/diagnose.h"
 
+#include <weir/runtime/thread_annotations.h>
+
 #include <fmt/core.h>
 
 #include <algorithm>
@@ -33,6 +35,35 @@ void find_dead_letters(const Result<std::vector<DeadLetterTopic>>& topics,
   }
 }
 
+bool has_only_failed_reads(const Diagnosis& found) {
+  return found.count(Severity::kCritical) == 0 &&
+         std::ranges::any_of(found.findings, [](const Finding& one) {
+           return one.severity == Severity::kWarning &&
+                  (one.kind == "notChecked" || one.kind == "unreadablePartitions");
+         });
+}
+
+void pause_for(Duration time) {
+  Mutex mutex;
+  const MutexLock lock(mutex);
+  CondVar().wait_for(mutex, time);
+}
+
+// Reads fail for a moment whenever a leader or a coordinator moves, which is no incident.
+Diagnosis check_log(LogReporter& log, const Visibility& visibility, MonotonicTime deadline) {
+  constexpr Duration kPause = std::chrono::milliseconds(400);
+  constexpr int kRetriesMax = 3;
+  const MonotonicTime halfway = deadline - (deadline - system_clock().monotonic()) / 2;
+  Diagnosis found = log.check(visibility, deadline);
+  for (int retry = 0; retry < kRetriesMax && has_only_failed_reads(found) &&
+                      system_clock().monotonic() + kPause < halfway;
+       ++retry) {
+    pause_for(kPause);
+    found = log.check(visibility, deadline);
+  }
+  return found;
+}
+
 }  // namespace
 
 Diagnosis diagnose(const DiagnosisSources& sources, const DiagnosisReader& reader,
@@ -46,7 +77,7 @@ Diagnosis diagnose(const DiagnosisSources& sources, const DiagnosisReader& reade
       .status()
       .ignore("the result is fetched below");
 
-  Diagnosis found = sources.log.check(reader.log, deadline);
+  Diagnosis found = check_log(sources.log, reader.log, deadline);
   // Without a server, only what is cached or in this process can be read.
   const auto time_left = [&](Duration least, Duration polled_max) {
     const Duration left = found.topics ? deadline - system_clock().monotonic() : least;

@@ -33,7 +33,7 @@ Result<Offset> listed_offset(const protocol::ListOffsetsResponse::Partition& lis
     case protocol::error::kNotLeaderOrFollower:
     case protocol::error::kLeaderNotAvailable:
     case protocol::error::kOffsetNotAvailable:
-      return Error(Errc::kUnavailable, "its leader is changing");
+      return Error(Errc::kUnavailable, "the leader is changing");
     case protocol::error::kKafkaStorageError:
       return Error(Errc::kIo, "its leader reports a storage error; see the log of that node");
     default:
