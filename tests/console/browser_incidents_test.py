@@ -91,7 +91,7 @@ class Cluster(IncidentCase):
         self.nodes.stop(self.follower())
         for read in (self.from_api, self.from_status):
             self.await_findings(read, lambda found: any(
-                (one["kind"], one["severity"]) == ("nodeDown", "critical") and "fenced" in one["text"] for one in found))
+                one["severity"] == "critical" and "is fenced" in one["text"] for one in found))
 
     def test_an_unreachable_bucket(self):
         store = start_minio(self)

@@ -177,6 +177,33 @@ Finding weak_acks_finding(const log::LowAcksProducer& producer) {
           {"topic", producer.topic}};
 }
 
+std::optional<Finding> node_finding(const log::NodeState& node) {
+  // A dedicated Kafka controller is not a broker either, but it follows the metadata.
+  const char* const down = !node.is_reachable.value_or(true) ? "does not answer"
+                           : node.is_fenced ? "is fenced: it has stopped or lost contact"
+                           : !node.is_broker() && !node.metadata_lag ? "has not joined the cluster"
+                                                                     : nullptr;
+  const std::string name = node.is_broker() ? fmt::format("Node {} at {}", node.id, node.address)
+                                            : fmt::format("Node {}", node.id);
+  std::string problem = node.problem;
+  const std::optional<Timestamp> since = log::take_outage_start(problem);
+  if (down != nullptr) {
+    return about_node(
+        node.id,
+        {Severity::kCritical, "nodeDown", fmt::format("{} {}.", name, down),
+         "Start it if its process has ended. Otherwise it hangs or is cut off: see its log, and "
+         "restart it."},
+        since);
+  }
+  if (problem.empty()) {
+    return std::nullopt;
+  }
+  return about_node(
+      node.id,
+      {Severity::kWarning, "nodeProblem", fmt::format("{} {}.", name, problem), "See its log."},
+      since);
+}
+
 void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& findings) {
   if (cluster.controller < 0) {
     const bool has_cause =
@@ -189,28 +216,11 @@ void find_node_problems(const log::ClusterState& cluster, std::vector<Finding>& 
          quorum_advice(Outage::of(cluster)), cluster_view()});
   }
   for (const log::NodeState& node : cluster.nodes) {
-    // A dedicated Kafka controller is not a broker either, but it follows the metadata.
-    const char* const down = !node.is_reachable.value_or(true) ? "does not answer"
-                             : node.is_fenced ? "is fenced: it has stopped or lost contact"
-                             : !node.is_broker() && !node.metadata_lag
-                                 ? "has not joined the cluster"
-                                 : nullptr;
-    const std::string name = node.is_broker() ? fmt::format("Node {} at {}", node.id, node.address)
-                                              : fmt::format("Node {}", node.id);
-    std::string problem = node.problem;
-    const std::optional<Timestamp> since = log::take_outage_start(problem);
-    if (down != nullptr) {
-      findings.push_back(about_node(
-          node.id,
-          {Severity::kCritical, "nodeDown", fmt::format("{} {}.", name, down),
-           "Start it if its process has ended. Otherwise it hangs or is cut off: see its log, and "
-           "restart it."},
-          since));
-    } else if (!problem.empty()) {
-      findings.push_back(about_node(
-          node.id,
-          {Severity::kWarning, "nodeProblem", fmt::format("{} {}.", name, problem), "See its log."},
-          since));
+    if (std::optional<Finding> finding = node_finding(node)) {
+      if (node.is_restarting && cluster.controller >= 0) {
+        expect_restart(*finding, {node.id});
+      }
+      findings.push_back(*std::move(finding));
     }
   }
 }
@@ -355,14 +365,6 @@ void find_cluster_problems(const Result<log::ClusterState>& cluster,
       std::erase_if(findings, [object = about_node(node, {}).object](const Finding& one) {
         return one.kind == "notChecked" && one.object == object;
       });
-    }
-    for (const std::int32_t node : outage.restarting) {
-      for (Finding& one : findings) {
-        if (one.object == about_node(node, {}).object &&
-            (one.kind == "nodeDown" || one.kind == "nodeProblem")) {
-          expect_restart(one, {node});
-        }
-      }
     }
   } else {
     findings.push_back(not_checked("Nodes, disks and producers", cluster.error()));

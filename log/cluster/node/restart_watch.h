@@ -1,6 +1,6 @@
 #pragma once
 
-#include "log/format/metadata/metadata_records.h"
+#include "log/format/metadata/metadata_image.h"
 
 #include <weir/runtime/clock.h>
 #include <weir/runtime/thread_annotations.h>
