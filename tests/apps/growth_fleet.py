@@ -138,6 +138,8 @@ class GrowthFleet(Fleet):
             rows, row = found[record["key"]][operator], tuple(map(int, numbers))
             if not (may_repeat and row in rows):
                 rows.append(row)
+            if may_repeat and operator == "history":  # a repeated run can emit updates that the cache had omitted
+                rows.sort()
         return found
 
     def check_pipeline(self, application: str = "") -> None:
