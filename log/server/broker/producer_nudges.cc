@@ -196,6 +196,9 @@ Outcome ProducerNudges::admit(Session& session, const PartitionView& partition,
   }
   writer->is_stale = false;
   writer->nudged_at = now;
+  if (is_open) {  // the batch may have misplaced keys, so the seal must wait for its retry
+    partition.traffic().count_misplaced_batch();
+  }
   Outcome outcome = is_open
                         ? Outcome{error::kNotLeaderOrFollower,
                                   fmt::format("topic {} has grown; refresh the metadata and retry",

@@ -1,5 +1,6 @@
 #include "log/server/broker/producer_nudges.h"
 
+#include "log/directory/growth_control.h"
 #include "tests/server/broker/broker_fixture.h"
 
 namespace weir::log::producer_nudges_test {
@@ -37,6 +38,23 @@ TEST_F(Nudged, TheBatchesBehindTheRefusedOneWaitForItsRetry) {
   EXPECT_EQ(admit(0, {"b"}), kNotLeader);
   EXPECT_EQ(admit(0, {"a", "b"}), 0);
   EXPECT_EQ(admit(0, {"c"}), 0);
+}
+
+TEST_F(Nudged, ALateRefusalGetsTheWholeQuietTimeForItsRetry) {
+  ParentWatch watch;
+  const auto is_ready = [&] {
+    ParentFacts facts = parent_facts(*at(0), LeaderEpoch(0)).value();
+    facts.replicated_end = facts.log_end;
+    return watch.observe(facts, clock.monotonic()).end != kNoOffset;
+  };
+  EXPECT_FALSE(is_ready());
+  clock.advance(milliseconds(700));
+  EXPECT_EQ(admit(0, {"a"}), kNotLeader);
+  EXPECT_FALSE(is_ready());
+  clock.advance(milliseconds(749));
+  EXPECT_FALSE(is_ready());
+  clock.advance(milliseconds(1));
+  EXPECT_TRUE(is_ready());
 }
 
 TEST_F(Nudged, AProducerThatDoesNotRetryContinuesAfterASecond) {
