@@ -98,6 +98,11 @@ class Workload {
     if (record != previous + kActiveKeys) {
       ++errors_;
     }
+    std::int64_t& highest = highest_[static_cast<std::size_t>(record % kActiveKeys)];
+    if (record <= highest) {
+      return record;  // repeated after a rebalance has refused a commit
+    }
+    highest = record;
     const std::int64_t processed = processed_.load(std::memory_order_relaxed) + 1;
     if (first_measured_ == 0) {
       raise_to(longest_wait_, age_of(record));
@@ -156,6 +161,7 @@ class Workload {
 
   Backend& log_;
   const std::string state_dir_;
+  std::vector<std::int64_t> highest_ = std::vector<std::int64_t>(kActiveKeys, -1);  // by key
   const std::int64_t keys_;
   const std::int64_t rate_;
   const std::int64_t backlog_;
