@@ -326,7 +326,7 @@ def families_follow_a_growth(fleet):
     fleet.start("c")
     fleet.start("d")
     fleet.wait_until(lambda: shares() == [1, 1, 1, 1], "each instance has one family")
-    fleet.finish(may_repeat=True)  # a member can lose its partitions while the group changes its subscription
+    fleet.finish(may_repeat=True)  # the rebalances can refuse a commit
 
 
 CASES = {

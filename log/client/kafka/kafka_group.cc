@@ -22,9 +22,14 @@ Status KafkaGroup::join(std::vector<std::string> topics, std::string user_data,
     return Error(Errc::kUnsupported, "cannot join group " + id_ +
                                          ": librdkafka cannot send user data with a subscription");
   }
+  const bool drops_topic = std::ranges::any_of(
+      subscription_, [&](const std::string& one) { return std::ranges::count(topics, one) == 0; });
   subscription_ = std::move(topics);
   if (member_) {
-    WEIR_TRY(member_->subscribe(subscription_));
+    // A broker gives a restarted static member its old assignment, whatever it subscribes to.
+    needs_new_member_ |= drops_topic && prefers_cooperative() && member_->is_cooperative() &&
+                         options_.instance_id.empty();
+    WEIR_TRY(needs_new_member_ ? Status() : member_->subscribe(subscription_));
   } else {
     WEIR_TRY(prefers_cooperative() ? start_member({"cooperative-sticky"})
                                    : start_member(options_.assignors));
@@ -41,6 +46,7 @@ Status KafkaGroup::start_member(std::vector<std::string> assignors) {
   forget_membership();
   offers_upgrade_ = prefers_cooperative() && options.assignors.front() == kUpgradeAssignor;
   member_ = std::move(member);
+  needs_new_member_ = false;
   assignors_ = std::move(options.assignors);
   return {};
 }
@@ -102,7 +108,18 @@ Status KafkaGroup::poll() {
     }
     WEIR_TRY(deliver(*rebalance));
   }
-  return {};
+  return member_ && needs_new_member_ ? replace_member() : Status();
+}
+
+// A cooperative librdkafka member that drops a topic can report its partitions as lost, and sometimes
+// never joins again while its heartbeats continue.
+Status KafkaGroup::replace_member() {
+  if (!owned_.empty()) {
+    listener_->on_revoked(std::vector<TopicPartition>(owned_.begin(), owned_.end()));
+  }
+  forget_membership();
+  member_.reset();
+  return start_member(assignors_);
 }
 
 // If a JoinGroup response says that the member is unknown, librdkafka joins under a new id and keeps

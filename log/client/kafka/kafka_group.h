@@ -54,6 +54,7 @@ class KafkaGroup final : public Group {
   Status become_cooperative();
   bool was_expelled(const GroupMetadata& member) const;
   Status restart_expelled();
+  Status replace_member();
   Status deliver(const Rebalance& rebalance);
   void forget_membership();
   Status check_not_rejoining();
@@ -75,6 +76,7 @@ class KafkaGroup final : public Group {
   std::unique_ptr<MembershipWatch> watch_;  // created by the first assured_time()
   int switches_ = 0;                        // of the assignor, since the last assignment
   bool offers_upgrade_ = false;             // the present member does
+  bool needs_new_member_ = false;           // for the subscription
   int upgrades_tried_ = 0;
   Deadline upgrade_ends_{Duration::zero()};
 };
