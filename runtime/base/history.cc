@@ -1,12 +1,12 @@
 #include <weir/runtime/clock.h>
 #include <weir/runtime/crc32c.h>
 #include <weir/runtime/internal/history.h>
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <atomic>
 #include <charconv>
 
 namespace weir::internal {
@@ -86,8 +86,8 @@ Status reread_all(Backend& log, std::vector<Reread>& all) {
 Result<std::optional<HistoryId>> history_of(Admin& admin, const std::string& topic) {
   const Result<std::vector<TopicSetting>> settings = admin.topic_settings(topic);
   if (!settings.ok() && settings.error().code() == Errc::kUnauthorized) {
-    static std::atomic<bool> has_warned = false;
-    if (!has_warned.exchange(true)) {
+    static weir::internal::WarnOnce warning;
+    if (warning.is_due()) {
       WEIR_WARN(
           "without the DescribeConfigs permission, a restore or an unclean election can go "
           "unnoticed; grant it topic={}",

@@ -14,6 +14,12 @@ LineLimiter::Entry* LineLimiter::find(LogLevel level, std::string_view text) {
   return found == entries_.end() ? nullptr : &*found;
 }
 
+void LineLimiter::add_count(const Entry& entry, std::vector<Line>& out) {
+  if (entry.seen > kBurst) {
+    out.push_back({entry.level, fmt::format("{} suppressed={}", entry.text, entry.seen - kBurst)});
+  }
+}
+
 void LineLimiter::evict(std::vector<Line>& out) {
   if (entries_.size() < kLines) {
     return;
@@ -21,11 +27,16 @@ void LineLimiter::evict(std::vector<Line>& out) {
   const auto oldest =
       std::min_element(entries_.begin(), entries_.end(),
                        [](const Entry& a, const Entry& b) { return a.last_used < b.last_used; });
-  if (oldest->seen > kBurst) {
-    out.push_back(
-        {oldest->level, fmt::format("{} suppressed={}", oldest->text, oldest->seen - kBurst)});
-  }
+  add_count(*oldest, out);
   entries_.erase(oldest);
+}
+
+std::vector<LineLimiter::Line> LineLimiter::reset() {
+  std::vector<Line> out;
+  for (const Entry& entry : std::exchange(entries_, {})) {
+    add_count(entry, out);
+  }
+  return out;
 }
 
 std::vector<LineLimiter::Line> LineLimiter::admit(LogLevel level, std::string_view text,

@@ -30,6 +30,8 @@ class LineLimiter {
   };
   // The lines to write now, at most two.
   std::vector<Line> admit(LogLevel level, std::string_view text, MonotonicTime now);
+  // Forgets all lines, and returns the counts that have not been written.
+  std::vector<Line> reset();
 
  private:
   struct Entry {
@@ -40,6 +42,7 @@ class LineLimiter {
     std::uint64_t seen = 0;  // in the window
   };
 
+  static void add_count(const Entry& entry, std::vector<Line>& out);
   Entry* find(LogLevel level, std::string_view text);
   // Makes room when the table is full; adds what the evicted entry still owes to `out`.
   void evict(std::vector<Line>& out);

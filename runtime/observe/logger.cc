@@ -1,6 +1,7 @@
 #include "runtime/observe/line_limiter.h"
 
 #include <weir/runtime/clock.h>
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 #include <weir/runtime/thread_annotations.h>
 
@@ -14,6 +15,7 @@
 #include <string>
 #include <unistd.h>
 #include <utility>
+#include <vector>
 
 namespace weir {
 
@@ -23,6 +25,7 @@ namespace {
 constexpr std::size_t kLineBytesMax = 16U << 10U;
 
 std::atomic<LogLevel> g_level{LogLevel::kInfo};
+std::atomic<std::uint64_t> g_sink_number{1};
 
 std::string_view level_name(LogLevel level) {
   switch (level) {
@@ -77,6 +80,21 @@ Logger& logger() {
 // of waiting for its own lock.
 thread_local bool t_in_sink = false;
 
+// The lock is held while the sink runs, because the contract promises one call at a time and none
+// after set_log_sink() has replaced it.
+void deliver(Logger& target, const std::vector<internal::LineLimiter::Line>& lines)
+    WEIR_REQUIRES(target.mutex) {
+  t_in_sink = true;
+  for (const internal::LineLimiter::Line& line : lines) {
+    try {
+      target.sink(line.level, line.text);
+    } catch (...) {  // a user's function; the line must not be lost, nor the caller disturbed
+      write_stderr(line.level, line.text);
+    }
+  }
+  t_in_sink = false;
+}
+
 // A message stays one line and cannot control a terminal, whatever was formatted into it.
 std::string one_line(std::string_view text) {
   std::string line;
@@ -115,6 +133,8 @@ LogSink set_log_sink(LogSink sink) {
   }
   Logger& target = logger();
   MutexLock lock(target.mutex);
+  deliver(target, target.limiter.reset());
+  ++g_sink_number;
   std::swap(target.sink, sink);
   return sink;
 }
@@ -134,19 +154,14 @@ void write_log(LogLevel level, fmt::string_view format, fmt::format_args args) {
     return;
   }
   Logger& target = logger();
-  // Held while the sink runs, because the contract promises one call at a time and none after
-  // set_log_sink() has replaced it.
   MutexLock lock(target.mutex);
-  t_in_sink = true;
-  for (const LineLimiter::Line& line :
-       target.limiter.admit(level, text, system_clock().monotonic())) {
-    try {
-      target.sink(line.level, line.text);
-    } catch (...) {  // a user's function; the line must not be lost, nor the caller disturbed
-      write_stderr(line.level, line.text);
-    }
-  }
-  t_in_sink = false;
+  deliver(target, target.limiter.admit(level, text, system_clock().monotonic()));
+}
+
+bool WarnOnce::is_due() {
+  const std::uint64_t sink = g_sink_number.load(std::memory_order_relaxed);
+  return warned_sink_.load(std::memory_order_relaxed) != sink &&
+         warned_sink_.exchange(sink) != sink;
 }
 
 }  // namespace internal

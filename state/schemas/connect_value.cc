@@ -3,13 +3,13 @@
 #include "state/avro/logical_text.h"
 
 #include <weir/runtime/internal/text.h>
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/json_text.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <atomic>
 
 namespace weir::state {
 namespace {
@@ -156,8 +156,8 @@ Status replace_with_json(JsonTree& value, std::string_view json) {
 
 Status embed_document(JsonTree& value) {
   WEIR_TRY(replace_with_json(value, value.text));
-  static std::atomic<bool> has_warned{false};
-  if (value.kind == JsonTree::Kind::kNull && !has_warned.exchange(true)) {
+  static weir::internal::WarnOnce warning;
+  if (value.kind == JsonTree::Kind::kNull && warning.is_due()) {
     WEIR_WARN("the JSON column {} holds the document null, which is read like SQL's NULL",
               json_string(value.key));
   }

@@ -1,5 +1,6 @@
 #include "log/client/kafka/kafka_sink.h"
 
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/lease_keeper.h>
 #include <weir/runtime/logger.h>
 
@@ -132,8 +133,8 @@ std::int64_t library_timestamp(Timestamp time, const std::string& topic) {
   if (time != 0) [[likely]] {
     return time == kNoTimestamp ? 0 : time;
   }
-  static std::atomic<bool> has_warned{false};
-  if (!has_warned.exchange(true)) {
+  static weir::internal::WarnOnce warning;
+  if (warning.is_due()) {
     WEIR_WARN("librdkafka cannot write timestamp 0, so such records get timestamp 1 topic={}",
               topic);
   }

@@ -2,12 +2,12 @@
 
 #include "log/storage/remote/bucket.h"
 
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <set>
 
 namespace weir::log {
@@ -24,8 +24,8 @@ Status abort_uploads_if_allowed(ObjectStore& store, const std::string& prefix, T
                        aborted.error().code() != Errc::kUnsupported)) {
     return aborted;
   }
-  static std::atomic<bool> has_warned = false;
-  if (!has_warned.exchange(true)) {
+  static weir::internal::WarnOnce warning;
+  if (warning.is_due()) {
     WEIR_WARN(
         "cannot abort the multipart uploads that a crash leaves; allow that, or give the bucket a "
         "lifecycle rule for them error=\"{}\"",

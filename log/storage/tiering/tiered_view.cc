@@ -3,12 +3,12 @@
 #include "log/storage/partition/missing_offsets.h"
 #include "log/storage/segment/segment.h"
 
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <atomic>
 #include <utility>
 
 namespace weir::log {
@@ -45,8 +45,8 @@ Status TieredView::check_log_start() const {
   }
   // Without a bucket, a restore of release 0.3 put all records on the disk and wrote no extent.
   if (cleanup.is_restored && !reader_->has_bucket()) {
-    static std::atomic<bool> has_warned = false;
-    if (has_warned.exchange(true)) {
+    static weir::internal::WarnOnce warning;
+    if (!warning.is_due()) {
       return {};
     }
     WEIR_WARN(

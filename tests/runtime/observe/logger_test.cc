@@ -1,6 +1,8 @@
 #include "runtime/observe/line_limiter.h"
 #include "tests/runtime/observe/capture.h"
+#include "tests/support/captured_log.h"
 
+#include <weir/runtime/internal/warn_once.h>
 #include <weir/runtime/logger.h>
 
 #include <gmock/gmock.h>
@@ -158,6 +160,32 @@ TEST(Logger, CallsTheSinkOneAtATimeFromManyThreads) {
   set_log_sink(std::move(previous));
   EXPECT_EQ(lines, 800);
   EXPECT_EQ(overlaps.load(), 0);
+}
+
+TEST(Logger, ANewSinkInheritsNoCountsOfRepeatedLines) {
+  const testing::CapturedLog first;
+  for (int i = 0; i < 8; ++i) {
+    WEIR_WARN("flood");
+  }
+  const testing::CapturedLog second;
+  std::string expected = "flood\n";
+  WEIR_WARN("flood");
+  for (std::size_t i = 0; i <= internal::LineLimiter::kLines; ++i) {
+    WEIR_WARN("other {}", i);
+    expected += "other " + std::to_string(i) + "\n";
+  }
+
+  EXPECT_THAT(first.text(), ::testing::EndsWith("flood suppressed=3\n"));
+  EXPECT_EQ(second.text(), expected);
+}
+
+TEST(WarnOnce, IsDueOnceForEachSink) {
+  internal::WarnOnce warning;
+  EXPECT_TRUE(warning.is_due());
+  EXPECT_FALSE(warning.is_due());
+  const testing::CapturedLog log;
+  EXPECT_TRUE(warning.is_due());
+  EXPECT_FALSE(warning.is_due());
 }
 
 using internal::LineLimiter;
