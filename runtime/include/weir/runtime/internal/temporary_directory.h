@@ -9,7 +9,8 @@
 
 namespace weir::internal {
 
-// A private directory under TMPDIR, which is removed with its contents on destruction.
+// A private directory, which is removed with its contents on destruction. It is under TMPDIR, or
+// else under /tmp, or under /var/tmp if /tmp is in memory.
 class TemporaryDirectory {
  public:
   TemporaryDirectory() = default;
