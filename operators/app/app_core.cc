@@ -1,6 +1,7 @@
 #include "operators/app/app_core.h"
 
 #include "operators/app/assignor.h"
+#include "operators/app/input_overlap.h"
 #include "operators/app/internal_topic_manager.h"
 #include "operators/app/plan_warnings.h"
 #include "operators/commit/expired_offsets.h"
@@ -599,6 +600,9 @@ Status AppCore::check_times() {
   AheadLimits limits = read_ahead_limits(plan(), options_, backend_.admin());
   if (!std::exchange(are_times_checked_, true)) {
     WEIR_TRY(check_committed_times(plan(), options_, limits, backend_, environment_.clock.now()));
+    for (const std::string& warning : find_disjoint_inputs(plan(), options_, serdes_, backend_)) {
+      WEIR_WARN("{} application={}", warning, options_.application_id);
+    }
   }
   const MutexLock lock(mutex_);
   ahead_limits_ = std::move(limits);

@@ -16,6 +16,9 @@ std::string late_warning(const LateSummary& late) {
     case LateKind::kWindow:
       return of_store("late records were dropped from closed windows; raise the grace period",
                       "grace_ms");
+    case LateKind::kOrder:
+      return of_store("late records were dropped by in_time_order; raise the grace period",
+                      "grace_ms");
     case LateKind::kJoin:
       return of_store("late records may have missed their join partners; raise the grace period",
                       "grace_ms");

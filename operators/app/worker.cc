@@ -383,6 +383,9 @@ Status Worker::commit() {
 
 Status Worker::commit_piece() {
   WEIR_TRY(tasks_.flush_results());
+  if (const auto& before_commit = core_.environment().before_commit) {
+    WEIR_TRY(before_commit());
+  }
   // The group fences only a transaction that has offsets, so a punctuator's needs one too.
   const bool writes =
       committer_->is_open() || std::ranges::any_of(tasks_.stores(), [](auto* store) {

@@ -316,7 +316,7 @@ Handle add_foreign_key_join(const JoinInput& left, const JoinInput& right, const
   spec.subscription_store = next_name("STATE-STORE", "-subscription-store");
   const NodeId receiver =
       planner.add_step({subscriptions.source}, next_name("PROCESSOR", "-subscription-receive"));
-  planner.add_private_store(receiver, spec.subscription_store, rows);
+  add_private_store(planner.builder(), receiver, spec.subscription_store, rows);
   const NodeId lookup =
       planner.add_step({receiver}, next_name("PROCESSOR", "-subscription-join-foreign"));
   planner.connect_table(lookup, right.handle.node);

@@ -28,7 +28,7 @@ Result<BufferedKey> parse_buffered_key(ByteView bytes) {
   return key;
 }
 
-void write_buffered_value(ByteView value, const RecordContext& context, std::string& out) {
+void write_buffered_value(NullableBytes value, const RecordContext& context, std::string& out) {
   out.clear();
   append_number(context.timestamp, out);
   append_number(context.offset.value(), out);
@@ -45,9 +45,11 @@ void write_buffered_value(ByteView value, const RecordContext& context, std::str
   append_number(std::int64_t{0}, out);
 }
 
-Status visit_buffered(ByteView key, ByteView bytes, const GraceBuffer::Visitor& visit) {
+Status visit_buffered(ByteView key, ByteView bytes, const Flow& cause,
+                      const GraceBuffer::Visitor& visit) {
   ByteFieldReader fields(bytes);
-  RecordContext context;
+  Flow flow;
+  RecordContext& context = flow.record;
   context.timestamp = fields.number<Timestamp>();
   context.offset = Offset(fields.number<std::int64_t>());
   context.topic = fields.with_length().view_or_empty();
@@ -60,14 +62,19 @@ Status visit_buffered(ByteView key, ByteView bytes, const GraceBuffer::Visitor& 
   context.headers = headers.view();
   fields.with_length();
   fields.with_length();
-  const ByteView value = fields.with_length().view_or_empty();
+  const NullableBytes value = fields.with_length();
   WEIR_TRY(fields.status(kBufferedRecord));
-  return visit(key, value, context);
+  const RecordView source{key, value, context.offset, context.timestamp, context.headers};
+  context.stream_time = cause.record.stream_time;
+  flow.key_bytes = key;
+  flow.has_key_bytes = true;
+  flow.source = &source;
+  return visit(flow);
 }
 
 }  // namespace
 
-Status GraceBuffer::add(ByteView key, ByteView value, const RecordContext& context) {
+Status GraceBuffer::add(ByteView key, NullableBytes value, const RecordContext& context) {
   state::KeyValueStore::Entry* entry = nullptr;
   // The counter restarts if the application's offsets are reset.
   while (entry == nullptr || !state::KeyValueStore::value(*entry).is_null()) {
@@ -81,7 +88,7 @@ Status GraceBuffer::add(ByteView key, ByteView value, const RecordContext& conte
   return store_.put(entry, ByteView(value_), context.timestamp);
 }
 
-Status GraceBuffer::release(Timestamp until, const std::function<bool()>& pauses,
+Status GraceBuffer::release(Timestamp until, const Flow& cause, const std::function<bool()>& pauses,
                             const Visitor& visit) {
   if (earliest_ > until) {
     return {};
@@ -102,7 +109,7 @@ Status GraceBuffer::release(Timestamp until, const std::function<bool()>& pauses
       return {};
     }
     WEIR_TRY(store_.put(rows->key(), {}, row.timestamp));
-    WEIR_TRY(visit_buffered(row.key, rows->value(), visit));
+    WEIR_TRY(visit_buffered(row.key, rows->value(), cause, visit));
   }
   earliest_ = INT64_MAX;
   return rows->status();

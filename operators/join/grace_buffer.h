@@ -1,6 +1,6 @@
 #pragma once
 
-#include <weir/operators/record_context.h>
+#include <weir/operators/internal/flow.h>
 #include <weir/state/key_value_store.h>
 
 #include <functional>
@@ -8,20 +8,22 @@
 
 namespace weir::internal {
 
-// Stream records that wait for the grace period of a stream-table join, ordered by timestamp, key
-// and arrival. Bounds and errors: those of the store.
+// Stream records that wait for a grace period, ordered by timestamp, key and arrival.
+// Bounds and errors: those of the store.
 class GraceBuffer {
  public:
-  using Visitor = std::function<Status(ByteView key, ByteView value, const RecordContext& context)>;
+  // The record is `flow.source`.
+  using Visitor = std::function<Status(Flow& flow)>;
 
   // `arrivals` is a persistent counter that starts at -1.
   GraceBuffer(state::KeyValueStore& store, std::int64_t& arrivals)
       : store_(store), arrivals_(arrivals) {}
 
-  Status add(ByteView key, ByteView value, const RecordContext& context);
+  Status add(ByteView key, NullableBytes value, const RecordContext& context);
   // Removes and visits the records with timestamps up to and including `until`. It stops if
   // `pauses` returns true; no record up to `until` may be added before the next call.
-  Status release(Timestamp until, const std::function<bool()>& pauses, const Visitor& visit);
+  Status release(Timestamp until, const Flow& cause, const std::function<bool()>& pauses,
+                 const Visitor& visit);
   // kNoTimestamp if the buffer is empty.
   Result<Timestamp> latest_timestamp();
   Result<Timestamp> first_timestamp();

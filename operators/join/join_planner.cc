@@ -46,16 +46,6 @@ NodeId JoinPlanner::add_step(std::vector<NodeId> parents, std::string name) cons
                             std::make_shared<JoinStepFactory>());
 }
 
-void JoinPlanner::add_private_store(NodeId id, const std::string& name,
-                                    const StoreDeclaration& rows) const {
-  StoreDeclaration store = declare_store<std::string, std::string>(name);
-  store.key.serde = store.value.serde = "bytes";
-  store.layout = {compose_layout("join", {rows.layout.key}),
-                  compose_layout("join", {rows.layout.value})};
-  builder_->add_store(id, name, store, false);
-  plan().stores.back().is_keyed_by_record = false;
-}
-
 NodeId JoinPlanner::partition_by_key(const JoinInput& stream, std::string_view suffix) const {
   const NodeId parent = stream.handle.node;
   if (!stream.key_changed) {
@@ -102,6 +92,26 @@ void JoinPlanner::keep_null_keys(NodeId id) const {
   for (const NodeId upstream : upstream_of(plan(), id)) {
     node(upstream).keeps_null_keys = true;
   }
+}
+
+void add_private_store(PlanBuilder& plan, NodeId id, const std::string& name,
+                       const StoreDeclaration& rows) {
+  StoreDeclaration store = declare_store<std::string, std::string>(name);
+  store.key.serde = store.value.serde = "bytes";
+  store.layout = {compose_layout("join", {rows.layout.key}),
+                  compose_layout("join", {rows.layout.value})};
+  plan.add_store(id, name, store, false);
+  plan.plan().stores.back().is_keyed_by_record = false;
+}
+
+NodeId input_with_shared_time(const GroupInput& input, const std::string& topic) {
+  PlanBuilder& plan = *input.plan;
+  const PlanBuilder::Group& group = plan.group(input.group);
+  if (group.key_changed || plan.plan().nodes[group.parent].orders_records) {
+    return partitioned_input(input, topic, false);
+  }
+  // Null keys pass, so that the operator counts and reports them.
+  return plan.add_key_repartition(topic, group.parent, input.repartition);
 }
 
 void win_ties(Plan& plan, NodeId id) {

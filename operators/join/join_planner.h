@@ -3,6 +3,7 @@
 #include "operators/plan/plan.h"
 
 #include <weir/operators/internal/join_plan.h>
+#include <weir/operators/internal/window_plan.h>
 
 #include <string>
 #include <string_view>
@@ -17,6 +18,13 @@ inline constexpr std::int64_t kJoinDurationMsMax = INT64_MAX / 4;
 std::vector<NodeId> upstream_of(const Plan& plan, NodeId id);
 // On equal timestamps, the records that lead to the node precede those of other topics.
 void win_ties(Plan& plan, NodeId id);
+
+// A store whose keys have a layout of the operator's own. `rows` are the types inside its rows.
+void add_private_store(PlanBuilder& plan, NodeId id, const std::string& name,
+                       const StoreDeclaration& rows);
+// The input's node behind a repartition topic, which is named after `topic` if it is added. Its order
+// tells each task the time of all input partitions, also while its own partition is quiet.
+NodeId input_with_shared_time(const GroupInput& input, const std::string& topic);
 
 // The steps that the plans of all joins share. Names follow Kafka Streams.
 class JoinPlanner {
@@ -40,8 +48,6 @@ class JoinPlanner {
   std::string next_name(std::string_view prefix, std::string_view suffix) const;
   // A node that exists only in the plan.
   NodeId add_step(std::vector<NodeId> parents, std::string name) const;
-  // A store whose keys have a layout of the join's own. `rows` are the types inside its rows.
-  void add_private_store(NodeId id, const std::string& name, const StoreDeclaration& rows) const;
   // The stream's node, after a repartition if its key was changed.
   NodeId partition_by_key(const JoinInput& stream, std::string_view suffix) const;
   // Gives `reader` access to the stores of `table`, and creates those that were deferred.

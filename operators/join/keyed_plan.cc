@@ -4,6 +4,7 @@
 
 #include <fmt/core.h>
 
+#include <algorithm>
 #include <span>
 
 namespace weir::internal {
@@ -15,23 +16,33 @@ void check_keyed_options(PlanBuilder& plan, const std::string& name, const Keyed
                              options.grace_ms, kTimerTimeMax));
   } else if (options.grace_ms > 0 &&
              (!options.has_timers || options.clock != TimerClock::kEventTime)) {
-    plan.mistake(
-        fmt::format("keyed function '{}' has a grace period, which only delays event-time timers "
-                    "and does not reorder records: remove it, or use such timers",
-                    name));
+    plan.mistake(fmt::format(
+        "keyed function '{}' has a grace period, which only delays event-time timers "
+        "and does not reorder records: call in_time_order() before it, or use such timers",
+        name));
   }
 }
 
-// Timers in event time always get a repartition. Its order tells each task the time of all input
-// partitions, so a timer fires even if its own partition has no further record.
 NodeId keyed_input(const GroupInput& input, const std::string& topic, const KeyedOptions& options) {
-  PlanBuilder& plan = *input.plan;
-  const PlanBuilder::Group& group = plan.group(input.group);
-  if (group.key_changed || !options.has_timers || options.clock != TimerClock::kEventTime) {
-    return partitioned_input(input, topic, false);
+  return options.has_timers && options.clock == TimerClock::kEventTime
+             ? input_with_shared_time(input, topic)
+             : partitioned_input(input, topic, false);
+}
+
+// Records that leave in_time_order() are behind those of any other input, except reference data.
+void check_ordered_inputs(PlanBuilder& plan, const std::string& name,
+                          const std::vector<NodeId>& parents) {
+  const auto orders = [&](NodeId id) { return plan.plan().nodes[id].orders_records; };
+  const auto loads_first = [&](NodeId id) {
+    return std::ranges::any_of(upstream_of(plan.plan(), id),
+                               [&](NodeId node) { return plan.plan().nodes[node].loads_first; });
+  };
+  if (std::ranges::any_of(parents, orders) && std::ranges::none_of(parents, loads_first)) {
+    plan.mistake(fmt::format(
+        "keyed function '{}' connects a stream from in_time_order(), which does not order two "
+        "inputs: merge() them before it, or read the other with weir::kLoadFirst",
+        name));
   }
-  // Null keys pass, so that the function's operator counts and reports them.
-  return plan.add_key_repartition(topic, group.parent, input.repartition);
 }
 
 }  // namespace
@@ -58,6 +69,7 @@ Handle plan_keyed(const std::vector<GroupInput>& inputs, const KeyedStores& stor
   }
   if (parents.size() > 1) {
     win_ties(plan.plan(), parents.front());
+    check_ordered_inputs(plan, name, parents);
   }
   const NodeId node = plan.add_node(parents, name, std::move(factory));
   plan.set_order_use(node, OrderUse::kProcessor);

@@ -45,7 +45,7 @@ class StreamJoinPlan {
     if (!spec_.unmatched_store.empty()) {
       StoreDeclaration rows = left.rows;
       rows.layout.value = compose_layout("either", {rows.layout.value, right.rows.layout.value});
-      planner_.add_private_store(parents[0], spec_.unmatched_store, rows);
+      add_private_store(planner_.builder(), parents[0], spec_.unmatched_store, rows);
       planner_.node(parents[1]).read_stores.push_back(spec_.unmatched_store);
     }
     const NodeId join = planner_.builder().add_node(

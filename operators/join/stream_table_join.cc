@@ -200,16 +200,11 @@ class GraceJoin final : public StreamTableJoin {
   Status release(const Flow& cause) {
     release_.begin();
     return buffer_.release(
-        time_ - grace_ms_, [&] { return release_.should_pause() && release_.pause(cause); },
-        [&](ByteView key, ByteView value, const RecordContext& context) {
-          const RecordView source{key, value, context.offset, context.timestamp, context.headers};
-          Flow flow;
-          flow.record = context;
-          flow.record.stream_time = cause.record.stream_time;
-          flow.key_bytes = key;
-          flow.has_key_bytes = true;
-          flow.source = &source;
-          run(flow, [&] { return join_buffered(key, value, flow); });
+        time_ - grace_ms_, cause, [&] { return release_.should_pause() && release_.pause(cause); },
+        [&](Flow& flow) {
+          run(flow, [&] {
+            return join_buffered(flow.source->key.view(), flow.source->value.view(), flow);
+          });
           return site_.task.status();
         });
   }
@@ -247,7 +242,7 @@ void add_grace_buffer(const JoinPlanner& planner, NodeId join, const JoinInput& 
     planner.refuse("must buffer values that have no serde: specialize weir::Serde for them");
   }
   planner.require_name("grace buffer");
-  planner.add_private_store(join, node.name + "-Buffer", stream.rows);
+  add_private_store(planner.builder(), join, node.name + "-Buffer", stream.rows);
   planner.plan().stores.back().is_buffer = true;
 }
 

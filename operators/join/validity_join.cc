@@ -257,7 +257,7 @@ void add_validity_stores(const JoinPlanner& planner, NodeId join, const std::str
   planner.node(join).takes_events = true;
   planner.builder().add_store(join, prefix + "-join-keys", keys, false);
   planner.plan().stores.back().is_keyed_by_record = false;  // it cannot move without the others
-  planner.add_private_store(join, prefix + "-join-records", rows);
+  add_private_store(planner.builder(), join, prefix + "-join-records", rows);
   if (spec.is_bounded()) {
     keys.schema = timer_schema(TimerClock::kEventTime);
     planner.builder().add_store(join, prefix + "-join-expiry", keys, false);

@@ -46,12 +46,14 @@ struct PlanNode {
   TypeInfo value;
   RecordLayout layout = {};
   FactoryPtr factory;
-  LanesPtr lanes;  // kLanes
+  RecordProbe probe;  // of a source of a user's topic
+  LanesPtr lanes;     // kLanes
   OrderUse order_use = OrderUse::kIfStateful;
   bool has_context_keys = false;     // kSource: see SourceDeclaration
   bool assumes_partitioned = false;  // the keys behind it are unrelated to those of the source
   bool follows_key_change = false;   // a processor with stores whose input was not repartitioned
   bool is_keyed_function = false;    // GroupedStream::process()
+  bool orders_records = false;       // GroupedStream::in_time_order()
   bool takes_events = false;         // it aggregates or joins each record as a new event
   bool maps_values = false;          // it forwards one record with the same key for each input
   std::string warning;               // logged when the application starts

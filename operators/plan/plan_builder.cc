@@ -112,6 +112,7 @@ NodeId PlanBuilder::add_source(SourceDeclaration source) {
   node.value = source.value;
   node.layout = std::move(source.layout);
   node.has_context_keys = source.has_context_keys;
+  node.probe = std::move(source.probe);
   return id;
 }
 
@@ -415,9 +416,34 @@ void PlanBuilder::load_first(NodeId table) {
   }
 }
 
+void PlanBuilder::load_stream_first(NodeId source) {
+  plan_->nodes[source].loads_first = true;
+}
+
+// A repartition topic loads first if only streams that do are written to it.
+void PlanBuilder::spread_loaded_streams() {
+  std::vector<bool> is_loaded(plan_->nodes.size());
+  std::map<std::string, bool> topics;
+  for (NodeId id = 0; id < plan_->nodes.size(); ++id) {
+    PlanNode& node = plan_->nodes[id];
+    if (node.kind != NodeKind::kSource) {
+      is_loaded[id] = std::ranges::all_of(node.parents, [&](NodeId in) { return is_loaded[in]; });
+    } else if (node.is_internal) {
+      is_loaded[id] = topics[node.topics.front()];
+      node.loads_first = node.loads_first || is_loaded[id];
+    } else {
+      is_loaded[id] = node.loads_first && node.factory->timestamp_extractor();
+    }
+    if (node.kind == NodeKind::kSink && node.is_internal) {
+      topics[node.topics.front()] = is_loaded[id];
+    }
+  }
+}
+
+// A stream has a timestamp function, so add_source() refuses to read its topic twice.
 void PlanBuilder::check_loaded_tables() {
   for (const PlanNode& node : plan_->nodes) {
-    if (node.loads_first && node.children.size() > 1) {
+    if (node.loads_first && node.children.size() > 1 && !node.factory->timestamp_extractor()) {
       mistake(
           fmt::format("topic '{}' is read with kLoadFirst and a second time, but its records have "
                       "no event time then: read it once and reuse the table",
@@ -613,6 +639,7 @@ std::shared_ptr<const Plan> PlanBuilder::build() {
   shorten_lanes();
   check_upgrades();
   check_loaded_tables();
+  spread_loaded_streams();
   pin_claimed_stores();
   std::map<std::string_view, NodeId> names;
   for (NodeId id = 0; id < plan_->nodes.size(); ++id) {

@@ -60,6 +60,7 @@ class OrderPlanner {
       plan_release(id);
       follow_final_results(id);
       follow_all_inputs(id);
+      follow_input_time(id);
       check_lanes(plan_.nodes[id]);
     }
     for (std::size_t i = 0; i < order_.parts.size(); ++i) {
@@ -310,27 +311,57 @@ class OrderPlanner {
     follow_stamps(id);
   }
 
-  // The timers of a keyed function fire by the time of all input partitions. Keyed functions upstream
-  // are assumed to keep timestamps; a timer that fires early because one does not is reported.
+  // The timers of a keyed function and in_time_order() follow the time of all input partitions. Keyed
+  // functions upstream are assumed to keep timestamps; a timer that fires early because one does not is reported.
   void follow_all_inputs(NodeId id) {
     const PlanNode& node = plan_.nodes[id];
-    if (!node.is_keyed_function || !withholds_results(node) || !order_.parts[part_of_[id]].holds) {
+    if (!(node.is_keyed_function || node.orders_records) || !withholds_results(node) ||
+        !order_.parts[part_of_[id]].holds) {
       return;
     }
     for (NodeId other = 0; other < id; ++other) {
       const PlanNode& upstream = plan_.nodes[other];
       if (may_change_timestamps(upstream) && !upstream.is_keyed_function &&
           downstream_of(other).contains(id)) {
-        order_.inexact.emplace(node.name, "it follows '" + upstream.name +
-                                              "', which may change timestamps, so its timers fire "
-                                              "only at the next record of their own partition; "
-                                              "weir.idle.advance.ms lets them fire without one");
+        order_.inexact.emplace(
+            node.name, "it follows '" + upstream.name + "', which may change timestamps, so " +
+                           (node.orders_records ? "it releases records" : "its timers fire") +
+                           " only at the next record of their own partition; weir.idle.advance.ms "
+                           "lets that happen without one");
         return;
       }
     }
     order_.inexact.erase(node.name);
     order_.parts[part_of_[id]].releases = true;
     follow_stamps(id);
+  }
+
+  // After a repartition, a quiet key's results are released when the input has passed them. Where the
+  // stamps may be ahead of the operator's records, following them would make those late.
+  void follow_input_time(NodeId id) {
+    const PlanNode& node = plan_.nodes[id];
+    OrderPlan::Part& part = order_.parts[part_of_[id]];
+    if (!part.holds || !withholds_results(node) || may_change_timestamps(node)) {
+      return;
+    }
+    for (NodeId other_id = 0; other_id < plan_.nodes.size(); ++other_id) {
+      const PlanNode& other = plan_.nodes[other_id];
+      const bool is_upstream = other_id != id && downstream_of(other_id).contains(id);
+      const bool sets_stamps = other.kind == NodeKind::kSource && !other.is_internal &&
+                               !other.loads_first &&
+                               order_.parts[part_of_[other_id]].component == part.component;
+      if (is_upstream ? may_change_timestamps(other) || forwards_cached_updates(other)
+                      : sets_stamps) {
+        return;
+      }
+    }
+    part.releases = true;
+    follow_stamps(id);
+  }
+
+  // They leave the record cache at a commit, with the stamp of a later record.
+  bool forwards_cached_updates(const PlanNode& node) const {
+    return node.forwards_changes && !withholds_results(plan_.nodes[node.parents.front()]);
   }
 
   // The windows that feed a suppress must close with it.

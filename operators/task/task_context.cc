@@ -65,6 +65,10 @@ std::string_view drop_reason_name(DropReason reason) {
   return kNames.at(static_cast<std::size_t>(reason));
 }
 
+Error current_function_error() {
+  return {Errc::kHandlerThrew, describe_exception().error.message()};
+}
+
 void throw_returned(Error error) {
   // NOLINTNEXTLINE(hicpp-exception-baseclass): must pass a processor's catch (std::exception&)
   throw ReturnedError{std::move(error)};

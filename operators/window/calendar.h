@@ -1,7 +1,6 @@
 #pragma once
 
-#include "operators/window/time_zone.h"
-
+#include <weir/operators/internal/time_zone.h>
 #include <weir/operators/windows.h>
 
 #include <cctz/civil_time.h>
@@ -29,6 +28,7 @@ class Calendar {
   // No period is longer.
   std::int64_t length_max_ms() const;
   std::string describe() const;
+  const std::string& zone_name() const { return zone_name_; }
 
  private:
   // The first day of the period that lies `periods` after the one that contains `day`.

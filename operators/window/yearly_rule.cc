@@ -1,4 +1,4 @@
-#include "operators/window/yearly_rule.h"
+#include <weir/operators/internal/yearly_rule.h>
 
 #include <algorithm>
 #include <cctz/civil_time.h>

@@ -1,5 +1,4 @@
-#include "state/serde/type_layout.h"
-
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/layout_compatibility.h>
 #include <weir/state/stored_schemas.h>
 

@@ -1,8 +1,8 @@
 #include "state/serde/protobuf_text.h"
-#include "state/serde/type_layout.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/aggregate_serde.h>
+#include <weir/state/internal/type_layout.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
 #include <weir/state/stored_schemas.h>

@@ -1,4 +1,4 @@
-#include "state/serde/type_layout.h"
+#include <weir/state/internal/type_layout.h>
 
 namespace weir::state {
 namespace {

@@ -1,5 +1,4 @@
-#include "operators/window/time_zone.h"
-
+#include <weir/operators/internal/time_zone.h>
 #include <weir/operators/windows.h>
 #include <weir/runtime/file_system.h>
 

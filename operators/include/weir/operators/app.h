@@ -143,6 +143,9 @@ struct Environment {
   Clock& clock;        ///< The source of wall-clock and monotonic time.
   FileSystem& files;   ///< The file system of the state directory.
   Executor& executor;  ///< The executor that builds checkpoints.
+  /// If set, a stream thread calls it before each commit, for example to flush what the topology's
+  /// functions have buffered. An error prevents the commit; `kClosed` also stops the application.
+  std::function<Status()> before_commit = {};
 };
 
 /// The states of an application, which are those of Kafka Streams.

@@ -7,6 +7,7 @@
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/sink_nodes.h>
+#include <weir/operators/internal/time_order.h>
 #include <weir/operators/internal/usage.h>
 #include <weir/operators/keyed.h>
 #include <weir/operators/suppressed.h>
@@ -81,6 +82,22 @@ class GroupedStream {
     return {as_input(), windows};
   }
   ///@}
+
+  /// Holds each record until event time has passed its timestamp by the grace period, and releases
+  /// the records by timestamp; a key's records with equal timestamps keep their order
+  /// (`docs/reference/keyed.md`). A record that is further behind is dropped and counted as late.
+  /// `name` names the store and the repartition topic.
+  [[nodiscard]] GroupedStream in_time_order(std::string_view name, Grace grace) const {
+    return add_time_order(name, grace, std::nullopt);
+  }
+  /// Does the same, and writes the late records to `late_topic`.
+  template <class TopicK, class TopicV>
+    requires std::same_as<internal::PlainOf<TopicK>, Key> &&
+             std::same_as<internal::PlainOf<TopicV>, Value>
+  [[nodiscard]] GroupedStream in_time_order(std::string_view name, Grace grace,
+                                            Topic<TopicK, TopicV> late_topic) const {
+    return add_time_order(name, grace, std::string(late_topic.name));
+  }
 
   /// Adds a function with state and timers for each key (`docs/reference/keyed.md`).
   ///
@@ -218,6 +235,17 @@ class GroupedStream {
     if (keys_max_.has_value()) {
       plan_->mistake("max_keys() must be followed directly by count(), reduce() or aggregate()");
     }
+  }
+
+  GroupedStream add_time_order(std::string_view name, Grace grace,
+                               std::optional<std::string> late_topic) const {
+    const internal::TimeOrderSpec spec{
+        grace.period.count(),
+        std::move(late_topic),
+        {internal::serde_factory<Key>(), internal::serde_factory<Value>(),
+         internal::JoinInlet<K, V>::connect},
+        internal::TimeOrderOutletOf<K, V>::create};
+    return {plan_, internal::add_time_order(as_input(), internal::declare_store<K, V>(name), spec)};
   }
 
   template <class Node, class R, class... Functions>

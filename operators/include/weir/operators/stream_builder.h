@@ -23,7 +23,7 @@ namespace weir {
 
 /// The type of kLoadFirst.
 struct LoadFirst {};
-/// Makes `StreamBuilder::table_from()` apply the table's stored records before any stream record.
+/// Marks an input as reference data, whose stored records are processed before all others.
 inline constexpr LoadFirst kLoadFirst;
 
 /// Defines a pipeline and builds its Topology.
@@ -75,7 +75,17 @@ class StreamBuilder {
   /// Reads several topics as one stream.
   template <class K, class V>
   Stream<K, V> from(std::initializer_list<Topic<K, V>> topics) {
-    return add_stream(topics, std::make_shared<internal::SourceFactory<K, V>>());
+    return add_stream(topics, std::make_shared<internal::SourceFactory<K, V>>(),
+                      internal::SourceProbe<K, V>());
+  }
+  /// Reads reference data as a stream, for `connect()`, `cogroup()`, `merge()` or a join with
+  /// `kJoinForever`. Its stored records are processed before any other input, also after a
+  /// repartition, and later ones when they arrive. They all have the timestamp 0.
+  template <class K, class V>
+  Stream<K, V> from(Topic<K, V> topic, LoadFirst /*tag*/) {
+    Stream<K, V> stream = from(topic, [](const V& /*value*/) { return Timestamp{0}; });
+    plan_->load_stream_first(internal::Access::handle(stream).node);
+    return stream;
   }
   ///@{
   /// Reads one or more topics with timestamps from the payload. `time_of` returns each record's
@@ -86,8 +96,8 @@ class StreamBuilder {
   }
   template <class K, class V, internal::TimeFunction<K, V> F>
   Stream<K, V> from(std::initializer_list<Topic<K, V>> topics, F time_of) {
-    return add_stream(topics,
-                      std::make_shared<internal::TimedSourceFactory<K, V, F>>(std::move(time_of)));
+    return add_stream(topics, std::make_shared<internal::TimedSourceFactory<K, V, F>>(time_of),
+                      internal::SourceProbe<K, V, F>(time_of));
   }
   ///@}
 
@@ -97,13 +107,15 @@ class StreamBuilder {
   /// offset order, regardless of their timestamps. Records with a null key are dropped and counted.
   template <class K, class V>
   auto table_from(Topic<K, V> topic, KvStore<internal::PlainOf<K>, internal::PlainOf<V>> store) {
-    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>());
+    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>(),
+                     internal::SourceProbe<K, V>());
   }
   /// Reads a topic as a table in a VersionedStore. The record with the highest timestamp is the
   /// current value, and a stream is joined with the value as of each record's timestamp.
   template <class K, class V, internal::VersionedStoreOf<K, V> Store>
   auto table_from(Topic<K, V> topic, Store store) {
-    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>());
+    return add_table(topic, store, std::make_shared<internal::SourceFactory<K, Nullable<V>>>(),
+                     internal::SourceProbe<K, V>());
   }
   /// Reads reference data: a task applies the table's stored records before any other input,
   /// whatever their timestamps, and they do not advance event time. A replay therefore joins with
@@ -121,7 +133,8 @@ class StreamBuilder {
   template <class K, class V, internal::TimeFunction<K, V> F>
   auto table_from(Topic<K, V> topic, const StoreOf<K, V>& store, F time_of) {
     using Factory = internal::TimedSourceFactory<K, V, F, Nullable<V>>;
-    return add_table(topic, store, std::make_shared<Factory>(std::move(time_of)));
+    return add_table(topic, store, std::make_shared<Factory>(time_of),
+                     internal::SourceProbe<K, V, F>(time_of));
   }
   /// Reads a topic as a table that is materialized only if a downstream operator needs old values.
   /// The store then has a generated name; see `Options::require_names`.
@@ -184,7 +197,8 @@ class StreamBuilder {
 
  private:
   template <class K, class V>
-  Stream<K, V> add_stream(std::initializer_list<Topic<K, V>> topics, internal::FactoryPtr source) {
+  Stream<K, V> add_stream(std::initializer_list<Topic<K, V>> topics, internal::FactoryPtr source,
+                          internal::RecordProbe probe) {
     std::vector<std::string> names;
     for (const Topic<K, V>& topic : topics) {
       names.emplace_back(topic.name);
@@ -192,11 +206,12 @@ class StreamBuilder {
     return {{plan_, plan_->add_source({std::move(names), internal::type_info<K>(),
                                        internal::type_info<V>(), std::move(source),
                                        internal::kHasContextSerde<K>,
-                                       internal::topic_types<K, V>().layout})},
+                                       internal::topic_types<K, V>().layout, std::move(probe)})},
             internal::kHasContextSerde<K>};
   }
   template <class K, class V>
-  auto add_table(Topic<K, V> topic, const StoreOf<K, V>& store, internal::FactoryPtr source) {
+  auto add_table(Topic<K, V> topic, const StoreOf<K, V>& store, internal::FactoryPtr source,
+                 internal::RecordProbe probe) {
     internal::RepartitionFactories repartition;
     if constexpr (internal::kHasContextSerde<K>) {
       repartition = internal::repartition_factories<K, Nullable<V>>();
@@ -208,7 +223,8 @@ class StreamBuilder {
                      internal::type_info<Nullable<V>>(),
                      std::move(source),
                      internal::kHasContextSerde<K>,
-                     internal::topic_types<K, V>().layout},
+                     internal::topic_types<K, V>().layout,
+                     std::move(probe)},
                     store.declaration(),
                     std::make_shared<internal::TableInputFactory<K, Nullable<V>>>(), repartition)});
   }

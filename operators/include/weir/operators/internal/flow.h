@@ -76,6 +76,9 @@ struct OperatorDrops {
   std::array<std::uint64_t, kDropReasons> records = {};
 };
 
+// The exception that is being handled, which a user's function threw or an error that it returned.
+Error current_function_error();
+
 // Whose fault an error is decides what happens: a record stops the application, a log or a disk is
 // tried again.
 enum class FailureKind : std::uint8_t { kRecord, kInfrastructure };

@@ -20,6 +20,7 @@ enum class LateKind : std::uint8_t {
   kLookup,     // its time is before the history of a versioned store
   kTimer,      // a timer that it set for a later time was already due
   kUnordered,  // newer records of an ordered repartition topic were already processed
+  kOrder,      // in_time_order() had released newer records
 };
 
 // One late record.

@@ -104,6 +104,12 @@ StateUpgrade declare_upgrade(std::string_view name, F function) {
           }};
 }
 
+// Decodes a record of a source outside a task, and returns the timestamp that the source gives it.
+// Requires: the value is not null. Errors: the serdes'; kHandlerThrew from the timestamp function.
+// Threading: each copy is confined to its owner.
+using RecordProbe = std::function<Result<Timestamp>(const RecordView&, const TopicPartition&,
+                                                    const SerdeEnvironment*)>;
+
 struct SourceDeclaration {
   std::vector<std::string> topics;
   TypeInfo key;
@@ -112,6 +118,7 @@ struct SourceDeclaration {
   // Equal keys may have different bytes, and so be in different partitions.
   bool has_context_keys = false;
   RecordLayout layout = {};
+  RecordProbe probe = {};
 };
 
 // The types of a user's topic.
@@ -181,6 +188,8 @@ class PlanBuilder {
 
   // Makes the table of add_table_source() precede all other input of its tasks.
   void load_first(NodeId table);
+  // The same for a source of add_source() whose timestamps are all 0.
+  void load_stream_first(NodeId source);
   // Table::to_stream() and emit_on_change().
   NodeId add_change_stream(std::string_view prefix, NodeId table, FactoryPtr factory);
   // Record what the checks of the plan need to know; see PlanNode.
@@ -261,6 +270,7 @@ class PlanBuilder {
  private:
   void check_upgrades();
   void check_loaded_tables();
+  void spread_loaded_streams();
   void pin_claimed_stores();
   void separate_lanes();
   void shorten_lanes();

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/operators/internal/buffer_share.h>
+#include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/internal/source_node.h>
 
 #include <algorithm>
@@ -27,6 +28,10 @@ Timestamp to_timestamp(std::chrono::sys_time<Unit> time) {
 template <class F, class K, class V>
 concept TimeFunction =
     RecordFunction<F, K, V> && requires(ResultOf<F, K, V> time) { internal::to_timestamp(time); };
+
+inline constexpr const char* kTimeNeedsKey =
+    "the timestamp extractor takes a key, but the record has none; declare the topic's key as "
+    "std::optional";
 
 // The values that were decoded for their timestamps, until their records are processed.
 //
@@ -113,9 +118,7 @@ class TimedSourceReader final : public SourceReader<K, V> {
     Status read = try_read([&] { return this->read_value(record, value); });
     if (read.ok() && extractor_.takes_key) {
       if (!kIsOptional<K> && record.key.is_null()) {
-        throw_returned(Error(Errc::kInvalidArgument,
-                             "the timestamp extractor takes a key, but the record has none; "
-                             "declare the topic's key as std::optional"));
+        throw_returned(Error(Errc::kInvalidArgument, kTimeNeedsKey));
       }
       read = try_read([&] { return this->read_key(record); });
     }
@@ -172,6 +175,52 @@ class TimedSourceReader final : public SourceReader<K, V> {
 
   TimestampExtractor extractor_;
   DecodedValues<V> decoded_;
+};
+
+struct NoTimeFunction {};
+
+template <class K, class V, class F = NoTimeFunction>
+class SourceProbe {
+ public:
+  explicit SourceProbe(F function = {}) : function_(std::move(function)) {}
+
+  // As RecordProbe.
+  Result<Timestamp> operator()(const RecordView& record, const TopicPartition& partition,
+                               const SerdeEnvironment* serdes) {
+    try {
+      SerdeContexts contexts(serdes);
+      SourceField<V> value;
+      SerdeContext* const context = contexts.of<V>(partition.topic, RecordSide::kValue);
+      WEIR_TRY(value.read(record.value, with_headers(context, record.headers)));
+      return time_of(record, partition, contexts, value.get());
+    } catch (...) {
+      return current_function_error();
+    }
+  }
+
+ private:
+  Result<Timestamp> time_of(const RecordView& record,
+                            [[maybe_unused]] const TopicPartition& partition,
+                            [[maybe_unused]] SerdeContexts& contexts,
+                            [[maybe_unused]] const V& value) {
+    if constexpr (std::is_same_v<F, NoTimeFunction>) {
+      return record.timestamp;
+    } else if constexpr (TakesValue<F, K, V>) {
+      return internal::to_timestamp(invoke_users(function_, value));
+    } else {
+      if (!kIsOptional<K> && record.key.is_null()) {
+        return Error(Errc::kHandlerThrew, kTimeNeedsKey);
+      }
+      SourceField<K> key;
+      SerdeContext* const context = contexts.of<K>(partition.topic, RecordSide::kKey);
+      WEIR_TRY(key.read(record.key, with_headers(context, record.headers)));
+      return internal::to_timestamp(internal::call(
+          function_, &key.get(), value,
+          {record.timestamp, record.headers, partition.topic, partition.partition, record.offset}));
+    }
+  }
+
+  F function_;
 };
 
 // The function takes a V. The source emits Emitted, which for a table is an optional.

@@ -1,25 +1,34 @@
 #pragma once
 
+#include <weir/operators/internal/plan_builder.h>
 #include <weir/operators/topology.h>
 
 #include <map>
 #include <string>
+#include <vector>
 
 namespace weir::internal {
 
 struct UserTopic {
   std::string key_layout;
   std::string value_layout;
-  bool is_table = false;   // an output whose last record for each key is a row
-  bool is_global = false;  // the input of a global table
+  bool is_table = false;          // an output whose last record for each key is a row
+  bool is_global = false;         // the input of a global table
+  bool needs_keys = false;        // an input that only tables read
+  bool has_payload_time = false;  // an input whose records are ordered by a timestamp function
+  RecordProbe probe = {};         // of an input
 };
 
-// The topics that a topology names, without its internal ones.
+// The topics that a topology names, without its internal ones, and what a run on files must know.
 struct UserTopics {
   std::map<std::string, UserTopic> inputs;
   std::map<std::string, UserTopic> outputs;
   bool chooses_topics = false;  // it also writes to topics that depend on the record
   bool has_stores = false;
+  // Results depend on the order between input partitions, and any partition count will do.
+  bool merges_partitions = false;
+  std::string time_zone;                  // of a calendar window; empty if there is none
+  std::vector<std::string> timer_stores;  // those of the program's own timers
 };
 
 UserTopics user_topics(const Topology& topology);

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "operators/window/yearly_rule.h"
+#include <weir/operators/internal/yearly_rule.h>
 
 #include <cstdint>
 #include <optional>

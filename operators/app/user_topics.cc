@@ -1,0 +1,89 @@
+#include "operators/plan/plan.h"
+#include "operators/task/order_plan.h"
+#include "operators/window/window_shape.h"
+
+#include <weir/operators/internal/user_topics.h>
+#include <weir/operators/internal/window_node.h>
+#include <weir/operators/timer_store.h>
+
+#include <algorithm>
+
+namespace weir::internal {
+namespace {
+
+void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics) {
+  const bool is_sink = node.kind == NodeKind::kSink;
+  topics.chooses_topics = topics.chooses_topics || (is_sink && node.topics.empty());
+  for (const std::string& name : node.topics) {
+    if (plan.is_repartition_topic(name)) {
+      continue;
+    }
+    const UserTopic topic{
+        .key_layout = node.layout.key,
+        .value_layout = node.layout.value,
+        .is_table = node.writes_table,
+        .needs_keys =
+            !is_sink && !node.children.empty() &&
+            std::ranges::all_of(node.children,
+                                [&](NodeId id) { return plan.nodes[id].stores_input_bytes; }),
+        .has_payload_time = !is_sink && !node.loads_first && node.factory->timestamp_extractor(),
+        .probe = node.probe};
+    UserTopic& known =
+        (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
+    known.is_table = known.is_table && topic.is_table;
+  }
+}
+
+// A join keeps such a store for its own use.
+void add_timer_stores(const Plan& plan, const PlanNode& node, UserTopics& topics) {
+  for (const std::string& name : node.stores) {
+    const std::string& kind = plan.store(name).schema.parameters;
+    if (node.join_inputs.empty() && (kind == timer_schema(TimerClock::kEventTime).parameters ||
+                                     kind == timer_schema(TimerClock::kWallClock).parameters)) {
+      topics.timer_stores.push_back(name);
+    }
+  }
+}
+
+RecordProbe global_table_probe(SerdeFactory values) {
+  return [values](const RecordView& record, const TopicPartition& partition,
+                  const SerdeEnvironment* serdes) -> Result<Timestamp> {
+    SerdeContexts contexts(serdes);
+    const std::unique_ptr<ErasedSerde> serde = values();
+    SerdeContext* const context = serde->has_context()
+                                      ? &contexts.find(partition.topic, RecordSide::kValue, nullptr)
+                                      : nullptr;
+    WEIR_TRY(serde->read(record.value.view(), context).status());
+    return record.timestamp;
+  };
+}
+
+}  // namespace
+
+UserTopics user_topics(const Topology& topology) {
+  const Plan& plan = topology.plan();
+  UserTopics topics;
+  topics.has_stores = !plan.stores.empty();
+  topics.merges_partitions =
+      !plan_order(plan).topics.empty() &&
+      std::ranges::all_of(plan.repartition_topics,
+                          [](const RepartitionTopic& topic) { return topic.partitions == 0; });
+  for (const PlanNode& node : plan.nodes) {
+    add_user_topics(plan, node, topics);
+    add_timer_stores(plan, node, topics);
+    const auto* windows = dynamic_cast<const WindowFactoryBase*>(node.factory.get());
+    if (windows != nullptr && windows->options().shape->calendar.has_value()) {
+      topics.time_zone = windows->options().shape->calendar->zone_name();
+    }
+  }
+  for (const PlanGlobalTable& table : plan.global_tables) {
+    topics.inputs.emplace(table.topic, UserTopic{.key_layout = table.store.layout.key,
+                                                 .value_layout = table.store.layout.value,
+                                                 .is_global = true,
+                                                 .needs_keys = true,
+                                                 .probe = global_table_probe(table.value)});
+  }
+  return topics;
+}
+
+}  // namespace weir::internal
