@@ -1,13 +1,17 @@
-# The programs, one per folder, and apps/cli, which they share.
+# The programs, one per folder, and what they share: apps/cli, and the reader of files in apps/input.
+
+find_package(LibLZMA REQUIRED)
+find_package(BZip2 REQUIRED)
 
 # The part of apps/cli that scripts/demo needs. It must not use the server or an optional component.
-set(base_sources escape exit_codes input_file json_text output program result_view sorted_rows terminal text_decoder
+set(base_sources decompressor escape exit_codes input_file json_text output program result_view sorted_rows terminal text_decoder
   topic_reader window_text)
 list(TRANSFORM base_sources REPLACE "^.+$" "${CMAKE_CURRENT_SOURCE_DIR}/cli/\\0.cc")
 add_library(weir_cli_base STATIC ${base_sources})
 weir_compile_fast(weir_cli_base)
 target_include_directories(weir_cli_base PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators PRIVATE $<BUILD_INTERFACE:weir_warnings>)
+target_link_libraries(weir_cli_base PUBLIC weir::log weir::operators PRIVATE ZLIB::ZLIB zstd::libzstd_shared
+                      LibLZMA::LibLZMA BZip2::BZip2 $<BUILD_INTERFACE:weir_warnings>)
 
 # scripts/demo builds only word_count_local, which shares everything but main() with word_count.
 file(GLOB word_count_sources CONFIGURE_DEPENDS word_count/*.cc)
@@ -23,11 +27,13 @@ if(WEIR_DEMO_ONLY)
 endif()
 
 find_package(CLI11 REQUIRED)
-file(GLOB sources CONFIGURE_DEPENDS cli/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS cli/*.cc input/*.cc)
 list(REMOVE_ITEM sources ${base_sources})
 add_library(weir_cli STATIC ${sources})
 weir_compile_fast(weir_cli)
-target_link_libraries(weir_cli PUBLIC weir_cli_base weir::server PRIVATE weir::console
+# The reader takes FileFormat from weir::main, and the JSON splitter from weir::export.
+target_include_directories(weir_cli PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/lib/main/include>)
+target_link_libraries(weir_cli PUBLIC weir_cli_base weir::server weir::export PRIVATE weir::console
                       $<BUILD_INTERFACE:CLI11::CLI11> $<BUILD_INTERFACE:weir_warnings>)
 
 file(GLOB mains CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} */main.cc)
@@ -44,10 +50,7 @@ endforeach()
 
 target_link_libraries(weir PRIVATE weir::registry_client weir::registry weir::export_postgres weir::report
                       weir::console)
-# weir produce reads numbers and dates in CSV as averages does.
-target_sources(weir PRIVATE averages/date_text.cc averages/price_text.cc)
 target_link_libraries(console_demo PRIVATE weir::console)
-target_link_libraries(averages PRIVATE weir_cctz::cctz)
 target_link_libraries(word_count PRIVATE weir_word_count)
 
 include(InstallPrograms)

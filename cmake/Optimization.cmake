@@ -18,7 +18,8 @@ set(weir_hot_sources
   "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
   "^operators/session/(session_(effects|rows|store|turns|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
-  "^apps/cli/(csv_reader|sorted_rows)" "^apps/averages/(date_text|pipeline|price|quote_|row_parser|window_pipeline)"
+  "^apps/cli/(csv_reader|sorted_rows)" "^apps/input/" "^apps/lib/main/(file_records|sorted_input)"
+  "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
 
 # Options, planning, administration, reports and messages. These patterns take precedence.

@@ -1,9 +1,9 @@
 #include "apps/averages/csv_layout.h"
 
-#include "apps/averages/ascii.h"
-#include "apps/averages/date_text.h"
-#include "apps/averages/price_text.h"
 #include "apps/cli/escape.h"
+#include "apps/input/ascii.h"
+#include "apps/input/date_text.h"
+#include "apps/input/price_text.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -38,9 +38,10 @@ constexpr auto kPriceNames = std::to_array<std::string_view>(
 
 // "<CLOSE>", "Close*" and "Close (USD)" all become "close".
 std::string column_key(std::string_view name) {
-  std::string key = lower_case(name.substr(0, name.find_first_of("([")));
-  std::erase_if(
-      key, [](char byte) { return (byte < 'a' || byte > 'z') && !is_digit(byte) && byte != '%'; });
+  std::string key = cli::lower_case(name.substr(0, name.find_first_of("([")));
+  std::erase_if(key, [](char byte) {
+    return (byte < 'a' || byte > 'z') && !cli::is_digit(byte) && byte != '%';
+  });
   return key;
 }
 
@@ -59,14 +60,15 @@ std::vector<std::size_t> columns_where(const Row& row, Matches matches) {
 std::vector<std::size_t> named_columns(const Row& header, const std::string& chosen,
                                        std::span<const std::string_view> usual) {
   if (!chosen.empty()) {
-    auto found = columns_where(
-        header, [&](const std::string& name) { return lower_case(name) == lower_case(chosen); });
-    const auto number = static_cast<std::size_t>(whole_number(chosen).value_or(0));
+    auto found = columns_where(header, [&](const std::string& name) {
+      return cli::lower_case(name) == cli::lower_case(chosen);
+    });
+    const auto number = static_cast<std::size_t>(cli::whole_number(chosen).value_or(0));
     return number >= 1 && number <= header.size() ? std::vector<std::size_t>{number - 1} : found;
   }
   for (const std::string_view key : usual) {
-    auto found =
-        columns_where(header, [key](const std::string& name) { return lower_case(name) == key; });
+    auto found = columns_where(
+        header, [key](const std::string& name) { return cli::lower_case(name) == key; });
     if (found.empty()) {
       found =
           columns_where(header, [key](const std::string& name) { return column_key(name) == key; });
@@ -90,7 +92,7 @@ Row without_empty_tail(Row row) {
 }
 
 bool is_number(const std::string& field) {
-  return read_price(field).is_valid();
+  return cli::read_price(field).is_valid();
 }
 
 // Looks for the layout row by row, assuming one separator.
@@ -123,7 +125,7 @@ class LayoutSearch {
  private:
   bool has_known_name(const Row& row) const {
     const auto has = [&row](const std::string& chosen, std::span<const std::string_view> usual) {
-      return !named_columns(row, whole_number(chosen) ? std::string() : chosen, usual).empty();
+      return !named_columns(row, cli::whole_number(chosen) ? std::string() : chosen, usual).empty();
     };
     return has(options_.date_column, kDateNames) || has(options_.price_column, kPriceNames) ||
            has(options_.symbol_column, kSymbolNames);
@@ -132,7 +134,7 @@ class LayoutSearch {
   // Dates that are plain numbers, such as 20260301, are the last choice: a volume looks the same.
   Column date_column_of(const Row& row) const {
     const auto dates = columns_where(row, [this](const std::string& field) {
-      return read_date(field, options_.date_format, now_).is_valid();
+      return cli::read_date(field, options_.date_format, now_).is_valid();
     });
     const auto spelled =
         std::ranges::find_if(dates, [&row](std::size_t i) { return !is_number(row[i]); });
@@ -185,7 +187,7 @@ class LayoutSearch {
                                     const std::vector<std::size_t>& prices) {
     const Column symbol = first_of(named_columns(names, options_.symbol_column, kSymbolNames));
     if (prices.empty() || prices[0] == date ||
-        (prices.size() > 1 && lower_case(names[prices[0]]) != "price")) {
+        (prices.size() > 1 && cli::lower_case(names[prices[0]]) != "price")) {
       return fail(record, "price", options_.price_column);
     }
     if (!symbol && !options_.symbol_column.empty()) {
@@ -292,7 +294,7 @@ std::optional<CsvLayout> inherit_layout(const std::string& header, std::string_v
   }
   layout->header_end = 0;
   const auto is_date = [&](const std::string& field) {
-    return read_date(field, options.date_format, now).is_valid();
+    return cli::read_date(field, options.date_format, now).is_valid();
   };
   CsvReader reader(layout->separator);
   reader.append(head, end);

@@ -1,7 +1,7 @@
 #include "apps/averages/file_position.h"
 
-#include "apps/averages/ascii.h"
 #include "apps/cli/topic_reader.h"
+#include "apps/input/ascii.h"
 
 #include <weir/runtime/crc32c.h>
 
@@ -105,8 +105,8 @@ Status FilePosition::find_sent_lines(PartitionId partition, Offset from) {
         const ByteView origin =
             record.headers.last(kHeader).value_or(NullableBytes()).view_or_empty();
         if (record.offset >= from && origin.starts_with(tag_)) {
-          ahead_.insert(
-              static_cast<std::uint64_t>(whole_number(origin.substr(tag_.size())).value_or(0)));
+          ahead_.insert(static_cast<std::uint64_t>(
+              cli::whole_number(origin.substr(tag_.size())).value_or(0)));
         }
       }
     }

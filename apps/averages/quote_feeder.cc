@@ -1,8 +1,8 @@
 #include "apps/averages/quote_feeder.h"
 
-#include "apps/averages/ascii.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/output.h"
+#include "apps/input/ascii.h"
 
 #include <weir/runtime/clock.h>
 
@@ -66,9 +66,9 @@ Status QuoteFeeder::read_limits() {
   WEIR_TRY_ASSIGN(const std::vector<TopicSetting> settings, log_.admin().topic_settings(topic_));
   for (const TopicSetting& setting : settings) {
     if (setting.name == "message.timestamp.before.max.ms") {
-      before_max_ms_ = whole_number(setting.value).value_or(INT64_MAX);
+      before_max_ms_ = cli::whole_number(setting.value).value_or(INT64_MAX);
     } else if (setting.name == "message.timestamp.after.max.ms") {
-      after_max_ms_ = whole_number(setting.value).value_or(INT64_MAX);
+      after_max_ms_ = cli::whole_number(setting.value).value_or(INT64_MAX);
     }
   }
   return {};

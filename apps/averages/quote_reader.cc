@@ -1,6 +1,6 @@
 #include "apps/averages/quote_reader.h"
 
-#include "apps/averages/ascii.h"
+#include "apps/input/ascii.h"
 
 #include <fmt/core.h>
 
@@ -40,7 +40,7 @@ Status QuoteReader::start(const CsvLayout& layout) {
         "using the file name '{}' as the symbol (see --symbol and --symbol-column)", file_symbol_));
   }
   if (options_.price_column.empty() && layout.price < layout.header.size() &&
-      lower_case(layout.header[layout.price]) != "price") {
+      cli::lower_case(layout.header[layout.price]) != "price") {
     listener_.notice(fmt::format("using column '{}' as the price (see --price-column)",
                                  layout.header[layout.price]));
   }

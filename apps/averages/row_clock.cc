@@ -1,6 +1,6 @@
 #include "apps/averages/row_clock.h"
 
-#include "apps/averages/ascii.h"
+#include "apps/input/ascii.h"
 
 #include <fmt/core.h>
 
@@ -9,12 +9,12 @@
 namespace weir::averages {
 namespace {
 
-bool is_midnight(const DateReadings& date) {
+bool is_midnight(const cli::DateReadings& date) {
   return date.day_first.value_or(date.month_first.value_or(0)) % 86'400'000 == 0;
 }
 
 template <class Change>
-DateReadings changed(DateReadings date, Change change) {
+cli::DateReadings changed(cli::DateReadings date, Change change) {
   for (std::optional<Timestamp>* reading : {&date.month_first, &date.day_first}) {
     if (reading->has_value()) {
       *reading = change(**reading);
@@ -23,8 +23,8 @@ DateReadings changed(DateReadings date, Change change) {
   return date;
 }
 
-bool is_unix_time(const std::string& text, const DateReadings& date) {
-  const std::optional<std::int64_t> number = whole_number(text);
+bool is_unix_time(const std::string& text, const cli::DateReadings& date) {
+  const std::optional<std::int64_t> number = cli::whole_number(text);
   return number && text.size() >= 9 && date.day_first &&
          (*date.day_first == *number || *date.day_first / 1000 == *number);
 }
@@ -40,38 +40,38 @@ RowClock::RowClock(const CsvLayout& layout, const CsvOptions& options, Timestamp
   if (is_guess_ && layout.symbol != layout.date + 1 && layout.price != layout.date + 1) {
     time_column_ = layout.date + 1;
   }
-  if (cctz::time_zone zone;
-      !options.time_zone.empty() && cctz::load_time_zone(options.time_zone, &zone)) {
-    zone_ = zone;
+  if (!options.time_zone.empty()) {
+    zone_ = internal::TimeZone::load(options.time_zone);
   }
 }
 
-Result<DateReadings> RowClock::complete(DateReadings date, const std::vector<std::string>& fields) {
+Result<cli::DateReadings> RowClock::complete(cli::DateReadings date,
+                                             const std::vector<std::string>& fields) {
   const std::string& date_text = fields[date_column_];
   bool is_local =
-      zone_ && !states_time_zone(date_text, date_format_) && !is_unix_time(date_text, date);
+      zone_ && !cli::states_time_zone(date_text, date_format_) && !is_unix_time(date_text, date);
   if (!is_midnight(date)) {
     time_column_.reset();  // the dates of this file have their own times
   }
   if (time_column_ && *time_column_ < fields.size() && !fields[*time_column_].empty()) {
     const std::string& text = fields[*time_column_];
-    std::optional<Timestamp> time = read_time_of_day(text);
+    std::optional<Timestamp> time = cli::read_time_of_day(text);
     if (!time && !is_guess_) {
       time = read_digits(text);
     }
     if (time) {
       date = changed(date, [shift = *time](Timestamp day) { return day + shift; });
-      is_local = zone_ && !states_time_zone(text, {});
+      is_local = zone_ && !cli::states_time_zone(text, {});
     } else if (!is_guess_) {
       // Some files repeat the date in their time column, or have Unix times there.
-      date = read_date(text, date_format_, now_);
-      if (!date.is_valid() || (text.size() < 9 && whole_number(text))) {
+      date = cli::read_date(text, date_format_, now_);
+      if (!date.is_valid() || (text.size() < 9 && cli::whole_number(text))) {
         return Error(Errc::kInvalidRecord,
                      fmt::format("'{}' is not a time of day like the others; write it as 09:30:00, "
                                  "or ignore the column with --time-column none",
                                  text.substr(0, 64)));
       }
-      is_local = zone_ && !states_time_zone(text, date_format_) && !is_unix_time(text, date);
+      is_local = zone_ && !cli::states_time_zone(text, date_format_) && !is_unix_time(text, date);
     }
   }
   return is_local ? changed(date, [this](Timestamp time) { return from_local(time); }) : date;
@@ -79,7 +79,7 @@ Result<DateReadings> RowClock::complete(DateReadings date, const std::vector<std
 
 // Spreadsheets drop leading zeros, so 1500 is 00:15:00 in a file whose first time has seconds.
 std::optional<Timestamp> RowClock::read_digits(const std::string& text) {
-  const std::optional<std::int64_t> number = whole_number(text);
+  const std::optional<std::int64_t> number = cli::whole_number(text);
   if (!number || text.size() > 6 || *number == 0) {
     return number == 0 ? number : std::nullopt;
   }
@@ -90,16 +90,14 @@ std::optional<Timestamp> RowClock::read_digits(const std::string& text) {
     return std::nullopt;
   }
   const std::int64_t digits = *has_seconds_ ? *number : *number * 100;
-  return read_time_of_day(
+  return cli::read_time_of_day(
       fmt::format("{}:{:02}:{:02}", digits / 10'000, digits / 100 % 100, digits % 100));
 }
 
 // A time that occurs twice is the earlier one. One that is skipped is the moment of the change.
 Timestamp RowClock::from_local(Timestamp time) const {
   const auto seconds = std::chrono::floor<std::chrono::seconds>(std::chrono::milliseconds(time));
-  const auto instant = cctz::convert(cctz::civil_second(1970, 1, 1) + seconds.count(),
-                                     zone_.value_or(cctz::utc_time_zone()));
-  return time + (instant.time_since_epoch() - seconds).count() * 1000;
+  return time + ((zone_->first_time_at(seconds.count()) - seconds.count()) * 1000);
 }
 
 }  // namespace weir::averages

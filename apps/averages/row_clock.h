@@ -1,9 +1,10 @@
 #pragma once
 
 #include "apps/averages/csv_layout.h"
-#include "apps/averages/date_text.h"
+#include "apps/input/date_text.h"
 
-#include <cctz/time_zone.h>
+#include <weir/operators/internal/time_zone.h>
+
 #include <optional>
 #include <string>
 #include <vector>
@@ -17,7 +18,8 @@ class RowClock {
   RowClock(const CsvLayout& layout, const CsvOptions& options, Timestamp now);
 
   // Requires: `date` is the reading of the row's date column. Errors: kInvalidRecord.
-  Result<DateReadings> complete(DateReadings date, const std::vector<std::string>& fields);
+  Result<cli::DateReadings> complete(cli::DateReadings date,
+                                     const std::vector<std::string>& fields);
 
  private:
   std::optional<Timestamp> read_digits(const std::string& text);
@@ -28,7 +30,7 @@ class RowClock {
   bool is_guess_;  // the column merely follows the date, so only a time with a colon counts
   std::string date_format_;
   Timestamp now_;
-  std::optional<cctz::time_zone> zone_;
+  std::optional<internal::TimeZone> zone_;
   std::optional<bool> has_seconds_;  // whether times without colons are hhmmss or hhmm
 };
 

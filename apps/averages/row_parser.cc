@@ -1,8 +1,8 @@
 #include "apps/averages/row_parser.h"
 
-#include "apps/averages/ascii.h"
 #include "apps/averages/price.h"
 #include "apps/cli/escape.h"
+#include "apps/input/ascii.h"
 
 #include <fmt/core.h>
 
@@ -32,10 +32,10 @@ bool RowParser::has_expected_width(const std::vector<std::string>& fields) {
                      fields.end(), [](const std::string& field) { return field.empty(); });
 }
 
-DateReadings RowParser::parse_date(const std::string& text) {
-  DateReadings date = read_date(text, options_.date_format, now_);
+cli::DateReadings RowParser::parse_date(const std::string& text) {
+  cli::DateReadings date = cli::read_date(text, options_.date_format, now_);
   saw_date_ = saw_date_ || date.is_valid();
-  const std::optional<std::int64_t> number = whole_number(text);
+  const std::optional<std::int64_t> number = cli::whole_number(text);
   if (!number || text.size() < 12 || !date.is_valid()) {
     return date;
   }
@@ -47,7 +47,7 @@ DateReadings RowParser::parse_date(const std::string& text) {
   if (*is_unix_ms_) {
     return {number, number};
   }
-  return is_unix_ms ? DateReadings() : date;
+  return is_unix_ms ? cli::DateReadings() : date;
 }
 
 std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
@@ -72,7 +72,7 @@ std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
   quote.date = fields[layout_.date];
   quote.price = fields[layout_.price];
   row.date = parse_date(quote.date);
-  row.price = read_price(quote.price);
+  row.price = cli::read_price(quote.price);
   if (!options_.decimal.empty()) {
     (options_.decimal == "comma" ? row.price.point : row.price.comma).clear();
   }
@@ -86,7 +86,7 @@ std::optional<ParsedRow> RowParser::parse(const CsvRecord& record) {
                               quote.date.substr(0, 64));
   } else if (!row.price.is_valid()) {
     quote.error = fmt::format("the price '{}' is not a decimal number", quote.price.substr(0, 64));
-  } else if (const Result<DateReadings> time = clock_.complete(row.date, fields); !time.ok()) {
+  } else if (const Result<cli::DateReadings> time = clock_.complete(row.date, fields); !time.ok()) {
     quote.error = time.error().message();
   } else {
     row.date = *time;
@@ -125,7 +125,7 @@ Status RowParser::check_unambiguous(const ParsedRow& row) const {
 
 Status RowParser::check_decimal(const ParsedRow& row) const {
   const Quote& quote = row.quote;
-  const PriceReadings& price = row.price;
+  const cli::PriceReadings& price = row.price;
   if (!assumed_price_.empty() && (assumed_comma_ ? price.comma : price.point).empty()) {
     return Error(Errc::kInvalidArgument,
                  fmt::format("the price '{}' in line {} implies a different decimal separator than "

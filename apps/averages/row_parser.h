@@ -1,9 +1,9 @@
 #pragma once
 
 #include "apps/averages/csv_layout.h"
-#include "apps/averages/date_text.h"
-#include "apps/averages/price_text.h"
 #include "apps/averages/row_clock.h"
+#include "apps/input/date_text.h"
+#include "apps/input/price_text.h"
 
 #include <optional>
 #include <string>
@@ -24,8 +24,8 @@ struct Quote {
 // A row whose date and price may still have two meanings.
 struct ParsedRow {
   Quote quote;  // the price is as written
-  DateReadings date;
-  PriceReadings price;
+  cli::DateReadings date;
+  cli::PriceReadings price;
 };
 
 // Turns the rows of one file into quotes. It learns the file's date order and decimal separator
@@ -43,7 +43,7 @@ class RowParser {
   Quote resolve(ParsedRow row);
 
  private:
-  DateReadings parse_date(const std::string& text);
+  cli::DateReadings parse_date(const std::string& text);
   Status check_decimal(const ParsedRow& row) const;
   bool has_expected_width(const std::vector<std::string>& fields);
   void learn(const ParsedRow& row);

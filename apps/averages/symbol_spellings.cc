@@ -1,6 +1,6 @@
 #include "apps/averages/symbol_spellings.h"
 
-#include "apps/averages/ascii.h"
+#include "apps/input/ascii.h"
 
 namespace weir::averages {
 namespace {
@@ -23,7 +23,7 @@ std::string plain_form(std::string_view symbol) {
          (plain.back() == '.' || static_cast<unsigned char>(plain.back()) < ' ')) {
     plain.pop_back();
   }
-  return lower_case(plain);
+  return cli::lower_case(plain);
 }
 
 }  // namespace

@@ -82,10 +82,20 @@ bool InputFile::wait_for_stop(int timeout_ms) const {
 
 bool InputFile::is_idle_for(int timeout_ms) const {
   pollfd waits[] = {{stop_event_, POLLIN, 0}, {descriptor_, POLLIN, 0}};
-  return ::poll(waits, 2, timeout_ms) == 0;
+  if (!peeked_.empty() || !compressed_.empty() || may_have_output_) {
+    return false;
+  }
+  const int ready = ::poll(waits, 2, timeout_ms);
+  return ready == 0 || (ready < 0 && errno == EINTR);
 }
 
 Status InputFile::rewind() {
+  is_detected_ = is_detected_ && decompressor_ == nullptr;
+  decompressor_.reset();
+  compressed_ = {};
+  peeked_.clear();
+  may_have_output_ = false;
+  position_ = 0;
   at_end_ = false;
   return ::lseek(descriptor_, begin_, SEEK_SET) == begin_
              ? Status()
@@ -103,7 +113,7 @@ Result<bool> InputFile::wait(int timeout_ms, bool for_input) const {
   return waits[0].revents == 0;
 }
 
-Result<std::string_view> InputFile::read() {
+Result<std::string_view> InputFile::read_stored() {
   for (;;) {
     WEIR_TRY_ASSIGN(const bool go_on, wait(-1, true));
     if (!go_on) {
@@ -113,6 +123,7 @@ Result<std::string_view> InputFile::read() {
     const ssize_t got = ::read(descriptor_, buffer_.data(), buffer_.size());
     if (got > 0) {
       at_end_ = false;
+      position_ += static_cast<std::uint64_t>(got);
       return std::string_view(buffer_).substr(0, static_cast<std::size_t>(got));
     }
     if (got < 0 && errno != EINTR) {
@@ -126,6 +137,63 @@ Result<std::string_view> InputFile::read() {
       WEIR_TRY(wait(kLookAgainMs, false).status());
     }
   }
+}
+
+// A pipe may deliver a signature in pieces.
+Result<std::string_view> InputFile::read_head() {
+  head_.clear();
+  for (bool has_more = true; has_more && Decompressor::needs_more(head_);) {
+    WEIR_TRY_ASSIGN(const std::string_view more, read_stored());
+    head_ += more;
+    has_more = !more.empty();
+  }
+  is_detected_ = true;
+  decompressor_ = Decompressor::detect(head_);
+  return std::string_view(head_);
+}
+
+Result<std::string_view> InputFile::read_content() {
+  if (!is_detected_) {
+    WEIR_TRY_ASSIGN(const std::string_view head, read_head());
+    if (decompressor_ == nullptr) {
+      return head;
+    }
+    compressed_ = head;
+  }
+  if (decompressor_ == nullptr) {
+    return read_stored();
+  }
+  content_.resize(kChunkBytes);
+  Result<std::size_t> size = std::size_t{0};
+  while (size.ok() && *size == 0 && !wait_for_stop(0)) {
+    if (compressed_.empty() && !may_have_output_) {
+      WEIR_TRY_ASSIGN(compressed_, read_stored());
+      if (compressed_.empty()) {
+        const Status finished = at_end_ ? decompressor_->finish() : Status();
+        size = finished.ok() ? size : finished.error();
+        break;
+      }
+    }
+    size = decompressor_->read(compressed_, content_);
+    may_have_output_ = size.ok() && *size == content_.size();
+  }
+  if (!size.ok()) {
+    return std::move(size).error().with_context(name_);
+  }
+  return std::string_view(content_).substr(0, *size);
+}
+
+Result<std::string_view> InputFile::peek() {
+  WEIR_TRY_ASSIGN(const std::string_view more, read_content());
+  return std::string_view(peeked_ += more);
+}
+
+Result<std::string_view> InputFile::read() {
+  if (peeked_.empty()) {
+    return read_content();
+  }
+  content_ = std::exchange(peeked_, {});
+  return std::string_view(content_);
 }
 
 }  // namespace weir::cli

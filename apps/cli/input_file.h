@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/cli/decompressor.h"
+
 #include <weir/runtime/result.h>
 
 #include <cstddef>
@@ -10,7 +12,8 @@
 
 namespace weir::cli {
 
-// A file, or stdin, that is read in chunks until its end or until stop().
+// A file, or stdin, that is read in chunks until its end or until stop(). A compressed one is
+// decompressed, whatever its name.
 //
 // Threading: read() on one thread; stop() from any.
 class InputFile {
@@ -30,8 +33,14 @@ class InputFile {
   InputFile& operator=(const InputFile&) = delete;
 
   // The next bytes, valid until the next call; empty at the end or after stop(). Blocks.
-  // Errors: kIo.
+  // Errors: kIo, the Decompressor's.
   Result<std::string_view> read();
+  // Reads more, and returns all the bytes that the next read() returns. Blocks.
+  Result<std::string_view> peek();
+  // Turns decompression off. Call it before read().
+  void keep_compression() { is_detected_ = true; }
+  // How many bytes of the file itself have been used.
+  std::uint64_t position() const { return position_ - compressed_.size(); }
   // Whether the last read() met the end; false when stop() came before it, so that what was read
   // last may be cut anywhere.
   bool at_end() const { return at_end_; }
@@ -49,6 +58,9 @@ class InputFile {
 
  private:
   InputFile(int descriptor, int stop_event, std::string name, AtEnd at_end);
+  Result<std::string_view> read_stored();
+  Result<std::string_view> read_head();
+  Result<std::string_view> read_content();
   // True to go on, false after stop(). `timeout_ms`: -1 until something is there.
   Result<bool> wait(int timeout_ms, bool for_input) const;
 
@@ -58,7 +70,15 @@ class InputFile {
   const std::int64_t begin_;  // -1: no regular file
   const bool waits_at_end_;
   bool at_end_ = false;
+  bool is_detected_ = false;
+  bool may_have_output_ = false;  // the decompressor filled its last chunk
+  std::uint64_t position_ = 0;
   std::string buffer_;
+  std::string head_;
+  std::string peeked_;
+  std::string content_;
+  std::unique_ptr<Decompressor> decompressor_;
+  std::string_view compressed_;  // of buffer_ or head_
 };
 
 }  // namespace weir::cli

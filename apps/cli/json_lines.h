@@ -14,8 +14,8 @@ inline constexpr const char* kJsonArrayAdvice =
 // Finds the JSON texts among the lines of one input. Threading: confined to its owner.
 class JsonLines {
  public:
-  // The line without a byte order mark, or nullopt if it is blank. Errors: kInvalidRecord if the
-  // first lines show that the input is not JSON Lines in UTF-8, so that no line of it can be trusted.
+  // The line, or nullopt if it is blank or the fence of a Markdown code block. Errors: kInvalidRecord if the first lines show that the
+  // input is not JSON Lines, so that no line of it can be trusted.
   Result<std::optional<std::string_view>> text_of(const LineReader::Line& line);
 
  private:

@@ -6,14 +6,31 @@ namespace weir::cli {
 
 // Appends what one read gives; 0 at the end.
 Result<std::size_t> LineReader::fill() {
-  WEIR_TRY_ASSIGN(const std::string_view chunk, input_.read());
   buffer_.erase(0, begin_);
   begin_ = 0;
-  buffer_.append(chunk);
-  return chunk.size();
+  for (;;) {
+    WEIR_TRY_ASSIGN(const std::string_view chunk, input_.read());
+    Result<std::string_view> text = decoder_.decode(chunk);
+    if (!text.ok()) {
+      return std::move(text).error().with_context(input_.name());
+    }
+    if (!text->empty() || chunk.empty()) {
+      buffer_.append(*text);
+      return text->size();
+    }
+  }
 }
 
 Result<std::optional<LineReader::Line>> LineReader::next() {
+  WEIR_TRY_ASSIGN(std::optional<Line> line, next_whole());
+  if (line) {
+    line->text.remove_prefix(line->text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
+    line->text.remove_suffix(line->text.ends_with('\r') ? 1 : 0);
+  }
+  return line;
+}
+
+Result<std::optional<LineReader::Line>> LineReader::next_whole() {
   std::size_t searched = 0;
   for (;;) {
     const std::size_t found = buffer_.find('\n', begin_ + searched);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/cli/input_file.h"
+#include "apps/cli/text_decoder.h"
 
 #include <weir/runtime/result.h>
 
@@ -8,15 +9,21 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 namespace weir::cli {
 
+inline constexpr const char* kCarriageReturnAdvice =
+    "it contains a CR, which does not end a line; to make it do so, convert the input with: "
+    "tr '\\r' '\\n'";
+
 // Reads an input line by line in bounded memory: a line is never kept beyond `line_bytes_max`.
+// Lines are decoded by a TextDecoder, and lose a byte order mark and the CR of a CRLF.
 // Threading: confined to its owner. Ownership: the input outlives it.
 class LineReader {
  public:
-  LineReader(InputFile& input, std::size_t line_bytes_max)
-      : input_(input), line_bytes_max_(line_bytes_max) {}
+  LineReader(InputFile& input, std::size_t line_bytes_max, std::string encoding = {})
+      : input_(input), line_bytes_max_(line_bytes_max), decoder_(std::move(encoding)) {}
 
   struct Line {
     std::string_view text;     // without '\n'; valid until the next call; cut at line_bytes_max
@@ -25,14 +32,16 @@ class LineReader {
     bool too_long = false;     // text is only its beginning
     bool is_cut = false;       // the input was stopped before the line's end
   };
-  // nullopt at the end, or when the input was stopped. Blocks. Errors: kIo.
+  // nullopt at the end, or when the input was stopped. Blocks. Errors: the input's and the decoder's.
   Result<std::optional<Line>> next();
 
  private:
   Result<std::size_t> fill();
+  Result<std::optional<Line>> next_whole();
 
   InputFile& input_;
   const std::size_t line_bytes_max_;
+  TextDecoder decoder_;
   std::string buffer_;
   std::size_t begin_ = 0;  // unread part of buffer_
   std::uint64_t number_ = 0;

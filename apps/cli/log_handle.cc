@@ -57,8 +57,11 @@ Result<std::unique_ptr<log::SharedLog>> open_shared(const LogLocation& location)
 }  // namespace
 
 Result<std::unique_ptr<LogHandle>> LogHandle::open(const LogLocation& location, Access access) {
-  if (access != Access::kRead) {
-    // A closed pipe (`| head`) must not terminate a writer before it has closed the log.
+  // A closed pipe (`| head`) must not terminate a writer before it has closed the log, unless the
+  // program has a handler for that.
+  if (struct sigaction present{}; access != Access::kRead &&
+                                  ::sigaction(SIGPIPE, nullptr, &present) == 0 &&
+                                  present.sa_handler == SIG_DFL) {
     std::signal(SIGPIPE, SIG_IGN);
   }
   std::unique_ptr<LogHandle> handle(new LogHandle());

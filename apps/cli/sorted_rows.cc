@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <span>
 #include <utility>
 
 namespace weir::cli {
@@ -77,6 +78,78 @@ class RunReader {
   std::size_t at_ = 0;
 };
 
+class RunWriter {
+ public:
+  RunWriter(File& file, std::uint64_t begin) : file_(file), end_(begin) {}
+
+  // Returns false after an error, which finish() returns.
+  bool add(EncodedRow row) {
+    piece_.append(row.header, row.size());
+    if (piece_.size() >= kRunWriteBytes) {
+      write();
+    }
+    return status_.ok();
+  }
+  // Returns the end of the run.
+  Result<std::uint64_t> finish() {
+    write();
+    WEIR_TRY(status_);
+    return end_;
+  }
+
+ private:
+  void write() {
+    if (status_.ok()) {
+      status_ = file_.write_at(end_, piece_);
+    }
+    end_ += piece_.size();
+    piece_.clear();
+  }
+
+  File& file_;
+  std::uint64_t end_;
+  std::string piece_;
+  Status status_;
+};
+
+// Visits the rows of consecutive runs until `visit` returns false.
+Status merge_runs(File& file, std::uint64_t begin, std::span<const std::uint64_t> ends,
+                  const std::function<bool(EncodedRow)>& visit) {
+  std::vector<RunReader> runs;
+  std::vector<std::size_t> heap;
+  for (std::size_t i = 0; i < ends.size(); ++i) {
+    runs.emplace_back(file, i == 0 ? begin : ends[i - 1], ends[i]);
+    WEIR_TRY_ASSIGN(const bool has_row, runs.back().next());
+    if (has_row) {
+      heap.push_back(i);
+    }
+  }
+  // Of equal keys, that of the latest run comes first.
+  const auto follows = [&runs](std::size_t a, std::size_t b) {
+    const int order = runs[a].row().key().compare(runs[b].row().key());
+    return order != 0 ? order > 0 : a < b;
+  };
+  std::ranges::make_heap(heap, follows);
+  std::optional<std::string> last_key;
+  while (!heap.empty()) {
+    std::ranges::pop_heap(heap, follows);
+    RunReader& run = runs[heap.back()];
+    if (const EncodedRow row = run.row(); !last_key.has_value() || *last_key != row.key()) {
+      last_key = row.key();
+      if (!visit(row)) {
+        break;
+      }
+    }
+    WEIR_TRY_ASSIGN(const bool has_row, run.next());
+    if (has_row) {
+      std::ranges::push_heap(heap, follows);
+    } else {
+      heap.pop_back();
+    }
+  }
+  return {};
+}
+
 Result<std::shared_ptr<File>> open_unlinked_file() {
   internal::TemporaryDirectory directory;
   WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-sort"));
@@ -100,7 +173,7 @@ Status SortedRows::add(ByteView key, ByteView value) {
   const std::size_t used = buffer_.size() + (starts_.size() * sizeof(std::size_t));
   if (!starts_.empty() && used + kRowHeaderBytes + key.size() + value.size() > bytes_max) {
     if (Status written = write_run(); !written.ok()) {
-      return std::move(written).error().with_context("sort the results under TMPDIR");
+      return std::move(written).error().with_context("sort records under TMPDIR");
     }
   }
   buffer_.reserve(bytes_max);  // pages become resident as they are filled
@@ -128,54 +201,34 @@ Status SortedRows::write_run() {
     WEIR_TRY_ASSIGN(file_, open_unlinked_file());
   }
   sort_buffer();
-  std::uint64_t end = run_ends_.empty() ? 0 : run_ends_.back();
-  std::string piece;
+  RunWriter writer(*file_, run_ends_.empty() ? 0 : run_ends_.back());
   for (const std::size_t start : starts_) {
-    piece.append(buffer_, start, EncodedRow{&buffer_[start]}.size());
-    if (piece.size() >= kRunWriteBytes || start == starts_.back()) {
-      WEIR_TRY(file_->write_at(end, piece));
-      end += piece.size();
-      piece.clear();
-    }
+    writer.add({&buffer_[start]});
   }
+  WEIR_TRY_ASSIGN(const std::uint64_t end, writer.finish());
   run_ends_.push_back(end);
   buffer_.clear();
   starts_.clear();
   return {};
 }
 
-Status SortedRows::merge_runs(const Visitor& visit) const {
-  std::vector<RunReader> runs;
-  std::vector<std::size_t> heap;
-  for (std::size_t i = 0; i < run_ends_.size(); ++i) {
-    runs.emplace_back(*file_, i == 0 ? 0 : run_ends_[i - 1], run_ends_[i]);
-    WEIR_TRY_ASSIGN(const bool has_row, runs.back().next());
-    if (has_row) {
-      heap.push_back(i);
+// Each pass merges neighboring runs into a new file.
+Status SortedRows::shorten_runs() {
+  const std::size_t runs_max = sort_buffer_bytes() / kRunReadBytes;
+  while (run_ends_.size() > runs_max) {
+    WEIR_TRY_ASSIGN(const std::shared_ptr<File> merged, open_unlinked_file());
+    std::vector<std::uint64_t> ends;
+    for (std::size_t first = 0; first < run_ends_.size(); first += runs_max) {
+      RunWriter writer(*merged, ends.empty() ? 0 : ends.back());
+      const auto runs =
+          std::span(run_ends_).subspan(first, std::min(runs_max, run_ends_.size() - first));
+      WEIR_TRY(merge_runs(*file_, first == 0 ? 0 : run_ends_[first - 1], runs,
+                          [&](EncodedRow row) { return writer.add(row); }));
+      WEIR_TRY_ASSIGN(const std::uint64_t end, writer.finish());
+      ends.push_back(end);
     }
-  }
-  // Of equal keys, that of the latest run comes first.
-  const auto follows = [&runs](std::size_t a, std::size_t b) {
-    const int order = runs[a].row().key().compare(runs[b].row().key());
-    return order != 0 ? order > 0 : a < b;
-  };
-  std::ranges::make_heap(heap, follows);
-  std::optional<std::string> last_key;
-  while (!heap.empty()) {
-    std::ranges::pop_heap(heap, follows);
-    RunReader& run = runs[heap.back()];
-    if (const EncodedRow row = run.row(); !last_key.has_value() || *last_key != row.key()) {
-      last_key = row.key();
-      if (!visit(row.value())) {
-        break;
-      }
-    }
-    WEIR_TRY_ASSIGN(const bool has_row, run.next());
-    if (has_row) {
-      std::ranges::push_heap(heap, follows);
-    } else {
-      heap.pop_back();
-    }
+    file_ = merged;
+    run_ends_ = std::move(ends);
   }
   return {};
 }
@@ -184,7 +237,10 @@ Status SortedRows::drain(const Visitor& visit) {
   SortedRows rows = std::exchange(*this, SortedRows());
   if (rows.file_ != nullptr) {
     WEIR_TRY(rows.write_run());
-    return rows.merge_runs(visit);
+    std::string().swap(rows.buffer_);
+    WEIR_TRY(rows.shorten_runs());
+    return merge_runs(*rows.file_, 0, rows.run_ends_,
+                      [&](EncodedRow row) { return visit(row.value()); });
   }
   rows.sort_buffer();
   for (const std::size_t start : rows.starts_) {

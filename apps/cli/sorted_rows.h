@@ -17,7 +17,8 @@ void append_sort_field(std::string& key, ByteView field);
 // Sorts any number of rows by the bytes of their keys. A row replaces an earlier one with its key.
 //
 // Bounds:    the memory budget's share for ordering, and at most 32 MiB. Further rows go as sorted
-//            runs to an unlinked file under TMPDIR. Merging takes 16 KiB and one row for each run.
+//            runs to an unlinked file under TMPDIR. Merging takes as much memory, and one row
+//            for each run that it reads at once; more runs are merged in several passes.
 // Errors:    those of that file.
 // Threading: confined to its owner.
 class SortedRows {
@@ -32,7 +33,7 @@ class SortedRows {
  private:
   void sort_buffer();
   Status write_run();
-  Status merge_runs(const Visitor& visit) const;
+  Status shorten_runs();
 
   std::string buffer_;               // rows, each behind the sizes of its key and value
   std::vector<std::size_t> starts_;  // of those rows

@@ -130,7 +130,7 @@ class Run {
 
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
     App app(std::move(topology), app_options, backend,
-            {system_clock(), posix_file_system(), *executor});
+            {system_clock(), posix_file_system(), *executor, program_.before_commit});
     WEIR_TRY(app.start());
     WEIR_TRY_ASSIGN(
         const auto server,

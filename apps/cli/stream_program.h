@@ -71,6 +71,7 @@ struct StreamProgram {
   bool finishes_input = false;
   // The settings that the command line does not give.
   AppOptions defaults = {};
+  std::function<Status()> before_commit = {};  // see Environment
 };
 
 // Returns `defaults` with the given settings. Errors: as AppOptions::parse().

@@ -1,6 +1,9 @@
 #include "apps/cli/text_decoder.h"
 
+#include "apps/cli/decompressor.h"
 #include "apps/cli/escape.h"
+
+#include <weir/runtime/json_text.h>
 
 #include <fmt/core.h>
 
@@ -35,6 +38,55 @@ const char* detect_encoding(std::string_view head) {
   return head.starts_with("\xFE\xFF") || alternates(0) ? "UTF-16BE" : "";
 }
 
+// What to do about a kind of file that is no text; empty for others.
+std::string signature_problem(std::string_view head) {
+  constexpr std::size_t kTarMagicAt = 257;
+  constexpr std::string_view kArchive = "an archive; extract its files";
+  constexpr std::string_view kDocument =
+      "an office document or a ZIP archive; export it as CSV or text";
+  constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kSignatures{
+      {{"PK\x03\x04", kDocument},
+       {"\xD0\xCF\x11\xE0", kDocument},
+       {"7z\xBC\xAF", kArchive},
+       {"Rar!\x1A", kArchive},
+       {"\x04\x22\x4D\x18", "compressed with LZ4; read it through a pipe from lz4 -dc"},
+       {"\x1F\x9D", "compressed with compress; read it through a pipe from zcat"},
+       {"PAR1\x15", "a Parquet file; export it as CSV or JSON Lines"},
+       {"Obj\x01", "an Avro container file; export it as JSON Lines"},
+       {"%PDF-", "a PDF document; export it as CSV or text"}}};
+  for (const auto& [signature, problem] : kSignatures) {
+    if (head.starts_with(signature)) {
+      return std::string(problem);
+    }
+  }
+  if (head.substr(std::min(kTarMagicAt, head.size())).starts_with("ustar") &&
+      head[kTarMagicAt - 1] == '\0') {
+    return std::string(kArchive);
+  }
+  const std::unique_ptr<Decompressor> compression = Decompressor::detect(head);
+  return compression == nullptr
+             ? std::string()
+             : fmt::format("compressed with {}; decompress it first", compression->name());
+}
+
+// Text in any encoding has hardly any control characters. Random bytes have one in eleven. A log may
+// have a run of zeros from a crash, and valid UTF-8 may have separators of its own.
+bool looks_binary(std::string_view head) {
+  constexpr std::size_t kSampleBytesMin = 64;
+  constexpr std::size_t kSampleBytesMax = 4096;
+  head = head.substr(0, kSampleBytesMax);
+  std::size_t controls = 0;
+  std::size_t zero_runs = 0;
+  for (std::size_t i = 0; i < head.size(); ++i) {
+    const auto byte = static_cast<unsigned char>(head[i]);
+    controls += byte != 0 && (byte < '\a' || (byte > '\r' && byte < '\x1b')) ? 1U : 0U;
+    zero_runs += byte == 0 && (i == 0 || head[i - 1] != 0) ? 1U : 0U;
+  }
+  const std::size_t filled = head.size() - static_cast<std::size_t>(std::ranges::count(head, '\0'));
+  return head.size() >= kSampleBytesMin && (controls + zero_runs) * 32 > filled && controls > 0 &&
+         (zero_runs > 0 || !is_utf8(head.substr(0, head.find_last_of(" \n") + 1)));
+}
+
 std::size_t code_unit_bytes(const std::string& encoding) {
   if (::strncasecmp(encoding.c_str(), "UTF-32", 6) == 0) {
     return 4;
@@ -50,15 +102,15 @@ void TextDecoder::Close::operator()(void* converter) const {
 
 Status TextDecoder::start() {
   started_ = true;
-  if (pending_.starts_with("PK\x03\x04") || pending_.starts_with("\xD0\xCF\x11\xE0")) {
-    return Error(Errc::kInvalidArgument,
-                 "the input is an office document or a ZIP archive; export it as CSV or text");
-  }
-  if (pending_.starts_with("\x1F\x8B\x08")) {
-    return Error(Errc::kInvalidArgument, "the input is compressed with gzip; decompress it first");
-  }
+  std::string problem = signature_problem(pending_);
   if (encoding_.empty()) {
     encoding_ = detect_encoding(pending_);
+  }
+  if (problem.empty() && code_unit_bytes(encoding_) == 1 && looks_binary(pending_)) {
+    problem = "binary data; convert it to text, or pass --encoding binary to take its bytes";
+  }
+  if (!problem.empty()) {
+    return Error(Errc::kInvalidArgument, "the input is " + problem);
   }
   if (encoding_.empty()) {
     return {};
@@ -112,6 +164,7 @@ Result<std::string_view> TextDecoder::decode(std::string_view chunk) {
   }
   convert();
   if (chunk.empty() && !pending_.empty()) {
+    pending_.clear();
     decoded_ += kReplacementCharacter;
   }
   return std::string_view(decoded_);

@@ -10,6 +10,8 @@
 namespace weir::cli {
 
 inline constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
+// The encoding that turns off every conversion and check.
+inline constexpr std::string_view kBinaryEncoding = "binary";
 
 // Converts chunks of text to UTF-8. A byte order mark is converted like any other character.
 // Invalid sequences become U+FFFD. Threading: confined to its owner.
@@ -17,10 +19,11 @@ class TextDecoder {
  public:
   // `encoding`: an iconv name. If it is empty, UTF-16 and UTF-32 are detected and any other input
   // is passed through unchanged.
-  explicit TextDecoder(std::string encoding) : encoding_(std::move(encoding)) {}
+  explicit TextDecoder(std::string encoding)
+      : encoding_(std::move(encoding)), started_(encoding_ == kBinaryEncoding) {}
 
   // An empty chunk ends the input. The result may refer to `chunk` and is valid until the next
-  // call. Errors: kInvalidArgument (unknown encoding; a workbook or compressed file).
+  // call. Errors: kInvalidArgument (unknown encoding; the first chunk is evidently no text).
   Result<std::string_view> decode(std::string_view chunk);
 
  private:
@@ -32,7 +35,7 @@ class TextDecoder {
 
   std::string encoding_;
   std::unique_ptr<void, Close> converter_;  // null: pass through
-  bool started_ = false;
+  bool started_;
   std::string pending_;  // an incomplete character, or too few bytes to detect the encoding
   std::string decoded_;
 };

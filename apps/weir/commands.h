@@ -6,6 +6,8 @@
 #include "apps/weir/record_text.h"
 #include "apps/weir/schema_input.h"
 
+#include <weir/main/file_format.h>
+
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -77,11 +79,8 @@ struct ProduceOptions {
   SchemaInputOptions schemas;
   std::vector<std::string> key_fields;
   std::optional<std::string> timestamp_field;
-  // For CSV. Each is detected if it is empty.
-  std::string delimiter;
-  std::string decimal_mark;
-  std::string date_format;
-  std::string encoding;
+  std::string key_format;  // a type layout; empty: the key's text
+  FileFormat format;       // without input_format and null_markers
 
   // The fields of the key, then that of the timestamp.
   std::vector<std::string> named_fields() const {

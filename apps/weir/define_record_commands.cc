@@ -1,3 +1,4 @@
+#include "apps/input/format_options.h"
 #include "apps/weir/command_line.h"
 
 namespace weir::cli {
@@ -51,20 +52,10 @@ void add_field_options(CLI::App& command, ProduceOptions& options) {
       .add_option("--timestamp-field", options.timestamp_field,
                   "Take the timestamp from this CSV column or JSON member")
       ->type_name("NAME");
-  command.add_option("--delimiter", options.delimiter, "Delimiter of CSV (default: detected)")
-      ->type_name("CHAR")
-      ->transform(separator_bytes);
-  one_of(command.add_option("--decimal-mark", options.decimal_mark,
-                            "Decimal mark of CSV (default: detected)"),
-         {"point", "comma"});
-  command
-      .add_option("--date-format", options.date_format,
-                  "Dates in CSV: mdy, dmy, ymd or a strptime pattern (default: detected)")
-      ->type_name("FORMAT");
-  command
-      .add_option("--encoding", options.encoding,
-                  "Encoding of CSV, such as windows-1252 (default: UTF-8 or UTF-16)")
-      ->type_name("NAME");
+  one_of(command.add_option("--key-format", options.key_format,
+                            "Write each key as a number of this type (default: its text)"),
+         {"string", "short", "integer", "long", "float", "double"});
+  add_format_options(command, options.format);
 }
 
 void define_produce(CommandLine& line) {
@@ -80,7 +71,9 @@ void define_produce(CommandLine& line) {
                  "weir produce orders orders.csv --key-field id --timestamp-field ordered_at"}},
                produce);
   command.add_option("topic,--topic", options.topic, "Topic name")->type_name("TOPIC")->required();
-  command.add_option("file", options.file, "Input file (default: stdin)")->type_name("FILE");
+  command
+      .add_option("file", options.file, "Input file or folder, also compressed (default: stdin)")
+      ->type_name("FILE");
   one_of(
       command.add_option(
           "--input-format", options.input_format,

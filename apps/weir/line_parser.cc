@@ -1,10 +1,11 @@
 #include "apps/weir/line_parser.h"
 
-#include "apps/averages/ascii.h"
-#include "apps/averages/date_text.h"
 #include "apps/cli/escape.h"
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_lines.h"
+#include "apps/input/format_options.h"
+#include "apps/input/input_paths.h"
+#include "apps/input/text_value.h"
 
 #include <fmt/core.h>
 
@@ -25,32 +26,59 @@ bool has_named_fields(const ProduceOptions& options) {
   return !options.key_fields.empty() || options.timestamp_field;
 }
 
-bool has_csv_options(const ProduceOptions& options) {
-  return !options.delimiter.empty() || !options.decimal_mark.empty() ||
-         !options.date_format.empty() || !options.encoding.empty();
+bool has_time_options(const FileFormat& format) {
+  return !format.date_format.empty() || !format.time_zone.empty() || !format.time_unit.empty();
+}
+
+bool has_csv_options(const FileFormat& format) {
+  return !format.delimiter.empty() || !format.decimal_mark.empty();
+}
+
+bool has_csv_name(const ProduceOptions& options, const std::string& path) {
+  const std::string extension = content_extension(path);
+  return (extension == ".csv" || extension == ".tsv") && options.input_format.empty() &&
+         !options.parse_key && !options.key_separator && !options.parse_partition;
 }
 
 // Unless an option needs their structure, the lines of a CSV file are stored as they are.
-bool is_csv_input(const ProduceOptions& options) {
-  if (!options.input_format.empty()) {
-    return options.input_format == "csv";
+bool is_csv_input(const ProduceOptions& options, const std::string& path) {
+  const FileFormat& format = options.format;
+  return options.input_format == "csv" ||
+         (has_csv_name(options, path) &&
+          (has_named_fields(options) || has_csv_options(format) || has_time_options(format) ||
+           (!format.encoding.empty() && format.encoding != kBinaryEncoding) ||
+           !options.schemas.value.schema.empty()));
+}
+
+Status check_paths(const ProduceOptions& options, const std::vector<std::string>& paths,
+                   const Notices& notices) {
+  const bool is_csv = is_csv_input(options, paths.front());
+  for (const std::string& path : paths) {
+    if (is_csv_input(options, path) != is_csv) {
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("only one of {} and {} is named like CSV; set --input-format, or "
+                               "write them separately",
+                               escaped(paths.front()), escaped(path)));
+    }
   }
-  const std::string file = averages::lower_case(options.file);
-  return (file.ends_with(".csv") || file.ends_with(".tsv")) && !options.parse_key &&
-         !options.key_separator && !options.parse_partition &&
-         (has_named_fields(options) || has_csv_options(options) ||
-          !options.schemas.value.schema.empty());
+  if (!is_csv && has_csv_name(options, paths.front())) {
+    notices.warn(fmt::format(
+        "the lines of {} are written as text, including the header; pass --input-format csv for "
+        "JSON objects, or --input-format text to confirm this",
+        escaped(paths.front())));
+  }
+  return {};
 }
 
 }  // namespace
 
-LineParser::LineParser(const ProduceOptions& options)
+LineParser::LineParser(const ProduceOptions& options, const std::string& path)
     : options_(options),
       separator_(options.key_separator.value_or("\t")),
       parses_key_(options.parse_key || (options.key_separator && !options.parse_partition)),
       reads_json_(options.input_format == "json"),
       reads_fields_(options.input_format == "fields"),
-      reads_csv_(is_csv_input(options)) {}
+      reads_csv_(is_csv_input(options, path)) {}
 
 Status LineParser::check_field_options() const {
   if ((reads_csv_ || has_named_fields(options_)) &&
@@ -60,20 +88,20 @@ Status LineParser::check_field_options() const {
         "CSV, --key-field and --timestamp-field take whole rows or lines; omit --parse-key, "
         "--key-separator, --parse-partition and any other --input-format");
   }
-  if (!reads_csv_ && has_csv_options(options_)) {
+  if (!reads_csv_ && has_csv_options(options_.format)) {
     return Error(Errc::kInvalidArgument,
-                 "--delimiter, --decimal-mark, --date-format and --encoding apply to CSV; add "
-                 "--input-format csv");
+                 "--delimiter and --decimal-mark apply to CSV; add --input-format csv");
   }
-  if (options_.delimiter.size() > 1 || options_.delimiter.find_first_of("\"\r\n ") == 0) {
+  if (!reads_csv_ && !options_.timestamp_field && has_time_options(options_.format)) {
     return Error(Errc::kInvalidArgument,
-                 "--delimiter takes one ASCII character other than a space or a quotation mark");
+                 "--time-zone, --date-format and --time-unit apply to CSV or to one member of JSON "
+                 "Lines; add --input-format csv or --timestamp-field");
   }
-  if (!options_.date_format.empty() && !averages::is_date_format(options_.date_format)) {
+  if (!options_.key_format.empty() && !options_.schemas.key.schema.empty()) {
     return Error(Errc::kInvalidArgument,
-                 "--date-format takes mdy, dmy, ymd or a strptime pattern such as %d.%m.%Y");
+                 "--key-schema decides the type of keys; omit --key-format");
   }
-  return {};
+  return check_format(options_.format);
 }
 
 bool LineParser::reads_json_lines() const {
@@ -88,8 +116,9 @@ bool LineParser::skips(std::string_view line) const {
          line.find(separator_) == std::string_view::npos;
 }
 
-Result<LineParser> LineParser::create(const ProduceOptions& options) {
-  LineParser parser(options);
+Result<LineParser> LineParser::create(const ProduceOptions& options,
+                                      const std::vector<std::string>& paths, Notices& notices) {
+  LineParser parser(options, paths.front());
   if (parser.separator_.empty()) {
     return Error(Errc::kInvalidArgument, "--key-separator cannot be empty");
   }
@@ -104,6 +133,17 @@ Result<LineParser> LineParser::create(const ProduceOptions& options) {
                  "and --parse-partition");
   }
   WEIR_TRY(parser.check_field_options());
+  WEIR_TRY(check_paths(options, paths, notices));
+  parser.csv_.format = options.format;
+  if (options.null_marker) {
+    parser.csv_.format.null_markers = {*options.null_marker};
+  }
+  parser.csv_.times = TimeSpelling::of(options.format, notices);
+  parser.csv_.key_fields = options.key_fields;
+  parser.csv_.timestamp_field = options.timestamp_field;
+  if (options.timestamp_field) {
+    parser.times_.emplace(*options.timestamp_field, parser.csv_.times, notices);
+  }
   const SchemaInputOptions& schemas = options.schemas;
   if (!schemas.is_used() && (schemas.id_in_header || !schemas.registry.url.empty() ||
                              !schemas.registry.config_file.empty())) {
@@ -137,10 +177,10 @@ Status LineParser::open_schemas(Backend& log) {
   if (options_.schemas.is_used()) {
     WEIR_TRY_ASSIGN(SchemaInput schemas, SchemaInput::open(options_.schemas, options_.topic, log));
     if (!options_.key_fields.empty()) {
-      WEIR_TRY_ASSIGN(key_layout_, schemas.layout(RecordPart::kKey));
+      WEIR_TRY_ASSIGN(csv_.keys, schemas.layout(RecordPart::kKey));
     }
     if (reads_csv_) {
-      WEIR_TRY_ASSIGN(value_layout_, schemas.layout(RecordPart::kValue));
+      WEIR_TRY_ASSIGN(csv_.values, schemas.layout(RecordPart::kValue));
     }
     schemas_ = std::move(schemas);
   }
@@ -158,14 +198,14 @@ log::ProducerRecord LineParser::new_record() const {
   return record;
 }
 
-Result<log::ProducerRecord> LineParser::parse(std::string_view line) {
+Result<log::ProducerRecord> LineParser::parse(std::string_view line, std::uint64_t number) {
   log::ProducerRecord record = new_record();
   if (reads_fields_) {
     WEIR_TRY(parse_fields(line, record));
   } else {
     WEIR_TRY(reads_json_ ? parse_json(line, record) : parse_text(line, record));
   }
-  WEIR_TRY(take_named_fields(line, record));
+  WEIR_TRY(times_ ? take_time(line, number, record) : take_named_fields(line, record));
   if (Status encoded = encode(record); !encoded.ok()) {
     const bool is_array = line.starts_with("[{") && encoded.error().code() == Errc::kInvalidRecord;
     return is_array ? Error(Errc::kInvalidRecord,
@@ -183,7 +223,24 @@ Result<log::ProducerRecord> LineParser::parse(const CsvRow& row) {
   return record;
 }
 
+// Whoever reads the value needs to know what the options say about its time.
+Status LineParser::take_time(std::string_view line, std::uint64_t number,
+                             log::ProducerRecord& record) {
+  const Result<std::string_view> object = times_->convert(line, number);
+  if (!object.ok()) {
+    return Error(Errc::kInvalidRecord, object.error().message());
+  }
+  if (has_time_options(options_.format) && !record.value.is_null()) {
+    record.value = *object;
+  }
+  return take_named_fields(*object, record);
+}
+
 Status LineParser::encode(log::ProducerRecord& record) {
+  if (!options_.key_format.empty() && !record.key.is_null()) {
+    WEIR_TRY_ASSIGN(key_, bytes_of_text(options_.key_format, record.key.view()));
+    record.key = ByteView(key_);
+  }
   return schemas_ ? schemas_->encode(record.key, record.value, record.headers,
                                      {json_.key_json, json_.value_json})
                   : Status();
@@ -194,7 +251,7 @@ Status LineParser::take_named_fields(std::string_view object, log::ProducerRecor
     return {};
   }
   const NamedFieldForm form{.is_positional = reads_csv_,
-                            .key_is_object = !key_layout_.fields.empty()};
+                            .key_is_object = !csv_.keys.fields.empty()};
   WEIR_TRY_ASSIGN(json_, read_named_fields(object, options_, form));
   record.key = json_.key ? NullableBytes(*json_.key) : NullableBytes();
   set_timestamp(json_.timestamp, record);

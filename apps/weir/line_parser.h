@@ -1,7 +1,8 @@
 #pragma once
 
+#include "apps/input/csv_input.h"
+#include "apps/input/json_members.h"
 #include "apps/weir/commands.h"
-#include "apps/weir/csv_input.h"
 #include "apps/weir/json_input.h"
 #include "apps/weir/named_fields.h"
 
@@ -16,8 +17,9 @@ namespace weir::cli {
 // Turns the input lines of `weir produce` into records.
 class LineParser {
  public:
-  // `options` outlives the parser. Errors: kInvalidArgument.
-  static Result<LineParser> create(const ProduceOptions& options);
+  // `options` and `notices` outlive the parser. Errors: kInvalidArgument.
+  static Result<LineParser> create(const ProduceOptions& options,
+                                   const std::vector<std::string>& paths, Notices& notices);
 
   bool reads_json() const { return reads_json_; }
   bool reads_csv() const { return reads_csv_; }
@@ -31,18 +33,18 @@ class LineParser {
   Status open_schemas(Backend& log);
   // The record borrows from `line` and from the parser until the next call. Errors: kInvalidRecord;
   // kUnsupported for a schema that cannot be validated.
-  Result<log::ProducerRecord> parse(std::string_view line);
+  Result<log::ProducerRecord> parse(std::string_view line, std::uint64_t number);
   Result<log::ProducerRecord> parse(const CsvRow& row);
-  // Call them after open_schemas(). They have no fields unless the input needs them.
-  const SchemaLayout& key_layout() const { return key_layout_; }
-  const SchemaLayout& value_layout() const { return value_layout_; }
+  // Call it after open_schemas().
+  const CsvInput::Options& csv_options() const { return csv_; }
 
  private:
-  explicit LineParser(const ProduceOptions& options);
+  LineParser(const ProduceOptions& options, const std::string& path);
   Status check_field_options() const;
   log::ProducerRecord new_record() const;
   Status take_named_fields(std::string_view object, log::ProducerRecord& record);
   void set_timestamp(Timestamp time, log::ProducerRecord& record);
+  Status take_time(std::string_view line, std::uint64_t number, log::ProducerRecord& record);
   Status encode(log::ProducerRecord& record);
   Status parse_text(std::string_view line, log::ProducerRecord& record) const;
   Status parse_fields(std::string_view line, log::ProducerRecord& record) const;
@@ -62,8 +64,9 @@ class LineParser {
   Headers headers_;
   JsonInputRecord json_;
   std::optional<SchemaInput> schemas_;
-  SchemaLayout key_layout_;
-  SchemaLayout value_layout_;
+  CsvInput::Options csv_;
+  std::optional<JsonMembers> times_;  // of --timestamp-field in JSON Lines
+  std::string key_;
 };
 
 }  // namespace weir::cli

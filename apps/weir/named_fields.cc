@@ -3,8 +3,8 @@
 #include "apps/cli/escape.h"
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_lines.h"
+#include "apps/input/csv_column.h"
 #include "apps/lib/export/core/json_splitter.h"
-#include "apps/weir/csv_column.h"
 
 #include <weir/runtime/json_text.h>
 

@@ -3,15 +3,19 @@
 #include "apps/cli/line_reader.h"
 #include "apps/cli/progress.h"
 #include "apps/cli/stop_signal.h"
+#include "apps/input/backfill.h"
+#include "apps/input/input_paths.h"
 #include "apps/lib/report/json_values.h"
 #include "apps/weir/commands.h"
 #include "apps/weir/line_parser.h"
 
 #include <weir/log/producer.h>
+#include <weir/runtime/thread_annotations.h>
 
 #include <fmt/core.h>
 
 #include <atomic>
+#include <filesystem>
 #include <optional>
 #include <unistd.h>
 
@@ -24,102 +28,128 @@ struct Totals {
   std::uint64_t refused = 0;
 };
 
-// Sends the input's lines until its end or a signal.
+// The size of all files; 0 if one of them is a pipe.
+std::uint64_t total_bytes(const std::vector<std::string>& paths) {
+  std::uint64_t total = 0;
+  for (const std::string& path : paths) {
+    std::error_code error;
+    total += std::filesystem::file_size(path == "-" ? "/dev/stdin" : path, error);
+    if (error) {
+      return 0;
+    }
+  }
+  return total;
+}
+
+// Sends the lines of the files until their end or a signal.
 class ProduceRun {
  public:
   ProduceRun(const CommonOptions& common, const ProduceOptions& options, LineParser& parser,
-             std::int64_t limit)
-      : common_(common), options_(options), parser_(parser), limit_(limit) {}
+             Notices& notices, const log::ProducerOptions& settings)
+      : common_(common),
+        options_(options),
+        parser_(parser),
+        notices_(notices),
+        limit_(settings.max_request_size),
+        chooses_partitions_(settings.partitioner == log::Partitioner::kDefault &&
+                            !settings.partitioner_ignore_keys) {}
 
-  Status execute(Backend& log, log::Producer& producer) {
-    WEIR_TRY_ASSIGN(const std::unique_ptr<InputFile> input,
-                    InputFile::open(options_.file, "input"));
-    WEIR_TRY(parser_.open_schemas(log));
-    const StopSignal signal([&input] { input->stop(); });
+  Status execute(LogHandle& log, log::Producer& producer, const std::vector<std::string>& paths) {
+    WEIR_TRY(open(paths.front()));
+    WEIR_TRY(parser_.open_schemas(log.backend()));
+    WEIR_TRY_ASSIGN(Backfill backfill,
+                    Backfill::open(log.admin(), producer, notices_,
+                                   {options_.topic, total_bytes(paths), chooses_partitions_}));
+    const StopSignal signal([this] { stop(); });
     std::optional<Progress> progress;
     if (options_.file != "-" || ::isatty(STDIN_FILENO) == 0) {  // not over typed input
       progress.emplace(common_, counted("records", [this] { return totals_.records.load(); }));
     }
-    WEIR_TRY(parser_.reads_csv() ? send_rows(*input, producer) : send_lines(*input, producer));
+    for (const std::string& path : paths) {
+      WEIR_TRY(&path == &paths.front() ? Status() : open(path));
+      notices_.set_file(path == options_.file ? "" : input_->name());
+      WEIR_TRY(parser_.reads_csv() ? send_rows(backfill) : send_lines(backfill));
+      if (!input_->at_end()) {
+        break;
+      }
+      earlier_bytes_ += input_->position();
+    }
     return producer.flush();
   }
 
   const Totals& totals() const { return totals_; }
 
  private:
-  Status send_lines(InputFile& input, log::Producer& producer) {
+  Status open(const std::string& path) {
+    WEIR_TRY_ASSIGN(std::unique_ptr<InputFile> input, InputFile::open(path, "input"));
+    if (options_.format.encoding == kBinaryEncoding) {
+      input->keep_compression();
+    }
+    const MutexLock lock(mutex_);
+    input_ = std::move(input);
+    if (is_stopped_) {
+      input_->stop();
+    }
+    return {};
+  }
+
+  void stop() {
+    const MutexLock lock(mutex_);
+    is_stopped_ = true;
+    input_->stop();
+  }
+
+  Status send_lines(Backfill& backfill) {
     // JSON needs up to six characters for one byte.
-    LineReader reader(input, static_cast<std::size_t>(limit_) * (parser_.reads_json() ? 6 : 1));
+    LineReader reader(*input_, static_cast<std::size_t>(limit_) * (parser_.reads_json() ? 6 : 1),
+                      options_.format.encoding);
+    JsonLines json_lines;
     for (;;) {
-      WEIR_TRY_ASSIGN(std::optional<LineReader::Line> line, reader.next());
+      WEIR_TRY_ASSIGN(const std::optional<LineReader::Line> line, reader.next());
       if (!line) {
         return {};
       }
-      Result<std::optional<std::string_view>> text = text_of(*line);
-      if (!text.ok()) {
-        return std::move(text).error().with_context(input.name());
+      Result<bool> is_record = check_line(*line, json_lines);
+      if (!is_record.ok()) {
+        return std::move(is_record).error().with_context(input_->name());
       }
-      if (const std::optional<std::string_view> content = *text) {
-        line->text = *content;
-        WEIR_TRY(send(producer, *line));
-      }
+      WEIR_TRY(*is_record ? send(backfill, *line) : Status());
     }
   }
 
-  // The line without a byte order mark and the CR of a CRLF, or nullopt if it is skipped.
-  Result<std::optional<std::string_view>> text_of(LineReader::Line line) {
-    line.text.remove_prefix(line.text.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0);
-    line.text.remove_suffix(line.text.ends_with('\r') ? 1 : 0);
-    if (line.number == 1) {
-      warn_of_other_text(line.text);
+  // Returns false if the line is skipped.
+  Result<bool> check_line(const LineReader::Line& line, JsonLines& json_lines) {
+    if (line.number == 1 && line.text.find('\r') != std::string_view::npos) {
+      notices_.warn("line ends", 1, kCarriageReturnAdvice);
     }
     if (line.text == options_.null_marker) {
-      return std::optional(line.text);
+      return true;
     }
     if (parser_.reads_json_lines()) {
-      const bool is_fence = line.text.starts_with("```");  // of a Markdown code block
-      return is_fence ? std::optional<std::string_view>() : json_lines_.text_of(line);
+      WEIR_TRY_ASSIGN(const std::optional<std::string_view> text, json_lines.text_of(line));
+      return text.has_value();
     }
-    return !line.too_long && parser_.skips(line.text) ? std::nullopt : std::optional(line.text);
+    return line.too_long || !parser_.skips(line.text);
   }
 
-  void warn_of_other_text(std::string_view first_line) const {
-    if (first_line.starts_with("\xFF\xFE") || first_line.starts_with("\xFE\xFF")) {
-      if (!parser_.reads_json_lines()) {
-        say("{}: warning: the input starts like UTF-16, whose lines are split wrongly; convert it "
-            "with: iconv -f UTF-16 -t UTF-8\n",
-            kProgram);
-      }
-    } else if (first_line.find('\r') != std::string_view::npos) {
-      say("{}: warning: line 1 contains a CR, which does not end a line; to make it do so, convert "
-          "the input with: tr '\\r' '\\n'\n",
-          kProgram);
-    }
-  }
-
-  Status send_rows(InputFile& input, log::Producer& producer) {
-    CsvInput rows(input, options_, parser_.key_layout(), parser_.value_layout(),
-                  static_cast<std::size_t>(limit_));
-    if (Status opened = rows.open(); !opened.ok()) {
-      return std::move(opened).error().with_context(input.name());
-    }
+  Status send_rows(Backfill& backfill) {
+    CsvInput::Options how = parser_.csv_options();
+    how.row_bytes_max = static_cast<std::size_t>(limit_);
+    CsvInput rows(*input_, how, notices_);
+    WEIR_TRY(rows.open());
     for (;;) {
       WEIR_TRY_ASSIGN(const std::optional<CsvRow> row, rows.next());
       if (!row) {
         return {};
       }
       const LineReader::Line line{.text = row->value, .number = row->line};
-      if (!row->problem.empty()) {
-        WEIR_TRY(refuse(line, row->problem));
-        continue;
-      }
-      const Result<log::ProducerRecord> record = parser_.parse(*row);
-      WEIR_TRY(check(line, record.ok() ? producer.send(*record) : record.status()));
+      WEIR_TRY(row->problem.empty() ? send_record(backfill, line, parser_.parse(*row))
+                                    : refuse(line, row->problem));
     }
   }
 
   // A record, or a message that says which line was not written and why.
-  Status send(log::Producer& producer, const LineReader::Line& line) {
+  Status send(Backfill& backfill, const LineReader::Line& line) {
     if (line.is_cut) {
       return refuse(line, "a signal interrupted the input in the middle of the line");
     }
@@ -129,12 +159,14 @@ class ProduceRun {
                             "and max.message.bytes of the topic",
                             line.size, limit_));
     }
-    const Result<log::ProducerRecord> record = parser_.parse(line.text);
-    return check(line, record.ok() ? producer.send(*record) : record.status());
+    return send_record(backfill, line, parser_.parse(line.text, line.number));
   }
 
   // Mistakes of the line are said, the others end the run.
-  Status check(const LineReader::Line& line, const Status& sent) {
+  Status send_record(Backfill& backfill, const LineReader::Line& line,
+                     const Result<log::ProducerRecord>& record) {
+    const Status sent =
+        record.ok() ? backfill.send(*record, earlier_bytes_ + input_->position()) : record.status();
     if (!sent.ok()) {
       const Errc code = sent.error().code();
       const bool of_the_line = code == Errc::kRecordTooLarge || code == Errc::kInvalidRecord ||
@@ -148,7 +180,7 @@ class ProduceRun {
   }
 
   Status refuse(const LineReader::Line& line, const std::string& why) {
-    say("{}: line {} was not written: {}\n", kProgram, line.number, why);
+    say("{}: {} was not written: {}\n", kProgram, notices_.place(line.number), why);
     ++totals_.refused;
     return {};
   }
@@ -156,8 +188,13 @@ class ProduceRun {
   const CommonOptions& common_;
   const ProduceOptions& options_;
   LineParser& parser_;
+  Notices& notices_;
   const std::int64_t limit_;
-  JsonLines json_lines_;
+  const bool chooses_partitions_;
+  Mutex mutex_;  // held to replace input_, and for the signal's thread to use it
+  std::unique_ptr<InputFile> input_;
+  bool is_stopped_ WEIR_GUARDED_BY(mutex_) = false;
+  std::uint64_t earlier_bytes_ = 0;  // of the files before input_
   Totals totals_;
 };
 
@@ -174,7 +211,8 @@ Result<log::ProducerOptions> read_options(const ProduceOptions& options) {
 }
 
 Status send_all(LogHandle& log, const ProduceOptions& options,
-                const log::ProducerOptions& producer_options, ProduceRun& run) {
+                const log::ProducerOptions& producer_options, const std::vector<std::string>& paths,
+                ProduceRun& run) {
   if (Result<TopicDescription> topic = log.admin().describe_topic(options.topic); !topic.ok()) {
     if (topic.error().code() != Errc::kUnknownTopic) {
       return topic.status();
@@ -184,7 +222,7 @@ Status send_all(LogHandle& log, const ProduceOptions& options,
   }
   WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer,
                   log::Producer::open(log.backend(), producer_options));
-  return run.execute(log.backend(), *producer);
+  return run.execute(log, *producer, paths);
 }
 
 }  // namespace
@@ -194,13 +232,18 @@ int produce(const CommonOptions& common, const ProduceOptions& options) {
   if (!producer_options.ok()) {
     return report(kProgram, producer_options.error());
   }
-  Result<LineParser> parser = LineParser::create(options);
+  Notices notices([](const std::string& text) { say("{}: warning: {}\n", kProgram, text); });
+  const Result<std::vector<std::string>> paths = input_paths(options.file, notices);
+  if (!paths.ok()) {
+    return report(kProgram, paths.error());
+  }
+  Result<LineParser> parser = LineParser::create(options, *paths, notices);
   if (!parser.ok()) {
     return report(kProgram, parser.error());
   }
-  ProduceRun run(common, options, *parser, producer_options->max_request_size);
+  ProduceRun run(common, options, *parser, notices, *producer_options);
   const int code = with_log_for_transfer(common, Access::kWrite, [&](LogHandle& log) {
-    return send_all(log, options, *producer_options, run);
+    return send_all(log, options, *producer_options, *paths, run);
   });
   const Totals& totals = run.totals();
   if (code == kOk && common.format == Format::kJson) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "apps/input/schema_layout.h"
 #include "apps/weir/registry_options.h"
 
 #include <weir/state/schemas/record_converter.h>
@@ -22,13 +23,6 @@ struct SchemaInputOptions {
   RegistryOptions registry;
 
   bool is_used() const { return !key.schema.empty() || !value.schema.empty(); }
-};
-
-// The top level of a schema. There are no fields without a schema, or if it is no record.
-struct SchemaLayout {
-  SchemaFormat format = SchemaFormat::kAvro;
-  std::vector<SchemaField> fields;
-  std::string required;  // that keyword of a JSON Schema, as JSON
 };
 
 // Converts keys and values from JSON to the wire formats of a schema registry.

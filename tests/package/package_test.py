@@ -97,7 +97,7 @@ class FindPackage(Project):
 
     def test_the_precompiled_header_is_optional(self):
         """released.programs builds and runs programs with it."""
-        self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "find_package(weir 0.4 REQUIRED)",
+        self.call(*self.project("set(CMAKE_EXPORT_COMPILE_COMMANDS ON)", "find_package(weir 0.5 REQUIRED)",
                                 PLAIN_PROGRAM, "add_executable(fast embedded.cc)",
                                 "target_link_libraries(fast PRIVATE weir::precompiled)"))
         entries = json.loads((self.folder / "build/compile_commands.json").read_text())
@@ -193,7 +193,7 @@ class DebianPackage(Project):
         self.call("bash", "-c", "source root/usr/share/bash-completion/completions/weir && complete -p weir")
         self.assertIn("#compdef weir", (usr / "share/zsh/vendor-completions/_weir").read_text())
         self.assertNotRegex(self.call("readelf", "--sections", "--wide", usr / "bin/weir"), r"\.symtab|\.debug_")
-        self.call(*self.project("find_package(weir 0.4 REQUIRED COMPONENTS main)", README_PROGRAM, prefix=usr))
+        self.call(*self.project("find_package(weir 0.5 REQUIRED COMPONENTS main)", README_PROGRAM, prefix=usr))
         self.assert_counts_words(usr / "bin/weir")
         self.assertNotRegex(self.call("readelf", "--dynamic", "build/count_words"), "libcurl|libpq")
 

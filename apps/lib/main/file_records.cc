@@ -1,241 +1,202 @@
 #include "apps/lib/main/file_records.h"
 
-#include "apps/cli/csv_reader.h"
-#include "apps/cli/input_file.h"
-#include "apps/cli/text_decoder.h"
-
-#include <weir/runtime/json_text.h>
-#include <weir/state/json_document.h>
-#include <weir/state/serde_text.h>
+#include "apps/cli/json_lines.h"
+#include "apps/cli/line_reader.h"
+#include "apps/input/csv_input.h"
+#include "apps/input/input_paths.h"
+#include "apps/input/json_members.h"
+#include "apps/input/member_names.h"
+#include "apps/input/text_value.h"
 
 #include <fmt/core.h>
 
 #include <algorithm>
-#include <array>
-#include <cctype>
-#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
 namespace weir::main_program {
 namespace {
 
 constexpr std::size_t kLineBytesMax = 1'000'000;
-constexpr std::string_view kObjectLayout = "json<object<";
 
-// Turns text into records. An empty chunk ends it.
-class RecordParser {
- public:
-  virtual ~RecordParser() = default;
-  virtual Status parse(std::string_view chunk) = 0;
-  std::uint64_t line() const { return line_; }
-
- protected:
-  std::uint64_t line_ = 0;
-};
-
-class LineParser final : public RecordParser {
- public:
-  LineParser(std::string layout, TakeValue take)
-      : layout_(std::move(layout)), take_(std::move(take)) {}
-
-  Status parse(std::string_view chunk) override {
-    pending_.append(chunk.empty() && !pending_.empty() ? "\n" : chunk);
-    std::string_view rest = pending_;
-    for (std::size_t end = rest.find('\n'); end != std::string_view::npos; end = rest.find('\n')) {
-      ++line_;
-      WEIR_TRY(parse_line(rest.substr(0, end)));
-      rest.remove_prefix(end + 1);
+// Whether the first line that is neither blank nor a Markdown fence starts like a JSON document.
+Result<bool> starts_like_json(cli::InputFile& file, const std::string& encoding) {
+  for (std::size_t seen = 0;;) {
+    WEIR_TRY_ASSIGN(const std::string_view bytes, file.peek());
+    cli::TextDecoder decoder(encoding);
+    const Result<std::string_view> decoded = decoder.decode(bytes);
+    std::string_view text = decoded.ok() ? *decoded : "?";  // the reader reports the error
+    text.remove_prefix(text.starts_with(cli::kByteOrderMark) ? cli::kByteOrderMark.size() : 0);
+    text.remove_prefix(text.starts_with("```") ? std::min(text.find('\n'), text.size()) : 0);
+    if (const std::size_t first = text.find_first_not_of(" \t\r\n"); first != text.npos) {
+      return text[first] == '{' || text[first] == '[';
     }
-    pending_.erase(0, pending_.size() - rest.size());
-    if (pending_.size() > kLineBytesMax) {
-      ++line_;
-      return Error(Errc::kRecordTooLarge, "the line exceeds 1 MB; put each record on its own line");
+    if (std::exchange(seen, bytes.size()) == bytes.size() || bytes.size() > kLineBytesMax) {
+      return true;
     }
-    return {};
+  }
+}
+
+class FileRecords {
+ public:
+  FileRecords(cli::InputFile& file, const RecordType& type, const FileFormat& format,
+              cli::Notices& notices)
+      : file_(file),
+        type_(type),
+        format_(format),
+        notices_(notices),
+        times_(cli::TimeSpelling::of(format, notices)) {
+    std::string_view text = type.layout;
+    state::TypeLayout layout = state::take_layout(text);
+    is_json_ = layout.name == "json";
+    if (layout.is("json", 1)) {
+      document_ = std::move(layout.arguments.front());
+    }
+  }
+
+  Status read(const std::string& extension, const TakeValue& take) {
+    if (!is_json_ && !cli::has_text_form(type_.layout)) {
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("{}: values of type {} cannot be read from a file; use text, a "
+                               "number or a struct with WEIR_JSON",
+                               file_.name(), type_.layout));
+    }
+    WEIR_TRY_ASSIGN(const bool is_csv, reads_csv(extension));
+    if (is_csv && !is_json_ && type_.layout != "string") {
+      return Error(Errc::kInvalidArgument,
+                   fmt::format("{}: a row of CSV is no value of type {}; omit --input-format",
+                               file_.name(), type_.layout));
+    }
+    return is_csv ? read_rows(take) : read_lines(take);
   }
 
  private:
-  Status parse_line(std::string_view text) {
-    text.remove_prefix(text.starts_with(cli::kByteOrderMark) ? cli::kByteOrderMark.size() : 0);
-    text.remove_suffix(text.ends_with('\r') ? 1 : 0);
-    if (layout_ == "string" || layout_ == "bytes") {
-      return take_(text, line_);
+  Result<bool> reads_csv(const std::string& extension) {
+    if (!format_.input_format.empty()) {
+      return format_.input_format == "csv";
     }
-    if (text.find_first_not_of(" \t") == std::string_view::npos) {
+    if (!is_json_ || extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
+      return false;
+    }
+    if (document_.name != "object" && !document_.name.empty()) {
+      return false;
+    }
+    if (extension == ".csv" || extension == ".tsv" || document_.name.empty()) {
+      return extension == ".csv" || extension == ".tsv";
+    }
+    WEIR_TRY_ASSIGN(const bool is_json, starts_like_json(file_, format_.encoding));
+    return !is_json;
+  }
+
+  cli::SchemaLayout csv_layout() const {
+    if (document_.name != "object") {
       return {};
     }
-    if (layout_.starts_with("json")) {
-      return take_(text, line_);
+    cli::SchemaLayout layout = cli::struct_layout(document_);
+    if (!type_.key_member.empty() && cli::find_named(layout.fields, type_.key_member,
+                                                     &SchemaField::name) == layout.fields.end()) {
+      layout.fields.push_back({type_.key_member, type_.key_layout.starts_with("json")
+                                                     ? SchemaField::Type::kJson
+                                                     : SchemaField::Type::kString});
     }
-    // value_bytes() reads eight or sixteen digits as the hex of a floating-point number.
-    const bool is_float = layout_ == "float" || layout_ == "double";
-    const std::string number =
-        std::string(text) + (is_float && std::ranges::all_of(text, ::isdigit) ? ".0" : "");
-    const Result<std::string> bytes = state::value_bytes(layout_, number);
-    if (!bytes.ok()) {
-      return Error(Errc::kCorrupt, fmt::format("'{}' is not a number of type {}", text, layout_));
-    }
-    return take_(*bytes, line_);
+    return layout;
   }
 
-  std::string layout_;
-  TakeValue take_;
-  std::string pending_;
-};
-
-// The type of each member of "json<object<NAME<TYPE>,...>>".
-std::map<std::string, std::string> member_types(std::string_view layout) {
-  std::map<std::string, std::string> types;
-  layout.remove_prefix(kObjectLayout.size());
-  int depth = 0;
-  for (std::size_t begin = 0, at = 0; at < layout.size() && depth >= 0; ++at) {
-    depth += layout[at] == '<' ? 1 : 0;
-    if (layout[at] == '>' && --depth == 0) {
-      const std::size_t open = layout.find('<', begin);
-      types.emplace(layout.substr(begin, open - begin), layout.substr(open + 1, at - open - 1));
-      begin = at + 2;
-    }
-  }
-  return types;
-}
-
-Result<std::string> field_json(std::string_view type, const std::string& field) {
-  if (!is_utf8(field)) {
-    return Error(Errc::kCorrupt, "the text is not UTF-8; save the file as CSV UTF-8");
-  }
-  constexpr std::string_view kOptional = "optional<";
-  if (type.starts_with(kOptional)) {
-    return field.empty() ? std::string("null") : field_json(type.substr(kOptional.size()), field);
-  }
-  const bool is_time_text =
-      type.starts_with("timestamp") && field.find_first_not_of("0123456789") != std::string::npos;
-  if (type.starts_with("string") || type.starts_with("enum") || is_time_text) {
-    return json_string(field);
-  }
-  if (type.starts_with("bool") && (field == "TRUE" || field == "True" || field == "1")) {
-    return std::string("true");
-  }
-  if (type.starts_with("bool") && (field == "FALSE" || field == "False" || field == "0")) {
-    return std::string("false");
-  }
-  if (!internal::parse_json_document(field).ok()) {
-    return Error(Errc::kCorrupt, fmt::format("'{}' is not a valid {}", field,
-                                             type.substr(0, type.find_first_of("<>"))));
-  }
-  return field;
-}
-
-class CsvParser final : public RecordParser {
- public:
-  CsvParser(std::string_view layout, TakeValue take)
-      : types_(member_types(layout)), take_(std::move(take)) {}
-
-  Status parse(std::string_view chunk) override {
-    if (reader_ == nullptr) {
-      const std::string_view header = chunk.substr(0, chunk.find('\n'));
-      const auto count = [&](char separator) { return std::ranges::count(header, separator); };
-      reader_ =
-          std::make_unique<cli::CsvReader>(std::ranges::max(std::array{',', ';', '\t'}, {}, count));
-    }
-    reader_->append(chunk, chunk.empty() ? cli::TextEnd::kComplete : cli::TextEnd::kOpen);
-    while (const std::optional<cli::CsvRecord> row = reader_->next()) {
-      line_ = row->line;
-      if (!row->error.empty()) {
-        return Error(Errc::kCorrupt, row->error);
+  Status read_rows(const TakeValue& take) {
+    const cli::CsvInput::Options options{format_, times_, csv_layout(), kLineBytesMax};
+    cli::CsvInput rows(file_, options, notices_);
+    cli::JsonMembers members(document_, times_, format_.null_markers, notices_);
+    WEIR_TRY(rows.open());
+    for (;;) {
+      WEIR_TRY_ASSIGN(const std::optional<cli::CsvRow> row, rows.next());
+      if (!row) {
+        return {};
       }
-      WEIR_TRY(columns_.empty() ? parse_header(row->fields) : parse_row(row->fields));
-    }
-    return {};
-  }
-
- private:
-  Status parse_header(const std::vector<std::string>& names) {
-    for (const auto& [member, type] : types_) {
-      const auto columns = std::ranges::count(names, member);
-      if (columns != 1) {
-        return Error(Errc::kCorrupt,
-                     fmt::format("the header has {} columns named '{}'; it needs one for each "
-                                 "member of the record",
-                                 columns, member));
+      Result<std::string_view> value = std::string_view(row->value);
+      if (!row->problem.empty()) {
+        value = Error(Errc::kInvalidRecord, row->problem);
+      } else if (members.has_nested_times()) {
+        value = members.convert(row->value, row->line);
       }
+      WEIR_TRY(take(value, row->line));
     }
-    columns_ = names;
-    return {};
   }
 
-  Status parse_row(const std::vector<std::string>& fields) {
-    if (fields.size() != columns_.size()) {
-      return Error(Errc::kCorrupt, fmt::format("the row has {} fields, but the header has {}",
-                                               fields.size(), columns_.size()));
-    }
-    std::string json;
-    for (std::size_t i = 0; i < fields.size(); ++i) {
-      const auto type = types_.find(columns_[i]);
-      if (type == types_.end()) {
+  Status read_lines(const TakeValue& take) {
+    cli::LineReader reader(file_, kLineBytesMax, format_.encoding);
+    cli::JsonMembers members(document_, times_, format_.null_markers, notices_);
+    for (;;) {
+      WEIR_TRY_ASSIGN(const std::optional<cli::LineReader::Line> line, reader.next());
+      if (!line) {
+        return {};
+      }
+      WEIR_TRY_ASSIGN(const bool is_record, check_line(*line));
+      if (!is_record) {
         continue;
       }
-      Result<std::string> value = field_json(type->second, fields[i]);
-      if (!value.ok()) {
-        return std::move(value).error().with_context("column " + columns_[i]);
+      if (line->too_long) {
+        WEIR_TRY(take(
+            Error(Errc::kRecordTooLarge, "the line exceeds 1 MB; put each record on its own line"),
+            line->number));
+      } else {
+        WEIR_TRY(take(is_json_ ? members.convert(line->text, line->number) : value_of(line->text),
+                      line->number));
       }
-      json += fmt::format("{}\"{}\":{}", json.empty() ? '{' : ',', columns_[i], *value);
     }
-    return take_(json + "}", line_);
   }
 
-  std::map<std::string, std::string> types_;
-  TakeValue take_;
-  std::unique_ptr<cli::CsvReader> reader_;
-  std::vector<std::string> columns_;
+  // Returns whether the line is a record. Errors: it shows that no line of the file can be trusted.
+  Result<bool> check_line(const cli::LineReader::Line& line) {
+    if (line.number == 1 && line.text.find('\r') != std::string_view::npos) {
+      notices_.warn("line ends", 1, cli::kCarriageReturnAdvice);
+    }
+    if (type_.layout == "string" || type_.layout == "bytes") {
+      return true;
+    }
+    if (document_.name != "object") {
+      return line.text.find_first_not_of(" \t") != std::string_view::npos;
+    }
+    Result<std::optional<std::string_view>> text = json_lines_.text_of(line);
+    if (!text.ok()) {
+      return std::move(text).error().with_context(notices_.place(line.number));
+    }
+    return text->has_value();
+  }
+
+  Result<std::string_view> value_of(std::string_view text) {
+    if (type_.layout == "string" || type_.layout == "bytes") {
+      return text;
+    }
+    WEIR_TRY_ASSIGN(number_, cli::bytes_of_text(type_.layout, text));
+    return std::string_view(number_);
+  }
+
+  cli::InputFile& file_;
+  const RecordType& type_;
+  const FileFormat& format_;
+  cli::Notices& notices_;
+  cli::TimeSpelling times_;
+  bool is_json_ = false;
+  state::TypeLayout document_;  // without a name unless the type is described
+  cli::JsonLines json_lines_;
+  std::string number_;
 };
-
-Result<std::unique_ptr<RecordParser>> make_parser(std::string_view path, const std::string& layout,
-                                                  const TakeValue& take) {
-  if (layout.starts_with(kObjectLayout) && (path.ends_with(".csv") || path.ends_with(".CSV"))) {
-    return std::unique_ptr<RecordParser>(std::make_unique<CsvParser>(layout, take));
-  }
-  constexpr std::array<std::string_view, 12> kPlainTypes{"string", "bytes",  "short",  "integer",
-                                                         "long",   "float",  "double", "bool",
-                                                         "uint16", "uint32", "uint64", "uint8"};
-  if (layout.starts_with("json") || std::ranges::count(kPlainTypes, layout) > 0) {
-    return std::unique_ptr<RecordParser>(std::make_unique<LineParser>(layout, take));
-  }
-  return Error(
-      Errc::kInvalidArgument,
-      fmt::format("{}: values of type {} cannot be read from a file; use text, a number or "
-                  "a struct with WEIR_JSON",
-                  path, layout));
-}
 
 }  // namespace
 
-Status read_file_records(const std::string& path, const std::string& layout,
-                         const std::atomic<bool>& stop, const TakeValue& take) {
-  WEIR_TRY_ASSIGN(const std::unique_ptr<RecordParser> parser, make_parser(path, layout, take));
+Status read_file_records(const std::string& path, const RecordType& type, const FileFormat& format,
+                         cli::Notices& notices, const TakeValue& take) {
   WEIR_TRY_ASSIGN(const std::unique_ptr<cli::InputFile> file, cli::InputFile::open(path, "input"));
-  cli::TextDecoder decoder("");
-  while (!stop) {
-    if (file->is_idle_for(100)) {
-      continue;
-    }
-    WEIR_TRY_ASSIGN(const std::string_view chunk, file->read());
-    WEIR_TRY_ASSIGN(const std::string_view text, decoder.decode(chunk));
-    Status parsed = text.empty() ? Status() : parser->parse(text);
-    if (parsed.ok() && chunk.empty()) {
-      parsed = parser->parse({});
-    }
-    if (!parsed.ok()) {
-      return std::move(parsed).error().with_context(
-          fmt::format("{}:{}", file->name(), parser->line()));
-    }
-    if (chunk.empty()) {
-      return {};
-    }
+  if (format.encoding == cli::kBinaryEncoding) {
+    file->keep_compression();
   }
-  return Error(Errc::kClosed, "interrupted before the end of " + file->name());
+  notices.set_file(file->name());
+  Status read = FileRecords(*file, type, format, notices).read(cli::content_extension(path), take);
+  // Whatever is wrong with the content is rejected input, not a wrong option or damaged data.
+  return read.ok() || read.error().code() == Errc::kIo || read.error().code() == Errc::kNoSpace
+             ? read
+             : Error(Errc::kInvalidRecord, read.error().message());
 }
 
 }  // namespace weir::main_program

@@ -1,8 +1,10 @@
 #pragma once
 
+#include "apps/input/notices.h"
+
+#include <weir/main/file_format.h>
 #include <weir/runtime/result.h>
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -10,11 +12,20 @@
 
 namespace weir::main_program {
 
-using TakeValue = std::function<Status(std::string_view value, std::uint64_t line)>;
+// Receives the serialized value of a line, or why the line is none.
+using TakeValue = std::function<Status(const Result<std::string_view>& value, std::uint64_t line)>;
 
-// Passes each record of a file to `take`, serialized as `layout`. A line may have up to a megabyte.
-// Errors: kClosed once `stop` is set; all others name the file and the line.
-Status read_file_records(const std::string& path, const std::string& layout,
-                         const std::atomic<bool>& stop, const TakeValue& take);
+// What the records of a file become.
+struct RecordType {
+  std::string layout;
+  std::string key_member;  // of --key; CSV keeps this column even if the type lacks it
+  std::string key_layout;
+};
+
+// Passes each record of a file to `take`. A line may have up to a megabyte. It sets the file of
+// `notices`. Requires: check_format() accepts `format`. Errors: those of `take`; all others name the
+// file.
+Status read_file_records(const std::string& path, const RecordType& type, const FileFormat& format,
+                         cli::Notices& notices, const TakeValue& take);
 
 }  // namespace weir::main_program

@@ -2,74 +2,22 @@
 
 #include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
-#include "apps/cli/stop_signal.h"
+#include "apps/lib/main/program_end.h"
 #include "apps/lib/main/record_order.h"
 #include "apps/lib/main/run_files.h"
 
 #include <weir/runtime/json_text.h>
 #include <weir/state/json_document.h>
-#include <weir/state/serde_text.h>
 
 #include <fmt/core.h>
 #include <fmt/ranges.h>
 
-#include <ranges>
+#include <algorithm>
+#include <csignal>
 #include <utility>
 
 namespace weir::main_program {
 namespace {
-
-using TopicAndText = std::pair<std::string, std::string>;
-
-// "TOPIC=TEXT", or just the text if the topology has one input.
-Result<TopicAndText> split_topic(const std::string& argument, const internal::UserTopics& topics) {
-  const std::size_t equals = argument.find('=');
-  if (equals != std::string::npos && topics.inputs.contains(argument.substr(0, equals))) {
-    return TopicAndText(argument.substr(0, equals), argument.substr(equals + 1));
-  }
-  if (topics.inputs.size() == 1) {
-    return TopicAndText(topics.inputs.begin()->first, argument);
-  }
-  return Error(Errc::kInvalidArgument,
-               fmt::format("'{}' must start with an input topic and '='; the topics are {}",
-                           argument, fmt::join(std::views::keys(topics.inputs), ", ")));
-}
-
-FileInput::KeyFunction key_from_member(const std::string& member, const std::string& layout) {
-  return [member, layout](ByteView value) -> Result<std::optional<std::string>> {
-    WEIR_TRY_ASSIGN(const nlohmann::json document, internal::parse_json_document(value));
-    const auto found = document.find(member);
-    if (found == document.end()) {
-      return Error(Errc::kInvalidArgument,
-                   fmt::format("the record has no member '{}' for --key", member));
-    }
-    if (found->is_null()) {
-      return std::optional<std::string>();
-    }
-    if (layout.starts_with("json")) {
-      return std::optional(found->dump());
-    }
-    WEIR_TRY_ASSIGN(
-        std::string key,
-        state::value_bytes(layout, found->is_string() ? found->get<std::string>() : found->dump()));
-    return std::optional(std::move(key));
-  };
-}
-
-Result<std::vector<FileInput>> file_inputs(const ReadOptions& read,
-                                           const internal::UserTopics& topics) {
-  std::map<std::string, FileInput::KeyFunction> keys;
-  for (const std::string& argument : read.keys) {
-    WEIR_TRY_ASSIGN(const TopicAndText key, split_topic(argument, topics));
-    keys[key.first] = key_from_member(key.second, topics.inputs.at(key.first).key_layout);
-  }
-  std::vector<FileInput> inputs;
-  for (const std::string& argument : read.files) {
-    WEIR_TRY_ASSIGN(const TopicAndText file, split_topic(argument, topics));
-    inputs.emplace_back(file.first, file.second, keys[file.first]);
-  }
-  return inputs;
-}
 
 // Strings have no quotes, and the elements of an array are columns.
 std::string columns_of(const std::string& json) {
@@ -111,38 +59,63 @@ Status print_results(OrderedRun& run, const internal::UserTopics& topics, cli::F
   return {};
 }
 
-Result<OrderedRun> run_on_files(const Topology& topology, AppOptions defaults,
-                                const cli::StreamOptions& options, const ReadOptions& read) {
-  std::atomic<bool> stop{false};
-  const cli::StopSignal signal([&stop] { stop = true; });
-  defaults.num_stream_threads = options.threads;
-  WEIR_TRY_ASSIGN(const auto settings, cli::parse_pairs(options.config));
-  WEIR_TRY_ASSIGN(AppOptions overridden, cli::override_settings(std::move(defaults), settings));
-  WEIR_TRY_ASSIGN(const auto inputs, file_inputs(read, internal::user_topics(topology)));
-  return run_files_until(topology, inputs, std::move(overridden), stop);
+// Empty if the program or its settings have asked for such records to be dropped.
+std::string_view remedy_for_loss(const std::string& reason, const AppOptions& settings,
+                                 const FileOptions& files) {
+  if (reason == "late") {
+    return files.keeps_order ? "omit --as-written or raise the grace period"
+                             : "raise the grace period";
+  }
+  if (reason == "null_key") {
+    return "pass --key MEMBER to give the records keys";
+  }
+  return reason == "future_timestamp" && settings.timestamp_after_max_ms < 0
+             ? "check their times, or raise weir.timestamp.after.max.ms"
+             : "";
+}
+
+// Returns whether something was lost that the user has not accepted.
+bool report_losses(const std::string& program, const OrderedRun& run, const AppOptions& settings,
+                   const FileOptions& files) {
+  bool has_loss = false;
+  const auto report = [&](const std::string& what, const std::string& reason,
+                          std::string_view remedy) {
+    if (remedy.empty() || std::ranges::count(files.allowed_losses, reason) > 0) {
+      cli::say("{}: {}\n", program, what);
+    } else {
+      cli::say("{}: {}; {}, or accept this with --allow-loss {}\n", program, what, remedy, reason);
+      has_loss = true;
+    }
+  };
+  for (const auto& [reason, count] : run.dropped) {
+    report(fmt::format("dropped {} with reason {}", cli::count_with_noun(count, "record"), reason),
+           reason, remedy_for_loss(reason, settings, files));
+  }
+  for (const auto& [store, count] : run.unfired_timers) {
+    report(fmt::format("{} of '{}' did not fire", cli::count_with_noun(count, "timer"), store),
+           "timers", "the end of the input fires only event-time timers that were set before it");
+  }
+  return has_loss;
 }
 
 }  // namespace
 
-int run_read_command(const std::string& program, const Topology& topology, AppOptions defaults,
-                     const cli::StreamOptions& options, const ReadOptions& read) {
-  Result<OrderedRun> run = run_on_files(topology, std::move(defaults), options, read);
-  if (!run.ok()) {
-    // An invalid line is rejected input, not damage to stored data.
-    const Errc code =
-        run.error().code() == Errc::kCorrupt ? Errc::kInvalidRecord : run.error().code();
-    return cli::report(program.c_str(), Error(code, cli::escaped(run.error().message())));
-  }
-  if (const Status printed =
-          print_results(*run, internal::user_topics(topology), options.common.format);
-      !printed.ok()) {
-    return cli::report(program.c_str(), printed.error());
-  }
-  for (const auto& [reason, count] : run->dropped) {
-    cli::say("{}: dropped {} with reason {}{}\n", program, cli::count_with_noun(count, "record"),
-             reason, reason == "null_key" ? "; pass --key MEMBER to give the records keys" : "");
-  }
-  return cli::kOk;
+Result<int> run_read_command(const std::string& program, const Topology& topology,
+                             AppOptions defaults, const cli::StreamOptions& options,
+                             const FileOptions& files) {
+  const internal::UserTopics topics = internal::user_topics(topology);
+  WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
+  WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
+  cli::Notices notices = notices_of(program, topics);
+  WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
+                  Scratch::create({program, !topics.outputs.empty()}));
+  WEIR_TRY_ASSIGN(OrderedRun run,
+                  run_files_in(scratch->path(), topology, sources, settings, notices));
+  scratch.reset();
+  std::signal(SIGPIPE, SIG_IGN);  // `| head` must not hide a loss
+  flush_stdout().ignore("run_program() reports it");
+  WEIR_TRY(print_results(run, topics, options.common.format));
+  return report_losses(program, run, settings, files) ? cli::kRuntimeFailure : cli::kOk;
 }
 
 }  // namespace weir::main_program

@@ -1,20 +1,14 @@
 #pragma once
 
-#include "apps/cli/stream_program.h"
+#include "apps/lib/main/file_options.h"
 
 #include <string>
-#include <vector>
 
 namespace weir::main_program {
 
-// The values of --read and --key.
-struct ReadOptions {
-  std::vector<std::string> files;
-  std::vector<std::string> keys;
-};
-
-// Runs the topology on the files and prints its results. Returns the exit code.
-int run_read_command(const std::string& program, const Topology& topology, AppOptions defaults,
-                     const cli::StreamOptions& options, const ReadOptions& read);
+// Runs the topology on the files of --read and prints its results. Returns the exit code.
+Result<int> run_read_command(const std::string& program, const Topology& topology,
+                             AppOptions defaults, const cli::StreamOptions& options,
+                             const FileOptions& files);
 
 }  // namespace weir::main_program

@@ -1,5 +1,7 @@
 #include "apps/lib/main/record_order.h"
 
+#include "apps/lib/main/row_fields.h"
+
 #include <weir/runtime/endian.h>
 #include <weir/state/json_document.h>
 #include <weir/state/serde_text.h>
@@ -11,17 +13,6 @@
 
 namespace weir::main_program {
 namespace {
-
-constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63U;
-
-void append_unsigned(std::string& bytes, std::uint64_t number) {
-  bytes.resize(bytes.size() + sizeof(number));
-  store_be(&bytes[bytes.size() - sizeof(number)], number);
-}
-
-void append_signed_rank(std::string& rank, std::int64_t number) {
-  append_unsigned(rank, static_cast<std::uint64_t>(number) ^ kSignBit);
-}
 
 // The nearest double, and the distance of a large integer from it.
 void append_number_rank(std::string& rank, const nlohmann::json& number) {
@@ -52,26 +43,6 @@ void append_json_rank(std::string& rank, const nlohmann::json& value) {
     }
     rank += '0';
   }
-}
-
-// The size plus one, or 0 for null, and then the bytes.
-void append_nullable_field(std::string& row, const NullableBytes& field) {
-  append_unsigned(row, field.is_null() ? 0 : field.size() + 1);
-  row.append(field.view_or_empty());
-}
-
-std::uint64_t take_unsigned(ByteView& row) {
-  const auto number = load_be<std::uint64_t>(row.data());
-  row.remove_prefix(sizeof(number));
-  return number;
-}
-
-std::optional<std::string> take_nullable_field(ByteView& row) {
-  const std::uint64_t size = take_unsigned(row);
-  if (size == 0) {
-    return std::nullopt;
-  }
-  return std::string(std::exchange(row, row.substr(size - 1)).substr(0, size - 1));
 }
 
 }  // namespace
@@ -122,8 +93,8 @@ Status OrderedOutput::add(const RecordView& record) {
 Status OrderedOutput::drain(const std::function<bool(FileRun::Output)>& visit) {
   return rows_.drain([&](ByteView row) {
     FileRun::Output record;
-    record.key = take_nullable_field(row);
-    record.value = take_nullable_field(row);
+    record.key = take_nullable_field(row).to_owned();
+    record.value = take_nullable_field(row).to_owned();
     record.timestamp = static_cast<Timestamp>(take_unsigned(row));
     const bool is_deleted = topic_.is_table && !record.value.has_value();
     return is_deleted || visit(std::move(record));

@@ -1,10 +1,10 @@
 #pragma once
 
 #include "apps/lib/main/record_order.h"
+#include "apps/lib/main/sorted_input.h"
 
 #include <weir/main.h>
 
-#include <atomic>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -16,10 +16,12 @@ namespace weir::main_program {
 struct OrderedRun {
   std::map<std::string, OrderedOutput> outputs;
   std::map<std::string, std::uint64_t> dropped;
+  std::map<std::string, std::uint64_t> unfired_timers;
 };
 
-// weir::run_files(), which ends with kClosed once `stop` is set.
-Result<OrderedRun> run_files_until(const Topology& topology, const std::vector<FileInput>& inputs,
-                                   AppOptions options, const std::atomic<bool>& stop);
+// weir::run_files() with its log and state in `directory`.
+Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
+                                const std::vector<InputSource>& sources, AppOptions options,
+                                cli::Notices& notices);
 
 }  // namespace weir::main_program

@@ -1,7 +1,10 @@
+#include "apps/cli/escape.h"
 #include "apps/cli/exit_codes.h"
 #include "apps/cli/history_config.h"
 #include "apps/cli/program.h"
 #include "apps/cli/stream_program.h"
+#include "apps/lib/main/load_command.h"
+#include "apps/lib/main/program_end.h"
 #include "apps/lib/main/read_command.h"
 
 #include <weir/main.h>
@@ -16,18 +19,10 @@ namespace weir {
 namespace main_program {
 namespace {
 
-Status create_missing_topics(Admin& admin, const std::map<std::string, TopicConfig>& topics,
-                             std::int32_t partitions) {
-  for (const auto& [name, config] : topics) {
-    if (admin.describe_topic(name).ok()) {
-      continue;
-    }
-    const Result<TopicDescription> created = admin.create_topic({name, partitions, config});
-    if (!created.ok() && created.error().code() != Errc::kTopicExists) {
-      return created.status();
-    }
-  }
-  return {};
+// An invalid line is rejected input, not damage to stored data.
+int report_file_error(const std::string& program, const Error& error) {
+  const Errc code = error.code() == Errc::kCorrupt ? Errc::kInvalidRecord : error.code();
+  return cli::report(program.c_str(), Error(code, cli::escaped(error.message())));
 }
 
 int run_on_log(cli::StreamProgram program, const Topology& topology, cli::StreamOptions options) {
@@ -58,31 +53,34 @@ int run_parsed(int argc, char** argv, const Topology& topology, cli::StreamProgr
   options.application_id =
       program.defaults.application_id.empty() ? program.name : program.defaults.application_id;
   options.threads = program.defaults.num_stream_threads;
-  ReadOptions read;
+  FileOptions files;
   CLI::App app("Runs a Weir pipeline on a data directory, a cluster or files", program.name);
   cli::add_application_options(app, options);
   app.add_flag("--finish", program.finishes_input,
                "Like --until-end, but also close the open windows and fire the pending timers, "
                "which cannot be undone");
-  CLI::Option* files =
-      app.add_option("--read", read.files,
-                     "Run on a temporary log with the lines of this file (text, JSON Lines or "
-                     ".csv; - is stdin) and print the results; repeatable")
-          ->type_name("[TOPIC=]FILE")
-          ->excludes("--bootstrap-server", "--partitions", "--console", "--http", "--listen");
-  app.add_option("--key", read.keys, "Member that becomes the key of a file's records; repeatable")
-      ->type_name("[TOPIC=]MEMBER")
-      ->needs(files);
+  add_file_options(app, files);
   if (int code = 0; !cli::parse(app, argc, argv, options.common, &code)) {
     return code;
   }
   if (!topology.status().ok()) {
     return cli::report(program.name.c_str(), topology.status().error());
   }
-  if (!read.files.empty()) {
-    return run_read_command(program.name, topology, program.defaults, options, read);
+  end_at_closed_pipe();
+  if (!files.read.empty()) {
+    const Result<int> code =
+        run_read_command(program.name, topology, program.defaults, options, files);
+    return code.ok() ? *code : report_file_error(program.name, code.error());
   }
   options.until_end = options.until_end || program.finishes_input;
+  if (!files.load.empty()) {
+    const Status loaded =
+        run_load_command(program.name, topology, program.defaults, options, files);
+    if (!loaded.ok() || !options.until_end) {
+      return loaded.ok() ? cli::kOk : report_file_error(program.name, loaded.error());
+    }
+  }
+  program.before_commit = flush_stdout;
   return run_on_log(std::move(program), topology, std::move(options));
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <weir/main/file_format.h>
 #include <weir/weir.h>
 
 #include <cstdint>
@@ -21,8 +22,8 @@ namespace weir {
 /// Threading: Call it once, from `main()`. It takes over the signals of the process.
 int run_main(int argc, char** argv, Topology topology, AppOptions options);
 
-/// A file whose lines become the records of an input topic: text, numbers, JSON Lines or, if the
-/// name ends in `.csv`, rows under a header that names the members of a JSON struct.
+/// A file, or a folder of files, whose lines become the records of an input topic: text, numbers,
+/// JSON Lines or CSV, plain or compressed (`docs/reference/files.md`).
 struct FileInput {
   /// Returns the serialized key for a serialized value; `std::nullopt` is a null key.
   using KeyFunction = std::function<Result<std::optional<std::string>>(ByteView value)>;
@@ -46,9 +47,12 @@ struct FileInput {
                                                                   : std::nullopt;
                   }) {}
 
-  std::string topic;   ///< The name of the topic.
-  std::string path;    ///< The path of the file.
-  KeyFunction key_of;  ///< Empty if the records have no keys.
+  std::string topic;       ///< The name of the topic.
+  std::string path;        ///< The path of the file.
+  KeyFunction key_of;      ///< Empty if the records have no keys.
+  FileFormat format = {};  ///< What cannot be detected, such as the time zone.
+  /// Whether the records keep the order of their lines, instead of being sorted by event time.
+  bool keeps_order = false;
 };
 
 /// The results of `run_files()`.
@@ -81,6 +85,8 @@ struct FileRun {
   std::map<std::string, std::vector<Output>, std::less<>> outputs;
   /// The number of dropped records by reason, such as `late` or `null_key`.
   std::map<std::string, std::uint64_t> dropped;
+  /// The number of timers that were still pending at the end, by the name of their store.
+  std::map<std::string, std::uint64_t> unfired_timers = {};
 
  private:
   template <class Optional>
@@ -90,7 +96,7 @@ struct FileRun {
   }
 };
 
-/// Loads the files into a temporary log with four partitions, runs the topology, finishes its input
+/// Loads the files into a temporary log in event-time order, runs the topology, finishes its input
 /// and removes the log. The results are held in memory.
 ///
 /// Errors: Those of the topology and of `App`. An invalid record is named by its file and line.

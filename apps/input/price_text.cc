@@ -1,11 +1,11 @@
-#include "apps/averages/price_text.h"
+#include "apps/input/price_text.h"
 
-#include "apps/averages/ascii.h"
+#include "apps/input/ascii.h"
 
 #include <array>
 #include <span>
 
-namespace weir::averages {
+namespace weir::cli {
 namespace {
 
 // The single bytes are from Windows-1252. A spelling precedes those that it contains.
@@ -104,4 +104,4 @@ PriceReadings read_price(std::string_view text) {
   return {plain_number(sign, text, '.'), plain_number(sign, text, ',')};
 }
 
-}  // namespace weir::averages
+}  // namespace weir::cli

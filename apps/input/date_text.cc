@@ -1,7 +1,9 @@
-#include "apps/averages/date_text.h"
+#include "apps/input/date_text.h"
 
-#include "apps/averages/ascii.h"
 #include "apps/cli/iso_time.h"
+#include "apps/input/ascii.h"
+
+#include <fmt/core.h>
 
 #include <array>
 #include <chrono>
@@ -9,7 +11,7 @@
 #include <span>
 #include <vector>
 
-namespace weir::averages {
+namespace weir::cli {
 namespace {
 
 using Time = std::optional<Timestamp>;
@@ -45,7 +47,35 @@ Time iso_time(std::string_view text) {
   return time.ok() ? Time(*time) : std::nullopt;
 }
 
-Time read_with_pattern(const std::string& text, const std::string& pattern) {
+// strptime() has no fractions. Removes the one that follows the seconds, and Python's %f.
+Timestamp take_fraction(std::string& text, std::string& pattern) {
+  const std::size_t seconds = std::min(pattern.find("%S"), pattern.find("%T"));
+  if (seconds == std::string::npos) {
+    return 0;
+  }
+  const std::string rest = pattern.substr(seconds + 2);
+  if (rest.starts_with(".%f") || rest.starts_with(",%f")) {
+    pattern.erase(seconds + 2, 3);
+  } else if (rest.starts_with('.') || rest.starts_with(',')) {
+    return 0;
+  }
+  std::tm ignored{};
+  const char* const end =
+      ::strptime(text.c_str(), pattern.substr(0, seconds + 2).c_str(), &ignored);
+  if (end == nullptr || (*end != '.' && *end != ',') || !is_digit(end[1])) {
+    return 0;
+  }
+  const auto point = static_cast<std::size_t>(end - text.c_str());
+  const std::size_t size =
+      std::min(text.find_first_not_of("0123456789", point + 1), text.size()) - point;
+  const Timestamp milliseconds =
+      whole_number(fmt::format("{:0<3.3}", text.substr(point + 1, size - 1))).value_or(0);
+  text.erase(point, size);
+  return milliseconds;
+}
+
+Time read_with_pattern(std::string text, std::string pattern) {
+  const Timestamp fraction = take_fraction(text, pattern);
   std::tm parts{};
   parts.tm_year = 70;
   parts.tm_mday = 1;
@@ -55,7 +85,7 @@ Time read_with_pattern(const std::string& text, const std::string& pattern) {
     return std::nullopt;
   }
   const Timestamp seconds = (Timestamp{parts.tm_hour} * 60 + parts.tm_min) * 60 + parts.tm_sec;
-  return *day + (seconds - parts.tm_gmtoff) * 1000;
+  return *day + ((seconds - parts.tm_gmtoff) * 1000) + fraction;
 }
 
 // YYYYMMDDhhmm in the years 1900 to 2099.
@@ -213,6 +243,26 @@ bool is_date_format(std::string_view format) {
          format.find('%') != std::string_view::npos;
 }
 
+std::int64_t finer_nanoseconds(std::string_view text) {
+  const std::size_t point = text.find_first_of(".,", text.find(':'));
+  if (point == std::string_view::npos ||
+      text.find_first_not_of(":0123456789", text.find(':')) != point) {
+    return 0;
+  }
+  text.remove_prefix(point + 1);
+  text = text.substr(0, text.find_first_not_of("0123456789"));
+  return text.size() <= 3 ? 0 : whole_number(fmt::format("{:0<6.6}", text.substr(3))).value_or(0);
+}
+
+std::string clock_text(std::chrono::nanoseconds time) {
+  const std::chrono::hh_mm_ss parts(time);
+  std::string text =
+      fmt::format("{:02}:{:02}:{:02}.{:09}", parts.hours().count(), parts.minutes().count(),
+                  parts.seconds().count(), parts.subseconds().count());
+  text.erase(text.find_last_not_of('0') + 1);
+  return text.ends_with('.') ? text.substr(0, text.size() - 1) : text;
+}
+
 DateReadings read_date(const std::string& text, const std::string& format, Timestamp now) {
   if (format.find('%') != std::string::npos) {
     return only(read_with_pattern(text, format));
@@ -239,4 +289,4 @@ DateReadings read_date(const std::string& text, const std::string& format, Times
   return {with_clock(date.month_first), with_clock(date.day_first), date.needs_format};
 }
 
-}  // namespace weir::averages
+}  // namespace weir::cli

@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::averages {
+namespace weir::cli {
 
 inline bool is_digit(char byte) {
   return byte >= '0' && byte <= '9';
@@ -35,4 +35,4 @@ inline std::optional<std::int64_t> whole_number(std::string_view text) {
   return value;
 }
 
-}  // namespace weir::averages
+}  // namespace weir::cli

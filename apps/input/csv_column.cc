@@ -1,12 +1,11 @@
-#include "apps/weir/csv_column.h"
+#include "apps/input/csv_column.h"
 
-#include "apps/averages/ascii.h"
-#include "apps/averages/date_text.h"
-#include "apps/averages/price_text.h"
 #include "apps/cli/escape.h"
+#include "apps/input/ascii.h"
+#include "apps/input/date_text.h"
+#include "apps/input/price_text.h"
 #include "apps/lib/export/core/json_splitter.h"
 
-#include <weir/runtime/iso_8601.h>
 #include <weir/runtime/json_text.h>
 
 #include <fmt/core.h>
@@ -19,9 +18,6 @@ namespace {
 
 using CellType = SchemaField::Type;
 
-// As the present for read_date(), 2068-07-01 gives the two-digit years of POSIX's %y.
-constexpr Timestamp kCenturyPivot = 3'108'326'400'000;
-
 bool is_exact_type(CellType type) {
   return type == CellType::kInt32 || type == CellType::kInt64 || type == CellType::kDecimal;
 }
@@ -30,9 +26,22 @@ bool is_number_type(CellType type) {
   return is_exact_type(type) || type == CellType::kFloat || type == CellType::kDouble;
 }
 
-bool is_date_type(CellType type) {
-  return type == CellType::kDate || type == CellType::kTimestamp ||
-         type == CellType::kLocalTimestamp;
+std::optional<TimeColumn::Kind> time_kind(CellType type) {
+  switch (type) {
+    case CellType::kDate:
+      return TimeColumn::Kind::kDate;
+    case CellType::kTimestamp:
+      return TimeColumn::Kind::kInstant;
+    case CellType::kLocalTimestamp:
+      return TimeColumn::Kind::kLocalTime;
+    default:
+      return std::nullopt;
+  }
+}
+
+// A date with a time of day, as opposed to a number or a day.
+bool is_date_and_time(const std::string& cell, const std::string& format) {
+  return cell.find(':') != std::string::npos && read_date(cell, format, 0).is_valid();
 }
 
 bool is_json_number(std::string_view text) {
@@ -49,7 +58,7 @@ bool is_json_document(std::string_view text) {
 std::string json_number_of(std::string_view reading) {
   std::string number = reading.starts_with('-') ? "-" : "";
   reading.remove_prefix(std::min(reading.find_first_not_of("+-0"), reading.size()));
-  if (reading.empty() || !averages::is_digit(reading.front())) {
+  if (reading.empty() || !is_digit(reading.front())) {
     number += '0';
   }
   return number.append(reading.substr(0, reading.size() - (reading.ends_with('.') ? 1 : 0)));
@@ -60,12 +69,12 @@ bool is_bare_number(std::string_view cell) {
   for (const std::string_view minus : {"-", "\u2212"}) {
     cell.remove_prefix(cell.starts_with(minus) ? minus.size() : 0);
   }
-  if (cell.empty() || !averages::is_digit(cell.front()) || !averages::is_digit(cell.back()) ||
-      (cell.size() > 1 && cell[0] == '0' && averages::is_digit(cell[1]))) {
+  if (cell.empty() || !is_digit(cell.front()) || !is_digit(cell.back()) ||
+      (cell.size() > 1 && cell[0] == '0' && is_digit(cell[1]))) {
     return false;
   }
-  if (std::ranges::all_of(cell, averages::is_digit)) {
-    return averages::whole_number(cell).has_value();
+  if (std::ranges::all_of(cell, is_digit)) {
+    return whole_number(cell).has_value();
   }
   return cell.find(' ') == std::string_view::npos;
 }
@@ -77,23 +86,23 @@ bool has_lost_digits(std::string_view cell) {
   if (at == 0 || (cell[at] != 'E' && cell[at] != 'e') || cell[at + 1] != '+') {
     return false;
   }
-  const std::int64_t exponent = averages::whole_number(cell.substr(at + 2)).value_or(0);
-  const std::int64_t digits = std::ranges::count_if(cell.substr(0, at), averages::is_digit);
+  const std::int64_t exponent = whole_number(cell.substr(at + 2)).value_or(0);
+  const std::int64_t digits = std::ranges::count_if(cell.substr(0, at), is_digit);
   return digits <= exponent && (digits > 1 || exponent >= kRoundedExponentMin) &&
-         averages::read_price(cell).is_valid();
+         read_price(cell).is_valid();
 }
 
 // "$-" or "- €". A dash alone may as well stand for a missing value.
 bool is_accounting_zero(const std::string& cell) {
   const std::size_t dash = cell.find('-');
   return dash != std::string::npos && cell.find_first_not_of(" -") != std::string::npos &&
-         std::ranges::none_of(cell, averages::is_digit) &&
-         averages::read_price(std::string(cell).replace(dash, 1, "0")).point == "0";
+         std::ranges::none_of(cell, is_digit) &&
+         read_price(std::string(cell).replace(dash, 1, "0")).point == "0";
 }
 
 // The words after the digits are Excel's in other languages. Only their ASCII is in lower case.
 std::optional<bool> read_boolean(const std::string& cell, bool is_declared) {
-  const std::string word = averages::lower_case(cell);
+  const std::string word = lower_case(cell);
   const auto is = [&](std::initializer_list<std::string_view> words) {
     return is_declared ? std::ranges::count(words, word) > 0 : word == *words.begin();
   };
@@ -113,45 +122,12 @@ CsvColumn::Value boolean_value(const std::string& cell, bool is_declared) {
   if (const std::optional<bool> truth = read_boolean(cell, is_declared)) {
     return {*truth ? "true" : "false"};
   }
-  return {json_string(cell), !is_declared};
-}
-
-// "12:30:00.25"
-std::string clock_text(std::chrono::nanoseconds time) {
-  const std::chrono::hh_mm_ss parts(time);
-  std::string text =
-      fmt::format("{:02}:{:02}:{:02}.{:09}", parts.hours().count(), parts.minutes().count(),
-                  parts.seconds().count(), parts.subseconds().count());
-  text.erase(text.find_last_not_of('0') + 1);
-  return text.ends_with('.') ? text.substr(0, text.size() - 1) : text;
-}
-
-// What does not fit the type, such as a time of day for a date, is kept for the schema to refuse.
-std::string calendar_json(CellType type, internal::Iso8601Time time, bool has_zone) {
-  const auto days = std::chrono::floor<std::chrono::days>(time.seconds);
-  const std::chrono::nanoseconds clock = time.seconds - days + time.fraction;
-  const std::chrono::year_month_day date{std::chrono::sys_days(days)};
-  std::string text =
-      fmt::format("\"{:04}-{:02}-{:02}", static_cast<int>(date.year()),
-                  static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
-  if (type != CellType::kDate || clock.count() != 0) {
-    text.append("T").append(clock_text(clock));
-    text += type == CellType::kTimestamp || has_zone ? "Z" : "";
-  }
-  return text + '"';
-}
-
-// read_date() and read_time_of_day() keep only milliseconds.
-bool has_finer_digits(std::string_view cell) {
-  const std::size_t point = cell.find('.', cell.find(':'));
-  const std::string_view rest = cell.substr(std::min(point, cell.size() - 1) + 1);
-  return rest.substr(0, rest.find_first_not_of("0123456789")).find_first_not_of('0', 3) !=
-         std::string_view::npos;
+  return {json_string(cell), is_declared ? 0U : CellValue::kRespelled};
 }
 
 std::string time_of_day_json(const std::string& cell) {
-  const std::optional<Timestamp> time = averages::read_time_of_day(cell);
-  if (!time || averages::states_time_zone(cell, "") || has_finer_digits(cell)) {
+  const std::optional<Timestamp> time = read_time_of_day(cell);
+  if (!time || states_time_zone(cell, "") || finer_nanoseconds(cell) != 0) {
     return json_string(cell);
   }
   return json_string(clock_text(std::chrono::milliseconds(*time)));
@@ -176,7 +152,7 @@ std::optional<char> CsvColumn::find_decimal_mark(Cells cells, char separator) co
   bool has_comma = false;
   std::size_t texts = 0;
   for (const std::string* const cell : cells) {
-    const averages::PriceReadings readings = averages::read_price(*cell);
+    const PriceReadings readings = read_price(*cell);
     if (!declared_ && (!readings.is_valid() || !is_bare_number(*cell))) {
       ++texts;
       continue;
@@ -199,7 +175,7 @@ bool CsvColumn::is_inferred_number(const std::string& cell) const {
   if (is_json_number(cell) && mark_ != ',') {
     return true;
   }
-  const averages::PriceReadings readings = averages::read_price(cell);
+  const PriceReadings readings = read_price(cell);
   return (mark_ == ',' || !readings.point.empty()) && (mark_ == '.' || !readings.comma.empty());
 }
 
@@ -209,44 +185,47 @@ bool CsvColumn::is_local_number(const std::string& cell) const {
     return false;
   }
   const Result<Value> number = convert_number(cell);
-  return !number.ok() || number->is_respelled;
+  return !number.ok() || number->notes != 0;
 }
 
-void CsvColumn::learn_date_order(Cells cells) {
-  bool month_first = false;
-  bool day_first = false;
-  for (const std::string* const cell : cells) {
-    const auto readings = averages::read_date(*cell, spelling_.date_format, kCenturyPivot);
-    month_first |= readings.month_first && !readings.day_first;
-    day_first |= readings.day_first && !readings.month_first;
-  }
-  if (month_first != day_first) {
-    order_ = month_first ? DateOrder::kMonthFirst : DateOrder::kDayFirst;
+CsvColumn CsvColumn::of_member(CellType type, std::optional<TimeUnit> unit) {
+  CsvColumn column(type);
+  column.unit_ = unit;
+  column.is_member_ = true;
+  return column;
+}
+
+void CsvColumn::set_spelling(const CsvSpelling& spelling) {
+  spelling_ = spelling;
+  type_ = declared_.value_or(type_);
+  if (const std::optional<TimeColumn::Kind> kind = time_kind(type_)) {
+    times_.emplace(*kind, unit_, spelling.times);
   }
 }
 
 const std::string* CsvColumn::learn(Cells cells, const CsvSpelling& spelling) {
-  spelling_ = spelling;
+  // Whoever reads the text of a local time would take it for UTC.
+  if (!declared_ && spelling.times.zone != nullptr && !cells.empty() &&
+      2 * std::ranges::count_if(cells, [&](const std::string* cell) {
+        return is_date_and_time(*cell, spelling.times.date_format);
+      }) > std::ssize(cells)) {
+    declared_ = CellType::kTimestamp;
+  }
+  set_spelling(spelling);
   mark_ =
       spelling.decimal_mark ? spelling.decimal_mark : find_decimal_mark(cells, spelling.separator);
   mark_ = mark_ ? mark_ : spelling.usual_mark;
-  if (declared_) {
-    type_ = *declared_;
-    if (is_date_type(type_)) {
-      learn_date_order(cells);
-    }
-    return nullptr;
+  if (times_) {
+    times_->learn(cells);
   }
-  if (cells.empty()) {
+  if (declared_ || cells.empty()) {
     return nullptr;
   }
   const auto is_number = [this](const std::string* cell) { return is_inferred_number(*cell); };
   const auto is_boolean = [](const std::string* cell) {
     return read_boolean(*cell, false).has_value();
   };
-  const auto is_amount = [](const std::string* cell) {
-    return averages::read_price(*cell).is_valid();
-  };
+  const auto is_amount = [](const std::string* cell) { return read_price(*cell).is_valid(); };
   const auto text = std::ranges::find_if_not(cells, is_number);
   const auto is_local = [this](const std::string* cell) { return is_local_number(*cell); };
   if (text == cells.end() || std::ranges::any_of(cells, is_local)) {
@@ -261,10 +240,9 @@ const std::string* CsvColumn::learn(Cells cells, const CsvSpelling& spelling) {
 
 void CsvColumn::use_as_key(const CsvSpelling& spelling) {
   is_key_ = true;
-  spelling_ = spelling;
+  set_spelling(spelling);
   spelling_.separator = ';';  // which implies no decimal mark
   mark_ = spelling.decimal_mark;
-  type_ = declared_.value_or(type_);
 }
 
 Result<CsvColumn::Value> CsvColumn::convert_untyped_key(const std::string& cell) const {
@@ -274,20 +252,23 @@ Result<CsvColumn::Value> CsvColumn::convert_untyped_key(const std::string& cell)
   // "12E3" is a code, and so is "1.000" unless the option says which number it is.
   const bool is_number = is_inferred_number(cell) &&
                          cell.find_first_of("eE") == std::string::npos &&
-                         (mark_ || !averages::read_price(cell).is_ambiguous());
+                         (mark_ || !read_price(cell).is_ambiguous());
   return is_number ? convert_number(cell) : Value{json_string(cell)};
 }
 
 Result<CsvColumn::Value> CsvColumn::convert_number(const std::string& cell) const {
   if (!declared_ && !is_inferred_number(cell)) {
-    return Value{json_string(cell), true, "; if it stands for no value, set --null-marker to it"};
+    return Value{json_string(cell), CellValue::kTextAmongNumbers};
   }
   std::string number = cell;
   // Files with semicolons come from countries with decimal commas.
   const bool has_point = mark_ ? mark_ == '.' : spelling_.separator != ';';
   if (!is_json_number(cell) || (!has_point && cell.find('.') != std::string::npos)) {
-    const averages::PriceReadings readings = averages::read_price(cell);
+    const PriceReadings readings = read_price(cell);
     if (!mark_ && readings.is_ambiguous()) {
+      if (is_member_ && type_ == CellType::kDouble && is_json_number(cell)) {
+        return Value{cell, CellValue::kAssumedPoint};
+      }
       return two_readings(cell, "set --decimal-mark to point or comma");
     }
     const bool takes_comma = mark_ ? mark_ == ',' : readings.point.empty();
@@ -295,42 +276,26 @@ Result<CsvColumn::Value> CsvColumn::convert_number(const std::string& cell) cons
     if (reading.empty()) {
       // As a string, "1.5" would still fit a decimal.
       return readings.is_valid() ? two_readings(cell, "its decimal mark is not that of its column")
-                                 : Result<Value>(Value{json_string(cell)});
+                                 : refuse_number(cell);
     }
     number = json_number_of(reading);
   }
   const bool is_integer = type_ == CellType::kInt32 || type_ == CellType::kInt64;
-  return Value{std::string(is_integer ? without_zero_fraction(number) : number), number != cell};
+  return Value{std::string(is_integer ? without_zero_fraction(number) : number),
+               number != cell ? CellValue::kRespelled : 0U};
 }
 
-Result<CsvColumn::Value> CsvColumn::convert_date(const std::string& cell) const {
-  const bool has_zone = averages::states_time_zone(cell, spelling_.date_format);
-  if (const auto time = internal::parse_iso_8601(cell);
-      time && spelling_.date_format.find('%') == std::string::npos) {
-    return Value{calendar_json(type_, *time, has_zone)};
+Result<CsvColumn::Value> CsvColumn::refuse_number(const std::string& cell) const {
+  if (!is_member_) {
+    return Value{json_string(cell)};
   }
-  const auto readings = averages::read_date(cell, spelling_.date_format, kCenturyPivot);
-  if (!readings.is_valid() || has_finer_digits(cell)) {
-    return Value{is_json_number(cell) ? cell : json_string(cell)};
-  }
-  const std::optional<Timestamp> time =
-      order_ == DateOrder::kMonthFirst ? readings.month_first : readings.day_first;
-  if (!time || readings.needs_format ||
-      (order_ == DateOrder::kUnknown && readings.month_first != readings.day_first)) {
-    return two_readings(cell, "set --date-format to mdy, dmy, ymd or a pattern");
-  }
-  const std::chrono::milliseconds millis(*time);
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(millis);
-  // A year of two digits depends on the present, which is here on the other side of the year 2000.
-  constexpr Timestamp kYear2000 = 946'684'800'000;
-  const auto other =
-      averages::read_date(cell, spelling_.date_format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
-  const bool has_century = time == other.month_first || time == other.day_first;
-  return Value{calendar_json(type_, {seconds, millis - seconds}, has_zone), true,
-               has_century ? "" : "; two-digit years mean 1969 to 2068, so write others in full"};
+  return Error(Errc::kInvalidRecord,
+               fmt::format("'{}' is not a number; if it stands for no value, set --null-marker to "
+                           "it, and declare the member as a std::optional",
+                           shown_cell(cell)));
 }
 
-Result<CsvColumn::Value> CsvColumn::convert(const std::string& cell) const {
+Result<CsvColumn::Value> CsvColumn::convert(const std::string& cell) {
   if ((is_key_ || (declared_ && is_exact_type(type_))) && has_lost_digits(cell)) {
     return Error(
         Errc::kInvalidRecord,
@@ -341,10 +306,13 @@ Result<CsvColumn::Value> CsvColumn::convert(const std::string& cell) const {
     return convert_untyped_key(cell);
   }
   if (is_number_type(type_) || (!declared_ && is_local_number(cell))) {
-    return declared_ && is_accounting_zero(cell) ? Value{"0", true} : convert_number(cell);
+    return declared_ && is_accounting_zero(cell) ? Value{"0", CellValue::kRespelled}
+                                                 : convert_number(cell);
   }
-  if (is_date_type(type_)) {
-    return convert_date(cell);
+  if (times_) {
+    Result<Value> time = times_->convert(cell);
+    return time.ok() && time->json.empty() ? Value{is_json_number(cell) ? cell : json_string(cell)}
+                                           : time;
   }
   if (type_ == CellType::kBoolean) {
     return boolean_value(cell, declared_.has_value());

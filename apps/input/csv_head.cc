@@ -1,8 +1,8 @@
-#include "apps/weir/csv_head.h"
+#include "apps/input/csv_head.h"
 
-#include "apps/averages/date_text.h"
-#include "apps/averages/price_text.h"
 #include "apps/cli/text_decoder.h"
+#include "apps/input/date_text.h"
+#include "apps/input/price_text.h"
 
 #include <algorithm>
 #include <map>
@@ -107,7 +107,7 @@ bool is_code_fence(const CsvRecord& row) {
 }
 
 bool looks_like_value(const std::string& cell) {
-  return averages::read_price(cell).is_valid() || averages::read_date(cell, "", 0).is_valid();
+  return read_price(cell).is_valid() || read_date(cell, "", 0).is_valid();
 }
 
 CsvHead read_csv_head(std::string_view text, TextEnd end, const CsvHeadOptions& options) {

@@ -2,14 +2,13 @@
 
 #include "apps/cli/input_file.h"
 #include "apps/cli/text_decoder.h"
-#include "apps/weir/commands.h"
-#include "apps/weir/csv_column.h"
-#include "apps/weir/csv_head.h"
+#include "apps/input/csv_column.h"
+#include "apps/input/csv_head.h"
+#include "apps/input/notices.h"
+#include "apps/input/schema_layout.h"
 
 #include <optional>
-#include <set>
 #include <string>
-#include <utility>
 #include <vector>
 
 namespace weir::cli {
@@ -22,21 +21,30 @@ struct CsvRow {
   std::string fields;  // the columns of --key-field, then that of --timestamp-field
 };
 
-// Reads the CSV input of `weir produce`. Its warnings go to stderr.
+// Reads CSV as people save it.
 //
 // Bounds: the first kHeadBytes decide the layout and the types, or fewer if a pipe pauses.
 class CsvInput {
  public:
   static constexpr std::size_t kHeadBytes = 1U << 20U;
 
-  // The arguments outlive it. A layout without fields stands for no schema.
-  CsvInput(InputFile& input, const ProduceOptions& options, const SchemaLayout& keys,
-           const SchemaLayout& values, std::size_t row_bytes_max);
+  struct Options {
+    FileFormat format;
+    TimeSpelling times;
+    SchemaLayout values;  // without fields, the types of the columns are inferred
+    std::size_t row_bytes_max = 0;
+    SchemaLayout keys = {};
+    std::vector<std::string> key_fields = {};
+    std::optional<std::string> timestamp_field = {};
+  };
+
+  // The arguments outlive it.
+  CsvInput(InputFile& input, const Options& options, Notices& notices);
 
   // Reads the head. Errors: kInvalidArgument if a column is missing, or if the head is ambiguous or
-  // in another encoding; kIo.
+  // in another encoding; the input's. All name the file or the line.
   Status open();
-  // Returns nullopt at the end. Errors: kIo.
+  // Returns nullopt at the end. Errors: the input's.
   Result<std::optional<CsvRow>> next();
 
  private:
@@ -46,32 +54,38 @@ class CsvInput {
     std::string name;       // in JSON
     CsvColumn column;
     Empty empty = Empty::kNull;
+    std::string label = {};  // for messages
+    bool takes_null_word = false;
   };
 
-  static Member member_for(std::size_t index, std::string_view name, const SchemaLayout& layout);
+  Member member_for(std::size_t index, std::string_view name, const SchemaLayout& layout) const;
+  Error header_error(const std::string& text) const;
+  std::vector<std::string> named_fields() const;
+  Result<CsvHead> read_head(std::string& text);
   Result<std::string_view> read_text();
   Status read_header(const CsvHead& head);
+  const SchemaField* field_of_column(std::size_t index) const;
   Status choose_values();
+  Status check_members() const;
   Status choose_fields();
   void learn_types(const CsvHead& head);
   bool is_null(const std::string& cell) const;
   bool is_data(const CsvRecord& record) const;
   Status check_cells(const CsvRecord& record) const;
-  Result<std::string> to_json(const CsvRecord& record, const std::vector<Member>& members);
+  Status check_text(const std::string& cell) const;
+  Result<CellValue> convert_cell(Member& member, const std::string& cell);
+  Result<std::string> to_json(const CsvRecord& record, std::vector<Member>& members);
   Status convert(const CsvRecord& record, CsvRow& row);
 
   InputFile& input_;
-  const ProduceOptions& options_;
-  const SchemaLayout& keys_;
-  const SchemaLayout& values_;
-  const std::size_t row_bytes_max_;
+  const Options& options_;
+  Notices& notices_;
   TextDecoder decoder_;
   TextEnd end_ = TextEnd::kOpen;
   CsvReader reader_{','};
   CsvRecord header_;
   std::vector<std::string> names_;  // of the columns, without unnamed ones at the end
   bool is_open_ = false;
-  std::set<std::pair<std::size_t, std::string_view>> warned_;  // columns, and rules for their cells
   std::vector<Member> value_members_;
   std::vector<Member> field_members_;
 };

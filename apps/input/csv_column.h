@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/input/time_column.h"
+
 #include <weir/runtime/result.h>
 #include <weir/runtime/types.h>
 #include <weir/state/schemas/parsed_schema.h>
@@ -16,21 +18,19 @@ struct CsvSpelling {
   char separator = ',';
   std::optional<char> decimal_mark;  // from the option
   std::optional<char> usual_mark;    // that of all columns which show one
-  std::string date_format;           // as for read_date()
+  TimeSpelling times;
 };
 
 // Converts the cells of one column to JSON. Their type is declared by a schema, or inferred by
 // learn().
 class CsvColumn {
  public:
-  struct Value {
-    std::string json;
-    bool is_respelled = false;   // the user is told, because another reading is conceivable
-    std::string_view rule = {};  // ends that warning
-  };
+  using Value = CellValue;
   using Cells = std::span<const std::string* const>;  // none is empty
 
   explicit CsvColumn(std::optional<SchemaField::Type> declared) : declared_(declared) {}
+  // For a member of a struct, which refuses a cell that is no number or time. `unit` is that of a time.
+  static CsvColumn of_member(SchemaField::Type type, std::optional<TimeUnit> unit);
 
   // The decimal mark that these cells prove, if they are this column's numbers.
   std::optional<char> find_decimal_mark(Cells cells, char separator) const;
@@ -41,23 +41,23 @@ class CsvColumn {
   // A cell that does not fit the type becomes a string, which a schema then refuses.
   // Errors: kInvalidArgument if the cell has two readings; the message names the deciding option.
   // kInvalidRecord if it has lost digits.
-  Result<Value> convert(const std::string& cell) const;
+  Result<Value> convert(const std::string& cell);
 
  private:
-  enum class DateOrder { kUnknown, kMonthFirst, kDayFirst };
-
   bool is_inferred_number(const std::string& cell) const;
   bool is_local_number(const std::string& cell) const;
-  void learn_date_order(Cells cells);
+  void set_spelling(const CsvSpelling& spelling);
   Result<Value> convert_number(const std::string& cell) const;
-  Result<Value> convert_date(const std::string& cell) const;
+  Result<Value> refuse_number(const std::string& cell) const;
   Result<Value> convert_untyped_key(const std::string& cell) const;
 
   std::optional<SchemaField::Type> declared_;
   SchemaField::Type type_ = SchemaField::Type::kString;
   CsvSpelling spelling_;
   std::optional<char> mark_;
-  DateOrder order_ = DateOrder::kUnknown;
+  std::optional<TimeUnit> unit_;
+  std::optional<TimeColumn> times_;  // if the type is a date or a timestamp
+  bool is_member_ = false;
   bool is_key_ = false;
 };
 

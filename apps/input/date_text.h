@@ -2,11 +2,13 @@
 
 #include <weir/runtime/types.h>
 
+#include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
-namespace weir::averages {
+namespace weir::cli {
 
 // The meanings of a date under both conventions. They differ only for dates such as 01/02/2026.
 struct DateReadings {
@@ -17,7 +19,7 @@ struct DateReadings {
   bool is_valid() const { return month_first || day_first; }
 };
 
-// Reads the date spellings listed in docs/reference/averages.md. `format` is empty, "mdy", "dmy", "ymd" or a
+// Reads the date spellings listed in docs/reference/files.md. `format` is empty, "mdy", "dmy", "ymd" or a
 // strptime pattern. A two-digit year is the latest such year that is not after the year of `now`.
 DateReadings read_date(const std::string& text, const std::string& format, Timestamp now);
 
@@ -29,4 +31,10 @@ bool states_time_zone(std::string_view text, std::string_view format);
 
 bool is_date_format(std::string_view format);
 
-}  // namespace weir::averages
+// What the functions above cut off a time: the digits of its seconds beyond the milliseconds.
+std::int64_t finer_nanoseconds(std::string_view text);
+
+// "12:30:00.25"
+std::string clock_text(std::chrono::nanoseconds time);
+
+}  // namespace weir::cli

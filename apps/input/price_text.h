@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-namespace weir::averages {
+namespace weir::cli {
 
 // The meanings of a formatted price under both decimal separators, in the syntax of parse_price().
 // "1,234" has two. A reading is empty if the text is not a number under that convention.
@@ -18,4 +18,4 @@ struct PriceReadings {
 // Accepts currency signs, digit grouping and accounting negatives: "$1,234.50", "(1 234,5 EUR)".
 PriceReadings read_price(std::string_view text);
 
-}  // namespace weir::averages
+}  // namespace weir::cli

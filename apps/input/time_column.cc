@@ -1,0 +1,277 @@
+#include "apps/input/time_column.h"
+
+#include "apps/input/ascii.h"
+
+#include <weir/runtime/json_text.h>
+
+#include <fmt/core.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <cmath>
+
+namespace weir::cli {
+namespace {
+
+__extension__ using WideNanos = __int128;
+
+constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+constexpr std::int64_t kSecondsPerDay = 86'400;
+// As the present for read_date(), 2068-07-01 gives the two-digit years of POSIX's %y.
+constexpr Timestamp kCenturyPivot = 3'108'326'400'000;
+
+constexpr std::array<std::pair<std::string_view, TimeUnit>, 4> kEpochUnits{
+    {{"s", {1, 1}}, {"ms", {1, 1000}}, {"us", {1, 1'000'000}}, {"ns", {1, kNanosPerSecond}}}};
+
+constexpr WideNanos start_of_year(int year) {
+  const std::chrono::sys_days day(std::chrono::year(year) / 1 / 1);
+  return WideNanos{day.time_since_epoch().count()} * kSecondsPerDay * kNanosPerSecond;
+}
+
+bool is_between(WideNanos time, int first_year, int end_year) {
+  return time >= start_of_year(first_year) && time < start_of_year(end_year);
+}
+
+internal::Iso8601Time split_nanos(WideNanos time) {
+  const WideNanos fraction = ((time % kNanosPerSecond) + kNanosPerSecond) % kNanosPerSecond;
+  return {std::chrono::seconds(static_cast<std::int64_t>((time - fraction) / kNanosPerSecond)),
+          std::chrono::nanoseconds(static_cast<std::int64_t>(fraction))};
+}
+
+// YYYYMMDD, YYYYMMDDhhmm or YYYYMMDDhhmmss.
+std::optional<internal::Iso8601Time> read_compact_time(std::string_view digits) {
+  if ((digits.size() != 8 && digits.size() != 12 && digits.size() != 14) ||
+      !(digits.starts_with("19") || digits.starts_with("20"))) {
+    return std::nullopt;
+  }
+  const std::string all = fmt::format("{:0<14}", digits);
+  return internal::parse_iso_8601(fmt::format("{}-{}-{}T{}:{}:{}", all.substr(0, 4),
+                                              all.substr(4, 2), all.substr(6, 2), all.substr(8, 2),
+                                              all.substr(10, 2), all.substr(12, 2)));
+}
+
+// read_date() makes an instant of these, and a local day or time of other numbers.
+bool is_unix_time(const std::string& cell, Timestamp time) {
+  const std::optional<std::int64_t> number = whole_number(cell);
+  return number && cell.size() >= 9 && (time == *number || time / 1000 == *number);
+}
+
+Error no_time(const std::string& cell) {
+  return {Errc::kInvalidRecord,
+          fmt::format("'{}' is not a time; set --date-format to its pattern, such as "
+                      "'%d/%b/%Y:%H:%M:%S %z', or --null-marker if it stands for no value",
+                      shown_cell(cell))};
+}
+
+}  // namespace
+
+struct TimeColumn::Count {
+  WideNanos billionths = 0;
+
+  WideNanos in(TimeUnit unit) const { return billionths * unit.numerator / unit.denominator; }
+  // Spreadsheets round a time of day, which is a fraction of the day, so whole seconds are meant.
+  WideNanos in_spreadsheet_days() const {
+    constexpr WideNanos kDayOf1970 = 25'569;
+    const WideNanos nanos = (billionths - (kDayOf1970 * kNanosPerSecond)) * kSecondsPerDay;
+    return WideNanos{split_nanos(nanos + (kNanosPerSecond / 2)).seconds.count()} * kNanosPerSecond;
+  }
+};
+
+TimeSpelling TimeSpelling::of(const FileFormat& format, const Notices& notices) {
+  TimeSpelling spelling{format.date_format, format.time_unit, nullptr,
+                        !notices.likely_zone().empty()};
+  if (!format.time_zone.empty()) {
+    spelling.zone =
+        std::make_shared<internal::TimeZone>(internal::TimeZone::load(format.time_zone).value());
+  }
+  return spelling;
+}
+
+// A member that counts days holds a date, which no zone may move.
+TimeColumn::TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling)
+    : kind_(unit && unit->numerator >= kSecondsPerDay ? Kind::kDate : kind),
+      unit_(unit),
+      spelling_(std::move(spelling)) {}
+
+std::optional<TimeColumn::Count> TimeColumn::read_count(const std::string& cell) {
+  if (cell.find_first_not_of("-+.eE0123456789") != std::string::npos) {
+    return std::nullopt;
+  }
+  if (double number = 0; cell.find_first_of("eE") != std::string::npos) {
+    const auto [end, error] = std::from_chars(cell.data(), cell.data() + cell.size(), number);
+    const bool is_valid = error == std::errc() && end == cell.data() + cell.size();
+    return is_valid ? read_count(fmt::format("{:.6f}", number)) : std::nullopt;
+  }
+  const bool is_negative = cell.starts_with('-');
+  const std::string_view text = std::string_view(cell).substr(is_negative ? 1 : 0);
+  const std::size_t point = std::min(text.find('.'), text.size());
+  const std::optional<std::int64_t> whole = whole_number(text.substr(0, point));
+  const std::optional<std::int64_t> fraction =
+      point == text.size() ? 0 : whole_number(fmt::format("{:0<9.9}", text.substr(point + 1)));
+  if (!whole || !fraction) {
+    return std::nullopt;
+  }
+  return Count{((WideNanos{*whole} * kNanosPerSecond) + *fraction) * (is_negative ? -1 : 1)};
+}
+
+void TimeColumn::learn_order(const DateReadings& readings) {
+  if (readings.month_first.has_value() != readings.day_first.has_value()) {
+    const DateOrder shown = readings.month_first ? DateOrder::kMonthFirst : DateOrder::kDayFirst;
+    order_ = order_ == DateOrder::kUnknown || order_ == shown ? shown : DateOrder::kMixed;
+  }
+}
+
+void TimeColumn::learn(std::span<const std::string* const> cells) {
+  bool are_spreadsheet_days = unit_.has_value() && !cells.empty();
+  for (const std::string* const cell : cells) {
+    learn_order(read_date(*cell, spelling_.date_format, kCenturyPivot));
+    const std::optional<Count> count = unit_ ? read_count(*cell) : std::nullopt;
+    const bool is_early = count && count->billionths > 0 && count->in(*unit_) < start_of_year(1980);
+    are_spreadsheet_days &= is_early && is_between(count->in_spreadsheet_days(), 2000, 2040);
+    if (is_early && !other_reading(*cell, *count)) {
+      counting_ = Counting::kOwnUnit;
+    }
+  }
+  counting_ = are_spreadsheet_days ? Counting::kSpreadsheetDays : counting_;
+}
+
+// A time that the clocks show twice is the earlier one, and one that they skip is the change.
+CellValue TimeColumn::to_value(internal::Iso8601Time time, bool has_zone, unsigned notes) const {
+  if (const auto& zone = spelling_.zone; zone != nullptr && !has_zone && kind_ == Kind::kInstant) {
+    const std::int64_t local = time.seconds.count();
+    const std::int64_t first = zone->first_time_at(local);
+    const std::int64_t last = local - zone->offset_at(first + kSecondsPerDay);
+    if (first + zone->offset_at(first) != local) {
+      notes |= CellValue::kSkippedTime;
+    } else if (last > first && last + zone->offset_at(last) == local) {
+      notes |= CellValue::kRepeatedTime;
+    }
+    time.seconds = std::chrono::seconds(first);
+  }
+  const auto days = std::chrono::floor<std::chrono::days>(time.seconds);
+  const std::chrono::nanoseconds clock = time.seconds - days + time.fraction;
+  if (spelling_.zone == nullptr && !has_zone && kind_ == Kind::kInstant &&
+      (clock.count() != 0 || spelling_.days_need_zone)) {
+    notes |= CellValue::kNoOffset;
+  }
+  const std::chrono::year_month_day date{std::chrono::sys_days(days)};
+  std::string text =
+      fmt::format("\"{:04}-{:02}-{:02}", static_cast<int>(date.year()),
+                  static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
+  // A time of day in a date is kept for the schema to refuse.
+  if (kind_ != Kind::kDate || clock.count() != 0) {
+    text.append("T").append(clock_text(clock));
+    text += kind_ == Kind::kInstant || has_zone ? "Z" : "";
+  }
+  return {text + '"', notes};
+}
+
+// The ranges of the readings do not overlap, so there is at most one.
+std::optional<CellValue> TimeColumn::other_reading(const std::string& cell,
+                                                   const Count& count) const {
+  if (const std::optional<internal::Iso8601Time> time = read_compact_time(cell)) {
+    return to_value(*time, false, CellValue::kOtherUnit);
+  }
+  for (const auto& [name, unit] : kEpochUnits) {
+    if (is_between(count.in(unit), 1980, 2100)) {
+      return to_value(split_nanos(count.in(unit)), true, CellValue::kOtherUnit);
+    }
+  }
+  return std::nullopt;
+}
+
+Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count& count) {
+  const auto value_at = [&](WideNanos time, bool has_zone, unsigned notes) -> Result<CellValue> {
+    if (!is_between(time, 0, 10'000)) {
+      return Error(Errc::kInvalidRecord,
+                   fmt::format("'{}' is not a time before the year 10000; set --time-unit", cell));
+    }
+    return to_value(split_nanos(time), has_zone, notes);
+  };
+  if (const auto* given = std::ranges::find(kEpochUnits, spelling_.unit,
+                                            &std::pair<std::string_view, TimeUnit>::first);
+      given != kEpochUnits.end()) {
+    return value_at(count.in(given->second), true, 0);
+  }
+  if (!spelling_.unit.empty() || counting_ == Counting::kSpreadsheetDays) {
+    return value_at(count.in_spreadsheet_days(), false,
+                    spelling_.unit.empty() ? CellValue::kOtherUnit : 0U);
+  }
+  const WideNanos time = count.in(*unit_);
+  if (time > 0 && !is_between(time, 1980, 2200)) {
+    if (std::optional<CellValue> other = other_reading(cell, count);
+        other && counting_ != Counting::kOwnUnit) {
+      counting_ = Counting::kOtherUnit;
+      return *std::move(other);
+    }
+    if (time < start_of_year(1980) &&
+        std::exchange(counting_, Counting::kOwnUnit) == Counting::kOtherUnit) {
+      counting_ = Counting::kOtherUnit;
+      return Error(Errc::kInvalidRecord,
+                   fmt::format("'{}' is not a time like the earlier ones; set --time-unit", cell));
+    }
+  }
+  // The serde reads no number as nanoseconds.
+  const bool is_read_as_it_is = unit_->denominator != kNanosPerSecond && whole_number(cell) &&
+                                (cell.size() == 1 || cell.front() != '0');
+  return is_read_as_it_is ? CellValue{cell} : value_at(time, true, 0);
+}
+
+Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
+  const std::string& format = spelling_.date_format;
+  const DateReadings readings = read_date(cell, format, kCenturyPivot);
+  if (unit_ && order_ == DateOrder::kUnknown) {  // JSON has no sample
+    learn_order(readings);
+  }
+  const bool has_order = order_ == DateOrder::kMonthFirst || order_ == DateOrder::kDayFirst;
+  const std::optional<Timestamp> time =
+      order_ == DateOrder::kMonthFirst ? readings.month_first : readings.day_first;
+  if (!readings.is_valid()) {
+    return CellValue();
+  }
+  if (!time || readings.needs_format ||
+      (!has_order && readings.month_first != readings.day_first)) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("'{}' is ambiguous; set --date-format to mdy, dmy, ymd or a pattern",
+                             shown_cell(cell)));
+  }
+  // A year of two digits depends on the present, which is here on the other side of the year 2000.
+  constexpr Timestamp kYear2000 = 946'684'800'000;
+  const DateReadings other = read_date(cell, format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
+  const bool has_century = time == other.month_first || time == other.day_first;
+  const bool has_pattern = format.find('%') != std::string::npos;
+  return to_value(
+      split_nanos((WideNanos{*time} * 1'000'000) + finer_nanoseconds(cell)),
+      states_time_zone(cell, format) || is_unix_time(cell, *time),
+      (has_pattern ? 0U : CellValue::kRespelled) | (has_century ? 0U : CellValue::kShortYear));
+}
+
+// A pattern comes first, but the other columns of its file may be in ISO 8601.
+Result<CellValue> TimeColumn::convert(const std::string& cell) {
+  const bool has_pattern = spelling_.date_format.find('%') != std::string::npos;
+  if (has_pattern) {
+    if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {
+      return value;
+    }
+  }
+  if (const std::optional<internal::Iso8601Time> time = internal::parse_iso_8601(cell)) {
+    const bool has_zone = states_time_zone(cell, "");
+    return has_zone && unit_ ? CellValue{'"' + cell + '"'} : to_value(*time, has_zone, 0);
+  }
+  const std::optional<Count> count = read_count(cell);
+  if (count && (!spelling_.unit.empty() || (unit_ && !has_pattern))) {
+    return convert_count(cell, *count);
+  }
+  if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {
+    return value;
+  }
+  if (unit_) {
+    return count && is_between(count->in(*unit_), 1980, 2200) ? convert_count(cell, *count)
+                                                              : no_time(cell);
+  }
+  return CellValue();
+}
+
+}  // namespace weir::cli

@@ -1,0 +1,69 @@
+#pragma once
+
+#include "apps/input/date_text.h"
+#include "apps/input/notices.h"
+
+#include <weir/main/file_format.h>
+#include <weir/operators/internal/time_zone.h>
+#include <weir/runtime/iso_8601.h>
+#include <weir/runtime/result.h>
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+
+namespace weir::cli {
+
+// The seconds that a time in digits counts, as a fraction.
+struct TimeUnit {
+  std::int64_t numerator = 1;
+  std::int64_t denominator = 1;
+};
+
+// How the files of one command spell times.
+struct TimeSpelling {
+  // Requires: check_format() accepts `format`.
+  static TimeSpelling of(const FileFormat& format, const Notices& notices);
+
+  std::string date_format;                         // as for read_date()
+  std::string unit;                                // as FileFormat::time_unit
+  std::shared_ptr<const internal::TimeZone> zone;  // null: none was given
+  bool days_need_zone = false;                     // the program has windows in a time zone
+};
+
+// Converts the dates and times of one column or member to JSON.
+class TimeColumn {
+ public:
+  enum class Kind { kInstant, kLocalTime, kDate };
+
+  // `unit` is that of a struct's member. Without it, convert() returns no JSON for what is no time.
+  TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling);
+
+  // Takes the order of day and month, and the meaning of numbers, from a sample.
+  void learn(std::span<const std::string* const> cells);
+  // Errors: kInvalidArgument if an option must decide, kInvalidRecord; both name the option.
+  Result<CellValue> convert(const std::string& cell);
+
+ private:
+  enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
+  // What the numbers so far have counted, if a unit's time was not plausible.
+  enum class Counting { kUnknown, kOwnUnit, kOtherUnit, kSpreadsheetDays };
+  struct Count;
+
+  static std::optional<Count> read_count(const std::string& cell);
+  Result<CellValue> convert_count(const std::string& cell, const Count& count);
+  std::optional<CellValue> other_reading(const std::string& cell, const Count& count) const;
+  Result<CellValue> convert_text(const std::string& cell);
+  void learn_order(const DateReadings& readings);
+  CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes) const;
+
+  Kind kind_;
+  std::optional<TimeUnit> unit_;
+  TimeSpelling spelling_;
+  DateOrder order_ = DateOrder::kUnknown;
+  Counting counting_ = Counting::kUnknown;
+};
+
+}  // namespace weir::cli

@@ -1,0 +1,142 @@
+#include "apps/lib/main/file_options.h"
+
+#include "apps/input/format_options.h"
+#include "apps/input/member_names.h"
+#include "apps/input/text_value.h"
+#include "apps/lib/export/core/json_splitter.h"
+
+#include <weir/runtime/http_settings.h>
+#include <weir/state/json_document.h>
+
+#include <CLI/CLI.hpp>
+#include <fmt/core.h>
+#include <fmt/ranges.h>
+
+#include <ranges>
+#include <utility>
+
+namespace weir::main_program {
+namespace {
+
+using TopicAndText = std::pair<std::string, std::string>;
+
+// "TOPIC=TEXT", or just the text if the topology has one input.
+Result<TopicAndText> split_topic(const std::string& argument, const internal::UserTopics& topics) {
+  const std::size_t equals = argument.find('=');
+  if (equals != std::string::npos && topics.inputs.contains(argument.substr(0, equals))) {
+    return TopicAndText(argument.substr(0, equals), argument.substr(equals + 1));
+  }
+  if (topics.inputs.size() == 1) {
+    return TopicAndText(topics.inputs.begin()->first, argument);
+  }
+  return Error(Errc::kInvalidArgument,
+               fmt::format("'{}' must start with an input topic and '='; the topics are {}",
+                           argument, fmt::join(std::views::keys(topics.inputs), ", ")));
+}
+
+Result<std::optional<std::string>> key_of_member(ByteView value, const std::string& member,
+                                                 const std::string& layout) {
+  exporting::TextArena arena;
+  std::vector<ExportMember> members;
+  WEIR_TRY(exporting::JsonSplitter(arena).split(value, members).status());
+  const auto found = cli::find_named(members, member, &ExportMember::name);
+  if (found == members.end()) {
+    return Error(Errc::kInvalidArgument,
+                 fmt::format("the record has no value in the member '{}' for --key", member));
+  }
+  if (found->value.kind == ExportValue::Kind::kNull) {
+    return std::optional<std::string>();
+  }
+  // Equal keys must have equal bytes, however the file spells them.
+  const bool is_json = layout.starts_with("json");
+  std::string text(found->value.text);
+  if (is_json || found->value.kind != ExportValue::Kind::kString) {
+    WEIR_TRY_ASSIGN(const nlohmann::json key, internal::parse_json_document(found->value.json));
+    text = key.dump();
+  }
+  if (!is_json && layout != "string") {
+    WEIR_TRY_ASSIGN(text, cli::bytes_of_text(layout, text));
+  }
+  return std::optional(std::move(text));
+}
+
+}  // namespace
+
+void add_file_options(CLI::App& app, FileOptions& options) {
+  CLI::Option* const read =
+      app.add_option("--read", options.read,
+                     "Run on this file or folder (text, JSON Lines or CSV, also compressed; - is "
+                     "stdin) in event-time order, and print the results; repeatable")
+          ->type_name("[TOPIC=]FILE")
+          ->excludes("--bootstrap-server", "--partitions", "--console", "--http", "--listen");
+  CLI::Option* const load =
+      app.add_option("--load", options.load,
+                     "Write such a file to its input topic in event-time order and exit, unless "
+                     "--until-end or --finish is given; repeatable")
+          ->type_name("[TOPIC=]FILE")
+          ->excludes(read);
+  std::vector<CLI::Option*> dependent = cli::add_format_options(app, options.format);
+  dependent.push_back(
+      app.add_option("--key", options.keys,
+                     "Member or column that becomes the key of a file's records; repeatable")
+          ->type_name("[TOPIC=]MEMBER"));
+  dependent.push_back(app.add_option("--input-format", options.format.input_format,
+                                     "Format of the files (default: detected)")
+                          ->type_name("csv|jsonl|text"));
+  dependent.push_back(app.add_option("--null-marker", options.format.null_markers,
+                                     "Text that stands for a missing value; repeatable")
+                          ->type_name("TEXT"));
+  dependent.push_back(
+      app.add_flag("--as-written", options.keeps_order, "Keep the order of the files' lines"));
+  app.add_option("--allow-loss", options.allowed_losses,
+                 "Exit with 0 although --read lost records or timers for this reason; repeatable")
+      ->check(CLI::IsMember({"late", "null_key", "future_timestamp", "timers"}))
+      ->needs(read);
+  app.callback([dependent, read, load] {
+    for (const CLI::Option* const option : dependent) {
+      if (option->count() > 0 && read->count() + load->count() == 0) {
+        throw CLI::RequiresError(option->get_name(), "--read or --load");
+      }
+    }
+  });
+}
+
+Result<std::vector<InputSource>> input_sources(const FileOptions& options,
+                                               const internal::UserTopics& topics) {
+  std::map<std::string, std::string> members;
+  for (const std::string& argument : options.keys) {
+    WEIR_TRY_ASSIGN(const TopicAndText key, split_topic(argument, topics));
+    members[key.first] = key.second;
+  }
+  std::vector<InputSource> sources;
+  for (const std::string& argument : options.read.empty() ? options.load : options.read) {
+    WEIR_TRY_ASSIGN(const TopicAndText given, split_topic(argument, topics));
+    InputSource source{FileInput(given.first, given.second), members[given.first]};
+    if (!source.key_member.empty()) {
+      source.file.key_of = [member = source.key_member,
+                            layout = topics.inputs.at(given.first).key_layout](ByteView value) {
+        return key_of_member(value, member, layout);
+      };
+    }
+    source.file.format = options.format;
+    source.file.keeps_order = options.keeps_order;
+    sources.push_back(std::move(source));
+  }
+  return sources;
+}
+
+Result<AppOptions> given_settings(AppOptions defaults, const cli::StreamOptions& options) {
+  defaults.num_stream_threads = options.threads;
+  WEIR_TRY_ASSIGN(auto settings, cli::parse_pairs(options.config));
+  WEIR_TRY(cli::take_console_settings(settings, options.console).status());
+  std::erase_if(settings, [](const auto& one) { return one.first.starts_with(kHttpSettings); });
+  return cli::override_settings(std::move(defaults), settings);
+}
+
+cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics) {
+  return cli::Notices(
+      [program](const std::string& text) { cli::say("{}: warning: {}\n", program, text); },
+      topics.time_zone);
+}
+
+}  // namespace weir::main_program

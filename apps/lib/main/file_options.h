@@ -1,0 +1,35 @@
+#pragma once
+
+#include "apps/cli/stream_program.h"
+#include "apps/lib/main/sorted_input.h"
+
+#include <string>
+#include <vector>
+
+namespace weir::main_program {
+
+// The options of --read and --load.
+struct FileOptions {
+  std::vector<std::string> read;
+  std::vector<std::string> load;
+  std::vector<std::string> keys;
+  std::vector<std::string> allowed_losses;
+  FileFormat format;
+  bool keeps_order = false;
+};
+
+// Call it after cli::add_application_options(). `options` outlives `app`.
+void add_file_options(CLI::App& app, FileOptions& options);
+
+// The files of --read or --load. Errors: kInvalidArgument.
+Result<std::vector<InputSource>> input_sources(const FileOptions& options,
+                                               const internal::UserTopics& topics);
+
+// Returns `defaults` with the application's settings from the command line.
+// Errors: as AppOptions::parse().
+Result<AppOptions> given_settings(AppOptions defaults, const cli::StreamOptions& options);
+
+// Warnings of this program on stderr.
+cli::Notices notices_of(const std::string& program, const internal::UserTopics& topics);
+
+}  // namespace weir::main_program

@@ -1,0 +1,95 @@
+#pragma once
+
+#include "apps/cli/sorted_rows.h"
+#include "apps/input/notices.h"
+
+#include <weir/main.h>
+#include <weir/operators/internal/user_topics.h>
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+namespace weir::main_program {
+
+// A FileInput of run_main() or run_files().
+struct InputSource {
+  FileInput file;
+  std::string key_member = {};  // what `file.key_of` reads, if that is known
+};
+
+// Reads files into records of a topology's input topics, checks them with the topology's serdes and
+// timestamp functions, and sorts them stably by event time. Records of topics without payload time
+// come first, in the order of their files.
+//
+// Bounds: those of cli::SortedRows, and an entry for each run of records on consecutive lines, up to
+//         kOriginsMax. Threading: confined to its owner, which keeps the references alive.
+class SortedInput {
+ public:
+  struct Record {
+    const std::string& topic;
+    NullableBytes key;
+    ByteView value;
+    std::int64_t number = 0;  // from 0, in the order of the files
+  };
+
+  // Timestamp functions see `first_timestamp` plus `step_ms` times the number as a record's timestamp.
+  struct Timestamps {
+    Timestamp first_timestamp = 0;
+    std::int64_t step_ms = 0;
+  };
+
+  SortedInput(internal::UserTopics topics, const AppOptions& options, Timestamps timestamps,
+              cli::Notices& notices);
+
+  // Errors: kInvalidArgument (a topic or an option), kInvalidRecord with the file and the line,
+  // unless the error policies skip such records, kNotFound, kIo.
+  Status read(const std::vector<InputSource>& sources);
+  // Visits the records and forgets them. Errors: those of `visit`, kIo.
+  Status drain(const std::function<Status(const Record&)>& visit);
+
+  struct Totals {
+    std::uint64_t records = 0;
+    std::uint64_t bytes = 0;
+    bool has_keys = false;
+    Timestamp earliest = INT64_MAX;  // of a topic with payload time
+    Timestamp latest = kNoTimestamp;
+  };
+  const std::map<std::string, Totals>& totals() const { return totals_; }  // by topic
+  // The lines that became no record under deserialization.exception.handler=continue.
+  std::uint64_t skipped() const { return skipped_; }
+  // "FILE:LINE" of a record; empty if it is not known.
+  std::string origin_of(std::int64_t number) const;
+
+ private:
+  static constexpr std::size_t kOriginsMax = 1U << 16U;
+  struct Origin {
+    std::size_t file = SIZE_MAX;
+    std::uint64_t line = 0;
+  };
+
+  Status read_source(const InputSource& source);
+  Status add(const InputSource& source, std::string_view value);
+  Status skip(const Error& problem, std::uint64_t line);
+  Result<Timestamp> time_of(const RecordView& record, const std::string& topic);
+  void note_origin(std::uint64_t line);
+  Status check_times(const std::string& topic, const FileFormat& format) const;
+
+  internal::UserTopics topics_;
+  const ErrorPolicies policies_;
+  const SerdeEnvironment serdes_;
+  const Timestamps timestamps_;
+  cli::Notices& notices_;
+  cli::SortedRows rows_;
+  std::map<std::string, Totals> totals_;
+  std::vector<std::string> files_;
+  std::map<std::int64_t, Origin> origins_;  // by the number of the first record
+  std::int64_t count_ = 0;
+  std::uint64_t skipped_ = 0;
+  Timestamp previous_time_ = kNoTimestamp;
+  std::string row_;
+};
+
+}  // namespace weir::main_program
