@@ -12,6 +12,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <iconv.h>
+#include <numeric>
 #include <strings.h>
 
 namespace weir::cli {
@@ -19,6 +20,18 @@ namespace {
 
 constexpr std::string_view kReplacementCharacter = "\xEF\xBF\xBD";
 constexpr std::size_t kSignatureBytes = 4;
+
+// Whether a line feed has the zero byte of a UTF-16 code unit, or there is none to tell by.
+bool has_wide_line_ends(std::string_view head, std::size_t zero) {
+  for (std::size_t unit = 0; unit < head.size(); unit += 2) {
+    const bool is_cut = unit + 1 == head.size();
+    if (is_cut ? zero == 1 && head[unit] == '\n'
+               : head[unit + zero] == 0 && head[unit + 1 - zero] == '\n') {
+      return true;
+    }
+  }
+  return head.find('\n') == std::string_view::npos;
+}
 
 const char* detect_encoding(std::string_view head) {
   if (head.starts_with(std::string_view("\xFF\xFE\0\0", 4))) {
@@ -30,7 +43,7 @@ const char* detect_encoding(std::string_view head) {
   // Without a byte order mark, ASCII characters in UTF-16 alternate with zero bytes.
   const auto alternates = [head](std::size_t zero) {
     return head.size() >= kSignatureBytes && head[zero] == 0 && head[zero + 2] == 0 &&
-           head[1 - zero] != 0 && head[3 - zero] != 0;
+           head[1 - zero] != 0 && head[3 - zero] != 0 && has_wide_line_ends(head, zero);
   };
   if (head.starts_with("\xFF\xFE") || alternates(1)) {
     return "UTF-16LE";
@@ -43,7 +56,8 @@ std::string signature_problem(std::string_view head) {
   constexpr std::size_t kTarMagicAt = 257;
   constexpr std::string_view kArchive = "an archive; extract its files";
   constexpr std::string_view kDocument =
-      "an office document or a ZIP archive; export it as CSV or text";
+      "an office document or a ZIP archive; export it as CSV or text, or read it through a pipe "
+      "from unzip -p";
   constexpr std::array<std::pair<std::string_view, std::string_view>, 9> kSignatures{
       {{"PK\x03\x04", kDocument},
        {"\xD0\xCF\x11\xE0", kDocument},
@@ -69,22 +83,25 @@ std::string signature_problem(std::string_view head) {
              : fmt::format("compressed with {}; decompress it first", compression->name());
 }
 
-// Text in any encoding has hardly any control characters. Random bytes have one in eleven. A log may
-// have a run of zeros from a crash, and valid UTF-8 may have separators of its own.
+// Text in any encoding has hardly any control characters, except one as a separator. Random bytes have
+// one in thirteen. A log may have a run of zeros from a crash.
 bool looks_binary(std::string_view head) {
   constexpr std::size_t kSampleBytesMin = 64;
   constexpr std::size_t kSampleBytesMax = 4096;
   head = head.substr(0, kSampleBytesMax);
-  std::size_t controls = 0;
+  std::array<std::size_t, '\x1b'> counts{};
   std::size_t zero_runs = 0;
   for (std::size_t i = 0; i < head.size(); ++i) {
     const auto byte = static_cast<unsigned char>(head[i]);
-    controls += byte != 0 && (byte < '\a' || (byte > '\r' && byte < '\x1b')) ? 1U : 0U;
+    if (byte != 0 && byte < counts.size() && (byte < '\a' || byte > '\r')) {
+      ++counts[byte];
+    }
     zero_runs += byte == 0 && (i == 0 || head[i - 1] != 0) ? 1U : 0U;
   }
+  const std::size_t controls = std::reduce(counts.begin(), counts.end()) - std::ranges::max(counts);
   const std::size_t filled = head.size() - static_cast<std::size_t>(std::ranges::count(head, '\0'));
   return head.size() >= kSampleBytesMin && (controls + zero_runs) * 32 > filled && controls > 0 &&
-         (zero_runs > 0 || !is_utf8(head.substr(0, head.find_last_of(" \n") + 1)));
+         (zero_runs > 1 || !is_utf8(head.substr(0, head.find_last_of(" \n") + 1)));
 }
 
 std::size_t code_unit_bytes(const std::string& encoding) {

@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <array>
 #include <set>
+#include <utility>
 
 namespace weir::cli {
 namespace {
@@ -87,7 +88,7 @@ Result<CsvHead> CsvInput::read_head(std::string& text) {
 
 Status CsvInput::open() {
   std::string text;
-  WEIR_TRY_ASSIGN(const CsvHead head, read_head(text));
+  WEIR_TRY_ASSIGN(CsvHead head, read_head(text));
   if (head.header.fields.empty()) {
     end_ = end_ == TextEnd::kOpen ? TextEnd::kCut : end_;
     return text.size() < kHeadBytes
@@ -98,6 +99,9 @@ Status CsvInput::open() {
   WEIR_TRY(read_header(head));
   WEIR_TRY(choose_values());
   WEIR_TRY(choose_fields());
+  for (CsvRecord& record : head.rows) {
+    complete(record);
+  }
   learn_types(head);
   // What an option must decide is found before anything is written, so the command can be repeated.
   for (const CsvRecord& record : head.rows) {
@@ -225,14 +229,17 @@ Status CsvInput::check_members() const {
     if (std::ranges::count(value_members_, json_string(field.name), &Member::name) > 0) {
       continue;
     }
-    if (!field.is_nullable) {
-      return header_error(
-          fmt::format("there is no column for the member '{}'; name it like one of these: {}",
-                      field.name, shown_cells(names_)));
+    for (const std::string& name : names_) {
+      if (const Status text = check_text(name); !text.ok()) {
+        return header_error(text.error().message());
+      }
     }
-    notices_.warn(
-        "columns", header_.line,
-        fmt::format("there is no column for the member '{}', so it is empty", field.name));
+    const std::string problem = fmt::format("there is no column for the member '{}' among {}",
+                                            field.name, shown_cells(names_));
+    if (!field.is_nullable) {
+      return header_error(problem + "; name the member like its column");
+    }
+    notices_.warn("columns", header_.line, problem + ", so it is empty");
   }
   return {};
 }
@@ -378,10 +385,30 @@ Status CsvInput::convert(const CsvRecord& record, CsvRow& row) {
   return {};
 }
 
+// Some programs omit the empty fields at the end of a row.
+void CsvInput::complete(CsvRecord& record) {
+  const std::size_t size = record.fields.size();
+  const auto is_needed = [size](const Member& member) {
+    return member.index >= size && member.empty != Empty::kOmitted;
+  };
+  if (size < names_.size() && options_.values.is_struct && record.error.empty() &&
+      std::ranges::none_of(value_members_, is_needed)) {
+    record.fields.resize(names_.size());
+    if (is_open_ && !std::exchange(has_short_rows_, true)) {
+      notices_.warn(
+          "short rows", record.line,
+          fmt::format("the row has only {} of {} fields; the last ones are taken as empty, "
+                      "in later rows too",
+                      size, names_.size()));
+    }
+  }
+}
+
 Result<std::optional<CsvRow>> CsvInput::next() {
   for (;;) {
-    const std::optional<CsvRecord> record = reader_.next();
+    std::optional<CsvRecord> record = reader_.next();
     if (record && is_data(*record)) {
+      complete(*record);
       CsvRow row;
       row.line = record->line;
       if (const Status converted = convert(*record, row); !converted.ok()) {

@@ -71,6 +71,7 @@ class CsvInput {
   void learn_types(const CsvHead& head);
   bool is_null(const std::string& cell) const;
   bool is_data(const CsvRecord& record) const;
+  void complete(CsvRecord& record);
   Status check_cells(const CsvRecord& record) const;
   Status check_text(const std::string& cell) const;
   Result<CellValue> convert_cell(Member& member, const std::string& cell);
@@ -86,6 +87,7 @@ class CsvInput {
   CsvRecord header_;
   std::vector<std::string> names_;  // of the columns, without unnamed ones at the end
   bool is_open_ = false;
+  bool has_short_rows_ = false;
   std::vector<Member> value_members_;
   std::vector<Member> field_members_;
 };

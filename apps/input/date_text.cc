@@ -81,7 +81,8 @@ Time read_with_pattern(std::string text, std::string pattern) {
   parts.tm_mday = 1;
   const char* const end = ::strptime(text.c_str(), pattern.c_str(), &parts);
   const Time day = midnight(parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday);
-  if (end != text.c_str() + text.size() || !day) {
+  if (end != text.c_str() + text.size() || !day ||
+      parts.tm_year + 1900 < 100) {  // %Y takes "26" too
     return std::nullopt;
   }
   const Timestamp seconds = (Timestamp{parts.tm_hour} * 60 + parts.tm_min) * 60 + parts.tm_sec;
@@ -230,8 +231,13 @@ std::optional<Timestamp> read_time_of_day(std::string_view text) {
 bool states_time_zone(std::string_view text, std::string_view format) {
   constexpr auto kNone = std::string_view::npos;
   if (format.find('%') != kNone) {
-    return format.find("%z") != kNone || format.find("%s") != kNone || format.ends_with('Z') ||
-           format.ends_with("UTC") || format.ends_with("GMT");
+    // strptime() skips the name that %Z stands for.
+    const std::string_view named = format.find("%Z") != kNone ? text : format;
+    const auto says_utc = [named](std::string_view utc) {
+      return named.ends_with(utc) || (utc.size() > 1 && named.find(utc) != kNone);
+    };
+    return format.find("%z") != kNone || format.find("%s") != kNone ||
+           std::ranges::any_of(std::array{"Z", "UTC", "GMT", "+00:00", "+0000"}, says_utc);
   }
   // After the first colon, these characters occur only in offsets and in Z, UTC and GMT.
   const std::size_t colon = text.find(':');
@@ -244,9 +250,14 @@ bool is_date_format(std::string_view format) {
 }
 
 std::int64_t finer_nanoseconds(std::string_view text) {
-  const std::size_t point = text.find_first_of(".,", text.find(':'));
-  if (point == std::string_view::npos ||
-      text.find_first_not_of(":0123456789", text.find(':')) != point) {
+  // The fraction follows "hh:mm:ss" or "hhmmss".
+  constexpr std::size_t kClockBytesMin = 6;
+  std::size_t point = text.find_first_of(".,", kClockBytesMin);
+  while (point != std::string_view::npos &&
+         text.find_first_not_of(":0123456789", point - kClockBytesMin) != point) {
+    point = text.find_first_of(".,", point + 1);
+  }
+  if (point == std::string_view::npos) {
     return 0;
   }
   text.remove_prefix(point + 1);

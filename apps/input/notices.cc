@@ -12,7 +12,8 @@ namespace {
 constexpr std::array<std::pair<unsigned, std::string_view>, 6> kNoteTexts{{
     {CellValue::kTextAmongNumbers, "; if it stands for no value, set --null-marker to it"},
     {CellValue::kAssumedPoint, "; if the point groups digits, set --decimal-mark comma"},
-    {CellValue::kShortYear, "; two-digit years mean 1969 to 2068, so write others in full"},
+    {CellValue::kShortYear,
+     "; two-digit years mean 1969 to 2068, so give any other year four digits"},
     {CellValue::kRepeatedTime,
      "; the clocks show this time twice, and the earlier is taken, so add an offset to the later"},
     {CellValue::kSkippedTime, "; the clocks skip this time, so check --time-zone"},

@@ -25,6 +25,8 @@ constexpr Timestamp kCenturyPivot = 3'108'326'400'000;
 constexpr std::array<std::pair<std::string_view, TimeUnit>, 4> kEpochUnits{
     {{"s", {1, 1}}, {"ms", {1, 1000}}, {"us", {1, 1'000'000}}, {"ns", {1, kNanosPerSecond}}}};
 
+constexpr TimeUnit kDayUnit{kSecondsPerDay, 1};
+
 constexpr WideNanos start_of_year(int year) {
   const std::chrono::sys_days day(std::chrono::year(year) / 1 / 1);
   return WideNanos{day.time_since_epoch().count()} * kSecondsPerDay * kNanosPerSecond;
@@ -60,7 +62,7 @@ bool is_unix_time(const std::string& cell, Timestamp time) {
 
 Error no_time(const std::string& cell) {
   return {Errc::kInvalidRecord,
-          fmt::format("'{}' is not a time; set --date-format to its pattern, such as "
+          fmt::format("'{}' is not a time; set --date-format to mdy, dmy or a pattern such as "
                       "'%d/%b/%Y:%H:%M:%S %z', or --null-marker if it stands for no value",
                       shown_cell(cell))};
 }
@@ -129,7 +131,8 @@ void TimeColumn::learn(std::span<const std::string* const> cells) {
     learn_order(read_date(*cell, spelling_.date_format, kCenturyPivot));
     const std::optional<Count> count = unit_ ? read_count(*cell) : std::nullopt;
     const bool is_early = count && count->billionths > 0 && count->in(*unit_) < start_of_year(1980);
-    are_spreadsheet_days &= is_early && is_between(count->in_spreadsheet_days(), 2000, 2040);
+    are_spreadsheet_days &= (is_early || (count && kind_ == Kind::kDate)) &&
+                            is_between(count->in_spreadsheet_days(), 2000, 2040);
     if (is_early && !other_reading(*cell, *count)) {
       counting_ = Counting::kOwnUnit;
     }
@@ -182,22 +185,41 @@ std::optional<CellValue> TimeColumn::other_reading(const std::string& cell,
   return std::nullopt;
 }
 
-Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count& count) {
-  const auto value_at = [&](WideNanos time, bool has_zone, unsigned notes) -> Result<CellValue> {
-    if (!is_between(time, 0, 10'000)) {
-      return Error(Errc::kInvalidRecord,
-                   fmt::format("'{}' is not a time before the year 10000; set --time-unit", cell));
+Result<CellValue> TimeColumn::counted_time(const std::string& cell, const Count& count,
+                                           TimeUnit unit, unsigned notes) const {
+  if (!is_between(count.in(unit), 0, 10'000)) {
+    return Error(Errc::kInvalidRecord,
+                 fmt::format("'{}' is not a time before the year 10000; set --time-unit", cell));
+  }
+  return to_value(split_nanos(count.in(unit)), true, notes);
+}
+
+// The option applies to all columns, but may be meant for another one.
+Result<CellValue> TimeColumn::convert_in_unit(const std::string& cell, const Count& count,
+                                              TimeUnit given) const {
+  if (!is_between(count.in(given), 1980, 2200)) {
+    if (const auto day = read_compact_time(cell); day && kind_ == Kind::kDate) {
+      return to_value(*day, false, CellValue::kRespelled);
     }
-    return to_value(split_nanos(time), has_zone, notes);
-  };
-  if (const auto* given = std::ranges::find(kEpochUnits, spelling_.unit,
-                                            &std::pair<std::string_view, TimeUnit>::first);
-      given != kEpochUnits.end()) {
-    return value_at(count.in(given->second), true, 0);
+    if (unit_ && is_between(count.in(*unit_), 1980, 2200)) {
+      return counted_time(cell, count, *unit_, CellValue::kRespelled);
+    }
+  }
+  return counted_time(cell, count, given, 0);
+}
+
+Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count& count) {
+  for (const auto& [name, unit] : kEpochUnits) {
+    if (name == spelling_.unit) {
+      return convert_in_unit(cell, count, unit);
+    }
   }
   if (!spelling_.unit.empty() || counting_ == Counting::kSpreadsheetDays) {
-    return value_at(count.in_spreadsheet_days(), false,
-                    spelling_.unit.empty() ? CellValue::kOtherUnit : 0U);
+    if (is_between(count.in(kDayUnit), 0, 10'000)) {
+      return to_value(split_nanos(count.in_spreadsheet_days()), false,
+                      spelling_.unit.empty() ? CellValue::kOtherUnit : 0U);
+    }
+    return convert_in_unit(cell, count, kDayUnit);
   }
   const WideNanos time = count.in(*unit_);
   if (time > 0 && !is_between(time, 1980, 2200)) {
@@ -216,7 +238,7 @@ Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count
   // The serde reads no number as nanoseconds.
   const bool is_read_as_it_is = unit_->denominator != kNanosPerSecond && whole_number(cell) &&
                                 (cell.size() == 1 || cell.front() != '0');
-  return is_read_as_it_is ? CellValue{cell} : value_at(time, true, 0);
+  return is_read_as_it_is ? CellValue{cell} : counted_time(cell, count, *unit_, 0);
 }
 
 Result<CellValue> TimeColumn::convert_text(const std::string& cell) {

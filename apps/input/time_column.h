@@ -54,6 +54,10 @@ class TimeColumn {
 
   static std::optional<Count> read_count(const std::string& cell);
   Result<CellValue> convert_count(const std::string& cell, const Count& count);
+  Result<CellValue> convert_in_unit(const std::string& cell, const Count& count,
+                                    TimeUnit given) const;
+  Result<CellValue> counted_time(const std::string& cell, const Count& count, TimeUnit unit,
+                                 unsigned notes) const;
   std::optional<CellValue> other_reading(const std::string& cell, const Count& count) const;
   Result<CellValue> convert_text(const std::string& cell);
   void learn_order(const DateReadings& readings);

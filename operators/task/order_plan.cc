@@ -336,27 +336,34 @@ class OrderPlanner {
     follow_stamps(id);
   }
 
-  // After a repartition, a quiet key's results are released when the input has passed them. Where the
-  // stamps may be ahead of the operator's records, following them would make those late.
+  // After a repartition, a quiet key's final results are released when the input has passed them.
   void follow_input_time(NodeId id) {
     const PlanNode& node = plan_.nodes[id];
     OrderPlan::Part& part = order_.parts[part_of_[id]];
-    if (!part.holds || !withholds_results(node) || may_change_timestamps(node)) {
-      return;
+    if (part.holds && withholds_results(node) && !node.limits_rate && may_follow_stamps(id)) {
+      part.releases = true;
+      follow_stamps(id);
     }
-    for (NodeId other_id = 0; other_id < plan_.nodes.size(); ++other_id) {
+  }
+
+  // Whether the stamps are the time of the input of the node, and of the windows that close with it.
+  // Where they may be ahead of it, following them would make its records late.
+  bool may_follow_stamps(NodeId id) const {
+    const PlanNode& node = plan_.nodes[id];
+    const bool has_time = is_window_node(node) || withholds_results(node);
+    for (NodeId other_id = 0; has_time && other_id < plan_.nodes.size(); ++other_id) {
       const PlanNode& other = plan_.nodes[other_id];
-      const bool is_upstream = other_id != id && downstream_of(other_id).contains(id);
-      const bool sets_stamps = other.kind == NodeKind::kSource && !other.is_internal &&
-                               !other.loads_first &&
-                               order_.parts[part_of_[other_id]].component == part.component;
-      if (is_upstream ? may_change_timestamps(other) || forwards_cached_updates(other)
-                      : sets_stamps) {
-        return;
+      const bool sets_stamps =
+          other.kind == NodeKind::kSource && !other.is_internal && !other.loads_first &&
+          order_.parts[part_of_[other_id]].component == order_.parts[part_of_[id]].component;
+      if (downstream_of(other_id).contains(id)
+              ? may_change_timestamps(other) || forwards_cached_updates(other)
+              : sets_stamps) {
+        return false;
       }
     }
-    part.releases = true;
-    follow_stamps(id);
+    return std::ranges::all_of(
+        node.parents, [&](NodeId parent) { return parent >= id || may_follow_stamps(parent); });
   }
 
   // They leave the record cache at a commit, with the stamp of a later record.

@@ -113,8 +113,10 @@ Handle add_suppress(const Handle& table, SuppressOptions options, SuppressTypes 
   }
 
   plan.request_old_values(table.node, PlanBuilder::Materialize::kIfNeeded);
+  const bool limits_rate = !options.until_window_closes;
   const NodeId node = plan.add_node(
       {table.node}, name, std::make_shared<SuppressFactory>(std::move(options), types.make_node));
+  plan.plan().nodes[node].limits_rate = limits_rate;
   plan.add_store(node, store, types.store, false);
   plan.plan().stores.back().is_buffer = true;
   // A windowed key is stored in the partition of the record's key, not in that of its own bytes.

@@ -193,8 +193,15 @@ class Times(JobCase):
         self.assertEqual(self.member("s", [1772439000.25]), [1772439000])
         self.assertEqual(self.member("ms", ["02/Mar/2026:09:00:00.5 +0100"], "--time-format", "%d/%b/%Y:%H:%M:%S %z"),
                          [EIGHT * 1000 + 500])
+        self.assertEqual(self.member("ns", ["20260302 080000.000001"], "--time-format", "%Y%m%d %H%M%S.%f", *utc),
+                         ["2026-03-02T08:00:00.000001Z"])
+        for pattern, cells in (("%F %R %Z", ["2026-03-02 03:00 EST", "2026-03-02 08:00 UTC"]),
+                               ("%d.%m.%Y %R+00:00", ["02.03.2026 08:00+00:00"] * 2)):
+            self.assertEqual(self.member("s", cells, "--time-format", pattern, "--time-zone", "America/New_York"),
+                             [EIGHT] * 2)
+        self.member("s", ["02/03/26"], "--time-format", "%d/%m/%Y", code=1)
         self.assertEqual(self.member("s", [46083.3333333333], "--time-unit", "spreadsheet", *utc), [EIGHT])
-        for cell, option in (("01/02/2026", "--date-format to mdy"), ("soon", "--date-format to its pattern")):
+        for cell, option in (("01/02/2026", "--date-format to mdy"), ("soon", "or a pattern such as")):
             self.member("s", [cell], code=1)
             self.assert_said("in:2: column s", option)
 
@@ -210,6 +217,13 @@ class Times(JobCase):
             self.assert_said("--time-unit")
         self.assertEqual(self.member("ms", seconds, "--time-unit", "ms"), seconds)
         self.assertEqual(self.member("ms", [1000, 20260504, 1772439000]), [1000, 20260504, 1772439000])
+
+    def test_the_unit_of_one_column_does_not_change_the_others(self):
+        for text, options in ((f"s,ms,day\n{EIGHT},{EIGHT * 1000},20260302\n", ("--time-unit", "s")),
+                              (f"s,ms,day\n{EIGHT},{EIGHT * 1000},20514\n", ("--time-unit", "ms")),
+                              (f"s,ms,day\n{EIGHT},{EIGHT * 1000},46083\n", ())):
+            row = json.loads(self.values("forms", text, *options)[0])
+            self.assertEqual((row["s"], row["ms"], row["day"]), (EIGHT, EIGHT * 1000, EIGHT // 86400))
 
     def test_the_unit_of_an_integer_member_is_checked_by_its_event_times(self):
         for first, part in ((EIGHT, "seconds"), (20260504, "dates in digits"), (EIGHT * 10**6, "microseconds")):
@@ -245,9 +259,18 @@ class Forms(JobCase):
         rows = [json.loads(value) for value in self.values("forms", text, *markers)]
         self.assertEqual([(row["text"], row["co_gt"], row["namespace_"]) for row in rows],
                          [(None, None, 1), ("x", None, None), (None, 0.5, None)])
-        self.assert_said("no column for the member 'day', so it is empty")
+        self.assert_said("no column for the member 'day' among text, CO(GT), namespace, so it is empty")
         self.values("forms", text, code=1)
         self.assert_said("in.csv:2: column CO(GT): 'NA' is not a number", "--null-marker")
+        self.values("forms", "text,Côte\nx,y\n".encode("cp1252"), code=1)
+        self.assert_said("in.csv:1: ", "--encoding")
+
+    def test_a_row_may_end_after_its_required_members(self):
+        text = f"shop,amount,at,note\na,1,{EIGHT},x\na,2,{EIGHT}\n"
+        self.assertEqual(self.values("hourly", text), [window("02T08", 3)])
+        self.assert_said("in.csv:3: the row has only 3 of 4 fields")
+        self.values("hourly", text + "a,4\n", code=1)
+        self.assert_said("in.csv:4: the row has 2 fields")
 
     def test_bad_rows_follow_the_error_policy(self):
         for name, text in (("in.csv", HEADER + f"a,,{EIGHT}\na,2,{EIGHT}\n"),
@@ -256,6 +279,10 @@ class Forms(JobCase):
             self.assert_said(f"{name}:2: ", "amount", SKIP[1])
             self.assertEqual(self.values("hourly", text, *SKIP, name=name), [window("02T08", 2)])
             self.assert_said("dropped 1 record with reason deserialization")
+            self.run_program("hourly", "--load", f"{self.folder}/{name}", *SKIP)
+            self.assert_said("loaded 1 record", "skipped 1 line")
+        self.run_program("hourly", "--finish")
+        self.assertEqual(self.stored(), [("a", window("02T08", 4))])
 
     def test_compressed_text(self):
         self.weir("topic", "create", "in")
@@ -285,6 +312,9 @@ class Forms(JobCase):
         self.assertEqual(self.weir("consume", "in"), noise)
         crashed = "größer\n".encode("cp1252") * 20 + b"\0" * 4000 + b"\n"
         self.assertEqual(len(self.values("lines", crashed, name="x")), 21)
+        separated = b"a\0b\0c\n" + "8=FIX\x0158=größer\x01\n".encode("cp1252") * 20
+        self.weir("produce", "in", stdin=separated)
+        self.assertEqual(self.weir("consume", "in"), noise + separated)
 
 
 class WholeInput(JobCase):
@@ -323,6 +353,8 @@ class AsAService(JobCase):
         orders = "in=" + self.file("in.csv", HEADER + f"1001,1,{EIGHT}\n7,1,{EIGHT}\n")
         expected = [("1001", "Leeds"), ("7", "York")]
         self.assertEqual(self.rows("cities", "--read", "shops=" + shops, orders, "--key", "shops=id"), expected)
+        self.assertEqual(self.rows("cities", "--read", orders), [("1001", "unknown"), ("7", "unknown")])
+        self.assert_said("topic shops is empty", "2 records found no row")
         self.assert_fails(2, "--key shops=MEMBER", program="cities", arguments=("--load", "shops=" + shops))
         self.run_program("cities", "--load", "shops=" + shops, orders, "--key", "shops=id", "--partitions", "4")
         self.run_program("cities", "--until-end")

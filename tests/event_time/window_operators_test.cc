@@ -201,7 +201,7 @@ std::string bytes_of(const auto& value) {
   return bytes;
 }
 
-// The time of a window is that of its partition, or of all inputs if another window follows it.
+// The time of a window is that of its partition, or of all inputs if it withholds its results.
 Groups assign_windows(std::vector<Event> events, const Shape& shape, bool shares_time) {
   std::ranges::sort(events, {}, [](const Event& event) {
     return std::tuple(event.partition_time, event.partition, event.number);
@@ -277,9 +277,12 @@ void expect_chain(const Groups& groups, const Shape& shape, Rows& rows) {
 Rows expected_rows(const std::vector<Event>& all, const Shape& shape) {
   Rows rows;
   for (const auto& [window, events] : assign_windows(all, shape, false)) {
+    rows[row_name("updates", window.first, window.second)] =
+        timed(std::ssize(events), latest_of(events));
+  }
+  for (const auto& [window, events] : assign_windows(all, shape, true)) {
     const auto [auction, start] = window;
     rows[row_name("count", auction, start)] = timed(std::ssize(events), latest_of(events));
-    rows[row_name("updates", auction, start)] = timed(std::ssize(events), latest_of(events));
     rows[row_name("window-stats", auction, start)] = stats_of(events);
     std::int64_t sum = 0;
     for (const Event& event : events) {

@@ -21,15 +21,17 @@ class Load {
   Load(SortedInput& input, cli::Notices& notices, const std::atomic<bool>& stop)
       : input_(input), notices_(notices), stop_(stop) {}
 
-  Status run(cli::LogHandle& log, std::int32_t partitions) {
+  // Partitions are merged by timestamp, so only sorted input can be divided among them.
+  Status run(cli::LogHandle& log, std::int32_t partitions, const FileOptions& files) {
     WEIR_TRY(log.wait_until_ready([this] { return stop_.load(); }));
     log::ProducerOptions options;
     options.batch_size = 64 << 10;
     WEIR_TRY_ASSIGN(producer_, log::Producer::open(log.backend(), options));
     for (const auto& [topic, totals] : input_.totals()) {
       WEIR_TRY(create_missing_topics(log.admin(), {{topic, cli::history_config()}}, partitions));
-      WEIR_TRY_ASSIGN(cli::Backfill backfill, cli::Backfill::open(log.admin(), *producer_, notices_,
-                                                                  {topic, totals.bytes}));
+      WEIR_TRY_ASSIGN(cli::Backfill backfill,
+                      cli::Backfill::open(log.admin(), *producer_, notices_,
+                                          {topic, files.keeps_order ? 0 : totals.bytes}));
       topics_.emplace(topic, Target{std::move(backfill)});
     }
     Status sent = input_.drain([this](const SortedInput::Record& record) { return send(record); });
@@ -116,7 +118,7 @@ Status run_load_command(const std::string& program, const Topology& topology, Ap
   std::atomic<bool> stop{false};
   const cli::StopSignal signal([&stop] { stop = true; });
   WEIR_TRY_ASSIGN(const auto log, cli::LogHandle::open(options.common, cli::Access::kCreate));
-  const Status loaded = Load(input, notices, stop).run(*log, options.partitions.value_or(1));
+  const Status loaded = Load(input, notices, stop).run(*log, options.partitions.value_or(1), files);
   const Status closed = log->close();
   WEIR_TRY(loaded.ok() ? closed : loaded);
   for (const auto& [topic, totals] : input.totals()) {

@@ -149,7 +149,10 @@ class WatchedScratch final : public Scratch {
 }  // namespace
 
 void end_at_closed_pipe() {
-  handle_signal(SIGPIPE, on_closed_pipe);
+  if (struct sigaction present{};
+      ::sigaction(SIGPIPE, nullptr, &present) == 0 && present.sa_handler == SIG_DFL) {
+    handle_signal(SIGPIPE, on_closed_pipe);
+  }
 }
 
 Status flush_stdout() {

@@ -10,7 +10,7 @@
 namespace weir::main_program {
 
 // From now on, a write to a closed stdout or stderr ends the process by SIGPIPE, without a commit.
-// A closed socket does not.
+// A closed socket does not. It has no effect if the signal is ignored or has a handler.
 void end_at_closed_pipe();
 
 // Writes what the program's functions have printed, so that their input is not committed before it.

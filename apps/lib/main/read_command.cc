@@ -95,6 +95,10 @@ bool report_losses(const std::string& program, const OrderedRun& run, const AppO
     report(fmt::format("{} of '{}' did not fire", cli::count_with_noun(count, "timer"), store),
            "timers", "the end of the input fires only event-time timers that were set before it");
   }
+  if (run.join_misses > 0) {
+    cli::say("{}: {} found no row in a joined table\n", program,
+             cli::count_with_noun(run.join_misses, "record"));
+  }
   return has_loss;
 }
 
@@ -107,6 +111,14 @@ Result<int> run_read_command(const std::string& program, const Topology& topolog
   WEIR_TRY_ASSIGN(const AppOptions settings, given_settings(std::move(defaults), options));
   WEIR_TRY_ASSIGN(const std::vector<InputSource> sources, input_sources(files, topics));
   cli::Notices notices = notices_of(program, topics);
+  for (const auto& entry : topics.inputs) {
+    const auto is_read = [&](const InputSource& source) {
+      return source.file.topic == entry.first;
+    };
+    if (!topics.outputs.contains(entry.first) && std::ranges::none_of(sources, is_read)) {
+      notices.warn(fmt::format("topic {0} is empty; to fill it, add --read {0}=FILE", entry.first));
+    }
+  }
   WEIR_TRY_ASSIGN(std::unique_ptr<Scratch> scratch,
                   Scratch::create({program, !topics.outputs.empty()}));
   WEIR_TRY_ASSIGN(OrderedRun run,

@@ -112,6 +112,8 @@ class FileJob {
         const std::string labels = sample.labels.substr(0, sample.labels.rfind('"'));
         results.dropped[labels.substr(labels.rfind('"') + 1)] +=
             static_cast<std::uint64_t>(sample.value);
+      } else if (sample.name == "weir_task_join_misses_total") {
+        results.join_misses += static_cast<std::uint64_t>(sample.value);
       }
     }
     WEIR_TRY(count_timers(app, results));

@@ -17,6 +17,7 @@ struct OrderedRun {
   std::map<std::string, OrderedOutput> outputs;
   std::map<std::string, std::uint64_t> dropped;
   std::map<std::string, std::uint64_t> unfired_timers;
+  std::uint64_t join_misses = 0;
 };
 
 // weir::run_files() with its log and state in `directory`.

@@ -100,7 +100,9 @@ Result<Timestamp> SortedInput::time_of(const RecordView& record, const std::stri
                                time.error().message()));
     }
   } else if (!time.ok()) {
-    WEIR_TRY(policies_.deserialization == ErrorResponse::kFail ? time.status() : Status());
+    const bool becomes_dead_letter = policies_.deserialization == ErrorResponse::kContinue &&
+                                     !policies_.dead_letter_topic.empty();
+    WEIR_TRY(becomes_dead_letter ? Status() : time.status());
   } else if (*time < 0 && policies_.invalid_timestamp == InvalidTimestamp::kFail) {
     return Error(Errc::kInvalidTimestamp,
                  "its event time is before 1970; correct it, or skip such records with --config "

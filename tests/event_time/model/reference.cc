@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <iterator>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <set>
+#include <span>
 #include <tuple>
 #include <utility>
 
@@ -90,7 +92,9 @@ void add_to_window(Windows& windows, const std::string& window, const Event& eve
   result.time = std::max(result.time, event.time);
 }
 
-Windows aligned_windows(const Events& events, const Step& step) {
+// `input_times`: by rank, the time of all inputs; empty if the window keeps that of its partition.
+Windows aligned_windows(const Events& events, const Step& step,
+                        const std::vector<Timestamp>& input_times) {
   Windows windows;
   OperatorTimes times(step);
   for (const Event& event : events) {
@@ -98,7 +102,7 @@ Windows aligned_windows(const Events& events, const Step& step) {
       add_to_window(windows, window_key(event.key, 0), event, step);
       continue;
     }
-    const Timestamp now = times.advance(event);
+    const Timestamp now = input_times.empty() ? times.advance(event) : input_times[event.rank];
     for (Timestamp start = event.time - (event.time % step.advance); start + step.size > event.time;
          start -= step.advance) {
       if (!step.may_be_late || now < start + step.size + step.grace) {
@@ -137,10 +141,10 @@ Windows windows_of_records(Events events, const Step& step) {
   return windows;
 }
 
-Events windowed(const Events& events, const Step& step) {
+Events windowed(const Events& events, const Step& step, const std::vector<Timestamp>& input_times) {
   Events results;
-  for (const auto& [window, result] :
-       step.is_aligned() ? aligned_windows(events, step) : windows_of_records(events, step)) {
+  for (const auto& [window, result] : step.is_aligned() ? aligned_windows(events, step, input_times)
+                                                        : windows_of_records(events, step)) {
     results.push_back(result);
   }
   return results;
@@ -258,10 +262,34 @@ Events through_lanes(Events events, const Step& step) {
   return events;
 }
 
-Events apply_step(const Step& step, const Events& events, const Events& side) {
+// Final results after a repartition follow all inputs, unless tables or lanes precede them.
+std::vector<Timestamp> input_times_at(const Scenario& scenario, std::size_t index) {
+  const auto steps = std::span(scenario.steps).first(index + 1);
+  const auto repartitions = [](const Step& step) {
+    return step.rekey != Rekey::kNone || (step.has_side() && step.side != Side::kTopic);
+  };
+  const auto keeps_time = [](const Step& step) {
+    return step.op == Op::kDistinct || step.op == Op::kMerge || step.op == Op::kInnerJoin;
+  };
+  if (steps.back().emission == Emission::kOnUpdate || std::ranges::none_of(steps, repartitions) ||
+      !std::ranges::all_of(steps.first(index), keeps_time)) {
+    return {};
+  }
+  std::vector<Timestamp> times(scenario.inputs.size());
+  for (const auto& [topic, events] : merge_inputs(scenario)) {
+    for (const Event& event : events) {
+      times[event.rank] = event.time;
+    }
+  }
+  std::partial_sum(times.begin(), times.end(), times.begin(), std::ranges::max);
+  return times;
+}
+
+Events apply_step(const Step& step, const Events& events, const Events& side,
+                  const std::vector<Timestamp>& input_times) {
   switch (step.op) {
     case Op::kWindow:
-      return windowed(events, step);
+      return windowed(events, step, input_times);
     case Op::kFold:
       return folded(events, std::nullopt);
     case Op::kTtl:
@@ -300,7 +328,7 @@ Results serial_results(const Scenario& scenario) {
     if (step.side != Side::kTopic) {
       side = rekeyed(std::move(side), 1, number + kSideSalt, step);
     }
-    events = apply_step(step, events, side);
+    events = apply_step(step, events, side, input_times_at(scenario, index));
     for (Event& event : events) {
       results[index].push_back(
           {event.time, event.window.empty() ? event.key : event.window, event.value});

@@ -166,6 +166,29 @@ TEST_P(InputTime, ATableOfTodayDoesNotCloseTheWindowsOfLaterHistory) {
   EXPECT_THAT(world.output(), ElementsAre("a=2"));
 }
 
+TEST_P(InputTime, AJoinOfWindowsLeavesEachTheTimeOfItsOwnInput) {
+  StreamBuilder builder;
+  const auto counts = [&](Topic<Text, Event> topic) {
+    return builder.from(topic, &Event::at)
+        .group_by(&Event::name)
+        .windowed_by(TimeWindows::tumbling(hours(1), kNoGrace))
+        .count({topic.name});
+  };
+  const auto lagging = counts(kEvents);
+  lagging.join(counts(kOtherEvents), std::plus<>())
+      .suppress(Suppressed::until_window_closes().named("final"))
+      .to_stream()
+      .map([](const Windowed<Text>& window, const auto& /*sum*/) {
+        return std::pair(window.key, Text());
+      })
+      .to(kTextOutput);
+  const Topology topology = std::move(builder).build();
+  PipelineWorld world(GetParam());
+  ASSERT_TRUE(succeeds(world.run(topology, {{"x", {"a", 1, kStart + kHour}, "others"}})));
+  ASSERT_TRUE(succeeds(world.run(topology, {{"x", {"a", 1, kStart}}})));
+  EXPECT_THAT(world.log.text(), Not(HasSubstr("record dropped")));
+}
+
 INSTANTIATE_TEST_SUITE_P(Schedules, InputTime, kSchedules);
 
 }  // namespace

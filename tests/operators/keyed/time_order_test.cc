@@ -110,6 +110,7 @@ TEST(InTimeOrder, ALongerGracePeriodDoesNotReopenWhatWasReleased) {
       world.run(numbered(1000), {{"x", {"a", 2, kStart + 4}}, {"x", {"a", 3, kStart + 10}}})));
   ASSERT_TRUE(succeeds(world.finish_input()));
   EXPECT_THAT(world.output(), ElementsAre("a1=1", "a2=3", "a3=4", "a4=silent"));
+  world.stop();
   EXPECT_THAT(world.log.text(), HasSubstr("late records were dropped by in_time_order"));
 }
 
