@@ -3,6 +3,7 @@
 #include "operators/commit/log_scan.h"
 #include "operators/join/join_planner.h"
 #include "operators/join/table_reader.h"
+#include "operators/plan/record_path.h"
 
 #include <weir/operators/task_time.h>
 

@@ -2,6 +2,7 @@
 
 #include "operators/join/table_reader.h"
 #include "operators/plan/join_step.h"
+#include "operators/plan/record_path.h"
 
 #include <fmt/core.h>
 
@@ -118,22 +119,6 @@ void win_ties(Plan& plan, NodeId id) {
   for (const NodeId upstream : upstream_of(plan, id)) {
     plan.nodes[upstream].feeds_joined_table = plan.nodes[upstream].kind == NodeKind::kSource;
   }
-}
-
-std::vector<NodeId> upstream_of(const Plan& plan, NodeId id) {
-  std::vector<NodeId> found{id};
-  for (std::size_t i = 0; i < found.size(); ++i) {
-    const PlanNode& current = plan.nodes[found[i]];
-    for (NodeId other = 0; other < found[i]; ++other) {
-      const bool writes_topic = current.kind == NodeKind::kSource && current.is_internal &&
-                                plan.nodes[other].topics == current.topics;
-      if ((writes_topic || std::ranges::count(current.parents, other) > 0) &&
-          std::ranges::count(found, other) == 0) {
-        found.push_back(other);
-      }
-    }
-  }
-  return found;
 }
 
 }  // namespace weir::internal

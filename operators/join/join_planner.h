@@ -14,8 +14,6 @@ namespace weir::internal {
 // Windows and grace periods are limited so that their sum cannot overflow.
 inline constexpr std::int64_t kJoinDurationMsMax = INT64_MAX / 4;
 
-// A node and those that its records come from, also through repartition topics.
-std::vector<NodeId> upstream_of(const Plan& plan, NodeId id);
 // On equal timestamps, the records that lead to the node precede those of other topics.
 void win_ties(Plan& plan, NodeId id);
 

@@ -1,4 +1,5 @@
 #include "operators/join/join_planner.h"
+#include "operators/plan/record_path.h"
 
 #include <weir/operators/internal/keyed_node.h>
 

@@ -66,4 +66,20 @@ bool meets_other_input(const Plan& plan, NodeId node) {
   return std::ranges::find_first_of(own_stores, other_stores) != own_stores.end();
 }
 
+std::vector<NodeId> upstream_of(const Plan& plan, NodeId id) {
+  std::vector<NodeId> found{id};
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const PlanNode& current = plan.nodes[found[i]];
+    for (NodeId other = 0; other < found[i]; ++other) {
+      const bool writes_topic = current.kind == NodeKind::kSource && current.is_internal &&
+                                plan.nodes[other].topics == current.topics;
+      if ((writes_topic || std::ranges::count(current.parents, other) > 0) &&
+          std::ranges::count(found, other) == 0) {
+        found.push_back(other);
+      }
+    }
+  }
+  return found;
+}
+
 }  // namespace weir::internal

@@ -11,6 +11,9 @@ namespace weir::internal {
 // `node` and all that follow it in its sub-topology, as flags by id.
 std::vector<bool> nodes_from(const Plan& plan, NodeId node);
 
+// A node and those that its records come from, also through repartition topics.
+std::vector<NodeId> upstream_of(const Plan& plan, NodeId id);
+
 // Whether the source reads a repartition topic for operators that only count.
 bool is_only_counted(const Plan& plan, const PlanNode& source);
 
