@@ -135,24 +135,13 @@ class ShapedJsonReader {
 
   // Rounds down to a whole tick.
   bool read_time(Element element, const JsonShape& shape, void* value) {
-    __extension__ using Wide = __int128;
-    constexpr Wide kNanosPerSecond = 1'000'000'000;
     const std::optional<Iso8601Time> time = parse_iso_8601(element.get_string().value_unsafe());
     if (!time) {
       return mismatch(element, fmt::format("{}a time such as \"2026-03-01T12:30:15Z\"",
                                            is_json_time_text(shape) ? "" : "an integer or "));
     }
-    const Wide nanos = (time->seconds.count() * kNanosPerSecond) + time->fraction.count();
-    const Wide divisor = shape.tick_numerator * kNanosPerSecond;
-    Wide scaled = 0;
-    if (!__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
-      const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
-      if (ticks >= INT64_MIN && ticks <= INT64_MAX &&
-          store_json_integer(static_cast<std::int64_t>(ticks), shape, value)) {
-        return true;
-      }
-    }
-    return mismatch(element, "within the range of its time point");
+    return store_json_time(*time, shape, value) ||
+           mismatch(element, "within the range of its time point");
   }
 
   bool read_float(Element element, const JsonShape& shape, void* value) {

@@ -11,6 +11,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 namespace weir::internal {
@@ -196,6 +197,16 @@ class JsonScanner {
     return at;
   }
 
+  const char* read_time(const char* at, const JsonShape& shape, void* value) {
+    if (!is_at(at, '"')) {
+      return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
+    }
+    std::string_view text;
+    at = scan_string(at, text);
+    const std::optional<Iso8601Time> time = at == nullptr ? std::nullopt : parse_iso_8601(text);
+    return time && store_json_time(*time, shape, value) ? at : nullptr;
+  }
+
   [[gnu::noinline]] const char* read_other(const char* at, const JsonShape& shape, void* value) {
     switch (shape.kind) {
       case Kind::kObject:
@@ -207,7 +218,7 @@ class JsonScanner {
         }
         return read(at, shape.element(), shape.engage(value));
       case Kind::kTime:
-        return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
+        return read_time(at, shape, value);
       case Kind::kBool:
         *static_cast<bool*>(value) = is_at(at, 't');
         return skip_word(at, is_at(at, 't') ? "true" : "false");
@@ -422,6 +433,20 @@ class JsonScanner {
 };
 
 }  // namespace
+
+bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value) {
+  __extension__ using Wide = __int128;
+  constexpr Wide kNanosPerSecond = 1'000'000'000;
+  const Wide nanos = (time.seconds.count() * kNanosPerSecond) + time.fraction.count();
+  const Wide divisor = shape.tick_numerator * kNanosPerSecond;
+  Wide scaled = 0;
+  if (__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
+    return false;
+  }
+  const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
+  return ticks >= INT64_MIN && ticks <= INT64_MAX &&
+         store_json_integer(static_cast<std::int64_t>(ticks), shape, value);
+}
 
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   if (bytes.empty()) {

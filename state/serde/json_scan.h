@@ -1,6 +1,7 @@
 #pragma once
 
 #include <weir/runtime/bytes.h>
+#include <weir/runtime/iso_8601.h>
 #include <weir/state/json_shape.h>
 
 #include <bit>
@@ -76,6 +77,9 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
   }
   return fits;
 }
+
+// Rounds down to the unit of the time point. False if the time is out of its range.
+bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value);
 
 // Reads the most common documents in one pass. It gives up at any error, at exponents, maps, tuples
 // and converted members, and at escapes outside skipped values. Then it returns false, and `value`
