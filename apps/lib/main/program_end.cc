@@ -123,16 +123,23 @@ class WatchedScratch final : public Scratch {
 
   // The other threads still create files, and would report their failures.
   void end() const {
-    constexpr int kAttemptsMax = 100;
     set_log_level(LogLevel::kOff);
     const bool is_closed_pipe = g_ending_signal == SIGPIPE;
     if (pollfd errors{STDERR_FILENO, POLLOUT, 0}; !is_closed_pipe && ::poll(&errors, 1, 0) > 0) {
       cli::say("{}: interrupted before the end of the input\n", options_.program);
     }
-    std::error_code ignored;
-    for (int i = 0; i < kAttemptsMax && std::filesystem::exists(path_, ignored); ++i) {
-      std::filesystem::remove_all(path_, ignored);
+    // Only exec stops them and lets the removal end before the process. It resets each handler.
+    for (const int signal : kEndingSignals) {
+      std::signal(signal, SIG_IGN);
     }
+    handle_signal(SIGPIPE, end_by);
+    static_assert(cli::kRuntimeFailure == 1);
+    ::execl("/bin/sh", "sh", "-c",
+            is_closed_pipe ? R"(command -p rm -rf -- "$0"; kill -s PIPE $$)"
+                           : R"(command -p rm -rf -- "$0"; exit 1)",
+            path_.c_str(), nullptr);
+    std::error_code ignored;  // in an image without a shell
+    std::filesystem::remove_all(path_, ignored);
     if (is_closed_pipe) {
       die_of(SIGPIPE);
     }
