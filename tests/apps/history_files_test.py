@@ -101,7 +101,7 @@ class Order(JobCase):
         order = list(range(30_000))
         random.Random(SEED).shuffle(order)
         text = HEADER + "".join(f"a,{i * i},{EIGHT + i}\n" for i in order)
-        self.assertEqual(self.values("changes", text, "--config", "weir.memory.max.bytes=262144"),
+        self.assertEqual(self.values("changes", text, "--config", "weir.memory.max.bytes=1048576"),
                          [str(2 * i + 1) for i in range(len(order) - 1)])
 
 
@@ -194,7 +194,7 @@ class Times(JobCase):
         self.assertEqual(self.member("ms", ["02/Mar/2026:09:00:00.5 +0100"], "--time-format", "%d/%b/%Y:%H:%M:%S %z"),
                          [EIGHT * 1000 + 500])
         self.assertEqual(self.member("ns", ["20260302 080000.000001"], "--time-format", "%Y%m%d %H%M%S.%f", *utc),
-                         ["2026-03-02T08:00:00.000001Z"])
+                         ["2026-03-02T08:00:00.000001000Z"])
         for pattern, cells in (("%F %R %Z", ["2026-03-02 03:00 EST", "2026-03-02 08:00 UTC"]),
                                ("%d.%m.%Y %R+00:00", ["02.03.2026 08:00+00:00"] * 2)):
             self.assertEqual(self.member("s", cells, "--time-format", pattern, "--time-zone", "America/New_York"),

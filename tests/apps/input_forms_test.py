@@ -25,13 +25,16 @@ class Produce(Case):
         self.put(b'\xef\xbb\xbf{"value":"a"}\r\n\r\n \n{"value":"b"}\n\n')
         self.assertEqual(self.stored("value"), [("a",), ("b",)])
 
+    def test_utf16_is_converted(self):
+        self.put('{"value":"é"}\n{"value":"b"}\n'.encode("utf-16"))
+        self.assertEqual(self.stored("value"), [("é",), ("b",)])
+
     def test_other_json_layouts_get_one_message(self):
         records = [{"value": "a"}, {"value": "b"}]
         for text, advice in ((json.dumps(records).encode(), "jq -c '.[]'"),
                              (json.dumps(records, indent=1).encode(), "jq -c '.[]'"),
                              (b'[{"value":"a"},\n{"value":"b"}\n]', "jq -c '.[]'"),
-                             (json.dumps(records[0], indent=1).encode(), "jq -c ."),
-                             ('{"value":"a"}\n{"value":"b"}\n'.encode("utf-16"), "iconv")):
+                             (json.dumps(records[0], indent=1).encode(), "jq -c .")):
             self.put(text, code=1)
             self.assertEqual(self.stderr.count(advice), 1)
             self.assertLessEqual(self.stderr.count("was not written"), 1)
@@ -49,7 +52,7 @@ class Produce(Case):
 
     def test_unix_seconds_cause_one_warning(self):
         self.put(b'{"value":"v","timestamp":1709542800}\n' * 2)
-        self.assertEqual(self.stderr.count("1970"), 1)
+        self.assertEqual(self.stderr.count("a time in 1970"), 1)
         self.put(b'{"value":"v","timestamp":1709542800000}\n')
         self.assertNotIn("1970", self.stderr)
 

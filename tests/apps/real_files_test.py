@@ -77,8 +77,9 @@ class Layouts(FileCase):
             with self.subTest(option):
                 self.read(CLEAN, option, "nope", code=2)
                 self.assertIn(option, self.stderr)
-        self.read(gzip.compress(CLEAN.encode()), code=2)
-        self.assertIn("gzip", self.stderr)
+
+    def test_a_compressed_file_is_read(self):
+        self.assertEqual(self.read(gzip.compress(CLEAN.encode())), RESULT)
 
     def test_stdin_has_no_name_to_use_as_the_symbol(self):
         text = b"Date,Close\n2024-01-02,3\n"
