@@ -160,9 +160,10 @@ Result<std::string_view> InputFile::read_content() {
     }
     compressed_ = head;
   }
-  if (decompressor_ == nullptr) {
-    return read_stored();
-  }
+  return decompressor_ == nullptr ? read_stored() : read_decompressed();
+}
+
+Result<std::string_view> InputFile::read_decompressed() {
   content_.resize(kChunkBytes);
   Result<std::size_t> size = std::size_t{0};
   while (size.ok() && *size == 0 && !wait_for_stop(0)) {

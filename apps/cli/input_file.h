@@ -61,6 +61,7 @@ class InputFile {
   Result<std::string_view> read_stored();
   Result<std::string_view> read_head();
   Result<std::string_view> read_content();
+  Result<std::string_view> read_decompressed();
   // True to go on, false after stop(). `timeout_ms`: -1 until something is there.
   Result<bool> wait(int timeout_ms, bool for_input) const;
 

@@ -137,6 +137,15 @@ Error two_readings(const std::string& cell, std::string_view remedy) {
   return {Errc::kInvalidArgument, fmt::format("'{}' is ambiguous; {}", escaped(cell), remedy)};
 }
 
+const std::string& reading_with(const PriceReadings& readings, std::optional<char> mark) {
+  const bool takes_comma = mark ? mark == ',' : readings.point.empty();
+  return takes_comma ? readings.comma : readings.point;
+}
+
+std::string number_or_string(const std::string& cell) {
+  return is_json_number(cell) ? cell : json_string(cell);
+}
+
 }  // namespace
 
 std::string_view without_zero_fraction(std::string_view number) {
@@ -260,29 +269,31 @@ Result<CsvColumn::Value> CsvColumn::convert_number(const std::string& cell) cons
   if (!declared_ && !is_inferred_number(cell)) {
     return Value{json_string(cell), CellValue::kTextAmongNumbers};
   }
-  std::string number = cell;
   // Files with semicolons come from countries with decimal commas.
   const bool has_point = mark_ ? mark_ == '.' : spelling_.separator != ';';
-  if (!is_json_number(cell) || (!has_point && cell.find('.') != std::string::npos)) {
-    const PriceReadings readings = read_price(cell);
-    if (!mark_ && readings.is_ambiguous()) {
-      if (is_member_ && type_ == CellType::kDouble && is_json_number(cell)) {
-        return Value{cell, CellValue::kAssumedPoint};
-      }
-      return two_readings(cell, "set --decimal-mark to point or comma");
-    }
-    const bool takes_comma = mark_ ? mark_ == ',' : readings.point.empty();
-    const std::string& reading = takes_comma ? readings.comma : readings.point;
-    if (reading.empty()) {
-      // As a string, "1.5" would still fit a decimal.
-      return readings.is_valid() ? two_readings(cell, "its decimal mark is not that of its column")
-                                 : refuse_number(cell);
-    }
-    number = json_number_of(reading);
+  const auto value_of = [&](const std::string& number) {
+    const bool is_integer = type_ == CellType::kInt32 || type_ == CellType::kInt64;
+    return Value{std::string(is_integer ? without_zero_fraction(number) : number),
+                 number != cell ? CellValue::kRespelled : 0U};
+  };
+  if (is_json_number(cell) && (has_point || cell.find('.') == std::string::npos)) {
+    return value_of(cell);
   }
-  const bool is_integer = type_ == CellType::kInt32 || type_ == CellType::kInt64;
-  return Value{std::string(is_integer ? without_zero_fraction(number) : number),
-               number != cell ? CellValue::kRespelled : 0U};
+  const PriceReadings readings = read_price(cell);
+  if (!mark_ && readings.is_ambiguous()) {
+    if (is_member_ && type_ == CellType::kDouble && is_json_number(cell)) {
+      return Value{cell, CellValue::kAssumedPoint};
+    }
+    return two_readings(cell, "set --decimal-mark to point or comma");
+  }
+  if (!readings.is_valid()) {
+    return refuse_number(cell);
+  }
+  const std::string& reading = reading_with(readings, mark_);
+  if (reading.empty()) {  // as a string, "1.5" would still fit a decimal
+    return two_readings(cell, "its decimal mark is not that of its column");
+  }
+  return value_of(json_number_of(reading));
 }
 
 Result<CsvColumn::Value> CsvColumn::refuse_number(const std::string& cell) const {
@@ -311,8 +322,7 @@ Result<CsvColumn::Value> CsvColumn::convert(const std::string& cell) {
   }
   if (times_) {
     Result<Value> time = times_->convert(cell);
-    return time.ok() && time->json.empty() ? Value{is_json_number(cell) ? cell : json_string(cell)}
-                                           : time;
+    return time.ok() && time->json.empty() ? Value{number_or_string(cell)} : time;
   }
   if (type_ == CellType::kBoolean) {
     return boolean_value(cell, declared_.has_value());

@@ -28,6 +28,11 @@ std::string joined_json(const std::vector<ExportMember>& members,
   return json + (open == '{' ? '}' : ']');
 }
 
+std::string member_path(std::string path, std::string_view name) {
+  path.append(path.empty() ? "" : ".").append(name);
+  return path;
+}
+
 }  // namespace
 
 JsonMembers::JsonMembers(const state::TypeLayout& type, const TimeSpelling& times,
@@ -52,10 +57,9 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
   } else if (plain.name == "object") {
     for (const state::TypeLayout& member : plain.arguments) {
       if (!member.arguments.empty()) {  // unless it is nested too deeply
-        const std::string name(member.name);
         part.parts.push_back(
-            plan(member.arguments[0], path + (path.empty() ? "" : ".") + name, times, depth + 1));
-        part.parts.back().name = name;
+            plan(member.arguments[0], member_path(path, member.name), times, depth + 1));
+        part.parts.back().name = member.name;
       }
     }
   } else if (plain.is("map", 2)) {
@@ -77,8 +81,8 @@ JsonMembers::Rewritten JsonMembers::rewrite_scalar(Part& part, const ExportValue
       std::ranges::count(*null_markers_, value.text) > 0) {
     return std::optional<std::string>("null");
   }
-  if (part.times && (is_text || value.kind == JsonKind::kNumber) &&
-      !(keeps_numbers_ && (!is_text || whole_number(value.text)))) {
+  if (part.times && (keeps_numbers_ ? is_text && !whole_number(value.text)
+                                    : is_text || value.kind == JsonKind::kNumber)) {
     Result<CellValue> time = part.times->convert(std::string(value.text));
     if (!time.ok()) {
       return std::move(time).error().with_context(part.label);

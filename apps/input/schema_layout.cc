@@ -5,8 +5,8 @@
 namespace weir::cli {
 namespace {
 
-const state::TypeLayout& without_optional(const state::TypeLayout& type) {
-  return type.is("optional", 1) ? type.arguments.front() : type;
+const state::TypeLayout* without_optional(const state::TypeLayout* type) {
+  return type->is("optional", 1) ? &type->arguments.front() : type;
 }
 
 SchemaField::Type field_type(const state::TypeLayout& type) {
@@ -30,12 +30,12 @@ SchemaField::Type field_type(const state::TypeLayout& type) {
 
 SchemaField field_of_type(const state::TypeLayout& type) {
   return {.name = {},
-          .type = field_type(without_optional(type)),
+          .type = field_type(*without_optional(&type)),
           .is_nullable = type.is("optional", 1)};
 }
 
 TimeUnit time_unit_of(const state::TypeLayout& type) {
-  const std::vector<state::TypeLayout>& ratio = without_optional(type).arguments;
+  const std::vector<state::TypeLayout>& ratio = without_optional(&type)->arguments;
   return {whole_number(ratio[0].name).value_or(1), whole_number(ratio[1].name).value_or(1)};
 }
 

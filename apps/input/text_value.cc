@@ -22,7 +22,8 @@ Result<std::string> bytes_of_text(std::string_view layout, std::string_view text
   std::string exact(text);
   // value_bytes() reads hexadecimal digits as the bytes of a floating-point number.
   if (layout == "float" || layout == "double") {
-    const bool is_digits = text.find_first_not_of("0123456789abcdefABCDEF") == text.npos;
+    const bool is_digits =
+        text.find_first_not_of("0123456789abcdefABCDEF") == std::string_view::npos;
     exact.insert(is_digits ? std::min(text.find_first_of("eE"), text.size()) : 0,
                  is_digits && !text.empty() ? "." : "");
   }

@@ -22,7 +22,8 @@ constexpr std::int64_t kSecondsPerDay = 86'400;
 // As the present for read_date(), 2068-07-01 gives the two-digit years of POSIX's %y.
 constexpr Timestamp kCenturyPivot = 3'108'326'400'000;
 
-constexpr std::array<std::pair<std::string_view, TimeUnit>, 4> kEpochUnits{
+using NamedUnit = std::pair<std::string_view, TimeUnit>;
+constexpr std::array<NamedUnit, 4> kEpochUnits{
     {{"s", {1, 1}}, {"ms", {1, 1000}}, {"us", {1, 1'000'000}}, {"ns", {1, kNanosPerSecond}}}};
 
 constexpr TimeUnit kDayUnit{kSecondsPerDay, 1};
@@ -209,10 +210,9 @@ Result<CellValue> TimeColumn::convert_in_unit(const std::string& cell, const Cou
 }
 
 Result<CellValue> TimeColumn::convert_count(const std::string& cell, const Count& count) {
-  for (const auto& [name, unit] : kEpochUnits) {
-    if (name == spelling_.unit) {
-      return convert_in_unit(cell, count, unit);
-    }
+  if (const auto* const given = std::ranges::find(kEpochUnits, spelling_.unit, &NamedUnit::first);
+      given != kEpochUnits.end()) {
+    return convert_in_unit(cell, count, given->second);
   }
   if (!spelling_.unit.empty() || counting_ == Counting::kSpreadsheetDays) {
     if (is_between(count.in(kDayUnit), 0, 10'000)) {

@@ -52,7 +52,7 @@ AppCore::AppCore(Topology topology, AppOptions options, Backend& backend, Enviro
     : topology_(repartition_inputs(std::move(topology), options.accepted_changes)),
       options_(with_bounded_waits(std::move(options))),
       backend_(backend),
-      environment_(environment),
+      environment_(std::move(environment)),
       // start() refuses a number of threads outside these bounds.
       sample_boards_(static_cast<std::size_t>(
           std::clamp<std::int64_t>(options_.num_stream_threads, 1, kStreamThreadsMax))) {

@@ -39,6 +39,7 @@ class OverlapCheck {
 
   Status check(const PlanNode& node, std::vector<std::string>& warnings) {
     std::vector<std::vector<NodeId>> sides;
+    sides.reserve(node.parents.size());
     for (const NodeId parent : node.parents) {
       sides.push_back(stream_sources(parent));
     }

@@ -114,7 +114,8 @@ class AnyArrangement(JobCase):
         cuts = [0, *sorted(rng.randrange(len(rows)) for _ in range(3)), len(rows)]
         zone = zoneinfo.ZoneInfo("Asia/Kolkata")
         for number in range(4):
-            part = [(shop, amount, rng.choice([time, iso(time), f"{datetime.datetime.fromtimestamp(time, zone):%F %T}"]))
+            part = [(shop, amount,
+                     rng.choice([time, iso(time), f"{datetime.datetime.fromtimestamp(time, zone):%F %T}"]))
                     for shop, amount, time in rows[cuts[number]:cuts[number + 1]]]
             if rng.random() < 0.5:
                 text = HEADER + "".join(f"{shop},{amount},{time}\n" for shop, amount, time in part)

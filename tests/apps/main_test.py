@@ -78,7 +78,8 @@ class OnFiles(FileCase):
 
     def test_dropped_records_are_summarized(self):
         rows = readings(400)
-        self.hottest("--read", self.file("a.jsonl", json_lines([*rows, rows[0]])), "--as-written", "--allow-loss", "late")
+        self.hottest("--read", self.file("a.jsonl", json_lines([*rows, rows[0]])), "--as-written",
+                     "--allow-loss", "late")
         self.assertIn("dropped 1 record with reason late", self.stderr)
 
     def test_errors_name_the_file_and_line(self):

@@ -29,7 +29,8 @@ Result<bool> starts_like_json(cli::InputFile& file, const std::string& encoding)
     std::string_view text = decoded.ok() ? *decoded : "?";  // the reader reports the error
     text.remove_prefix(text.starts_with(cli::kByteOrderMark) ? cli::kByteOrderMark.size() : 0);
     text.remove_prefix(text.starts_with("```") ? std::min(text.find('\n'), text.size()) : 0);
-    if (const std::size_t first = text.find_first_not_of(" \t\r\n"); first != text.npos) {
+    if (const std::size_t first = text.find_first_not_of(" \t\r\n");
+        first != std::string_view::npos) {
       return text[first] == '{' || text[first] == '[';
     }
     if (std::exchange(seen, bytes.size()) == bytes.size() || bytes.size() > kLineBytesMax) {

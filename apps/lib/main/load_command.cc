@@ -35,7 +35,7 @@ class Load {
       topics_.emplace(topic, Target{std::move(backfill)});
     }
     Status sent = input_.drain([this](const SortedInput::Record& record) { return send(record); });
-    const Status closed = producer_->close();
+    Status closed = producer_->close();
     if (!sent.ok() && closed.ok()) {
       return std::move(sent).error().with_context(
           fmt::format("only the first {} in time order were written, which another --load would "

@@ -185,7 +185,9 @@ Result<OrderedRun> run_files_in(const std::string& directory, const Topology& to
 
 Result<FileRun> run_files(const Topology& topology, const std::vector<FileInput>& inputs,
                           AppOptions options) {
-  WEIR_TRY(topology.status());
+  if (!topology.status().ok()) {
+    return topology.status().error();
+  }
   std::vector<main_program::InputSource> sources;
   sources.reserve(inputs.size());
   for (const FileInput& input : inputs) {
