@@ -36,7 +36,10 @@ class Counts(Case):
     def test_random_bytes_count_as_python_counts_them(self):
         # Without characters of two or more bytes, whose class can depend on the Unicode version.
         text = bytes(random.Random(1).choices([*range(0xC2), *range(0xF8, 0x100)], k=200_000))
-        rows = [json.loads(line) for line in self.word_count("-", "-o", "json", stdin=text).splitlines()]
+        self.word_count("-", stdin=text, code=2)
+        self.assertIn("--encoding binary", self.stderr)
+        output = self.word_count("-", "-o", "json", "--encoding", "binary", stdin=text)
+        rows = [json.loads(line) for line in output.splitlines()]
         words = [row["word"] for row in rows]
         words = [word.encode() if isinstance(word, str) else bytes.fromhex(word["hex"]) for word in words]
         self.assertEqual(dict(zip(words, (row["count"] for row in rows), strict=True)), oracle(text))
