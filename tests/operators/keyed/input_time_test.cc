@@ -175,7 +175,7 @@ TEST_P(InputTime, AJoinOfWindowsLeavesEachTheTimeOfItsOwnInput) {
         .count({topic.name});
   };
   const auto lagging = counts(kEvents);
-  lagging.join(counts(kOtherEvents), std::plus<>())
+  lagging.join(counts(kOtherEvents), std::plus<>(), KvStore<Windowed<Text>, std::int64_t>{"sums"})
       .suppress(Suppressed::until_window_closes().named("final"))
       .to_stream()
       .map([](const Windowed<Text>& window, const auto& /*sum*/) {
