@@ -11,6 +11,8 @@ from support import BIN, TIMEOUT
 # Long enough for a silent member to stay in its group until the test has seen it.
 PATIENT = ("--config", "session.timeout.ms=900000")
 IMPATIENT = ("--config", "session.timeout.ms=6000")
+# Each partition of a repartition topic keeps its own time, so that a quiet one holds its windows open.
+OWN_TIME = ("--config", "weir.repartition.order=arrival")
 GROUP_KINDS = ("groupStopped", "groupLagging", "groupNotCommitting", "rebalanceStorm")
 
 
@@ -119,7 +121,7 @@ class ApplicationIncidents(IncidentCase):
         self.watch(self.server)
 
         for _ in range(2):
-            self.assertEqual(self.pipeline("temperatures", "rooms", self.elsewhere).wait(TIMEOUT), 6)
+            self.assertEqual(self.pipeline("temperatures", "rooms", self.elsewhere, *OWN_TIME).wait(TIMEOUT), 6)
             failed = self.see_finding("applicationFailed", "application rooms", "readings-1 offset 1",
                                       "start it once with deserialization.exception.handler=continue")
         self.assertEqual(failed["severity"], "critical")
@@ -128,7 +130,7 @@ class ApplicationIncidents(IncidentCase):
         self.assert_states(self.server, {"rooms": ("ERROR", "failed")})
         self.assertIn(b"Problem: Application rooms has failed", self.weir("app", "describe", "rooms"))
         self.assertIn(b"poison", self.weir(*failed["advice"].split("`")[1].split()[1:]))
-        rooms = self.pipeline("temperatures", "rooms", self.elsewhere, "--http", "0", "--config",
+        rooms = self.pipeline("temperatures", "rooms", self.elsewhere, *OWN_TIME, "--http", "0", "--config",
                               "deserialization.exception.handler=continue")
         self.see_gone("applicationFailed")
 
