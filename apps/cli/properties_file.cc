@@ -82,9 +82,6 @@ bool add_property(std::string_view entry, std::map<std::string, std::string>& pr
 
 // Appends a line to `entry` unless it is a comment. Returns whether the entry continues.
 bool append_property_line(std::string_view line, std::string& entry) {
-  if (line.starts_with("\xEF\xBB\xBF")) {
-    line.remove_prefix(3);
-  }
   line = skip_blanks(line);
   if (entry.empty() && (line.starts_with('#') || line.starts_with('!'))) {
     return false;
@@ -110,12 +107,12 @@ Result<std::vector<std::string>> read_property_lines(const std::string& path) {
           Errc::kInvalidConfig,
           fmt::format("{} is larger than 1 MiB; specify a file of client properties", path));
     }
-    std::string_view rest = line->text;
-    do {
-      const std::size_t end = std::min(rest.find('\r'), rest.size());
-      lines.emplace_back(rest.substr(0, end));
-      rest.remove_prefix(std::min(end + 1, rest.size()));
-    } while (!rest.empty());
+    const std::string_view text = line->text;
+    for (std::size_t begin = 0; begin <= text.size();) {
+      const std::size_t end = std::min(text.find('\r', begin), text.size());
+      lines.emplace_back(text.substr(begin, end - begin));
+      begin = end + 1;
+    }
   }
 }
 
