@@ -51,7 +51,7 @@ set(weir_unused_by_demo
   "^state/serde/(field_codec|json_(digits|kept_numbers|labels|layout|reader|scan|writer)|list_serde|protobuf_serde)"
   "^operators/(join|window|session)/" "^operators/task/lane_clock"
   "^operators/app/(app_pages|app_snapshot_json|lanes_order|lanes_runner|lanes_runtime|lanes_status|run_until_signal)"
-  "^operators/app/user_topics")
+  "^operators/app/(handovers|user_topics)")
 set(weir_used_by_demo
   "/consumer_lag" "/http_(status|text)" "/global_(replica|store_writer)"
   "/window_(plan|shape)" "/suppress_plan" "/(calendar|time_zone|yearly_rule)"

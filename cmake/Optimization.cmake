@@ -18,14 +18,16 @@ set(weir_hot_sources
   "^operators/(task|window|join)/" "^operators/(upgrade/(placement_|key_)|app/(worker|task_inputs))"
   "^operators/session/(session_(effects|rows|store|turns|worker)|family_source|pending_effects|output_)"
   "^apps/(nexmark/.*_queries|word_count/)"
-  "^apps/cli/(csv_reader|sorted_rows)" "^apps/input/" "^apps/lib/main/(file_records|sorted_input)"
+  "^apps/cli/(csv_reader|sorted_rows)" "^apps/input/" "^apps/lib/main/(file_records|line_batch|record_|sorted_input|spool|transient_)"
+  "^apps/examples/(count_words|rises|temperatures)"
   "^apps/averages/(pipeline|price|quote_|row_parser|window_pipeline)"
   "^bench/")
 
 # Options, planning, administration, reports and messages. These patterns take precedence.
 set(weir_cold_sources
   "^(log|operators|apps)/.*_(options|settings|config|plan|planner|status|status_json|snapshot_json|pages)\\.cc$"
-  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/(examples|console_demo)/"
+  "^apps/[a-z_]+/(local/)?main\\.cc$" "^bench/(main|report|runner)" "^apps/console_demo/"
+  "^apps/examples/(avro_orders|cafe|chat_bot|doors|sales|webhooks)"
   "^apps/lib/(console|registry)/" "^apps/lib/report/(app|cluster_|dead_|diagnos|finding|group_|log_|offset_|session_|topic_)"
   "^apps/cli/(console_|duration_option|options|log_handle|properties_file|status_server|stored_report|stream_program)"
   "^apps/weir/(define_|completion|.*command_line|.*_commands|cluster_|(console|export|serve|topic_(delete|grow))_command)"

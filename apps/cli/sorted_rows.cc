@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <array>
+#include <compare>
 #include <optional>
 #include <span>
 #include <utility>
@@ -19,9 +20,13 @@ constexpr std::size_t kRowHeaderBytes = 2 * sizeof(std::uint32_t);
 constexpr std::size_t kRunReadBytes = 16U << 10U;
 constexpr std::size_t kRunWriteBytes = 256U << 10U;
 
-std::size_t sort_buffer_bytes() {
-  return std::clamp<std::size_t>(MemoryBudget::process().share(MemoryUse::kOrdering), 64U << 10U,
-                                 32U << 20U);
+// Orders like the key, unless the prefixes are equal.
+std::uint64_t key_prefix(ByteView key) {
+  std::array<char, sizeof(std::uint64_t)> padded{};
+  if (key.size() < padded.size()) {
+    std::ranges::copy(key, padded.begin());
+  }
+  return load_be<std::uint64_t>(key.size() < padded.size() ? padded.data() : key.data());
 }
 
 struct EncodedRow {
@@ -61,12 +66,8 @@ class RunReader {
         std::min<std::uint64_t>(std::max(needed, kRunReadBytes) - kept, end_ - position_));
     buffer_.erase(0, std::exchange(at_, 0));
     buffer_.resize(kept + count);
-    WEIR_TRY_ASSIGN(const std::size_t read,
-                    file_->read_at(position_, std::span(buffer_).subspan(kept)));
-    if (read != count || buffer_.size() < needed) {
-      return Error(Errc::kIo,
-                   fmt::format("the temporary file {} was cut short; check TMPDIR", file_->path()));
-    }
+    WEIR_TRY(read_temporary(*file_, position_, std::span(buffer_).subspan(kept)));
+    WEIR_ASSERT(buffer_.size() >= needed);
     position_ += count;
     return {};
   }
@@ -150,13 +151,27 @@ Status merge_runs(File& file, std::uint64_t begin, std::span<const std::uint64_t
   return {};
 }
 
+}  // namespace
+
+std::size_t sort_buffer_bytes() {
+  return std::clamp<std::size_t>(MemoryBudget::process().share(MemoryUse::kOrdering), 64U << 10U,
+                                 32U << 20U);
+}
+
 Result<std::shared_ptr<File>> open_unlinked_file() {
   internal::TemporaryDirectory directory;
   WEIR_TRY_ASSIGN(const std::string path, directory.create("weir-sort"));
   return posix_file_system().open(join_path(path, "runs"), OpenMode::kCreateNew);
 }
 
-}  // namespace
+Status read_temporary(File& file, std::uint64_t position, std::span<char> out) {
+  WEIR_TRY_ASSIGN(const std::size_t read, file.read_at(position, out));
+  if (read != out.size()) {
+    return Error(Errc::kIo,
+                 fmt::format("the temporary file {} was cut short; check TMPDIR", file.path()));
+  }
+  return {};
+}
 
 void append_sort_field(std::string& key, ByteView field) {
   for (const char byte : field) {
@@ -170,8 +185,8 @@ void append_sort_field(std::string& key, ByteView field) {
 
 Status SortedRows::add(ByteView key, ByteView value) {
   const std::size_t bytes_max = sort_buffer_bytes();
-  const std::size_t used = buffer_.size() + (starts_.size() * sizeof(std::size_t));
-  if (!starts_.empty() && used + kRowHeaderBytes + key.size() + value.size() > bytes_max) {
+  const std::size_t used = buffer_.size() + (entries_.size() * sizeof(Entry));
+  if (!entries_.empty() && used + kRowHeaderBytes + key.size() + value.size() > bytes_max) {
     if (Status written = write_run(); !written.ok()) {
       return std::move(written).error().with_context("sort records under TMPDIR");
     }
@@ -180,20 +195,25 @@ Status SortedRows::add(ByteView key, ByteView value) {
   std::array<char, kRowHeaderBytes> header{};
   store_be(store_be(header.data(), static_cast<std::uint32_t>(key.size())),
            static_cast<std::uint32_t>(value.size()));
-  starts_.push_back(buffer_.size());
+  entries_.push_back({key_prefix(key), buffer_.size()});
   buffer_.append(header.data(), header.size()).append(key).append(value);
   return {};
 }
 
 // Of equal keys, the latest row sorts first and remains.
 void SortedRows::sort_buffer() {
-  const auto key_at = [this](std::size_t start) { return EncodedRow{&buffer_[start]}.key(); };
-  std::ranges::sort(starts_, [&](std::size_t a, std::size_t b) {
-    const int order = key_at(a).compare(key_at(b));
-    return order != 0 ? order < 0 : a > b;
+  const auto compare = [this](const Entry& a, const Entry& b) {
+    return a.prefix != b.prefix
+               ? a.prefix <=> b.prefix
+               : EncodedRow{&buffer_[a.start]}.key() <=> EncodedRow{&buffer_[b.start]}.key();
+  };
+  std::ranges::sort(entries_, [&](const Entry& a, const Entry& b) {
+    const std::strong_ordering order = compare(a, b);
+    return std::is_neq(order) ? std::is_lt(order) : a.start > b.start;
   });
-  const auto repeated = std::ranges::unique(starts_, {}, key_at);
-  starts_.erase(repeated.begin(), repeated.end());
+  const auto repeated = std::ranges::unique(
+      entries_, [&](const Entry& a, const Entry& b) { return std::is_eq(compare(a, b)); });
+  entries_.erase(repeated.begin(), repeated.end());
 }
 
 Status SortedRows::write_run() {
@@ -202,13 +222,15 @@ Status SortedRows::write_run() {
   }
   sort_buffer();
   RunWriter writer(*file_, run_ends_.empty() ? 0 : run_ends_.back());
-  for (const std::size_t start : starts_) {
-    writer.add({&buffer_[start]});
+  for (std::size_t i = 0; i < entries_.size(); ++i) {
+    constexpr std::size_t kAhead = 8;
+    __builtin_prefetch(&buffer_[entries_[std::min(i + kAhead, entries_.size() - 1)].start]);
+    writer.add({&buffer_[entries_[i].start]});
   }
   WEIR_TRY_ASSIGN(const std::uint64_t end, writer.finish());
   run_ends_.push_back(end);
   buffer_.clear();
-  starts_.clear();
+  entries_.clear();
   return {};
 }
 
@@ -243,8 +265,8 @@ Status SortedRows::drain(const Visitor& visit) {
                       [&](EncodedRow row) { return visit(row.value()); });
   }
   rows.sort_buffer();
-  for (const std::size_t start : rows.starts_) {
-    if (!visit(EncodedRow{&rows.buffer_[start]}.value())) {
+  for (const Entry& entry : rows.entries_) {
+    if (!visit(EncodedRow{&rows.buffer_[entry.start]}.value())) {
       break;
     }
   }

@@ -112,17 +112,19 @@ Status AppCore::close() {
 
 Result<std::unique_ptr<StoreLifecycle>> AppCore::open_store(const StorePool::Id& id) {
   const auto& [name, partition] = id;
-  return StoreLifecycle::open(
-      {.store = {.name = name,
-                 .mode = store_mode_of(options_),
-                 .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes),
-                 .schema = plan().store(name).schema},
-       .changelog = {internal_topic_name(options_.application_id, changelog_name(name)), partition},
-       .database = directory_->database(),
-       .executor = &environment_.executor,
-       .checkpoint_interval = std::chrono::milliseconds(options_.checkpoint_interval_ms),
-       .checkpoint_bytes = static_cast<std::uint64_t>(options_.checkpoint_changelog_bytes)},
-      environment_.clock);
+  StoreLifecycle::Options store{
+      .store = {.name = name,
+                .mode = store_mode_of(options_),
+                .hot_bytes_max = static_cast<std::size_t>(options_.store_hot_max_bytes),
+                .schema = plan().store(name).schema},
+      .changelog = {internal_topic_name(options_.application_id, changelog_name(name)), partition},
+      .database = directory_->database(),
+      .executor = &environment_.executor};
+  if (environment_.keeps_state) {
+    store.checkpoint_interval = std::chrono::milliseconds(options_.checkpoint_interval_ms);
+    store.checkpoint_bytes = static_cast<std::uint64_t>(options_.checkpoint_changelog_bytes);
+  }
+  return StoreLifecycle::open(std::move(store), environment_.clock);
 }
 
 std::size_t AppCore::task_count() const {

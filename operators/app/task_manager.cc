@@ -312,6 +312,9 @@ Status TaskManager::maintain(Duration budget) {
 }
 
 Status TaskManager::checkpoint(MonotonicTime deadline) {
+  if (!core_.environment().keeps_state) {
+    return {};
+  }
   for (StoreLifecycle* store : stores_) {
     if (core_.now() < deadline) {
       WEIR_TRY(store->checkpoint());

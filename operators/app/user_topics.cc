@@ -18,6 +18,8 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
     if (plan.is_repartition_topic(name)) {
       continue;
     }
+    const TimestampExtractor time =
+        is_sink ? TimestampExtractor() : node.factory->timestamp_extractor();
     const UserTopic topic{
         .key_layout = node.layout.key,
         .value_layout = node.layout.value,
@@ -26,8 +28,9 @@ void add_user_topics(const Plan& plan, const PlanNode& node, UserTopics& topics)
             !is_sink && !node.children.empty() &&
             std::ranges::all_of(node.children,
                                 [&](NodeId id) { return plan.nodes[id].stores_input_bytes; }),
-        .has_payload_time = !is_sink && !node.loads_first && node.factory->timestamp_extractor(),
-        .probe = node.probe};
+        .has_payload_time = time && !node.loads_first,
+        .probe = node.probe,
+        .has_own_time_function = time && !time.is_member};
     UserTopic& known =
         (is_sink ? topics.outputs : topics.inputs).emplace(name, topic).first->second;
     known.is_table = known.is_table && topic.is_table;

@@ -84,6 +84,7 @@ struct RepartitionTopic {
   std::int32_t partitions = 0;  // 0: derived from the upstream topics
   RecordLayout layout = {};
   bool accepts_any_time = false;  // the changelogs of its reader set the limit instead
+  FactoryPtr handover = {};       // see RepartitionFactories
 };
 
 // Nodes that run in one task; those of lanes in a session processor: a source, the lanes

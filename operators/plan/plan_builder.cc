@@ -217,6 +217,7 @@ NodeId PlanBuilder::add_repartition_nodes(std::string_view name, bool generated,
     source_name = topic + "-source";
   }
   declare_repartition(topic, generated, partitions, factories.layout);
+  plan_->repartition_topics.back().handover = factories.handover;
   const NodeId filter =
       add_node({parent}, std::move(filter_name), std::make_shared<const PassFactory>());
   add_internal_sink(std::move(sink_name), topic, filter, factories);

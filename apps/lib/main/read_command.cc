@@ -21,17 +21,20 @@ namespace {
 
 // Strings have no quotes, and the elements of an array are columns.
 std::string columns_of(const std::string& json) {
-  const Result<nlohmann::json> parsed = internal::parse_json_document(json);
-  if (!parsed.ok() || !(parsed->is_string() || parsed->is_array())) {
+  if (!json.starts_with('"') && !json.starts_with('[')) {
     return cli::escaped(json);
   }
-  if (parsed->is_string()) {
-    return cli::escaped(parsed->get<std::string>());
-  }
   std::vector<std::string> columns;
-  for (const nlohmann::json& element : *parsed) {
-    columns.push_back(
-        cli::escaped(element.is_string() ? element.get<std::string>() : element.dump()));
+  std::ranges::transform(plain_strings(json), std::back_inserter(columns), cli::escaped);
+  if (columns.empty()) {
+    const Result<nlohmann::json> parsed = internal::parse_json_document(json);
+    if (!parsed.ok()) {
+      return cli::escaped(json);
+    }
+    for (const nlohmann::json& element : *parsed) {  // a string is its own element
+      columns.push_back(
+          cli::escaped(element.is_string() ? element.get<std::string>() : element.dump()));
+    }
   }
   return fmt::format("{}", fmt::join(columns, "\t"));
 }

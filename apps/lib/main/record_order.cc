@@ -45,7 +45,40 @@ void append_json_rank(std::string& rank, const nlohmann::json& value) {
   }
 }
 
+void append_key_rank(std::string& rank, const std::string& json) {
+  const std::vector<std::string_view> strings = plain_strings(json);
+  if (strings.empty()) {
+    const Result<nlohmann::json> key = internal::parse_json_document(json);
+    append_json_rank(rank, key.ok() ? *key : nlohmann::json());
+    return;
+  }
+  const bool is_array = json.starts_with('[');
+  rank += is_array ? "5" : "";
+  for (const std::string_view text : strings) {
+    cli::append_sort_field(rank += '6', text);
+  }
+  rank += is_array ? "0" : "";
+}
+
 }  // namespace
+
+std::vector<std::string_view> plain_strings(std::string_view json) {
+  if (json.starts_with('[') && json.ends_with(']')) {
+    json = json.substr(1, json.size() - 2);
+  }
+  std::vector<std::string_view> strings;
+  for (bool is_plain = json.find('\\') == std::string_view::npos;
+       is_plain && json.starts_with('"');) {
+    const std::size_t end = json.find('"', 1);
+    strings.push_back(json.substr(1, end - 1));
+    if (end == json.size() - 1) {
+      return strings;
+    }
+    is_plain = end != std::string_view::npos && json[end + 1] == ',';
+    json.remove_prefix(is_plain ? end + 2 : 0);
+  }
+  return {};
+}
 
 std::string output_json(std::string_view layout, const std::optional<std::string>& bytes) {
   if (!bytes.has_value()) {
@@ -74,10 +107,7 @@ Status OrderedOutput::add(const RecordView& record) {
   if (!topic_.is_table) {
     append_signed_rank(rank, record.timestamp);
   }
-  const Result<nlohmann::json> key =
-      internal::parse_json_document(output_json(topic_.key_layout, record.key.to_owned()));
-  const nlohmann::json null;
-  append_json_rank(rank, key.ok() ? *key : null);
+  append_key_rank(rank, output_json(topic_.key_layout, record.key.to_owned()));
   if (!topic_.is_table) {
     append_unsigned(rank, added_++);
   } else if (!record.key.is_null()) {  // the rank is the row's identity

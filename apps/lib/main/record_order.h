@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 // The order and the form in which the results of a run on files are shown.
 
@@ -18,6 +19,10 @@ namespace weir::main_program {
 
 // A serialized key or value as JSON. A windowed key is an array of the key and its times.
 std::string output_json(std::string_view layout, const std::optional<std::string>& bytes);
+
+// The elements of a JSON array of strings, or a single string, without their quotation marks. Empty
+// for other JSON, and if a string has an escape sequence.
+std::vector<std::string_view> plain_strings(std::string_view json);
 
 // Puts the records of an output topic into the order of FileRun::outputs.
 // Bounds and errors: those of cli::SortedRows.

@@ -3,6 +3,7 @@
 #include <weir/runtime/bytes.h>
 #include <weir/runtime/endian.h>
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -14,8 +15,9 @@ namespace weir::main_program {
 inline constexpr std::uint64_t kSignBit = std::uint64_t{1} << 63U;
 
 inline void append_unsigned(std::string& bytes, std::uint64_t number) {
-  bytes.resize(bytes.size() + sizeof(number));
-  store_be(&bytes[bytes.size() - sizeof(number)], number);
+  std::array<char, sizeof(number)> encoded{};
+  store_be(encoded.data(), number);
+  bytes.append(encoded.data(), encoded.size());
 }
 
 inline void append_signed_rank(std::string& rank, std::int64_t number) {

@@ -2,10 +2,12 @@
 
 #include "apps/cli/bell.h"
 #include "apps/cli/topic_reader.h"
+#include "apps/lib/main/transient_log.h"
 
 #include <weir/operators/internal/user_topics.h>
 #include <weir/runtime/internal/temporary_directory.h>
 #include <weir/runtime/logger.h>
+#include <weir/runtime/memory_budget.h>
 #include <weir/runtime/murmur2.h>
 
 #include <fmt/core.h>
@@ -18,14 +20,11 @@ namespace weir {
 namespace main_program {
 namespace {
 
-// One run on a temporary log.
 class FileJob {
  public:
-  FileJob(const Topology& topology, const AppOptions& options, log::EmbeddedLog& log,
-          cli::Notices& notices)
+  FileJob(const Topology& topology, const AppOptions& options, cli::Notices& notices)
       : topology_(topology),
         topics_(internal::user_topics(topology)),
-        log_(log),
         input_(topics_, options, {first_time_, 1}, notices) {}
 
   Result<OrderedRun> run(const std::vector<InputSource>& sources, AppOptions options) {
@@ -38,7 +37,8 @@ class FileJob {
     if (!options.dead_letter_topic.empty()) {
       topics_.outputs.emplace(options.dead_letter_topic, internal::UserTopic{});
     }
-    WEIR_TRY(load());
+    std::optional<Topology> direct = with_handovers(sources, options);
+    WEIR_TRY(load(direct.has_value() ? 1 : partition_count()));
     // The topics accept any time, because finish_input() can stamp results in the future.
     if (topics_.has_stores && options.timestamp_after_max_ms < 0) {
       options.timestamp_after_max_ms = 3'600'000;
@@ -47,7 +47,8 @@ class FileJob {
     if (input_.skipped() > 0) {
       results.dropped["deserialization"] = input_.skipped();
     }
-    if (Status processed = process(std::move(options), results); !processed.ok()) {
+    if (Status processed = process(direct.value_or(topology_), std::move(options), results);
+        !processed.ok()) {
       return locate(std::move(processed).error());
     }
     for (const auto& [name, topic] : topics_.outputs) {
@@ -61,29 +62,54 @@ class FileJob {
  private:
   // Several partitions reveal state that is split over them. But equal timestamps are merged by
   // partition, so only records that share one keep their order.
-  std::int32_t partition_count() const {
-    const auto has_keys = [](const auto& topic) { return topic.second.has_keys; };
-    return topics_.merges_partitions && std::ranges::any_of(input_.totals(), has_keys) ? 1 : 4;
+  std::int32_t partition_count() const { return topics_.merges_partitions && has_keys() ? 1 : 4; }
+  bool has_keys() const {
+    return std::ranges::any_of(input_.totals(),
+                               [](const auto& topic) { return topic.second.has_keys; });
   }
 
-  Status load() {
-    const std::int32_t partitions = partition_count();
-    for (const auto* topics : {&topics_.inputs, &topics_.outputs}) {
-      for (const auto& [name, topic] : *topics) {
-        if (!log_.admin().describe_topic(name).ok()) {
-          WEIR_TRY(log_.admin().create_topic({name, partitions, {}}).status());
-        }
+  // With several threads, the readers of a repartition topic run in parallel. A dead letter holds
+  // the record that its task read.
+  std::optional<Topology> with_handovers(const std::vector<InputSource>& sources,
+                                         const AppOptions& options) const {
+    const auto keeps_order = [](const InputSource& source) { return source.file.keeps_order; };
+    if (sources.empty() || std::ranges::any_of(sources, keeps_order) ||
+        options.num_stream_threads > 1 || !options.dead_letter_topic.empty()) {
+      return std::nullopt;
+    }
+    return internal::with_handovers(topology_, sources.front().file.topic);
+  }
+
+  Status load(std::int32_t partitions) {
+    TransientTopics& topics = log_.admin();
+    for (const auto* of_program : {&topics_.inputs, &topics_.outputs}) {
+      for (const auto& [name, topic] : *of_program) {
+        topics.add(name, partitions);
       }
     }
-    WEIR_TRY_ASSIGN(const std::unique_ptr<log::Producer> producer, log::Producer::open(log_));
-    WEIR_TRY(input_.drain([&](const SortedInput::Record& record) {
+    if (std::optional<Spool> records =
+            partitions == 1 || !has_keys() ? input_.take_unchanged() : std::nullopt) {
+      topics.add(input_.totals().begin()->first, partitions, std::move(records));
+    }
+    WEIR_TRY_ASSIGN(const std::unique_ptr<RecordSink> sink, log_.make_sink({}));
+    std::map<const std::string*, SinkTopic> handles;
+    WEIR_TRY(input_.drain([&](const SortedInput::Record& record) -> Status {
+      if (!handles.contains(&record.topic)) {
+        WEIR_TRY_ASSIGN(const SinkTopicInfo topic, sink->open_topic(record.topic));
+        handles[&record.topic] = topic.handle;
+      }
       const PartitionId partition =
           record.key.is_null() ? PartitionId(0) : partition_for_key(record.key.view(), partitions);
-      ++loaded_[{record.topic, partition}];
-      return producer->send(log::ProducerRecord{
-          record.topic, partition, record.key, record.value, first_time_ + record.number, {}});
+      const RecordRef sent{record.key, record.value, record.timestamp, {}};
+      return sink->send(handles[&record.topic], partition, {&sent, 1});
     }));
-    return producer->close();
+    for (const auto& [name, totals] : input_.totals()) {
+      for (std::int32_t i = 0; i < partitions; ++i) {
+        WEIR_TRY_ASSIGN(const PartitionOffsets offsets, topics.offsets({name, PartitionId(i)}));
+        loaded_[{name, PartitionId(i)}] = offsets.log_end.value();
+      }
+    }
+    return {};
   }
 
   Status count_timers(const App& app, OrderedRun& results) const {
@@ -97,9 +123,13 @@ class FileJob {
     return {};
   }
 
-  Status process(AppOptions options, OrderedRun& results) {
+  Status process(const Topology& topology, AppOptions options, OrderedRun& results) {
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
-    App app(topology_, std::move(options), log_, {system_clock(), posix_file_system(), *executor});
+    App app(topology, std::move(options), log_,
+            {.clock = system_clock(),
+             .files = posix_file_system(),
+             .executor = *executor,
+             .keeps_state = false});
     WEIR_TRY(app.start());
     WEIR_TRY_ASSIGN(const std::unique_ptr<DrainWatch> watch, app.finish_input());
     for (bool is_done = false; !is_done;) {
@@ -120,7 +150,7 @@ class FileJob {
     return app.stop(std::chrono::seconds(60));
   }
 
-  Result<std::string> origin_of(const TopicPartition& partition, Offset offset) const {
+  Result<std::string> origin_of(const TopicPartition& partition, Offset offset) {
     WEIR_TRY_ASSIGN(const auto source, log_.make_source({.poll_bytes_max = 1}));
     WEIR_TRY(source->assign({partition}));
     WEIR_TRY(source->seek(0, offset));
@@ -131,7 +161,7 @@ class FileJob {
   }
 
   // Adds the file and line of the input record that an error of a task names.
-  Error locate(Error error) const {
+  Error locate(Error error) {
     const std::string message = error.message();
     for (const auto& [partition, count] : loaded_) {
       const std::string place = fmt::format(" at {} offset ", partition.to_string());
@@ -152,7 +182,7 @@ class FileJob {
 
   const Topology& topology_;
   internal::UserTopics topics_;
-  log::EmbeddedLog& log_;
+  TransientLog log_;
   // A millisecond for each record, so that a billion records are still in the past.
   const Timestamp first_time_ = system_clock().now() - 1'000'000'000;
   SortedInput input_;
@@ -164,21 +194,15 @@ class FileJob {
 Result<OrderedRun> run_files_in(const std::string& directory, const Topology& topology,
                                 const std::vector<InputSource>& sources, AppOptions options,
                                 cli::Notices& notices) {
-  log::EmbeddedLogOptions settings;
-  settings.topic_defaults = {{"log.retention.ms", "-1"},
-                             {"log.message.timestamp.after.max.ms", std::to_string(INT64_MAX)},
-                             {"log.roll.ms", "3155760000000000"}};
-  settings.memory_max_bytes = options.memory_max_bytes;
-  settings.offsets_partitions = settings.transaction_partitions = 1;
-  WEIR_TRY_ASSIGN(const auto log, log::EmbeddedLog::open(directory + "/log", settings));
+  const MemoryBudget::Limit memory_limit(options.memory_max_bytes);
   options.application_id = options.application_id.empty() ? "files" : options.application_id;
   options.state_dir = directory + "/state";
   options.manual_stepping = false;
   options.auto_offset_reset = "earliest";
   options.idle_advance_ms = 0;
-  Result<OrderedRun> results = FileJob(topology, options, *log, notices).run(sources, options);
-  log->close().ignore("the log is deleted");
-  return results;
+  options.task_timeout_ms = 0;  // no task can resume
+  options.repartition_purge_interval_ms = 0;
+  return FileJob(topology, options, notices).run(sources, options);
 }
 
 }  // namespace main_program

@@ -1,6 +1,7 @@
 #include "apps/lib/main/sorted_input.h"
 
 #include "apps/cli/escape.h"
+#include "apps/cli/sorted_rows.h"
 #include "apps/input/format_options.h"
 #include "apps/input/input_paths.h"
 #include "apps/lib/main/file_records.h"
@@ -14,6 +15,30 @@
 #include <ranges>
 
 namespace weir::main_program {
+namespace {
+
+bool needs_probe(const internal::UserTopic& topic) {
+  return topic.value_layout != "string" || topic.has_payload_time || topic.has_own_time_function;
+}
+
+// Whether it is JSON without a member that the program converts.
+bool is_described(const std::string& layout) {
+  return layout.starts_with("json<") && layout.find("any>") == std::string::npos &&
+         layout.find("any,") == std::string::npos;
+}
+
+NullableBytes key_of(const InputLine& line) {
+  return line.key ? NullableBytes(*line.key) : NullableBytes();
+}
+
+// As read_file_records() does.
+Status as_rejected_input(const Status& status) {
+  const bool is_of_content =
+      !status.ok() && status.error().code() != Errc::kIo && status.error().code() != Errc::kNoSpace;
+  return is_of_content ? Error(Errc::kInvalidRecord, status.error().message()) : status;
+}
+
+}  // namespace
 
 SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
                          Timestamps timestamps, cli::Notices& notices)
@@ -21,6 +46,7 @@ SortedInput::SortedInput(internal::UserTopics topics, const AppOptions& options,
       policies_(error_policies_of(options)),
       serdes_{options.schema_registry, options.serde_settings},
       timestamps_(timestamps),
+      threads_(static_cast<std::size_t>(std::max<std::int64_t>(options.num_stream_threads, 1))),
       notices_(notices) {}
 
 Status SortedInput::read(const std::vector<InputSource>& sources) {
@@ -48,27 +74,69 @@ Status SortedInput::read(const std::vector<InputSource>& sources) {
 }
 
 Status SortedInput::read_source(const InputSource& source) {
-  const internal::UserTopic& topic = topics_.inputs.at(source.file.topic);
+  const auto& [name, topic] = *topics_.inputs.find(source.file.topic);
   const RecordType type{topic.value_layout, source.key_member, topic.key_layout};
-  const TakeValue take = [&](const Result<std::string_view>& value, std::uint64_t line) -> Status {
-    Status added = value.status();
-    if (added.ok()) {
-      note_origin(line);
-      added = add(source, *value);
-    }
+  const Target target{name, totals_[name], topic.has_payload_time, source.file.keeps_order};
+  topics_at_[records_.end()] = &name;
+  const auto take = [&](const InputLine& line, std::string_view value) -> Status {
+    Status added = line.problem.ok() ? add(target, line, value) : line.problem;
     const bool is_of_line =
         !added.ok() && added.error().code() != Errc::kIo && added.error().code() != Errc::kNoSpace;
-    return is_of_line ? skip(added.error(), line) : added;
+    return is_of_line ? skip(added.error(), line.line) : added;
   };
-  totals_.try_emplace(source.file.topic);
+  LineBatches batches(decoder(source.file), take, concurrency(source.file));
+  const TakeValue queue = [&](const Result<std::string_view>& value, std::uint64_t line) {
+    if (!value.ok()) {
+      return batches.add({.line = line, .problem = value.error()}, {});
+    }
+    note_origin(line);
+    return batches.add({.line = line, .number = count_++}, *value);
+  };
   WEIR_TRY_ASSIGN(const std::vector<std::string> paths,
                   cli::input_paths(source.file.path, notices_));
   for (const std::string& path : paths) {
     files_.push_back(path == "-" ? "stdin" : cli::escaped(path));
     previous_time_ = kNoTimestamp;
-    WEIR_TRY(read_file_records(path, type, source.file.format, notices_, take));
+    const Status read = read_file_records(path, type, source.file.format, notices_, queue);
+    WEIR_TRY(as_rejected_input(batches.finish()));  // its lines precede that of the reader's error
+    WEIR_TRY(read);
   }
   return {};
+}
+
+Timestamp SortedInput::timestamp_of(const InputLine& line) const {
+  return timestamps_.first_timestamp + (line.number * timestamps_.step_ms);
+}
+
+LineBatches::Decode SortedInput::decoder(const FileInput& file) const {
+  const internal::UserTopic& topic = topics_.inputs.at(file.topic);
+  return [this, &file, probe = needs_probe(topic) ? topic.probe : nullptr,
+          partition = TopicPartition{file.topic, PartitionId(0)}](InputLine& line,
+                                                                  std::string_view value) {
+    if (file.key_of) {
+      Result<std::optional<std::string>> key = file.key_of(value);
+      if (!key.ok()) {
+        line.problem = std::move(key).error();
+        return;
+      }
+      line.key = *std::move(key);
+    }
+    const RecordView record{key_of(line), value, Offset(line.number), timestamp_of(line), {}};
+    line.time = probe ? probe(record, partition, &serdes_) : record.timestamp;
+  };
+}
+
+std::size_t SortedInput::concurrency(const FileInput& file) const {
+  constexpr std::size_t kBatchesMax = 8;  // more than one reader can fill
+  const internal::UserTopic& topic = topics_.inputs.at(file.topic);
+  if (file.key_of) {
+    return 1;  // the batches share it
+  }
+  if (!needs_probe(topic)) {
+    return 0;
+  }
+  const bool calls_program = topic.has_own_time_function || !is_described(topic.value_layout);
+  return calls_program ? std::min(threads_, kBatchesMax) : kBatchesMax;
 }
 
 Status SortedInput::skip(const Error& problem, std::uint64_t line) {
@@ -89,9 +157,7 @@ Status SortedInput::skip(const Error& problem, std::uint64_t line) {
 
 // A record that the error policies let pass stays after its predecessor. The application skips it,
 // counts it and writes its dead letter.
-Result<Timestamp> SortedInput::time_of(const RecordView& record, const std::string& topic) {
-  const internal::UserTopic& input = topics_.inputs.at(topic);
-  Result<Timestamp> time = input.probe(record, {topic, PartitionId(0)}, &serdes_);
+Result<Timestamp> SortedInput::time_of(const Target& target, const Result<Timestamp>& time) {
   if (!time.ok() && time.error().code() == Errc::kHandlerThrew) {
     if (policies_.processing == ErrorResponse::kFail) {
       return Error(Errc::kHandlerThrew,
@@ -107,40 +173,22 @@ Result<Timestamp> SortedInput::time_of(const RecordView& record, const std::stri
     return Error(Errc::kInvalidTimestamp,
                  "its event time is before 1970; correct it, or skip such records with --config "
                  "default.timestamp.extractor=LogAndSkipOnInvalidTimestamp");
-  } else if (*time >= 0 && input.has_payload_time) {
-    Totals& totals = totals_.at(topic);
-    totals.earliest = std::min(totals.earliest, *time);
-    totals.latest = std::max(totals.latest, *time);
+  } else if (*time >= 0 && target.has_payload_time) {
+    target.totals.earliest = std::min(target.totals.earliest, *time);
+    target.totals.latest = std::max(target.totals.latest, *time);
     previous_time_ = *time;
   }
   return previous_time_;
 }
 
-Status SortedInput::add(const InputSource& source, std::string_view value) {
-  const FileInput& file = source.file;
-  std::optional<std::string> owned_key;
-  if (file.key_of) {
-    WEIR_TRY_ASSIGN(owned_key, file.key_of(value));
-  }
-  const NullableBytes key = owned_key ? NullableBytes(*owned_key) : NullableBytes();
-  const Timestamp timestamp = timestamps_.first_timestamp + (count_ * timestamps_.step_ms);
-  WEIR_TRY_ASSIGN(const Timestamp time,
-                  time_of({key, value, Offset(count_), timestamp, {}}, file.topic));
-  Totals& totals = totals_.at(file.topic);
-  ++totals.records;
-  totals.bytes += value.size();
-  totals.has_keys = totals.has_keys || !key.is_null();
-
-  // The rank is the time and the number, and the row begins with that number.
-  constexpr std::size_t kTimeBytes = sizeof(Timestamp);
-  row_.clear();
-  append_signed_rank(row_, file.keeps_order ? kNoTimestamp : time);
-  append_unsigned(row_, static_cast<std::uint64_t>(count_++));
-  append_unsigned(row_, static_cast<std::uint64_t>(std::distance(topics_.inputs.begin(),
-                                                                 topics_.inputs.find(file.topic))));
-  append_nullable_field(row_, key);
-  row_ += value;
-  return rows_.add(ByteView(row_).substr(0, 2 * kTimeBytes), ByteView(row_).substr(kTimeBytes));
+Status SortedInput::add(const Target& target, const InputLine& line, std::string_view value) {
+  WEIR_TRY_ASSIGN(const Timestamp event_time, time_of(target, line.time));
+  ++target.totals.records;
+  target.totals.bytes += value.size();
+  target.totals.has_keys = target.totals.has_keys || line.key.has_value();
+  const Timestamp time = target.keeps_order ? kNoTimestamp : event_time;
+  is_sorted_ = is_sorted_ && time >= std::exchange(latest_time_, time);
+  return records_.append({key_of(line), value, timestamp_of(line), {}}, time);
 }
 
 // An integer member has no unit that the reader could check.
@@ -204,13 +252,52 @@ std::string SortedInput::origin_of(std::int64_t number) const {
                      origin.line + static_cast<std::uint64_t>(number - first));
 }
 
+std::optional<Spool> SortedInput::take_unchanged() {
+  return is_sorted_ && totals_.size() == 1 ? std::optional(std::exchange(records_, Spool()))
+                                           : std::nullopt;
+}
+
+Status SortedInput::drain_as_written(const Visitor& visit) {
+  Spool records = std::exchange(records_, Spool());
+  for (Offset offset(0); offset < records.end(); records.drop_before(offset)) {
+    RecordBlock block;
+    std::vector<Timestamp> times;
+    WEIR_TRY(records.read(offset, block, &times).status());
+    for (std::size_t i = 0; i < times.size(); ++i) {
+      const RecordView& record = block.records[i];
+      const std::string& topic = *std::prev(topics_at_.upper_bound(record.offset))->second;
+      WEIR_TRY(visit({topic, record.key, record.value.view(), record.timestamp}, times[i]));
+    }
+    offset = block.next_offset;
+  }
+  return {};
+}
+
 Status SortedInput::drain(const std::function<Status(const Record&)>& visit) {
+  if (is_sorted_) {
+    return drain_as_written(
+        [&](const Record& record, Timestamp /*time*/) { return visit(record); });
+  }
+  cli::SortedRows rows;
+  std::string row;
+  std::uint64_t offset = 0;
+  WEIR_TRY(drain_as_written([&](const Record& record, Timestamp time) {
+    // The rank is the time and the offset, and the row begins with that offset.
+    constexpr std::size_t kTimeBytes = sizeof(Timestamp);
+    row.clear();
+    append_signed_rank(row, time);
+    append_unsigned(row, offset++);
+    append_unsigned(row, static_cast<std::uint64_t>(record.timestamp));
+    append_nullable_field(row, record.key);
+    row += record.value;
+    return rows.add(ByteView(row).substr(0, 2 * kTimeBytes), ByteView(row).substr(kTimeBytes));
+  }));
   Status visited;
-  WEIR_TRY(rows_.drain([&](ByteView row) {
-    const auto number = static_cast<std::int64_t>(take_unsigned(row));
-    const auto topic = static_cast<std::ptrdiff_t>(take_unsigned(row));
-    const NullableBytes key = take_nullable_field(row);
-    visited = visit({std::next(topics_.inputs.begin(), topic)->first, key, row, number});
+  WEIR_TRY(rows.drain([&](ByteView sorted) {
+    const Offset from(static_cast<std::int64_t>(take_unsigned(sorted)));
+    const auto timestamp = static_cast<Timestamp>(take_unsigned(sorted));
+    const NullableBytes key = take_nullable_field(sorted);
+    visited = visit({*std::prev(topics_at_.upper_bound(from))->second, key, sorted, timestamp});
     return visited.ok();
   }));
   return visited;

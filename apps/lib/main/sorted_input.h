@@ -1,7 +1,8 @@
 #pragma once
 
-#include "apps/cli/sorted_rows.h"
 #include "apps/input/notices.h"
+#include "apps/lib/main/line_batches.h"
+#include "apps/lib/main/spool.h"
 
 #include <weir/main.h>
 #include <weir/operators/internal/user_topics.h>
@@ -9,6 +10,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -24,18 +26,20 @@ struct InputSource {
 // timestamp functions, and sorts them stably by event time. Records of topics without payload time
 // come first, in the order of their files.
 //
-// Bounds: those of cli::SortedRows, and an entry for each run of records on consecutive lines, up to
-//         kOriginsMax. Threading: confined to its owner, which keeps the references alive.
+// Bounds:    those of Spool and cli::SortedRows, and an entry for each run of records on consecutive
+//            lines, up to kOriginsMax.
+// Threading: confined to its owner, which keeps the references alive. The program's own functions
+//            run on at most num.stream.threads other threads at once.
 class SortedInput {
  public:
   struct Record {
     const std::string& topic;
     NullableBytes key;
     ByteView value;
-    std::int64_t number = 0;  // from 0, in the order of the files
+    Timestamp timestamp = kNoTimestamp;
   };
 
-  // Timestamp functions see `first_timestamp` plus `step_ms` times the number as a record's timestamp.
+  // A record's timestamp is `first_timestamp` plus `step_ms` times its number in the files.
   struct Timestamps {
     Timestamp first_timestamp = 0;
     std::int64_t step_ms = 0;
@@ -49,6 +53,8 @@ class SortedInput {
   Status read(const std::vector<InputSource>& sources);
   // Visits the records and forgets them. Errors: those of `visit`, kIo.
   Status drain(const std::function<Status(const Record&)>& visit);
+  // Instead of drain(), if the records are of one topic and were in order already.
+  std::optional<Spool> take_unchanged();
 
   struct Totals {
     std::uint64_t records = 0;
@@ -70,10 +76,22 @@ class SortedInput {
     std::uint64_t line = 0;
   };
 
+  using Visitor = std::function<Status(const Record&, Timestamp event_time)>;
+  struct Target {
+    const std::string& topic;
+    Totals& totals;
+    bool has_payload_time = false;
+    bool keeps_order = false;
+  };
+
   Status read_source(const InputSource& source);
-  Status add(const InputSource& source, std::string_view value);
+  Timestamp timestamp_of(const InputLine& line) const;
+  LineBatches::Decode decoder(const FileInput& file) const;
+  std::size_t concurrency(const FileInput& file) const;
+  Status add(const Target& target, const InputLine& line, std::string_view value);
   Status skip(const Error& problem, std::uint64_t line);
-  Result<Timestamp> time_of(const RecordView& record, const std::string& topic);
+  Result<Timestamp> time_of(const Target& target, const Result<Timestamp>& time);
+  Status drain_as_written(const Visitor& visit);
   void note_origin(std::uint64_t line);
   Status check_times(const std::string& topic, const FileFormat& format) const;
 
@@ -81,15 +99,18 @@ class SortedInput {
   const ErrorPolicies policies_;
   const SerdeEnvironment serdes_;
   const Timestamps timestamps_;
+  const std::size_t threads_;
   cli::Notices& notices_;
-  cli::SortedRows rows_;
+  Spool records_;                                   // in the order of the files
+  std::map<Offset, const std::string*> topics_at_;  // by the offset of the first record
   std::map<std::string, Totals> totals_;
   std::vector<std::string> files_;
   std::map<std::int64_t, Origin> origins_;  // by the number of the first record
   std::int64_t count_ = 0;
   std::uint64_t skipped_ = 0;
-  Timestamp previous_time_ = kNoTimestamp;
-  std::string row_;
+  Timestamp previous_time_ = kNoTimestamp;  // in this file
+  Timestamp latest_time_ = kNoTimestamp;    // by which records are sorted
+  bool is_sorted_ = true;
 };
 
 }  // namespace weir::main_program

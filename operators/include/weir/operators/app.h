@@ -146,6 +146,9 @@ struct Environment {
   /// If set, a stream thread calls it before each commit, for example to flush what the topology's
   /// functions have buffered. An error prevents the commit; `kClosed` also stops the application.
   std::function<Status()> before_commit = {};
+  /// Set it to false if the state directory is discarded after the run. The stores of tasks are
+  /// then written to it only to free memory.
+  bool keeps_state = true;
 };
 
 /// The states of an application, which are those of Kafka Streams.

@@ -3,6 +3,7 @@
 #include <weir/operators/cogrouped_stream.h>
 #include <weir/operators/connected_streams.h>
 #include <weir/operators/internal/aggregate.h>
+#include <weir/operators/internal/handover_node.h>
 #include <weir/operators/internal/key_limit.h>
 #include <weir/operators/internal/nodes.h>
 #include <weir/operators/internal/plan_builder.h>
@@ -35,7 +36,8 @@ RepartitionFactories repartition_factories() {
             return std::make_shared<SinkFactory<K, V>>(std::move(topic), true);
           },
           .source = std::make_shared<SourceFactory<K, V>>(),
-          .layout = {layout_of<K>(), layout_of<V>()}};
+          .layout = {layout_of<K>(), layout_of<V>()},
+          .handover = handover_factory<K, V>()};
 }
 
 }  // namespace internal

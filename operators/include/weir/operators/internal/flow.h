@@ -405,6 +405,7 @@ struct TimestampExtractor {
   std::function<Timestamp(const void* key, const void* value, const RecordContext&)> time_of = {};
   bool takes_key = false;
   bool takes_null_value = false;
+  bool is_member = false;  // it only reads a data member
 
   explicit operator bool() const { return static_cast<bool>(time_of); }
 };

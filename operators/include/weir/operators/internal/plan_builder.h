@@ -139,6 +139,7 @@ struct RepartitionFactories {
   std::function<FactoryPtr(std::string topic)> make_sink;
   FactoryPtr source;
   RecordLayout layout = {};
+  FactoryPtr handover = {};  // replaces both ends within one task; null if nothing can
 };
 
 // Whether the results of a node depend on the order of its input.

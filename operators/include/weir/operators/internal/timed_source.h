@@ -242,7 +242,8 @@ class TimedSourceFactory final : public NodeFactory {
                                                                given_value(value), context));
                 },
             .takes_key = !TakesValue<F, K, V>,
-            .takes_null_value = kIsOptional<V>};
+            .takes_null_value = kIsOptional<V>,
+            .is_member = std::is_member_object_pointer_v<F>};
   }
 
  private:

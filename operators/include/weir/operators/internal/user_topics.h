@@ -4,6 +4,7 @@
 #include <weir/operators/topology.h>
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,11 +13,12 @@ namespace weir::internal {
 struct UserTopic {
   std::string key_layout;
   std::string value_layout;
-  bool is_table = false;          // an output whose last record for each key is a row
-  bool is_global = false;         // the input of a global table
-  bool needs_keys = false;        // an input that only tables read
-  bool has_payload_time = false;  // an input whose records are ordered by a timestamp function
-  RecordProbe probe = {};         // of an input
+  bool is_table = false;               // an output whose last record for each key is a row
+  bool is_global = false;              // the input of a global table
+  bool needs_keys = false;             // an input that only tables read
+  bool has_payload_time = false;       // an input whose records are ordered by a timestamp function
+  RecordProbe probe = {};              // of an input
+  bool has_own_time_function = false;  // the probe calls a function of the program
 };
 
 // The topics that a topology names, without its internal ones, and what a run on files must know.
@@ -32,5 +34,10 @@ struct UserTopics {
 };
 
 UserTopics user_topics(const Topology& topology);
+
+// For a topic `input` of one partition in time order: the topology in which each repartition that
+// follows only stateless operators is a call within the task. It has the same results. Returns
+// nullopt if there is no such repartition, or if tasks could matter to an operator.
+std::optional<Topology> with_handovers(const Topology& topology, const std::string& input);
 
 }  // namespace weir::internal

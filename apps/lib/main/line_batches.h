@@ -1,0 +1,59 @@
+#pragma once
+
+#include <weir/runtime/result.h>
+#include <weir/runtime/types.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace weir::main_program {
+
+// A line of a file on its way to becoming a record.
+struct InputLine {
+  std::uint64_t line = 0;
+  std::int64_t number = 0;  // of the record
+  Status problem = {};      // why it is no record
+  std::optional<std::string> key = {};
+  Result<Timestamp> time = kNoTimestamp;  // or the error of the serde or the timestamp function
+};
+
+// Decodes batches of lines on TBB's threads while its owner reads on, and returns them in order.
+//
+// Bounds:    `concurrency` batches of 512 KiB and the open one.
+// Threading: confined to its owner, on whose thread `take` runs. Each batch has a copy of `decode`.
+class LineBatches {
+ public:
+  using Decode = std::function<void(InputLine&, std::string_view value)>;
+  using Take = std::function<Status(const InputLine&, std::string_view value)>;
+
+  // At most `concurrency` copies of `decode` run at once. With 0, it runs on the owner's thread.
+  LineBatches(Decode decode, Take take, std::size_t concurrency);
+  ~LineBatches();
+  LineBatches(const LineBatches&) = delete;
+  LineBatches& operator=(const LineBatches&) = delete;
+
+  // Errors: those of `take`, for an earlier line. No later line is taken then.
+  Status add(InputLine line, std::string_view value);
+  // Takes all lines.
+  Status finish();
+
+ private:
+  struct Batch;
+  Status submit();
+  Status take(Batch& batch);
+
+  const Decode decode_;
+  const Take take_;
+  const std::size_t concurrency_;
+  std::unique_ptr<Batch> open_;
+  std::deque<std::unique_ptr<Batch>> running_;
+  Status failure_;
+};
+
+}  // namespace weir::main_program

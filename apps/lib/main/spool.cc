@@ -1,0 +1,127 @@
+#include "apps/lib/main/spool.h"
+
+#include "apps/cli/sorted_rows.h"
+
+#include <algorithm>
+#include <cstring>
+#include <utility>
+
+namespace weir::main_program {
+namespace {
+
+constexpr std::size_t kSpoolChunkBytes = 64U << 10U;
+constexpr std::uint32_t kNullSize = UINT32_MAX;
+
+// The key, the value and the headers follow it.
+struct SpooledHead {
+  Timestamp timestamp;
+  Timestamp event_time;
+  std::uint32_t key_size;
+  std::uint32_t value_size;
+  std::uint32_t headers_size;
+  std::uint32_t header_count;
+};
+
+std::uint32_t spooled_size(const NullableBytes& field) {
+  return field.is_null() ? kNullSize : static_cast<std::uint32_t>(field.size());
+}
+
+NullableBytes take_spooled(const char*& at, std::uint32_t size) {
+  return size == kNullSize ? NullableBytes()
+                           : NullableBytes(ByteView(std::exchange(at, at + size), size));
+}
+
+}  // namespace
+
+Status Spool::append(const RecordRef& record, Timestamp event_time) {
+  const ByteView headers = record.headers.encoded();
+  const SpooledHead head{record.timestamp,
+                         event_time,
+                         spooled_size(record.key),
+                         spooled_size(record.value),
+                         static_cast<std::uint32_t>(headers.size()),
+                         record.headers.count()};
+  const std::size_t size = sizeof(head) + record.key.size() + record.value.size() + headers.size();
+  if (tail_bytes_ + size > tail_.size()) {
+    WEIR_TRY(tail_bytes_ + size > kSpoolChunkBytes ? seal() : Status());
+    tail_.resize(std::max(size, std::min(2 * (tail_bytes_ + size), kSpoolChunkBytes)));
+  }
+  char* at = &tail_[std::exchange(tail_bytes_, tail_bytes_ + size)];
+  std::memcpy(at, &head, sizeof(head));
+  at = std::ranges::copy(record.key.view_or_empty(), at + sizeof(head)).out;
+  std::ranges::copy(headers, std::ranges::copy(record.value.view_or_empty(), at).out);
+  ++end_;
+  return {};
+}
+
+Status Spool::seal() {
+  if (tail_bytes_ == 0) {
+    return {};
+  }
+  const ByteView bytes(tail_.data(), tail_bytes_);
+  Chunk chunk{sealed_end_, end_, bytes.size()};
+  if (space_->memory_bytes + bytes.size() <= cli::sort_buffer_bytes()) {
+    chunk.bytes = std::make_shared<const std::string>(bytes);
+    space_->memory_bytes += bytes.size();
+  } else {
+    if (space_->file == nullptr) {
+      WEIR_TRY_ASSIGN(space_->file, cli::open_unlinked_file());
+    }
+    chunk.position = space_->file_chunks == 0 ? 0 : space_->file_end;
+    if (Status written = space_->file->write_at(chunk.position, bytes); !written.ok()) {
+      return std::move(written).error().with_context("keep records under TMPDIR");
+    }
+    space_->file_end = chunk.position + bytes.size();
+    ++space_->file_chunks;
+  }
+  chunks_.push_back(std::move(chunk));
+  sealed_end_ = end_;
+  tail_bytes_ = 0;
+  return {};
+}
+
+Result<std::shared_ptr<const std::string>> Spool::load(const Chunk& chunk) const {
+  if (chunk.bytes != nullptr) {
+    return chunk.bytes;
+  }
+  auto bytes = std::make_shared<std::string>(chunk.size, '\0');
+  WEIR_TRY(cli::read_temporary(*space_->file, chunk.position, *bytes));
+  return std::shared_ptr<const std::string>(std::move(bytes));
+}
+
+Result<std::size_t> Spool::read(Offset from, RecordBlock& block,
+                                std::vector<Timestamp>* event_times) {
+  WEIR_TRY(from.value() >= sealed_end_ ? seal() : Status());
+  const Chunk& chunk = *std::ranges::upper_bound(chunks_, from.value(), {}, &Chunk::end);
+  WEIR_TRY_ASSIGN(std::shared_ptr<const std::string> bytes, load(chunk));
+  block.records.reserve(static_cast<std::size_t>(chunk.end - from.value()));
+  const char* at = bytes->data();
+  for (std::int64_t offset = chunk.first; offset < chunk.end; ++offset) {
+    SpooledHead head{};
+    std::memcpy(&head, std::exchange(at, at + sizeof(head)), sizeof(head));
+    const NullableBytes key = take_spooled(at, head.key_size);
+    const NullableBytes value = take_spooled(at, head.value_size);
+    const HeadersView headers(take_spooled(at, head.headers_size).view(), head.header_count);
+    if (offset >= from.value()) {
+      block.records.push_back({key, value, Offset(offset), head.timestamp, headers});
+      if (event_times != nullptr) {
+        event_times->push_back(head.event_time);
+      }
+    }
+  }
+  block.next_offset = Offset(chunk.end);
+  block.owner = std::move(bytes);
+  return chunk.size;
+}
+
+void Spool::drop_before(Offset offset) {
+  for (; !chunks_.empty() && chunks_.front().end <= offset.value(); chunks_.pop_front()) {
+    if (chunks_.front().bytes == nullptr) {
+      --space_->file_chunks;
+    } else {
+      space_->memory_bytes -= chunks_.front().size;
+    }
+  }
+}
+
+}  // namespace weir::main_program
