@@ -202,6 +202,10 @@ Result<OrderedRun> run_files_in(const std::string& directory, const Topology& to
   options.idle_advance_ms = 0;
   options.task_timeout_ms = 0;  // no task can resume
   options.repartition_purge_interval_ms = 0;
+  // Nobody sees a table's updates, and the budget of the stores bounds the results that wait in them.
+  if (options.statestore_cache_max_bytes == AppOptions().statestore_cache_max_bytes) {
+    options.statestore_cache_max_bytes = INT64_MAX;
+  }
   return FileJob(topology, options, notices).run(sources, options);
 }
 

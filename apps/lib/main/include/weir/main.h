@@ -96,8 +96,8 @@ struct FileRun {
   }
 };
 
-/// Loads the files into a temporary log in event-time order, runs the topology, finishes its input
-/// and removes the log. The results are held in memory.
+/// Runs the topology on the files in event-time order, and finishes its input. Nothing is stored,
+/// and the results are held in memory.
 ///
 /// Errors: Those of the topology and of `App`. An invalid record is named by its file and line.
 Result<FileRun> run_files(const Topology& topology, const std::vector<FileInput>& inputs,

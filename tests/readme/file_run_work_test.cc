@@ -1,0 +1,164 @@
+// What a run on files omits or does in parallel must not show in its results.
+#include <weir/main.h>
+#include <weir/operators/internal/user_topics.h>
+#include <weir/state/json_serde.h>
+
+#include <fmt/core.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <filesystem>
+#include <fstream>
+#include <thread>
+
+namespace file_run_work_test {
+
+struct Step {
+  std::string walker;
+  std::int64_t at = 0;
+  std::int64_t unlisted = 0;
+};
+WEIR_JSON(Step, walker, at)
+
+namespace {
+
+constexpr weir::Topic<std::string, Step> kSteps{"steps"};
+constexpr weir::Topic<std::string, std::int64_t> kTotals{"totals"};
+constexpr std::int64_t kStart = 1'700'000'000'000;
+
+weir::Topology counted_steps() {
+  weir::StreamBuilder builder;
+  builder.from(kSteps, &Step::at).group_by(&Step::walker).count({"steps"}).to_stream().to(kTotals);
+  return std::move(builder).build();
+}
+
+std::uint64_t bytes_written_by_process() {
+  std::ifstream io("/proc/self/io");
+  std::string name;
+  std::uint64_t bytes = 0;
+  while (io >> name >> bytes && name != "wchar:") {
+  }
+  return bytes;
+}
+
+class FileRunWork : public testing::Test {
+ protected:
+  void TearDown() override { std::filesystem::remove(path_); }
+
+  // Line i + 1 is a step of walker i % walkers, unless it is one of `bad_lines`.
+  void write_steps(int count, int walkers, const std::vector<int>& bad_lines = {}) const {
+    std::ofstream file(path_);
+    for (int i = 0; i < count; ++i) {
+      file << (std::ranges::count(bad_lines, i + 1) > 0
+                   ? R"({"walker":7,"at":1})"
+                   : fmt::format(R"({{"walker":"w{}","at":{}}})", i % walkers, kStart + i))
+           << '\n';
+    }
+  }
+  weir::Result<weir::FileRun> run(const weir::Topology& topology,
+                                  const weir::AppOptions& options = {}) const {
+    return weir::run_files(topology, {{kSteps, path_}}, options);
+  }
+
+ private:
+  std::string path_ = testing::TempDir() + "weir-steps-" + std::to_string(::getpid());
+};
+
+TEST_F(FileRunWork, WritesNeitherItsInputNorItsState) {
+  constexpr int kWalkers = 60'000;  // over a megabyte of input, and of state
+  write_steps(kWalkers, kWalkers);
+  for (const std::int64_t threads : {1, 2}) {
+    weir::AppOptions options;
+    options.num_stream_threads = threads;
+    const std::uint64_t before = bytes_written_by_process();
+    const auto results = run(counted_steps(), options);
+    ASSERT_TRUE(results.ok()) << results.error().message();
+    EXPECT_EQ(results->read_all(kTotals).size(), std::size_t{kWalkers});
+    EXPECT_LT(bytes_written_by_process() - before, 500'000U) << threads;
+  }
+}
+
+TEST_F(FileRunWork, ReportsTheFirstOfSeveralBadLines) {
+  write_steps(40'000, 3, {9'000, 16'000, 39'999});
+  const auto stopped = run(counted_steps());
+  ASSERT_FALSE(stopped.ok());
+  EXPECT_NE(stopped.error().message().find(":9000: "), std::string::npos)
+      << stopped.error().message();
+
+  const auto options = weir::AppOptions::parse({{"deserialization.exception.handler", "continue"}});
+  const auto skipped = run(counted_steps(), options.value());
+  ASSERT_TRUE(skipped.ok()) << skipped.error().message();
+  EXPECT_EQ(skipped->dropped.at("deserialization"), 3U);
+}
+
+TEST_F(FileRunWork, CallsATimeFunctionOnOneThreadAtATime) {
+  write_steps(40'000, 3);
+  std::atomic<int> running = 0;
+  std::atomic<bool> overlapped = false;
+  weir::StreamBuilder builder;
+  builder
+      .from(kSteps,
+            [&](const Step& step) {
+              overlapped = ++running > 1 || overlapped;
+              if (step.at % 64 == 0) {
+                std::this_thread::yield();
+              }
+              --running;
+              return step.at;
+            })
+      .for_each([](const Step& /*step*/) {});
+  ASSERT_TRUE(run(std::move(builder).build()).ok());
+  EXPECT_FALSE(overlapped);
+}
+
+// As on a data directory, a repartition drops null keys, and what the serde does not write.
+TEST_F(FileRunWork, AHandoverForwardsWhatATopicWould) {
+  write_steps(6, 3);
+  weir::StreamBuilder builder;
+  builder.from(kSteps, &Step::at)
+      .map_values([](const Step& step) { return Step{step.walker, step.at, 100}; })
+      .group_by([](const Step& step) {
+        return step.walker == "w0" ? std::nullopt : std::optional(step.walker);
+      })
+      .aggregate(
+          weir::KvStore<std::string, std::int64_t>{"sums"}, [] { return std::int64_t{0}; },
+          [](const Step& step, std::int64_t sum) { return sum + 1 + step.unlisted; })
+      .to_stream()
+      .to(kTotals);
+  const weir::Topology topology = std::move(builder).build();
+  ASSERT_TRUE(weir::internal::with_handovers(topology, "steps").has_value());
+  const auto results = run(topology);
+  ASSERT_TRUE(results.ok()) << results.error().message();
+  const auto rows = results->read_all(kTotals);
+  ASSERT_EQ(rows.size(), 2U);
+  EXPECT_EQ(rows[0].key, "w1");
+  EXPECT_EQ(rows[0].value, 2);
+  EXPECT_TRUE(results->dropped.empty());
+}
+
+TEST(Handovers, KeepTheTopicWhereTheTaskMatters) {
+  const auto hands_over = [](const auto& define) {
+    weir::StreamBuilder builder;
+    define(builder, builder.from(kSteps, &Step::at));
+    return weir::internal::with_handovers(std::move(builder).build(), "steps").has_value();
+  };
+  using Steps = weir::Stream<std::string, Step>;
+  EXPECT_TRUE(hands_over([](auto& /*builder*/, const Steps& steps) {
+    steps.group_by(&Step::walker).count({"steps"});
+  }));
+  EXPECT_FALSE(hands_over([](auto& builder, const Steps& steps) {
+    steps.merge(builder.from(weir::Topic<std::string, Step>{"more"}))
+        .group_by(&Step::walker)
+        .count({"steps"});
+  }));
+  EXPECT_FALSE(hands_over([](auto& /*builder*/, const Steps& steps) {
+    steps.repartition({.name = "spread", .partitions = 3}).group_by_key().count({"steps"});
+  }));
+  EXPECT_FALSE(hands_over([](auto& /*builder*/, const Steps& steps) {
+    steps.group_by(&Step::walker).count({"steps"});
+    steps.to(kSteps);
+  }));
+}
+
+}  // namespace
+}  // namespace file_run_work_test
