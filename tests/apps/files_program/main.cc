@@ -1,10 +1,11 @@
-// Jobs for the tests of --read and --load. The first argument names the job. Each writes text to "out".
+// Jobs for the tests of --read and --load. The first argument names the job. Each writes to "out".
 #include <weir/main.h>
 #include <weir/state/json_serde.h>
 
 #include <fmt/core.h>
 
 #include <chrono>
+#include <cmath>
 #include <functional>
 #include <iostream>
 #include <map>
@@ -82,15 +83,125 @@ void daily(weir::StreamBuilder& builder) {
          weir::TimeWindows::calendar(weir::CalendarUnit::kDay, "Europe/Berlin", weir::kNoGrace));
 }
 
-void changes(weir::StreamBuilder& builder) {
-  sales(builder)
+weir::Stream<Text, Text> differences(weir::StreamBuilder& builder) {
+  return sales(builder)
       .group_by(&Sale::shop)
       .process(weir::Keyed<Text, Text, double>{"previous"},
                [](const weir::Record<Text, Sale>& sale, auto& shop) {
                  if (const auto previous = std::exchange(shop.state(), sale.value.amount)) {
                    shop.forward({sale.key, fmt::format("{}", sale.value.amount - *previous)});
                  }
+               });
+}
+
+void changes(weir::StreamBuilder& builder) {
+  differences(builder).to(kOut);
+}
+
+Text last_digit(const Text& number) {
+  return number.substr(number.size() - 1);
+}
+
+// Depends on the order of the records after each of two repartitions.
+void relay(weir::StreamBuilder& builder) {
+  differences(builder)
+      .group_by([](const Text& difference) { return last_digit(difference); })
+      .process(weir::Keyed<Text, Text, Text>{"relay"},
+               [](const weir::Record<Text, Text>& change, auto& digit) {
+                 const auto previous = std::exchange(digit.state(), change.value);
+                 digit.forward({change.key, previous.value_or("none") + " " + change.value});
                })
+      .to(kOut);
+}
+
+// Reads a topic that it writes.
+void through(weir::StreamBuilder& builder) {
+  constexpr weir::Topic<Text, Text> kMiddle{"middle"};
+  differences(builder).to(kMiddle);
+  builder.from(kMiddle)
+      .group_by_key()
+      .count({"changes"})
+      .map_values([](std::int64_t count) { return std::to_string(count); })
+      .to_stream()
+      .to(kOut);
+}
+
+// A shop is deleted whenever its sum becomes a multiple of three.
+auto sums(weir::StreamBuilder& builder) {
+  return sales(builder)
+      .group_by(&Sale::shop)
+      .reduce({"sums"},
+              [](Sale sum, const Sale& sale) {
+                sum.amount += sale.amount;
+                return std::fmod(sum.amount, 3) == 0 ? std::nullopt : std::optional(sum);
+              })
+      .map_values([](const Sale& sum) { return fmt::format("{}", sum.amount); });
+}
+
+void balances(weir::StreamBuilder& builder) {
+  sums(builder).to_stream().to(weir::Topic<Text, std::optional<Text>>{"out"});
+}
+
+void digits(weir::StreamBuilder& builder) {
+  sums(builder)
+      .group_by([](const Text& shop, const Text& sum) { return std::pair(last_digit(sum), shop); })
+      .count({"digits"})
+      .map_values([](std::int64_t count) { return std::to_string(count); })
+      .to_stream()
+      .to(weir::Topic<Text, std::optional<Text>>{"out"});
+}
+
+// The filter hides rows that remain in the store.
+void odd_counts(weir::StreamBuilder& builder) {
+  sales(builder)
+      .group_by(&Sale::shop)
+      .count({"counts"})
+      .filter([](std::int64_t count) { return count % 2 == 1; })
+      .map_values([](std::int64_t count) { return std::to_string(count); })
+      .to_stream()
+      .to(weir::Topic<Text, std::optional<Text>>{"out"});
+}
+
+// Every update of a window is emitted, and merged sessions are deleted.
+void visits(weir::StreamBuilder& builder) {
+  sales(builder)
+      .group_by(&Sale::shop)
+      .windowed_by(weir::SessionWindows::with_gap(minutes(2), weir::kNoGrace))
+      .count(weir::SessionStore<Text, std::int64_t>{"visits"})
+      .to_stream()
+      .to(weir::Topic<weir::SessionWindowed<Text>, std::optional<std::int64_t>>{"out"});
+}
+
+// Joins each sale with the latest of the others at its time.
+void latest(weir::StreamBuilder& builder) {
+  const auto others = sales(builder, "others")
+                          .select_key(&Sale::shop)
+                          .to_table(weir::KvStore<Text, Sale>{"others"});
+  sales(builder)
+      .select_key(&Sale::shop)
+      .left_join(others,
+                 [](const Sale& sale, const Sale* other) {
+                   return fmt::format("{} {}", sale.amount, other == nullptr ? -1 : other->amount);
+                 },
+                 {.name = "latest"})
+      .to(kOut);
+}
+
+// Reports a shop's number of sales when it has had none for two minutes.
+void pauses(weir::StreamBuilder& builder) {
+  sales(builder)
+      .group_by(&Sale::shop)
+      .process(
+          weir::Keyed<Text, Text, std::int64_t>{"pauses"},
+          [](const weir::Record<Text, Sale>& sale, auto& shop) {
+            shop.state() = shop.state().value_or(0) + 1;
+            shop.cancel_timers();
+            shop.set_timer(sale.timestamp + 120'000);
+          },
+          [](const Text& name, weir::Timestamp /*time*/, auto& shop) {
+            shop.forward({name, std::to_string(shop.state().value_or(0))});
+            shop.state().reset();
+          })
       .to(kOut);
 }
 
@@ -198,6 +309,14 @@ int main(int argc, char** argv) {
       {"hourly", jobs::hourly},
       {"daily", jobs::daily},
       {"changes", jobs::changes},
+      {"relay", jobs::relay},
+      {"through", jobs::through},
+      {"balances", jobs::balances},
+      {"digits", jobs::digits},
+      {"odd-counts", jobs::odd_counts},
+      {"visits", jobs::visits},
+      {"latest", jobs::latest},
+      {"pauses", jobs::pauses},
       {"closing", jobs::closing},
       {"pairs", jobs::pairs},
       {"cities", jobs::cities},
