@@ -51,9 +51,10 @@ def peak_mebibytes(pid: int) -> float:
     return int(found[1]) / 1024 if found else 0
 
 
-def measure(command: list[str]) -> Usage:
+def measure(command: list[str], stdout: Path | None = None) -> Usage:
+    actions = [(os.POSIX_SPAWN_OPEN, 1, stdout, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644)] if stdout else []
     start, peak = time.monotonic(), 0.0
-    pid = os.posix_spawn(command[0], command, os.environ)
+    pid = os.posix_spawn(command[0], command, os.environ, file_actions=actions)
     while not (ended := os.wait4(pid, os.WNOHANG))[0]:
         peak = max(peak, peak_mebibytes(pid))
         time.sleep(0.005)
