@@ -40,6 +40,7 @@ JOBS = {
     "avro": "--alone",
     "nexmark": "--one-thread",
     "second-thread": "",
+    "files": "",
     "large-state": "--flink-share 0.125",
     "kafka-streams": "",
     "kafka-latency": "",
@@ -56,6 +57,14 @@ JOBS = {
 QUERIES = [f"q{number}" for number in range(23)]
 PIPELINES = {"word-count": "word count", "word-count.pre_aggregate": "word count with `pre_aggregate()`",
              "window": "tumbling count", "join": "stream-table join"}
+# The label and the target ratio of each job of `scripts/bench files`.
+FILE_READS = {"window-json": ("hourly window on JSON Lines", "0.8"), "window-csv": ("the same on CSV", "1.0"),
+              "rises": ("keyed function that depends on order", "0.8"), "words": ("word count", "1.0")}
+FILE_JOBS = {"durable-words": ("`word_count FILE`, which is durable", "1.5"),
+             "topic": ("the window on a stored topic", "1.2"), "topic-64": ("the same on 64 partitions", "1.2"),
+             "produce-csv": ("`weir produce` of CSV", "3.0"),
+             "produce-keyed": ("`weir produce` with key and time fields on 64 partitions", "2.5"),
+             "first-start": ("first start with many store partitions, for each", "1.5")}
 SECONDS = {"s": 1.0, "ms": 1e-3, "us": 1e-6, "ns": 1e-9}
 
 
@@ -208,10 +217,27 @@ def second_thread() -> str:
                  "second-thread")
 
 
+def file_ratio(metric: str) -> str:
+    return rounded(Figure("files", metric).row()["ratio"], 2)
+
+
+def files() -> dict[str, str]:
+    figure = functools.partial(Figure, "files")
+    jobs = [[label, str(figure(f"{job}.cpu")), figure(f"{job}.cpu").row()["against"],
+             str(figure(f"{job}.baseline.cpu")), file_ratio(f"{job}.cpu"), target]
+            for job, (label, target) in (FILE_READS | FILE_JOBS).items()]
+    reads = [[FILE_READS[job][0], *(file_ratio(f"{job}.{name}") for name in ("wall", "shuffled.cpu", "budget.cpu")),
+              str(figure(f"{job}.budget.peak_rss"))] for job in FILE_READS]
+    return {"files": table(["", "CPU time", "baseline", "its CPU time", "ratio", "target"], jobs, "files"),
+            "files-scaling": table(["`--read`", "wall time against DuckDB", "CPU, shuffled against sorted",
+                                    "CPU against a tenth of the input", "peak memory"],
+                                   [*reads, ["target", "1.2", "2.0", "11", ""]], "files")}
+
+
 def comparisons() -> dict[str, str]:
     queries = {"**geometric mean of q0 to q22**": "geometric_mean"} | {name: name for name in QUERIES} | {
         "`counts`": "counts", "`counts-nlohmann`": "counts-nlohmann"}
-    return {
+    return files() | {
         "flink": cpu_and_memory("nexmark", "query", {
             label: (flink(query), flink(query, "peak_rss")) for label, query in queries.items()}),
         "large-state": large_state(),
@@ -326,10 +352,13 @@ def runs() -> str:
 def headlines() -> str:
     ratios = [100 * streams(pipeline).ratio() for pipeline in PIPELINES]
     replicated = kafka("replication", "fsync.1m.throughput")
+    duckdb = [100 * Figure("files", f"{job}.cpu").row()["ratio"] for job in FILE_READS]
     return (f"- **{flink('geometric_mean').ratio():.0%} of Apache Flink's CPU time** on the {len(QUERIES)} Nexmark "
             "queries, in the geometric mean.\n"
             f"- **{min(ratios):.0f} to {max(ratios):.0f}% of Kafka Streams' CPU time** for counts, windows and joins "
             "on the same Kafka broker.\n"
+            f"- **{min(duckdb):.0f} to {max(duckdb):.0f}% of DuckDB's CPU time** for windows, a keyed function and a "
+            "word count on files.\n"
             f"- **{replicated.weir}** through three replicas that sync before they acknowledge; Kafka with that "
             f"durability: {replicated.other}.")
 
