@@ -3,6 +3,7 @@
 #include "apps/cli/bell.h"
 #include "apps/cli/topic_reader.h"
 #include "apps/lib/main/transient_log.h"
+#include "apps/lib/main/unsynced_files.h"
 
 #include <weir/operators/internal/user_topics.h>
 #include <weir/runtime/internal/temporary_directory.h>
@@ -127,7 +128,7 @@ class FileJob {
     const std::unique_ptr<Executor> executor = make_asio_executor(1);
     App app(topology, std::move(options), log_,
             {.clock = system_clock(),
-             .files = posix_file_system(),
+             .files = unsynced_files(),
              .executor = *executor,
              .keeps_state = false});
     WEIR_TRY(app.start());
