@@ -16,10 +16,28 @@ namespace file_run_work_test {
 struct Step {
   std::string walker;
   std::int64_t at = 0;
-  std::int64_t unlisted = 0;
 };
 WEIR_JSON(Step, walker, at)
 
+struct Walker {
+  std::string name;
+  std::int64_t unwritten = 0;
+};
+
+}  // namespace file_run_work_test
+
+template <>
+struct weir::Serde<file_run_work_test::Walker> {
+  static constexpr std::string_view kName = "walker";
+  static void write(const file_run_work_test::Walker& walker, std::string& out) {
+    out += walker.name;
+  }
+  static Result<file_run_work_test::Walker> read(ByteView bytes) {
+    return file_run_work_test::Walker{std::string(bytes)};
+  }
+};
+
+namespace file_run_work_test {
 namespace {
 
 constexpr weir::Topic<std::string, Step> kSteps{"steps"};
@@ -116,13 +134,13 @@ TEST_F(FileRunWork, AHandoverForwardsWhatATopicWould) {
   write_steps(6, 3);
   weir::StreamBuilder builder;
   builder.from(kSteps, &Step::at)
-      .map_values([](const Step& step) { return Step{step.walker, step.at, 100}; })
-      .group_by([](const Step& step) {
-        return step.walker == "w0" ? std::nullopt : std::optional(step.walker);
+      .map_values([](const Step& step) { return Walker{step.walker, 100}; })
+      .group_by([](const Walker& walker) {
+        return walker.name == "w0" ? std::nullopt : std::optional(walker.name);
       })
       .aggregate(
           weir::KvStore<std::string, std::int64_t>{"sums"}, [] { return std::int64_t{0}; },
-          [](const Step& step, std::int64_t sum) { return sum + 1 + step.unlisted; })
+          [](const Walker& walker, std::int64_t sum) { return sum + 1 + walker.unwritten; })
       .to_stream()
       .to(kTotals);
   const weir::Topology topology = std::move(builder).build();
