@@ -1,5 +1,6 @@
 #include "apps/cli/csv_reader.h"
 
+#include "apps/cli/byte_search.h"
 #include "apps/cli/text_decoder.h"
 
 #include <fmt/core.h>
@@ -14,68 +15,93 @@ constexpr std::string_view kUnclosed = "a quotation mark is not closed";
 // Reads the fields of the record at the start of a text.
 class FieldScanner {
  public:
-  FieldScanner(std::string_view text, char separator, CsvRecord& record)
-      : text_(text), separator_(separator), record_(record) {}
+  FieldScanner(std::string_view text, char separator, CsvRecordView& record,
+               std::forward_list<std::string>& unescaped)
+      : text_(text),
+        at_(text.data()),
+        end_(at_ + text.size()),
+        separator_(separator),
+        record_(record),
+        unescaped_(unescaped) {}
 
   // Returns the position of the line end, of the error or of the end of the text.
   std::size_t scan() {
-    at_ = text_.starts_with(cli::kByteOrderMark) ? cli::kByteOrderMark.size() : 0;
+    at_ += text_.starts_with(kByteOrderMark) ? kByteOrderMark.size() : 0;
     do {
       skip_blanks();
-      record_.fields.push_back(skip('"') ? quoted_field() : plain_field());
+      const std::string_view field = skip('"') ? quoted_field() : plain_field();
+      record_.fields.emplace_back(field.data(), field.size());
     } while (record_.error.empty() && skip(separator_));
-    return at_;
+    return static_cast<std::size_t>(at_ - text_.data());
   }
 
  private:
   bool skip(char byte) {
-    const bool found = at_ < text_.size() && text_[at_] == byte;
-    at_ += found ? 1U : 0U;
-    return found;
+    if (at_ == end_ || *at_ != byte) {
+      return false;
+    }
+    ++at_;
+    return true;
   }
   void skip_blanks() {
-    while (skip(' ') || (separator_ != '\t' && skip('\t'))) {
+    while (at_ != end_ && (*at_ == ' ' || (*at_ == '\t' && separator_ != '\t'))) {
+      ++at_;
     }
   }
   bool at_field_end() const {
-    return at_ == text_.size() || text_[at_] == separator_ || text_[at_] == '\n' ||
-           text_[at_] == '\r';
+    return at_ == end_ || *at_ == separator_ || *at_ == '\n' || *at_ == '\r';
   }
-  std::string plain_field() {
-    const std::size_t begin = at_;
-    while (!at_field_end()) {
-      ++at_;
-    }
-    const std::string_view field = text_.substr(begin, at_ - begin);
-    if (field.find('"') != std::string_view::npos) {
+  // The next quotation mark, line end or `other`.
+  const char* find_stop(const char* at, char other) const {
+    return find_byte(text_, at, [stop = static_cast<signed char>(other)](auto byte) {
+      return (byte == stop) | (byte == '"') | (byte == '\n') | (byte == '\r');
+    });
+  }
+  std::string_view plain_field() {
+    const char* const begin = at_;
+    for (at_ = find_stop(at_, separator_); !at_field_end(); at_ = find_stop(at_ + 1, separator_)) {
       record_.error = "an unquoted field contains a quotation mark";
     }
-    return std::string(field.substr(0, field.find_last_not_of(" \t") + 1));
+    const char* end = at_;
+    while (end != begin && (end[-1] == ' ' || end[-1] == '\t')) {
+      --end;
+    }
+    return {begin, end};
   }
-  std::string quoted_field() {
-    std::string field;
-    while (at_ < text_.size()) {
-      const char byte = text_[at_++];
-      if (byte == '"' && !skip('"')) {
+  std::string_view quoted_field() {
+    const char* const begin = at_;
+    bool has_marks = false;
+    while ((at_ = find_stop(at_, '"')) != end_) {
+      if (!skip('"')) {
+        record_.last_line += *at_ == '\r' || at_[-1] != '\r' ? 1U : 0U;
+        ++at_;
+      } else if (skip('"')) {
+        has_marks = true;
+      } else {
+        const std::string_view field(begin, at_ - 1);
         skip_blanks();
         if (!at_field_end()) {
           record_.error = "text follows a closing quotation mark; double the marks inside a field";
         }
-        return field;
+        return has_marks ? unescape(field, unescaped_.emplace_front()) : field;
       }
-      if (byte == '\r' || (byte == '\n' && !field.ends_with('\r'))) {
-        ++record_.last_line;
-      }
-      field += byte;
     }
     record_.error = kUnclosed;
-    return field;
+    return unescape({begin, end_}, unescaped_.emplace_front());
+  }
+  static std::string_view unescape(std::string_view field, std::string& out) {
+    for (std::size_t i = 0; i < field.size(); i += field[i] == '"' ? 2U : 1U) {
+      out += field[i];
+    }
+    return out;
   }
 
   const std::string_view text_;
+  const char* at_;
+  const char* const end_;
   const char separator_;
-  CsvRecord& record_;
-  std::size_t at_ = 0;
+  CsvRecordView& record_;
+  std::forward_list<std::string>& unescaped_;
 };
 
 }  // namespace
@@ -99,38 +125,45 @@ void CsvReader::skip_line_end() {
   }
 }
 
-std::optional<CsvRecord> CsvReader::read_record() {
+[[gnu::flatten]] bool CsvReader::read_record() {
   skip_line_end();
   const std::string_view text = std::string_view(buffer_).substr(at_, record_bytes_max_);
-  CsvRecord record{.line = line_, .last_line = line_, .fields = {}, .error = {}};
-  record.fields.reserve(8);
-  const std::size_t size = FieldScanner(text, separator_, record).scan();
+  record_.line = record_.last_line = line_;
+  record_.fields.clear();
+  record_.error.clear();
+  unescaped_.clear();
+  const std::size_t size = FieldScanner(text, separator_, record_, unescaped_).scan();
   if (size == record_bytes_max_) {
-    record.error = fmt::format("the row is longer than {} bytes", record_bytes_max_);
+    record_.error = fmt::format("the row is longer than {} bytes", record_bytes_max_);
   } else if (text.empty() || (size == text.size() && end_ == TextEnd::kOpen)) {
-    return std::nullopt;
-  } else if (size == text.size() && end_ == TextEnd::kCut && record.error.empty()) {
-    record.error = "the row has no line end and may be incomplete";
+    return false;
+  } else if (size == text.size() && end_ == TextEnd::kCut && record_.error.empty()) {
+    record_.error = "the row has no line end and may be incomplete";
   }
-  if (record.error.empty()) {
+  if (record_.error.empty()) {
     at_ += size;
-  } else if (record.last_line > record.line) {
-    record.error = kUnclosed;
-    record.last_line = record.line;
+  } else if (record_.last_line > record_.line) {
+    record_.error = kUnclosed;
+    record_.last_line = record_.line;
   }
-  line_ = record.last_line + 1;
+  line_ = record_.last_line + 1;
   skips_line_ = true;
-  return record;
+  return true;
+}
+
+CsvRecordView* CsvReader::next_view() {
+  const auto is_empty = [](std::string_view field) { return field.empty(); };
+  while (read_record()) {
+    if (!record_.error.empty() || !std::ranges::all_of(record_.fields, is_empty)) {
+      return &record_;
+    }
+  }
+  return nullptr;
 }
 
 std::optional<CsvRecord> CsvReader::next() {
-  const auto is_empty = [](const std::string& field) { return field.empty(); };
-  while (std::optional<CsvRecord> record = read_record()) {
-    if (!record->error.empty() || !std::ranges::all_of(record->fields, is_empty)) {
-      return record;
-    }
-  }
-  return std::nullopt;
+  const CsvRecordView* const record = next_view();
+  return record == nullptr ? std::nullopt : std::optional(record->as<CsvRecord>());
 }
 
 std::optional<std::uint64_t> CsvReader::blocked_line() const {

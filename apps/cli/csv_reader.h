@@ -1,6 +1,7 @@
 #pragma once
 
 #include <cstdint>
+#include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -8,12 +9,21 @@
 
 namespace weir::cli {
 
-struct CsvRecord {
+template <class Text>
+struct BasicCsvRecord {
   std::uint64_t line = 0;  // first line, from 1
   std::uint64_t last_line = 0;
-  std::vector<std::string> fields;
+  std::vector<Text> fields;
   std::string error;  // why the record is malformed; empty if it is not
+
+  // The same record with another type of fields.
+  template <class Other>
+  Other as() const {
+    return {line, last_line, {fields.begin(), fields.end()}, error};
+  }
 };
+using CsvRecord = BasicCsvRecord<std::string>;
+using CsvRecordView = BasicCsvRecord<std::string_view>;
 
 // What follows the text that has been read so far.
 enum class TextEnd {
@@ -38,12 +48,14 @@ class CsvReader {
   void append(std::string_view text, TextEnd end);
   // Returns nullopt when no complete record is left.
   std::optional<CsvRecord> next();
+  // The same without copies, or null. The caller may use and change the record until the next call.
+  CsvRecordView* next_view();
   // The line whose open quotation mark holds back later lines. Requires: next() returned nullopt.
   std::optional<std::uint64_t> blocked_line() const;
 
  private:
   void skip_line_end();
-  std::optional<CsvRecord> read_record();
+  bool read_record();
 
   char separator_;
   std::size_t record_bytes_max_;
@@ -53,6 +65,8 @@ class CsvReader {
   std::uint64_t line_ = 1;
   bool skips_line_ = false;  // at_ is in a line that has been returned
   bool after_cr_ = false;
+  CsvRecordView record_;
+  std::forward_list<std::string> unescaped_;  // the fields of record_ that had doubled marks
 };
 
 }  // namespace weir::cli

@@ -4,12 +4,12 @@
 
 namespace weir::cli {
 
-Result<std::optional<std::string_view>> JsonLines::text_of(const LineReader::Line& line) {
+Result<bool> JsonLines::examine(const LineReader::Line& line) {
   constexpr std::string_view kBlanks = " \t\r";
   const std::string_view text = line.text;
   const std::size_t begin = text.find_first_not_of(kBlanks);
   if (begin == std::string_view::npos || text.starts_with("```")) {
-    return line.too_long ? std::optional(text) : std::nullopt;
+    return line.too_long;
   }
   const char first = text[begin];
   const char last = text[text.find_last_not_of(kBlanks)];
@@ -20,7 +20,7 @@ Result<std::optional<std::string_view>> JsonLines::text_of(const LineReader::Lin
                  "it with: jq -c .");
   }
   if (state != State::kStart) {
-    return std::optional(text);
+    return true;
   }
   if (first == '[' && (last != ']' || line.too_long)) {
     return Error(Errc::kInvalidRecord, kJsonArrayAdvice);
@@ -28,7 +28,7 @@ Result<std::optional<std::string_view>> JsonLines::text_of(const LineReader::Lin
   if (first == '{' && (last == '{' || last == ',')) {
     state_ = State::kAfterBrace;
   }
-  return std::optional(text);
+  return true;
 }
 
 }  // namespace weir::cli

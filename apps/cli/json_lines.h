@@ -2,9 +2,6 @@
 
 #include "apps/cli/line_reader.h"
 
-#include <optional>
-#include <string_view>
-
 namespace weir::cli {
 
 // Why a JSON array is not accepted, and how to convert it.
@@ -14,11 +11,15 @@ inline constexpr const char* kJsonArrayAdvice =
 // Finds the JSON texts among the lines of one input. Threading: confined to its owner.
 class JsonLines {
  public:
-  // The line, or nullopt if it is blank or the fence of a Markdown code block. Errors: kInvalidRecord if the first lines show that the
-  // input is not JSON Lines, so that no line of it can be trusted.
-  Result<std::optional<std::string_view>> text_of(const LineReader::Line& line);
+  // False if the line is blank or the fence of a Markdown code block. Errors: kInvalidRecord if the
+  // first lines show that the input is not JSON Lines, so that no line of it can be trusted.
+  Result<bool> is_record(const LineReader::Line& line) {
+    return state_ == State::kLines && line.text.starts_with('{') ? true : examine(line);
+  }
 
  private:
+  Result<bool> examine(const LineReader::Line& line);
+
   enum class State { kStart, kAfterBrace, kLines };
   State state_ = State::kStart;
 };

@@ -1,5 +1,6 @@
 #include "apps/input/csv_column.h"
 
+#include "apps/cli/byte_search.h"
 #include "apps/cli/escape.h"
 #include "apps/input/ascii.h"
 #include "apps/input/date_text.h"
@@ -66,9 +67,9 @@ std::string json_number_of(std::string_view reading) {
 
 // Codes, telephone numbers and amounts with a unit are text unless a schema says otherwise.
 bool is_bare_number(std::string_view cell) {
-  for (const std::string_view minus : {"-", "\u2212"}) {
-    cell.remove_prefix(cell.starts_with(minus) ? minus.size() : 0);
-  }
+  constexpr std::string_view kMinusSign = "\u2212";
+  cell.remove_prefix(cell.starts_with('-') ? 1 : 0);
+  cell.remove_prefix(cell.starts_with(kMinusSign) ? kMinusSign.size() : 0);
   if (cell.empty() || !is_digit(cell.front()) || !is_digit(cell.back()) ||
       (cell.size() > 1 && cell[0] == '0' && is_digit(cell[1]))) {
     return false;
@@ -101,7 +102,10 @@ bool is_accounting_zero(const std::string& cell) {
 }
 
 // The words after the digits are Excel's in other languages. Only their ASCII is in lower case.
-std::optional<bool> read_boolean(const std::string& cell, bool is_declared) {
+std::optional<bool> read_boolean(std::string_view cell, bool is_declared) {
+  if (!is_declared && cell.size() != 4 && cell.size() != 5) {
+    return std::nullopt;
+  }
   const std::string word = lower_case(cell);
   const auto is = [&](std::initializer_list<std::string_view> words) {
     return is_declared ? std::ranges::count(words, word) > 0 : word == *words.begin();
@@ -142,6 +146,18 @@ const std::string& reading_with(const PriceReadings& readings, std::optional<cha
   return takes_comma ? readings.comma : readings.point;
 }
 
+// Whether the cell is valid text in any encoding, and needs no escapes in JSON.
+bool is_plain_text(std::string_view cell) {
+  const auto lacks = [cell](auto matches) {
+    return find_byte(cell, cell.data(), matches) == cell.data() + cell.size();
+  };
+  if (lacks([](auto byte) { return (byte == '"') | (byte == '\\') | (byte < ' '); })) {
+    return true;
+  }
+  return lacks([](auto byte) { return (byte == '"') | (byte == '\\') | ((byte >> 5) == 0); }) &&
+         is_utf8(cell) && cell.find("\uFFFD") == std::string_view::npos;
+}
+
 std::string number_or_string(const std::string& cell) {
   return is_json_number(cell) ? cell : json_string(cell);
 }
@@ -177,7 +193,7 @@ std::optional<char> CsvColumn::find_decimal_mark(Cells cells, char separator) co
   return has_point ? '.' : ',';
 }
 
-bool CsvColumn::is_inferred_number(const std::string& cell) const {
+bool CsvColumn::is_inferred_number(std::string_view cell) const {
   if (!is_bare_number(cell)) {
     return false;
   }
@@ -265,18 +281,24 @@ Result<CsvColumn::Value> CsvColumn::convert_untyped_key(const std::string& cell)
   return is_number ? convert_number(cell) : Value{json_string(cell)};
 }
 
+// Files with semicolons come from countries with decimal commas.
+bool CsvColumn::has_decimal_point() const {
+  return mark_ ? mark_ == '.' : spelling_.separator != ';';
+}
+
+std::string_view CsvColumn::trimmed_number(std::string_view number) const {
+  const bool is_integer = type_ == CellType::kInt32 || type_ == CellType::kInt64;
+  return is_integer ? without_zero_fraction(number) : number;
+}
+
 Result<CsvColumn::Value> CsvColumn::convert_number(const std::string& cell) const {
   if (!declared_ && !is_inferred_number(cell)) {
     return Value{json_string(cell), CellValue::kTextAmongNumbers};
   }
-  // Files with semicolons come from countries with decimal commas.
-  const bool has_point = mark_ ? mark_ == '.' : spelling_.separator != ';';
   const auto value_of = [&](const std::string& number) {
-    const bool is_integer = type_ == CellType::kInt32 || type_ == CellType::kInt64;
-    return Value{std::string(is_integer ? without_zero_fraction(number) : number),
-                 number != cell ? CellValue::kRespelled : 0U};
+    return Value{std::string(trimmed_number(number)), number != cell ? CellValue::kRespelled : 0U};
   };
-  if (is_json_number(cell) && (has_point || cell.find('.') == std::string::npos)) {
+  if (is_json_number(cell) && (has_decimal_point() || cell.find('.') == std::string::npos)) {
     return value_of(cell);
   }
   const PriceReadings readings = read_price(cell);
@@ -304,6 +326,34 @@ Result<CsvColumn::Value> CsvColumn::refuse_number(const std::string& cell) const
                fmt::format("'{}' is not a number; if it stands for no value, set --null-marker to "
                            "it, and declare the member as a std::optional",
                            shown_cell(cell)));
+}
+
+// Without a declared type, a number that may not fit 64 bits needs a closer look.
+inline bool CsvColumn::is_usual_number(std::string_view cell) const {
+  constexpr std::size_t kDigitsMax = 18;
+  return plain_decimal_size(cell) == cell.size() && (declared_ || cell.size() <= kDigitsMax) &&
+         (has_decimal_point() || cell.find('.') == std::string_view::npos) &&
+         (declared_ || !is_key_ || cell.find('.') == std::string_view::npos);
+}
+
+inline bool CsvColumn::is_usual_text(std::string_view cell) const {
+  if (is_key_ && (has_lost_digits(cell) || (!declared_ && read_boolean(cell, false)))) {
+    return false;
+  }
+  return is_plain_text(cell) && (declared_ || !is_inferred_number(cell));
+}
+
+CellText CsvColumn::convert_usual(std::string_view cell) {
+  if (times_) {
+    return times_->convert_usual(cell);
+  }
+  if ((is_number_type(type_) || (is_key_ && !declared_)) && is_usual_number(cell)) {
+    return {trimmed_number(cell)};
+  }
+  if (type_ == CellType::kBoolean && (cell == "true" || cell == "false")) {
+    return {cell};
+  }
+  return type_ == CellType::kString && is_usual_text(cell) ? CellText{cell, true} : CellText{};
 }
 
 Result<CsvColumn::Value> CsvColumn::convert(const std::string& cell) {

@@ -42,9 +42,16 @@ class CsvColumn {
   // Errors: kInvalidArgument if the cell has two readings; the message names the deciding option.
   // kInvalidRecord if it has lost digits.
   Result<Value> convert(const std::string& cell);
+  // What convert() makes of plain numbers, texts and times, which are also valid UTF-8. The text is
+  // part of the cell, or is valid until the next call. Requires: the cell is not empty.
+  CellText convert_usual(std::string_view cell);
 
  private:
-  bool is_inferred_number(const std::string& cell) const;
+  bool is_inferred_number(std::string_view cell) const;
+  bool has_decimal_point() const;
+  std::string_view trimmed_number(std::string_view number) const;
+  bool is_usual_number(std::string_view cell) const;
+  bool is_usual_text(std::string_view cell) const;
   bool is_local_number(const std::string& cell) const;
   void set_spelling(const CsvSpelling& spelling);
   Result<Value> convert_number(const std::string& cell) const;

@@ -102,10 +102,6 @@ char find_csv_separator(std::string_view text, TextEnd end, const CsvHeadOptions
 
 }  // namespace
 
-bool is_code_fence(const CsvRecord& row) {
-  return row.fields.size() == 1 && row.fields.front().starts_with("```");
-}
-
 bool looks_like_value(const std::string& cell) {
   return read_price(cell).is_valid() || read_date(cell, "", 0).is_valid();
 }

@@ -29,7 +29,10 @@ struct CsvHeadOptions {
 CsvHead read_csv_head(std::string_view text, TextEnd end, const CsvHeadOptions& options);
 
 // Whether a row is the fence of a Markdown code block.
-bool is_code_fence(const CsvRecord& row);
+template <class Text>
+bool is_code_fence(const BasicCsvRecord<Text>& row) {
+  return row.fields.size() == 1 && row.fields.front().starts_with("```");
+}
 // Whether a cell is a number or a date, which the name of a column rarely is.
 bool looks_like_value(const std::string& cell);
 

@@ -26,11 +26,25 @@ const SchemaField* find_schema_field(const SchemaLayout& layout, std::string_vie
   return found == layout.fields.end() ? nullptr : &*found;
 }
 
-bool is_total_row(const CsvRecord& record) {
-  const std::string& label = *std::ranges::find_if_not(record.fields, &std::string::empty);
+bool is_total_row(const CsvRecordView& record) {
+  const std::string_view label =
+      *std::ranges::find_if(record.fields, [](std::string_view cell) { return !cell.empty(); });
   constexpr std::array<std::string_view, 6> kLabels{
       "total", "totals", "total:", "sum", "grand total", "grandtotal"};
-  return label.size() <= kLabels[4].size() && std::ranges::count(kLabels, lower_case(label)) > 0;
+  const auto is_same_letter = [](char byte, char lower) {
+    return byte == lower || (is_upper(byte) && byte - 'A' == lower - 'a');
+  };
+  return !is_digit(label.front()) && std::ranges::any_of(kLabels, [&](std::string_view total) {
+    return std::ranges::equal(label, total, is_same_letter);
+  });
+}
+
+[[gnu::always_inline]] inline void append_name(std::string_view name, TextBuffer& json) {
+  if (json.view().size() > 1) {
+    json.append(',');
+  }
+  json.append(name);
+  json.append(':');
 }
 
 }  // namespace
@@ -99,14 +113,15 @@ Status CsvInput::open() {
   WEIR_TRY(read_header(head));
   WEIR_TRY(choose_values());
   WEIR_TRY(choose_fields());
-  for (CsvRecord& record : head.rows) {
-    complete(record);
-  }
-  learn_types(head);
-  // What an option must decide is found before anything is written, so the command can be repeated.
+  std::vector<CsvRecordView> rows;
+  rows.reserve(head.rows.size());
   for (const CsvRecord& record : head.rows) {
-    CsvRow row;
-    if (Status status = is_data(record) ? convert(record, row) : Status();
+    complete(rows.emplace_back(record.as<CsvRecordView>()));
+  }
+  learn_types(head, rows);
+  // What an option must decide is found before anything is written, so the command can be repeated.
+  for (const CsvRecordView& record : rows) {
+    if (Status status = is_data(record) ? convert(record) : Status();
         !status.ok() && status.error().code() == Errc::kInvalidArgument) {
       return std::move(status).error().with_context(notices_.place(record.line));
     }
@@ -120,7 +135,7 @@ Status CsvInput::open() {
 Status CsvInput::read_header(const CsvHead& head) {
   header_ = head.header;
   names_ = header_.fields;
-  Status cells = check_cells(header_);
+  Status cells = check_cells(header_.as<CsvRecordView>());
   for (const std::string& name : names_) {
     cells = cells.ok() && options_.values.fields.empty() ? check_text(name) : cells;
   }
@@ -268,15 +283,17 @@ Status CsvInput::choose_fields() {
   return {};
 }
 
-void CsvInput::learn_types(const CsvHead& head) {
+// `rows` are those of `head`, completed.
+void CsvInput::learn_types(const CsvHead& head, const std::vector<CsvRecordView>& rows) {
   std::vector<std::vector<const std::string*>> cells(names_.size());
-  for (const CsvRecord& row : head.rows) {
+  for (std::size_t number = 0; number < rows.size(); ++number) {
+    const CsvRecordView& row = rows[number];
     if (!is_data(row) || !check_cells(row).ok()) {
       continue;
     }
     for (std::size_t i = 0; i < names_.size(); ++i) {
       if (!is_null(row.fields[i])) {
-        cells[i].push_back(&row.fields[i]);
+        cells[i].push_back(&head.rows[number].fields[i]);
       }
     }
   }
@@ -306,23 +323,24 @@ void CsvInput::learn_types(const CsvHead& head) {
   }
 }
 
-bool CsvInput::is_null(const std::string& cell) const {
+inline bool CsvInput::is_null(std::string_view cell) const {
   return cell.empty() || std::ranges::count(options_.format.null_markers, cell) > 0;
 }
 
 // Joined files repeat the header.
-bool CsvInput::is_data(const CsvRecord& record) const {
+bool CsvInput::is_data(const CsvRecordView& record) const {
   return record.line > header_.last_line && !is_code_fence(record) &&
-         (names_.size() == 1 || record.fields != header_.fields);
+         (names_.size() == 1 || !std::ranges::equal(record.fields, header_.fields));
 }
 
-Status CsvInput::check_cells(const CsvRecord& record) const {
+Status CsvInput::check_cells(const CsvRecordView& record) const {
   if (!record.error.empty()) {
     return Error(Errc::kInvalidRecord, record.error);
   }
-  const std::vector<std::string>& cells = record.fields;
+  const std::vector<std::string_view>& cells = record.fields;
+  const auto is_empty = [](std::string_view cell) { return cell.empty(); };
   if (cells.size() < names_.size() ||
-      !std::ranges::all_of(std::span(cells).subspan(names_.size()), &std::string::empty)) {
+      !std::ranges::all_of(std::span(cells).subspan(names_.size()), is_empty)) {
     return Error(Errc::kInvalidRecord,
                  fmt::format("the row has {}, but the header has {}; give each column a field, and "
                              "quote the fields that contain the delimiter",
@@ -360,33 +378,49 @@ Result<CellValue> CsvInput::convert_cell(Member& member, const std::string& cell
                    : "it has no value; fill it in, or make the field optional");
 }
 
-Result<std::string> CsvInput::to_json(const CsvRecord& record, std::vector<Member>& members) {
-  std::string json = "{";
-  for (Member& member : members) {
-    const std::string& cell = record.fields[member.index];
-    Result<CellValue> value = convert_cell(member, cell);
-    if (!value.ok()) {
-      return std::move(value).error().with_context(member.label);
-    }
-    if (is_open_) {
-      notices_.note(record.line, member.label, cell, *value);
-    }
-    if (!value->json.empty()) {
-      json.append(json.size() > 1 ? "," : "").append(member.name).append(":").append(value->json);
-    }
+Status CsvInput::append_unusual(Member& member, const CsvRecordView& record, TextBuffer& json) {
+  const std::string cell(record.fields[member.index]);
+  Result<CellValue> value = convert_cell(member, cell);
+  if (!value.ok()) {
+    return std::move(value).error().with_context(member.label);
   }
-  return json + '}';
-}
-
-Status CsvInput::convert(const CsvRecord& record, CsvRow& row) {
-  WEIR_TRY(check_cells(record));
-  WEIR_TRY_ASSIGN(row.value, to_json(record, value_members_));
-  WEIR_TRY_ASSIGN(row.fields, to_json(record, field_members_));
+  if (is_open_) {
+    notices_.note(record.line, member.label, cell, *value);
+    member.notes |= value->notes;
+  }
+  if (!value->json.empty()) {
+    append_name(member.name, json);
+    json.append(value->json);
+  }
   return {};
 }
 
+Status CsvInput::to_json(const CsvRecordView& record, std::vector<Member>& members,
+                         TextBuffer& json) {
+  json.clear();
+  json.append('{');
+  for (Member& member : members) {
+    const std::string_view cell = record.fields[member.index];
+    const CellText usual = is_null(cell) ? CellText() : member.column.convert_usual(cell);
+    if (usual.text.empty() || (usual.notes & ~member.notes) != 0) {
+      WEIR_TRY(append_unusual(member, record, json));
+      continue;
+    }
+    append_name(member.name, json);
+    usual.append_to(json);
+  }
+  json.append('}');
+  return {};
+}
+
+Status CsvInput::convert(const CsvRecordView& record) {
+  WEIR_TRY(check_cells(record));
+  WEIR_TRY(to_json(record, value_members_, value_));
+  return field_members_.empty() ? Status() : to_json(record, field_members_, fields_);
+}
+
 // Some programs omit the empty fields at the end of a row.
-void CsvInput::complete(CsvRecord& record) {
+void CsvInput::complete(CsvRecordView& record) {
   const std::size_t size = record.fields.size();
   const auto is_needed = [size](const Member& member) {
     return member.index >= size && member.empty != Empty::kOmitted;
@@ -406,22 +440,22 @@ void CsvInput::complete(CsvRecord& record) {
 
 Result<std::optional<CsvRow>> CsvInput::next() {
   for (;;) {
-    std::optional<CsvRecord> record = reader_.next();
-    if (record && is_data(*record)) {
+    CsvRecordView* const record = reader_.next_view();
+    if (record != nullptr && is_data(*record)) {
       complete(*record);
-      CsvRow row;
-      row.line = record->line;
-      if (const Status converted = convert(*record, row); !converted.ok()) {
-        row.problem = converted.error().message();
-      } else if (names_.size() > 1 && is_total_row(*record)) {
-        notices_.warn("totals", row.line, "it looks like a row of totals, but is read as data");
+      if (const Status converted = convert(*record); !converted.ok()) {
+        problem_ = converted.error().message();
+        return std::optional(CsvRow{record->line, problem_, {}, {}});
       }
-      return std::optional(std::move(row));
+      if (names_.size() > 1 && is_total_row(*record)) {
+        notices_.warn("totals", record->line, "it looks like a row of totals, but is read as data");
+      }
+      return std::optional(CsvRow{record->line, {}, value_.view(), fields_.view()});
     }
-    if (!record && end_ != TextEnd::kOpen) {
+    if (record == nullptr && end_ != TextEnd::kOpen) {
       return std::optional<CsvRow>();
     }
-    if (!record) {
+    if (record == nullptr) {
       WEIR_TRY_ASSIGN(const std::string_view text, read_text());
       reader_.append(text, end_);
     }

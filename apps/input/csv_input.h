@@ -6,6 +6,7 @@
 #include "apps/input/csv_head.h"
 #include "apps/input/notices.h"
 #include "apps/input/schema_layout.h"
+#include "apps/input/text_buffer.h"
 
 #include <optional>
 #include <string>
@@ -13,12 +14,12 @@
 
 namespace weir::cli {
 
-// A row of CSV, as JSON objects.
+// A row of CSV, as JSON objects. The texts are valid until the next row is read.
 struct CsvRow {
   std::uint64_t line = 0;
-  std::string problem;  // why the row cannot be written; empty if it can
-  std::string value;
-  std::string fields;  // the columns of --key-field, then that of --timestamp-field
+  std::string_view problem;  // why the row cannot be written; empty if it can
+  std::string_view value;
+  std::string_view fields;  // the columns of --key-field, then that of --timestamp-field
 };
 
 // Reads CSV as people save it.
@@ -56,6 +57,7 @@ class CsvInput {
     Empty empty = Empty::kNull;
     std::string label = {};  // for messages
     bool takes_null_word = false;
+    unsigned notes = 0;  // those that `notices_` has had
   };
 
   Member member_for(std::size_t index, std::string_view name, const SchemaLayout& layout) const;
@@ -68,15 +70,16 @@ class CsvInput {
   Status choose_values();
   Status check_members() const;
   Status choose_fields();
-  void learn_types(const CsvHead& head);
-  bool is_null(const std::string& cell) const;
-  bool is_data(const CsvRecord& record) const;
-  void complete(CsvRecord& record);
-  Status check_cells(const CsvRecord& record) const;
+  void learn_types(const CsvHead& head, const std::vector<CsvRecordView>& rows);
+  bool is_null(std::string_view cell) const;
+  bool is_data(const CsvRecordView& record) const;
+  void complete(CsvRecordView& record);
+  Status check_cells(const CsvRecordView& record) const;
   Status check_text(const std::string& cell) const;
   Result<CellValue> convert_cell(Member& member, const std::string& cell);
-  Result<std::string> to_json(const CsvRecord& record, std::vector<Member>& members);
-  Status convert(const CsvRecord& record, CsvRow& row);
+  Status append_unusual(Member& member, const CsvRecordView& record, TextBuffer& json);
+  Status to_json(const CsvRecordView& record, std::vector<Member>& members, TextBuffer& json);
+  Status convert(const CsvRecordView& record);
 
   InputFile& input_;
   const Options& options_;
@@ -90,6 +93,10 @@ class CsvInput {
   bool has_short_rows_ = false;
   std::vector<Member> value_members_;
   std::vector<Member> field_members_;
+  // The texts of the last row.
+  std::string problem_;
+  TextBuffer value_;
+  TextBuffer fields_;
 };
 
 }  // namespace weir::cli

@@ -8,6 +8,7 @@
 #include <array>
 #include <chrono>
 #include <ctime>
+#include <ranges>
 #include <span>
 #include <vector>
 
@@ -240,8 +241,13 @@ bool states_time_zone(std::string_view text, std::string_view format) {
            std::ranges::any_of(std::array{"Z", "UTC", "GMT", "+00:00", "+0000"}, says_utc);
   }
   // After the first colon, these characters occur only in offsets and in Z, UTC and GMT.
+  const auto is_of_zone = [](char byte) {
+    return byte == 'Z' || byte == '+' || byte == '-' || byte == 'z' || byte == 'U' || byte == 'u' ||
+           byte == 'G' || byte == 'g';
+  };
   const std::size_t colon = text.find(':');
-  return colon != kNone && text.find_first_of("+-ZzUuGg", colon) != kNone;
+  return colon != kNone &&
+         std::ranges::any_of(text.substr(colon) | std::views::reverse, is_of_zone);
 }
 
 bool is_date_format(std::string_view format) {
@@ -265,13 +271,24 @@ std::int64_t finer_nanoseconds(std::string_view text) {
   return text.size() <= 3 ? 0 : whole_number(fmt::format("{:0<6.6}", text.substr(3))).value_or(0);
 }
 
+char* put_clock(std::chrono::nanoseconds time, char* text) {
+  const auto seconds = static_cast<unsigned>(time.count() / 1'000'000'000);
+  *put_two_digits(seconds / 3600, text) = ':';
+  *put_two_digits(seconds / 60 % 60, text + 3) = ':';
+  text = put_two_digits(seconds % 60, text + 6);
+  std::int64_t fraction = time.count() % 1'000'000'000;
+  if (fraction != 0) {
+    *text++ = '.';
+  }
+  for (; fraction != 0; fraction = fraction % 100'000'000 * 10) {
+    *text++ = static_cast<char>('0' + (fraction / 100'000'000));
+  }
+  return text;
+}
+
 std::string clock_text(std::chrono::nanoseconds time) {
-  const std::chrono::hh_mm_ss parts(time);
-  std::string text =
-      fmt::format("{:02}:{:02}:{:02}.{:09}", parts.hours().count(), parts.minutes().count(),
-                  parts.seconds().count(), parts.subseconds().count());
-  text.erase(text.find_last_not_of('0') + 1);
-  return text.ends_with('.') ? text.substr(0, text.size() - 1) : text;
+  std::array<char, kClockTextBytesMax> text{};
+  return {text.data(), put_clock(time, text.data())};
 }
 
 DateReadings read_date(const std::string& text, const std::string& format, Timestamp now) {

@@ -34,7 +34,17 @@ bool is_date_format(std::string_view format);
 // What the functions above cut off a time: the digits of its seconds beyond the milliseconds.
 std::int64_t finer_nanoseconds(std::string_view text);
 
-// "12:30:00.25"
+// "12:30:00.25". Requires: a time of day.
 std::string clock_text(std::chrono::nanoseconds time);
+// Writes that text, for which it needs kClockTextBytesMax bytes, and returns its end.
+inline constexpr std::size_t kClockTextBytesMax = 18;
+char* put_clock(std::chrono::nanoseconds time, char* text);
+
+// Requires: 0 to 99.
+inline char* put_two_digits(std::int64_t number, char* text) {
+  text[0] = static_cast<char>('0' + (static_cast<unsigned>(number) / 10));
+  text[1] = static_cast<char>('0' + (static_cast<unsigned>(number) % 10));
+  return text + 2;
+}
 
 }  // namespace weir::cli

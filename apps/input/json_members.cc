@@ -12,22 +12,6 @@ namespace {
 
 using JsonKind = ExportValue::Kind;
 
-// The members with these changes, between `open` and its counterpart.
-std::string joined_json(const std::vector<ExportMember>& members,
-                        const std::map<std::size_t, ExportMember>& changes, char open) {
-  std::string json(1, open);
-  for (std::size_t i = 0; i < members.size(); ++i) {
-    const auto change = changes.find(i);
-    const ExportMember& member = change == changes.end() ? members[i] : change->second;
-    json += i == 0 ? "" : ",";
-    if (open == '{') {
-      json.append(json_string(member.name)).append(":");
-    }
-    json += member.value.json;
-  }
-  return json + (open == '{' ? '}' : ']');
-}
-
 std::string member_path(std::string path, std::string_view name) {
   path.append(path.empty() ? "" : ".").append(name);
   return path;
@@ -75,73 +59,148 @@ JsonMembers::Part JsonMembers::plan(const state::TypeLayout& type, const std::st
   return part;
 }
 
-JsonMembers::Rewritten JsonMembers::rewrite_scalar(Part& part, const ExportValue& value) {
+// Requires: a number, or a string without escapes.
+ExportValue JsonMembers::keep_scalar(std::string_view json) {
+  json = arena_.keep(json);
+  return json.starts_with('"')
+             ? ExportValue{JsonKind::kString, json, json.substr(1, json.size() - 2)}
+             : ExportValue{JsonKind::kNumber, json, json};
+}
+
+Status JsonMembers::rewrite_time(Part& part, const ExportValue& value,
+                                 std::optional<ExportValue>& change) {
+  const CellText usual = part.times->convert_usual(value.text);
+  if (!usual.text.empty() && (usual.notes & ~part.notes) == 0) {
+    if (usual.text.size() + (usual.is_string ? 2 : 0) != value.json.size() ||
+        usual.is_string != (value.kind == JsonKind::kString) ||
+        (usual.text.data() != value.text.data() && usual.text != value.text)) {
+      quoted_.clear();
+      usual.append_to(quoted_);
+      change = keep_scalar(quoted_.view());
+    }
+    return {};
+  }
+  Result<CellValue> time = part.times->convert(std::string(value.text));
+  if (!time.ok()) {
+    return std::move(time).error().with_context(part.label);
+  }
+  notices_.note(line_, part.label, value.text, *time);
+  part.notes |= time->notes;
+  if (!time->json.empty() && time->json != value.json) {
+    change = keep_scalar(time->json);
+  }
+  return {};
+}
+
+[[gnu::always_inline]] inline Status JsonMembers::rewrite_scalar(
+    Part& part, const ExportValue& value, std::optional<ExportValue>& change) {
   const bool is_text = value.kind == JsonKind::kString;
   if (part.field.is_nullable && null_markers_ != nullptr &&
       std::ranges::count(*null_markers_, value.text) > 0) {
-    return std::optional<std::string>("null");
+    change.emplace();
+    return {};
   }
   if (part.times && (keeps_numbers_ ? is_text && !whole_number(value.text)
                                     : is_text || value.kind == JsonKind::kNumber)) {
-    Result<CellValue> time = part.times->convert(std::string(value.text));
-    if (!time.ok()) {
-      return std::move(time).error().with_context(part.label);
-    }
-    notices_.note(line_, part.label, value.text, *time);
-    const bool is_same = time->json.empty() || time->json == value.json;
-    return is_same ? std::nullopt : std::optional(std::move(time->json));
+    return rewrite_time(part, value, change);
   }
   const bool wants_number =
       part.field.type == SchemaField::Type::kInt64 || part.field.type == SchemaField::Type::kDouble;
-  const bool is_quoted_number = wants_number && is_text && !value.text.empty() &&
-                                exporting::json_number_size(value.text) == value.text.size();
-  return is_quoted_number ? std::optional(std::string(value.text)) : std::nullopt;
+  if (wants_number && is_text && !value.text.empty() &&
+      exporting::json_number_size(value.text) == value.text.size()) {
+    change = keep_scalar(value.text);
+  }
+  return {};
 }
 
-JsonMembers::Rewritten JsonMembers::rewrite_members(Part& part,
-                                                    const std::vector<ExportMember>& members,
-                                                    char open) {
-  std::map<std::size_t, ExportMember> changes;
-  const auto visit = [&](Part& inner, std::size_t i, std::string_view name) -> Status {
-    WEIR_TRY_ASSIGN(const std::optional<std::string> json, rewrite(inner, members[i].value));
-    if (json || name != members[i].name) {
-      changes[i] = {name, {.json = json ? arena_.keep(*json) : members[i].value.json}};
-    }
-    return {};
+void JsonMembers::match_members(Part& part) {
+  const std::span<const ExportMember> members = part.splitter.members();
+  const std::vector<Part>& parts = part.parts;
+  part.matches.clear();
+  part.prefixes.clear();
+  const bool is_container = parts.front().name.empty();
+  const auto part_named = [&](std::string_view name) {
+    return static_cast<std::size_t>(std::ranges::find(parts, name, &Part::name) - parts.begin());
   };
-  const bool is_container = part.parts.front().name.empty();
   for (std::size_t i = 0; i < members.size(); ++i) {
-    const auto inner = is_container
-                           ? part.parts.begin() + static_cast<std::ptrdiff_t>(i % part.parts.size())
-                           : std::ranges::find(part.parts, members[i].name, &Part::name);
-    WEIR_TRY(inner == part.parts.end() ? Status() : visit(*inner, i, members[i].name));
-  }
-  for (Part& inner : part.parts) {
-    const auto found = is_container || inner.field.is_nullable
-                           ? members.end()
-                           : find_named(members, inner.name, &ExportMember::name);
-    if (found != members.end() && std::ranges::count(part.parts, found->name, &Part::name) == 0) {
-      WEIR_TRY(visit(inner, static_cast<std::size_t>(found - members.begin()), inner.name));
+    if (const std::size_t inner = is_container ? i % parts.size() : part_named(members[i].name);
+        inner < parts.size()) {
+      part.matches.push_back({i, inner});
     }
   }
-  return changes.empty() ? std::nullopt : std::optional(joined_json(members, changes, open));
+  for (std::size_t inner = 0; inner < parts.size() && !is_container; ++inner) {
+    const auto found = parts[inner].field.is_nullable
+                           ? members.end()
+                           : find_named(members, parts[inner].name, &ExportMember::name);
+    if (found != members.end() && part_named(found->name) == parts.size()) {
+      part.matches.push_back({static_cast<std::size_t>(found - members.begin()), inner, true});
+    }
+  }
 }
 
-JsonMembers::Rewritten JsonMembers::rewrite(Part& part, const ExportValue& value) {
-  if (value.kind != JsonKind::kObject && value.kind != JsonKind::kArray) {
-    return rewrite_scalar(part, value);
+// Applies the changes, and writes the members between `open` and its counterpart.
+void JsonMembers::join_members(Part& part, char open) {
+  const std::span<ExportMember> members = part.splitter.members();
+  for (const Match& match : part.matches) {
+    if (match.is_renamed) {
+      members[match.member].name = part.parts[match.part].name;
+    }
+    if (match.change) {
+      members[match.member].value = *match.change;
+    }
   }
+  for (std::size_t i = part.prefixes.size(); i < members.size(); ++i) {
+    part.prefixes.emplace_back(1, i == 0 ? open : ',');
+    if (open == '{') {
+      part.prefixes.back().append(json_string(members[i].name)).append(":");
+    }
+  }
+  part.joined.clear();
+  for (std::size_t i = 0; i < members.size(); ++i) {
+    part.joined.append(part.prefixes[i]);
+    part.joined.append(members[i].value.json);
+  }
+  part.joined.append(open == '{' ? '}' : ']');
+}
+
+Result<bool> JsonMembers::rewrite_members(Part& part, char open) {
+  if (part.splitter.has_new_names()) {
+    match_members(part);
+  }
+  const std::span<const ExportMember> members = part.splitter.members();
+  bool is_changed = false;
+  for (Match& match : part.matches) {
+    Part& inner = part.parts[match.part];
+    const ExportValue& value = members[match.member].value;
+    match.change.reset();
+    WEIR_TRY(value.kind == JsonKind::kObject || value.kind == JsonKind::kArray
+                 ? rewrite_nested(inner, value, match.change)
+                 : rewrite_scalar(inner, value, match.change));
+    if (match.is_renamed && !match.change) {
+      match.change = value;
+    }
+    is_changed = is_changed || match.change;
+  }
+  if (is_changed) {
+    join_members(part, open);
+  }
+  return is_changed;
+}
+
+Status JsonMembers::rewrite_nested(Part& part, const ExportValue& value,
+                                   std::optional<ExportValue>& change) {
   if (part.parts.empty()) {
-    return std::optional<std::string>();
+    return {};
   }
-  exporting::JsonSplitter splitter(arena_);
-  std::vector<ExportMember> members;
-  if (value.kind == JsonKind::kArray) {
-    WEIR_TRY_ASSIGN(members, splitter.elements(value.json));
-  } else {
-    WEIR_TRY(splitter.split(value.json, members).status());
+  const bool is_array = value.kind == JsonKind::kArray;
+  WEIR_TRY(is_array ? part.splitter.split_array(value.json)
+                    : part.splitter.split(value.json).status());
+  WEIR_TRY_ASSIGN(const bool is_changed, rewrite_members(part, is_array ? '[' : '{'));
+  if (is_changed) {
+    const std::string_view json = arena_.keep(part.joined.view());
+    change = ExportValue{value.kind, json, json};
   }
-  return rewrite_members(part, members, value.json.front());
+  return {};
 }
 
 Result<std::string_view> JsonMembers::convert(std::string_view json, std::uint64_t line) {
@@ -149,22 +208,20 @@ Result<std::string_view> JsonMembers::convert(std::string_view json, std::uint64
     return json;
   }
   line_ = line;
-  if (arena_.bytes() > 0) {
-    arena_.clear();
-  }
-  members_.clear();
-  const Result<ExportValue> whole = exporting::JsonSplitter(arena_).split(json, members_);
+  recycle(arena_);
+  const Result<ExportValue> whole = root_.splitter.split(json);
+  is_object_ = whole.ok() && whole->kind == JsonKind::kObject;
   if (!whole.ok()) {
     return json;
   }
-  WEIR_TRY_ASSIGN(std::optional<std::string> changed, whole->kind == JsonKind::kObject
-                                                          ? rewrite_members(root_, members_, '{')
-                                                          : rewrite(root_, *whole));
-  if (!changed) {
-    return json;
+  if (is_object_) {
+    WEIR_TRY_ASSIGN(const bool is_changed, rewrite_members(root_, '{'));
+    return is_changed ? root_.joined.view() : json;
   }
-  rewritten_ = *std::move(changed);
-  return std::string_view(rewritten_);
+  std::optional<ExportValue> change;
+  WEIR_TRY(whole->kind == JsonKind::kArray ? rewrite_nested(root_, *whole, change)
+                                           : rewrite_scalar(root_, *whole, change));
+  return change ? change->json : json;
 }
 
 }  // namespace weir::cli

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "apps/input/text_buffer.h"
+
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -25,6 +27,27 @@ struct CellValue {
 
   std::string json;
   unsigned notes = 0;
+};
+
+// The same for a usual cell, which needs neither escapes nor memory of its own.
+struct CellText {
+  std::string_view text;   // empty if the cell is not usual
+  bool is_string = false;  // the JSON has the text in quotation marks
+  unsigned notes = 0;
+
+  [[gnu::always_inline]] void append_to(TextBuffer& json) const {
+    if (is_string) {
+      json.append('"');
+    }
+    json.append(text);
+    if (is_string) {
+      json.append('"');
+    }
+  }
+  CellValue value() const {
+    const std::string_view mark = is_string ? "\"" : "";
+    return {std::string(mark).append(text).append(mark), notes};
+  }
 };
 
 // The first 200 bytes of a user's text, escaped for a message.

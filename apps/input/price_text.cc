@@ -21,8 +21,9 @@ constexpr auto kCurrencies = std::to_array<std::string_view>(
      "CZK", "HUF", "RUB", "TRY", "BRL", "MXN", "ZAR", "\x80", "\xA3", "\xA5"});
 
 bool strip_prefix(std::string_view& text, std::span<const std::string_view> choices) {
-  const auto found = std::ranges::find_if(
-      choices, [text](std::string_view choice) { return text.starts_with(choice); });
+  const auto found = std::ranges::find_if(choices, [text](std::string_view choice) {
+    return text.starts_with(choice.front()) && text.starts_with(choice);
+  });
   if (found == choices.end()) {
     return false;
   }
@@ -32,8 +33,9 @@ bool strip_prefix(std::string_view& text, std::span<const std::string_view> choi
 
 // Removes one of `choices` from either end.
 bool strip_affix(std::string_view& text, std::span<const std::string_view> choices) {
-  const auto found = std::ranges::find_if(
-      choices, [text](std::string_view choice) { return text.ends_with(choice); });
+  const auto found = std::ranges::find_if(choices, [text](std::string_view choice) {
+    return text.ends_with(choice.back()) && text.ends_with(choice);
+  });
   if (found == choices.end()) {
     return strip_prefix(text, choices);
   }

@@ -96,7 +96,16 @@ TimeSpelling TimeSpelling::of(const FileFormat& format, const Notices& notices) 
 TimeColumn::TimeColumn(Kind kind, std::optional<TimeUnit> unit, TimeSpelling spelling)
     : kind_(unit && unit->numerator >= kSecondsPerDay ? Kind::kDate : kind),
       unit_(unit),
-      spelling_(std::move(spelling)) {}
+      spelling_(std::move(spelling)),
+      has_pattern_(spelling_.date_format.find('%') != std::string::npos) {
+  if (unit && unit->denominator < kNanosPerSecond && spelling_.unit.empty()) {
+    const auto count_at = [&](int year) {
+      return static_cast<std::int64_t>(start_of_year(year) / kNanosPerSecond * unit->denominator /
+                                       unit->numerator);
+    };
+    usual_counts_ = {count_at(1980) + 1, count_at(2200)};
+  }
+}
 
 std::optional<TimeColumn::Count> TimeColumn::read_count(const std::string& cell) {
   if (cell.find_first_not_of("-+.eE0123456789") != std::string::npos) {
@@ -141,40 +150,71 @@ void TimeColumn::learn(std::span<const std::string* const> cells) {
   counting_ = are_spreadsheet_days ? Counting::kSpreadsheetDays : counting_;
 }
 
-// A time that the clocks show twice is the earlier one, and one that they skip is the change.
-CellValue TimeColumn::to_value(internal::Iso8601Time time, bool has_zone, unsigned notes) const {
-  if (const auto& zone = spelling_.zone; zone != nullptr && !has_zone && kind_ == Kind::kInstant) {
-    const std::int64_t local = time.seconds.count();
-    const std::int64_t first = zone->first_time_at(local);
-    const std::int64_t last = local - zone->offset_at(first + kSecondsPerDay);
-    if (first + zone->offset_at(first) != local) {
-      notes |= CellValue::kSkippedTime;
-    } else if (last > first && last + zone->offset_at(last) == local) {
-      notes |= CellValue::kRepeatedTime;
+// Returns the notes. A time that the clocks show twice is the earlier one, and one that they skip is
+// the change.
+unsigned TimeColumn::move_to_utc(std::chrono::seconds& time) {
+  const internal::TimeZone& zone = *spelling_.zone;
+  const auto day = std::chrono::floor<std::chrono::days>(time);
+  if (day != steady_day_) {
+    // No offset exceeds a day, and no zone changes twice within two days.
+    const auto offset_after = [&](std::int64_t days) {
+      return zone.offset_at((day.count() + days) * kSecondsPerDay);
+    };
+    if (const std::int64_t offset = offset_after(1);
+        offset == offset_after(-1) && offset == offset_after(3)) {
+      steady_day_ = day;
+      steady_offset_ = std::chrono::seconds(offset);
     }
-    time.seconds = std::chrono::seconds(first);
+  }
+  if (day == steady_day_) {
+    time -= steady_offset_;
+    return 0;
+  }
+  const std::int64_t local = time.count();
+  const std::int64_t first = zone.first_time_at(local);
+  const std::int64_t last = local - zone.offset_at(first + kSecondsPerDay);
+  time = std::chrono::seconds(first);
+  if (first + zone.offset_at(first) != local) {
+    return CellValue::kSkippedTime;
+  }
+  return last > first && last + zone.offset_at(last) == local ? CellValue::kRepeatedTime : 0U;
+}
+
+CellText TimeColumn::to_text(internal::Iso8601Time time, bool has_zone, unsigned notes) {
+  const bool is_local = !has_zone && kind_ == Kind::kInstant;
+  if (is_local && spelling_.zone != nullptr) {
+    notes |= move_to_utc(time.seconds);
   }
   const auto days = std::chrono::floor<std::chrono::days>(time.seconds);
   const std::chrono::nanoseconds clock = time.seconds - days + time.fraction;
-  if (spelling_.zone == nullptr && !has_zone && kind_ == Kind::kInstant &&
-      (clock.count() != 0 || spelling_.days_need_zone)) {
+  if (is_local && spelling_.zone == nullptr && (clock.count() != 0 || spelling_.days_need_zone)) {
     notes |= CellValue::kNoOffset;
   }
   const std::chrono::year_month_day date{std::chrono::sys_days(days)};
-  std::string text =
-      fmt::format("\"{:04}-{:02}-{:02}", static_cast<int>(date.year()),
-                  static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()));
+  const int year = static_cast<int>(date.year());
+  char* at = year >= 0 && year <= 9999
+                 ? put_two_digits(year % 100, put_two_digits(year / 100, text_.data()))
+                 : fmt::format_to(text_.data(), "{:04}", year);
+  *at = '-';
+  *put_two_digits(static_cast<unsigned>(date.month()), at + 1) = '-';
+  at = put_two_digits(static_cast<unsigned>(date.day()), at + 4);
   // A time of day in a date is kept for the schema to refuse.
   if (kind_ != Kind::kDate || clock.count() != 0) {
-    text.append("T").append(clock_text(clock));
-    text += kind_ == Kind::kInstant || has_zone ? "Z" : "";
+    *at = 'T';
+    at = put_clock(clock, at + 1);
+    if (kind_ == Kind::kInstant || has_zone) {
+      *at++ = 'Z';
+    }
   }
-  return {text + '"', notes};
+  return {{text_.data(), at}, true, notes};
+}
+
+CellValue TimeColumn::to_value(internal::Iso8601Time time, bool has_zone, unsigned notes) {
+  return to_text(time, has_zone, notes).value();
 }
 
 // The ranges of the readings do not overlap, so there is at most one.
-std::optional<CellValue> TimeColumn::other_reading(const std::string& cell,
-                                                   const Count& count) const {
+std::optional<CellValue> TimeColumn::other_reading(const std::string& cell, const Count& count) {
   if (const std::optional<internal::Iso8601Time> time = read_compact_time(cell)) {
     return to_value(*time, false, CellValue::kOtherUnit);
   }
@@ -187,7 +227,7 @@ std::optional<CellValue> TimeColumn::other_reading(const std::string& cell,
 }
 
 Result<CellValue> TimeColumn::counted_time(const std::string& cell, const Count& count,
-                                           TimeUnit unit, unsigned notes) const {
+                                           TimeUnit unit, unsigned notes) {
   if (!is_between(count.in(unit), 0, 10'000)) {
     return Error(Errc::kInvalidRecord,
                  fmt::format("'{}' is not a time before the year 10000; set --time-unit", cell));
@@ -197,7 +237,7 @@ Result<CellValue> TimeColumn::counted_time(const std::string& cell, const Count&
 
 // The option applies to all columns, but may be meant for another one.
 Result<CellValue> TimeColumn::convert_in_unit(const std::string& cell, const Count& count,
-                                              TimeUnit given) const {
+                                              TimeUnit given) {
   if (!is_between(count.in(given), 1980, 2200)) {
     if (const auto day = read_compact_time(cell); day && kind_ == Kind::kDate) {
       return to_value(*day, false, CellValue::kRespelled);
@@ -263,27 +303,49 @@ Result<CellValue> TimeColumn::convert_text(const std::string& cell) {
   constexpr Timestamp kYear2000 = 946'684'800'000;
   const DateReadings other = read_date(cell, format, *time < kYear2000 ? 2 * kCenturyPivot : 0);
   const bool has_century = time == other.month_first || time == other.day_first;
-  const bool has_pattern = format.find('%') != std::string::npos;
   return to_value(
       split_nanos((WideNanos{*time} * 1'000'000) + finer_nanoseconds(cell)),
       states_time_zone(cell, format) || is_unix_time(cell, *time),
-      (has_pattern ? 0U : CellValue::kRespelled) | (has_century ? 0U : CellValue::kShortYear));
+      (has_pattern_ ? 0U : CellValue::kRespelled) | (has_century ? 0U : CellValue::kShortYear));
+}
+
+CellText TimeColumn::convert_iso(std::string_view cell) {
+  const std::optional<internal::Iso8601Time> time = internal::parse_iso_8601(cell);
+  if (!time) {
+    return {};
+  }
+  // Up to the minutes, and with seconds alone, there is no room for a zone.
+  const bool lacks_zone = cell.size() <= 16 || (cell.size() == 19 && cell[16] == ':');
+  const bool has_zone = cell.ends_with('Z') || (!lacks_zone && states_time_zone(cell, {}));
+  const bool is_normal =
+      cell.size() == 20 && cell[10] == 'T' && cell[19] == 'Z' && kind_ != Kind::kDate;
+  return (has_zone && unit_) || is_normal ? CellText{cell, true} : to_text(*time, has_zone, 0);
+}
+
+CellText TimeColumn::convert_usual(std::string_view cell) {
+  if (has_pattern_) {
+    return {};
+  }
+  CellText time = convert_iso(cell);
+  if (time.text.empty() && counting_ != Counting::kSpreadsheetDays && !cell.starts_with('0')) {
+    const std::int64_t count = whole_number(cell).value_or(-1);
+    time.text = count >= usual_counts_.first && count < usual_counts_.second ? cell : "";
+  }
+  return time;
 }
 
 // A pattern comes first, but the other columns of its file may be in ISO 8601.
 Result<CellValue> TimeColumn::convert(const std::string& cell) {
-  const bool has_pattern = spelling_.date_format.find('%') != std::string::npos;
-  if (has_pattern) {
+  if (has_pattern_) {
     if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {
       return value;
     }
   }
-  if (const std::optional<internal::Iso8601Time> time = internal::parse_iso_8601(cell)) {
-    const bool has_zone = states_time_zone(cell, "");
-    return has_zone && unit_ ? CellValue{'"' + cell + '"'} : to_value(*time, has_zone, 0);
+  if (const CellText time = convert_iso(cell); !time.text.empty()) {
+    return time.value();
   }
   const std::optional<Count> count = read_count(cell);
-  if (count && (!spelling_.unit.empty() || (unit_ && !has_pattern))) {
+  if (count && (!spelling_.unit.empty() || (unit_ && !has_pattern_))) {
     return convert_count(cell, *count);
   }
   if (Result<CellValue> value = convert_text(cell); !value.ok() || !value->json.empty()) {

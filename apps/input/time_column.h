@@ -8,11 +8,13 @@
 #include <weir/runtime/iso_8601.h>
 #include <weir/runtime/result.h>
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 
 namespace weir::cli {
 
@@ -45,6 +47,9 @@ class TimeColumn {
   void learn(std::span<const std::string* const> cells);
   // Errors: kInvalidArgument if an option must decide, kInvalidRecord; both name the option.
   Result<CellValue> convert(const std::string& cell);
+  // What convert() makes of ISO 8601 and of plausible counts of the member's unit. The text is the
+  // cell, or is valid until the next call.
+  CellText convert_usual(std::string_view cell);
 
  private:
   enum class DateOrder { kUnknown, kMonthFirst, kDayFirst, kMixed };
@@ -54,18 +59,27 @@ class TimeColumn {
 
   static std::optional<Count> read_count(const std::string& cell);
   Result<CellValue> convert_count(const std::string& cell, const Count& count);
-  Result<CellValue> convert_in_unit(const std::string& cell, const Count& count,
-                                    TimeUnit given) const;
+  Result<CellValue> convert_in_unit(const std::string& cell, const Count& count, TimeUnit given);
   Result<CellValue> counted_time(const std::string& cell, const Count& count, TimeUnit unit,
-                                 unsigned notes) const;
-  std::optional<CellValue> other_reading(const std::string& cell, const Count& count) const;
+                                 unsigned notes);
+  std::optional<CellValue> other_reading(const std::string& cell, const Count& count);
   Result<CellValue> convert_text(const std::string& cell);
   void learn_order(const DateReadings& readings);
-  CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes) const;
+  CellText convert_iso(std::string_view cell);
+  unsigned move_to_utc(std::chrono::seconds& time);
+  CellText to_text(internal::Iso8601Time time, bool has_zone, unsigned notes);
+  CellValue to_value(internal::Iso8601Time time, bool has_zone, unsigned notes);
 
   Kind kind_;
   std::optional<TimeUnit> unit_;
   TimeSpelling spelling_;
+  bool has_pattern_;
+  // The counts of `unit_` that are read as they are: from the first, and below the second.
+  std::pair<std::int64_t, std::int64_t> usual_counts_;
+  // The last local day that was far from a change of the clocks, and the zone's offset on it.
+  std::optional<std::chrono::days> steady_day_;
+  std::chrono::seconds steady_offset_{};
+  std::array<char, 16 + kClockTextBytesMax> text_{};
   DateOrder order_ = DateOrder::kUnknown;
   Counting counting_ = Counting::kUnknown;
 };

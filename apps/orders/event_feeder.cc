@@ -115,11 +115,11 @@ Status EventFeeder::send_all(Source& source, log::Producer& producer) {
 
 Status EventFeeder::send(Source& source, const cli::LineReader::Line& line,
                          log::Producer& producer) {
-  auto found = source.json_lines.text_of(line);
+  Result<bool> found = source.json_lines.is_record(line);
   if (!found.ok()) {
     return std::move(found).error().with_context(source.file->name());
   }
-  std::string_view text = found->value_or("");
+  std::string_view text = *found ? line.text : "";
   if (text.empty()) {
     return {};
   }

@@ -126,8 +126,7 @@ class ProduceRun {
       return true;
     }
     if (parser_.reads_json_lines()) {
-      WEIR_TRY_ASSIGN(const std::optional<std::string_view> text, json_lines.text_of(line));
-      return text.has_value();
+      return json_lines.is_record(line);
     }
     return line.too_long || !parser_.skips(line.text);
   }
@@ -179,7 +178,7 @@ class ProduceRun {
     return {};
   }
 
-  Status refuse(const LineReader::Line& line, const std::string& why) {
+  Status refuse(const LineReader::Line& line, std::string_view why) {
     say("{}: {} was not written: {}\n", kProgram, notices_.place(line.number), why);
     ++totals_.refused;
     return {};

@@ -1,116 +1,109 @@
 #include <weir/runtime/iso_8601.h>
 
-#include <charconv>
-
 namespace weir::internal {
 namespace {
 
-// Reads fields of fixed width from the front of a text.
+constexpr unsigned kNoDigits = 10'000;  // above the range of every field
+
+unsigned iso_digit(char byte) {
+  return static_cast<unsigned>(byte - '0');  // above 9 if it is none
+}
+
+unsigned two_digits_at(const char* at) {
+  const unsigned tens = iso_digit(at[0]);
+  const unsigned ones = iso_digit(at[1]);
+  return tens <= 9 && ones <= 9 ? (10 * tens) + ones : kNoDigits;
+}
+
+// Reads what follows the minutes, from the front of a text.
 class IsoFields {
  public:
-  explicit IsoFields(std::string_view rest) : rest_(rest) {}
+  IsoFields(const char* at, const char* end) : at_(at), end_(end) {}
 
-  bool number(std::size_t digits, int low, int high, int& value) {
-    if (rest_.size() < digits || !is_digit(rest_[0])) {
-      return false;
+  unsigned two_digits() {
+    if (end_ - at_ < 2) {
+      return kNoDigits;
     }
-    const char* const end = rest_.data() + digits;
-    const auto [stop, error] = std::from_chars(rest_.data(), end, value);
-    if (error != std::errc() || stop != end || value < low || value > high) {
-      return false;
-    }
-    rest_.remove_prefix(digits);
-    return true;
+    at_ += 2;
+    return two_digits_at(at_ - 2);
   }
   bool skip(char c) {
-    if (!rest_.starts_with(c)) {
+    if (at_end() || *at_ != c) {
       return false;
     }
-    rest_.remove_prefix(1);
+    ++at_;
     return true;
   }
   // The digits after the decimal point. Those beyond the ninth are ignored.
-  bool fraction(int& nanoseconds) {
-    std::size_t digits = 0;
-    for (int scale = 100'000'000; digits < rest_.size() && is_digit(rest_[digits]); scale /= 10) {
-      nanoseconds += scale * (rest_[digits++] - '0');
+  bool fraction(unsigned& nanoseconds) {
+    const char* const first = at_;
+    for (unsigned scale = 100'000'000; !at_end() && iso_digit(*at_) <= 9; scale /= 10) {
+      nanoseconds += scale * iso_digit(*at_++);
     }
-    rest_.remove_prefix(digits);
-    return digits > 0;
+    return at_ != first;
   }
-  bool at_end() const { return rest_.empty(); }
+  // Minutes that the zone is ahead of UTC. False if the rest is no zone.
+  bool zone(int& total) {
+    if (at_end() || (skip('Z') && at_end())) {
+      return true;
+    }
+    const bool is_ahead = skip('+');
+    const unsigned hours = is_ahead || skip('-') ? two_digits() : kNoDigits;
+    static_cast<void>(skip(':'));
+    const unsigned minutes = at_end() ? 0 : two_digits();
+    total = static_cast<int>((hours * 60) + minutes) * (is_ahead ? 1 : -1);
+    return hours <= 14 && minutes <= 59 && at_end();
+  }
 
  private:
-  static bool is_digit(char c) { return c >= '0' && c <= '9'; }
-  std::string_view rest_;
+  bool at_end() const { return at_ == end_; }
+
+  const char* at_;
+  const char* end_;
 };
-
-// Minutes that the zone is ahead of UTC; nullopt when the rest is no zone.
-std::optional<int> zone_minutes(IsoFields& in) {
-  if (in.at_end() || (in.skip('Z') && in.at_end())) {
-    return 0;
-  }
-  const bool ahead = in.skip('+');
-  int hours = 0;
-  int minutes = 0;
-  if ((!ahead && !in.skip('-')) || !in.number(2, 0, 14, hours)) {
-    return std::nullopt;
-  }
-  static_cast<void>(in.skip(':'));
-  if ((!in.at_end() && !in.number(2, 0, 59, minutes)) || !in.at_end()) {
-    return std::nullopt;
-  }
-  const int total = hours * 60 + minutes;
-  return ahead ? total : -total;
-}
-
-// Time of day and zone.
-std::optional<std::chrono::nanoseconds> time_of_day(IsoFields& in) {
-  int hour = 0;
-  int minute = 0;
-  int second = 0;
-  int nanosecond = 0;
-  if (!in.number(2, 0, 23, hour) || !in.skip(':') || !in.number(2, 0, 59, minute)) {
-    return std::nullopt;
-  }
-  if (in.skip(':') &&
-      (!in.number(2, 0, 59, second) || (in.skip('.') && !in.fraction(nanosecond)))) {
-    return std::nullopt;
-  }
-  const std::optional<int> zone = zone_minutes(in);
-  if (!zone) {
-    return std::nullopt;
-  }
-  return std::chrono::hours(hour) + std::chrono::minutes(minute - *zone) +
-         std::chrono::seconds(second) + std::chrono::nanoseconds(nanosecond);
-}
 
 }  // namespace
 
-std::optional<Iso8601Time> parse_iso_8601(std::string_view text) {
-  IsoFields in(text);
-  int year = 0;
-  int month = 0;
-  int day = 0;
-  if (!in.number(4, 0, 9999, year) || !in.skip('-') || !in.number(2, 1, 12, month) ||
-      !in.skip('-') || !in.number(2, 1, 31, day)) {
+[[gnu::flatten]] std::optional<Iso8601Time> parse_iso_8601(std::string_view text) {
+  constexpr std::size_t kDateBytes = 10;    // 2026-03-01
+  constexpr std::size_t kMinuteBytes = 16;  // 2026-03-01T12:30
+  const char* const at = text.data();
+  if (text.size() < kDateBytes || at[4] != '-' || at[7] != '-') {
     return std::nullopt;
   }
-  const std::chrono::year_month_day date{std::chrono::year(year),
-                                         std::chrono::month(static_cast<unsigned>(month)),
-                                         std::chrono::day(static_cast<unsigned>(day))};
-  if (!date.ok()) {
+  const unsigned year = (100 * two_digits_at(at)) + two_digits_at(at + 2);
+  const unsigned month = two_digits_at(at + 5);
+  const unsigned day = two_digits_at(at + 8);
+  if (year > 9999 || month < 1 || month > 12 || day < 1 || day > 31) {
     return std::nullopt;
   }
-  std::optional<std::chrono::nanoseconds> time = std::chrono::nanoseconds(0);
-  if (!in.at_end()) {
-    time = in.skip('T') || in.skip('t') || in.skip(' ') ? time_of_day(in) : std::nullopt;
-  }
-  if (!time) {
+  const std::chrono::year_month_day date{std::chrono::year(static_cast<int>(year)),
+                                         std::chrono::month(month), std::chrono::day(day)};
+  if (day > 28 && !date.ok()) {
     return std::nullopt;
   }
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(*time);
-  return Iso8601Time{std::chrono::sys_days(date).time_since_epoch() + seconds, *time - seconds};
+  const std::chrono::seconds midnight = std::chrono::sys_days(date).time_since_epoch();
+  if (text.size() == kDateBytes) {
+    return Iso8601Time{midnight, {}};
+  }
+  if (text.size() < kMinuteBytes || (at[10] != 'T' && at[10] != 't' && at[10] != ' ') ||
+      at[13] != ':') {
+    return std::nullopt;
+  }
+  const unsigned hour = two_digits_at(at + 11);
+  const unsigned minute = two_digits_at(at + 14);
+  IsoFields in(at + kMinuteBytes, at + text.size());
+  const bool has_seconds = in.skip(':');
+  const unsigned second = has_seconds ? in.two_digits() : 0;
+  unsigned nanosecond = 0;
+  int zone = 0;
+  if (hour > 23 || minute > 59 || second > 59 ||
+      (has_seconds && in.skip('.') && !in.fraction(nanosecond)) || !in.zone(zone)) {
+    return std::nullopt;
+  }
+  return Iso8601Time{midnight + std::chrono::seconds((((hour * 60) + minute) * 60) + second) -
+                         std::chrono::minutes(zone),
+                     std::chrono::nanoseconds(nanosecond)};
 }
 
 }  // namespace weir::internal

@@ -318,6 +318,30 @@ class Forms(JobCase):
         self.assertEqual(self.weir("consume", "in"), noise + separated)
 
 
+class RepeatedLayouts(JobCase):
+    """The readers remember the layout of a line and the offset of a day. The next line may differ."""
+
+    def test_each_line_is_read_as_if_it_were_the_first(self):
+        usual = f'{{"shop":"a","amount":1,"at":"{iso(EIGHT)}"}}\n'
+        others = [usual.replace('"amount":1', '"amount":"2"'), usual.replace('"amount":1', '"amount":4e0'),
+                  usual.replace('"amount":1', '"AMOUNT":8'), usual.replace('"a"', r'"\u0061"'),
+                  usual.replace(iso(EIGHT), "2026-03-02 09:00:00"), usual.replace(f'"{iso(EIGHT)}"', str(EIGHT)),
+                  usual.replace('"at"', '"more":{"at":[1]},"at"'), usual.replace(":1,", ": 16 ,")]
+        text = "".join(2 * usual + 2 * other for other in others)
+        for options in ((), ("--key", "shop")):
+            self.assertEqual(self.rows("hourly", "--read", self.file("in.jsonl", text), "--time-zone", "Europe/Berlin",
+                                       *options), [("a", window("02T08", 16 + 2 * 34))])
+
+    def test_local_times_around_the_changes_of_the_clocks(self):
+        for name, start in (("Europe/Berlin", (2026, 3, 24)), ("Pacific/Auckland", (2026, 3, 31)),
+                            ("America/Anchorage", (2026, 10, 27))):
+            times = [datetime.datetime(*start, 0, 30) + datetime.timedelta(hours=i) for i in range(240)]
+            times = [time for time in times if time.hour != 2]  # which the clocks may skip
+            text = "text,s\n" + "".join(f"x,{time}\n" for time in times)
+            self.assertEqual([json.loads(value)["s"] for value in self.values("forms", text, "--time-zone", name)],
+                             [time.replace(tzinfo=zoneinfo.ZoneInfo(name)).timestamp() for time in times])
+
+
 class WholeInput(JobCase):
     def test_reference_data_loads_first_or_the_run_says_why_it_does_not_apply(self):
         inputs = ("limits=" + self.file("limits.csv", "key,most\nnorth,5\n"),

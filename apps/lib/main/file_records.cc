@@ -47,13 +47,15 @@ class FileRecords {
         type_(type),
         format_(format),
         notices_(notices),
-        times_(cli::TimeSpelling::of(format, notices)) {
+        times_(cli::TimeSpelling::of(format, notices)),
+        is_text_(type.layout == "string" || type.layout == "bytes") {
     std::string_view text = type.layout;
     state::TypeLayout layout = state::take_layout(text);
     is_json_ = layout.name == "json";
     if (layout.is("json", 1)) {
       document_ = std::move(layout.arguments.front());
     }
+    is_object_ = document_.name == "object";
   }
 
   Status read(const std::string& extension, const TakeValue& take) {
@@ -80,7 +82,7 @@ class FileRecords {
     if (!is_json_ || extension == ".json" || extension == ".jsonl" || extension == ".ndjson") {
       return false;
     }
-    if (document_.name != "object" && !document_.name.empty()) {
+    if (!is_object_ && !document_.name.empty()) {
       return false;
     }
     if (extension == ".csv" || extension == ".tsv" || document_.name.empty()) {
@@ -91,7 +93,7 @@ class FileRecords {
   }
 
   cli::SchemaLayout csv_layout() const {
-    if (document_.name != "object") {
+    if (!is_object_) {
       return {};
     }
     cli::SchemaLayout layout = cli::struct_layout(document_);
@@ -110,40 +112,31 @@ class FileRecords {
     cli::JsonMembers members(document_, times_, format_.null_markers, notices_);
     WEIR_TRY(rows.open());
     for (;;) {
-      WEIR_TRY_ASSIGN(const std::optional<cli::CsvRow> row, rows.next());
-      if (!row) {
-        return {};
+      const Result<std::optional<cli::CsvRow>> next = rows.next();
+      if (!next.ok() || !*next) {
+        return next.status();
       }
-      Result<std::string_view> value = std::string_view(row->value);
-      if (!row->problem.empty()) {
-        value = Error(Errc::kInvalidRecord, row->problem);
-      } else if (members.has_nested_times()) {
-        value = members.convert(row->value, row->line);
+      const cli::CsvRow& row = **next;
+      if (!row.problem.empty()) {
+        WEIR_TRY(take(Error(Errc::kInvalidRecord, std::string(row.problem)), row.line));
+      } else {
+        WEIR_TRY(take(members.has_nested_times() ? members.convert(row.value, row.line) : row.value,
+                      row.line));
       }
-      WEIR_TRY(take(value, row->line));
     }
   }
 
-  Status read_lines(const TakeValue& take) {
+  [[gnu::flatten]] Status read_lines(const TakeValue& take) {
     cli::LineReader reader(file_, kLineBytesMax, format_.encoding);
     cli::JsonMembers members(document_, times_, format_.null_markers, notices_);
     for (;;) {
-      WEIR_TRY_ASSIGN(const std::optional<cli::LineReader::Line> line, reader.next());
-      if (!line) {
-        return {};
+      const Result<std::optional<cli::LineReader::Line>> next = reader.next();
+      if (!next.ok() || !*next) {
+        return next.status();
       }
-      WEIR_TRY_ASSIGN(const bool is_record, check_line(*line));
-      if (!is_record) {
-        continue;
-      }
-      if (line->too_long) {
-        WEIR_TRY(take(
-            Error(Errc::kRecordTooLarge, "the line exceeds 1 MB; put each record on its own line"),
-            line->number));
-      } else {
-        WEIR_TRY(take(is_json_ ? members.convert(line->text, line->number) : value_of(line->text),
-                      line->number));
-      }
+      const cli::LineReader::Line& line = **next;
+      WEIR_TRY_ASSIGN(const bool is_record, check_line(line));
+      WEIR_TRY(is_record ? take(value_of(line, members), line.number) : Status());
     }
   }
 
@@ -152,24 +145,30 @@ class FileRecords {
     if (line.number == 1 && line.text.find('\r') != std::string_view::npos) {
       notices_.warn("line ends", 1, cli::kCarriageReturnAdvice);
     }
-    if (type_.layout == "string" || type_.layout == "bytes") {
+    if (is_text_) {
       return true;
     }
-    if (document_.name != "object") {
+    if (!is_object_) {
       return line.text.find_first_not_of(" \t") != std::string_view::npos;
     }
-    Result<std::optional<std::string_view>> text = json_lines_.text_of(line);
-    if (!text.ok()) {
-      return std::move(text).error().with_context(notices_.place(line.number));
+    Result<bool> is_record = json_lines_.is_record(line);
+    if (!is_record.ok()) {
+      return std::move(is_record).error().with_context(notices_.place(line.number));
     }
-    return text->has_value();
+    return *is_record;
   }
 
-  Result<std::string_view> value_of(std::string_view text) {
-    if (type_.layout == "string" || type_.layout == "bytes") {
-      return text;
+  Result<std::string_view> value_of(const cli::LineReader::Line& line, cli::JsonMembers& members) {
+    if (line.too_long) {
+      return Error(Errc::kRecordTooLarge, "the line exceeds 1 MB; put each record on its own line");
     }
-    WEIR_TRY_ASSIGN(number_, cli::bytes_of_text(type_.layout, text));
+    if (is_json_) {
+      return members.convert(line.text, line.number);
+    }
+    if (is_text_) {
+      return line.text;
+    }
+    WEIR_TRY_ASSIGN(number_, cli::bytes_of_text(type_.layout, line.text));
     return std::string_view(number_);
   }
 
@@ -178,7 +177,9 @@ class FileRecords {
   const FileFormat& format_;
   cli::Notices& notices_;
   cli::TimeSpelling times_;
+  const bool is_text_;
   bool is_json_ = false;
+  bool is_object_ = false;
   state::TypeLayout document_;  // without a name unless the type is described
   cli::JsonLines json_lines_;
   std::string number_;

@@ -111,6 +111,13 @@ Result<std::vector<ExportMember>> JsonSplitter::elements(std::string_view array)
   return elements;
 }
 
+bool JsonSplitter::read_member_value(std::string_view rest, ExportValue& value) {
+  at_ = rest.data();
+  end_ = at_ + rest.size();
+  return read_value(1, value, nullptr) &&
+         (value.kind != ExportValue::Kind::kString || unquote(value.text));
+}
+
 void JsonSplitter::skip_space() {
   while (at_ != end_ && (*at_ == ' ' || *at_ == '\n' || *at_ == '\r' || *at_ == '\t')) {
     ++at_;

@@ -22,6 +22,8 @@ class JsonSplitter {
   Result<ExportValue> split(std::string_view json, std::vector<ExportMember>& members);
   // The elements of an array that split() has accepted, as members without names.
   Result<std::vector<ExportMember>> elements(std::string_view array);
+  // Reads the value at the start of `rest` as split() reads a member's. False if it is not valid.
+  bool read_member_value(std::string_view rest, ExportValue& value);
 
  private:
   bool take(char expected);
