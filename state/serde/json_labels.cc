@@ -15,11 +15,12 @@ JsonTarget JsonTarget::of(const JsonMember* member, void* object) {
   const bool is_number = shape.kind == JsonShape::Kind::kInteger ||
                          (shape.kind == JsonShape::Kind::kTime && !is_json_time_text(shape));
   const bool is_int64 = is_number && is_json_int64(shape);
-  if (!member->has_fixed_offset || (!is_int64 && shape.kind != JsonShape::Kind::kString)) {
+  if (!member->has_fixed_offset) {
     return {Kind::kOther, 0, member};
   }
-  return {is_int64 ? Kind::kInt64 : Kind::kString,
-          static_cast<char*>(member->locate(object)) - static_cast<char*>(object), member};
+  const Kind other = shape.kind == JsonShape::Kind::kString ? Kind::kString : Kind::kPlaced;
+  return {is_int64 ? Kind::kInt64 : other,
+          static_cast<char*>(member->locate(object)) - static_cast<char*>(object), member, &shape};
 }
 
 const JsonWrittenLabel* make_written_labels(const JsonShape& shape, void* object) {

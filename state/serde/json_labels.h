@@ -27,6 +27,7 @@ struct JsonTarget {
   enum class Kind : std::uint8_t {
     kInt64,   // at `offset`
     kString,  // at `offset`
+    kPlaced,  // of another type, at `offset`
     kOther,   // through `member`
     kNone,    // the type has no such member
   };
@@ -38,6 +39,7 @@ struct JsonTarget {
   Kind kind = Kind::kNone;
   std::ptrdiff_t offset = 0;
   const JsonMember* member = nullptr;
+  const JsonShape* shape = nullptr;  // that of `member`, if it is at `offset`
 };
 
 // A label that the writer writes. The first of an object starts with the brace.

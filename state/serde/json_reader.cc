@@ -303,6 +303,8 @@ Result<std::string> normalized_json(ByteView bytes) {
   return document.dump();
 }
 
+}  // namespace
+
 [[gnu::noinline]] Status parse_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   JsonParser parser;
   std::optional<simdjson::dom::element> root = parser.parse(bytes);
@@ -317,8 +319,6 @@ Result<std::string> normalized_json(ByteView bytes) {
   ShapedJsonReader reader;
   return reader.read(*root, shape, value) ? Status() : Status(reader.error());
 }
-
-}  // namespace
 
 Status read_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {
   if (scan_shaped_json(bytes, shape, value)) {

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cfloat>
 #include <charconv>
 #include <cmath>
 #include <cstring>
@@ -58,6 +59,34 @@ bool is_same_name(std::string_view a, std::string_view b) {
   return a.size() < 8 ? has_same_ends<std::uint32_t>(a, b) : has_same_ends<std::uint64_t>(a, b);
 }
 
+void append_code_point(unsigned code, std::string& text) {
+  if (code < 0x80) {
+    text += static_cast<char>(code);
+    return;
+  }
+  const unsigned followers = 1U + (code >= 0x800 ? 1U : 0U) + (code >= 0x10000 ? 1U : 0U);
+  text += static_cast<char>((0xff80U >> followers) | (code >> (6 * followers)));
+  for (unsigned i = followers; i-- > 0;) {
+    text += static_cast<char>(0x80U | ((code >> (6 * i)) & 0x3fU));
+  }
+}
+
+// As store_json_time(), for any unit.
+[[gnu::noinline]] bool store_scaled_time(const Iso8601Time& time, const JsonShape& shape,
+                                         void* value) {
+  __extension__ using Wide = __int128;
+  constexpr Wide kNanosPerSecond = 1'000'000'000;
+  const Wide nanos = (time.seconds.count() * kNanosPerSecond) + time.fraction.count();
+  const Wide divisor = shape.tick_numerator * kNanosPerSecond;
+  Wide scaled = 0;
+  if (__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
+    return false;
+  }
+  const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
+  return ticks >= INT64_MIN && ticks <= INT64_MAX &&
+         store_json_integer(static_cast<std::int64_t>(ticks), shape, value);
+}
+
 // Each function takes the position of a value and returns the one after it, or null to give up.
 class JsonScanner {
  public:
@@ -68,6 +97,9 @@ class JsonScanner {
   [[gnu::always_inline]] const char* read(const char* at, const JsonShape& shape, void* value) {
     if (shape.kind == Kind::kInteger) {
       return read_integer(at, shape, value);
+    }
+    if (shape.kind == Kind::kFloat) {
+      return read_float(at, shape, value);
     }
     return shape.kind == Kind::kString ? read_string(at, value) : read_other(at, shape, value);
   }
@@ -82,7 +114,8 @@ class JsonScanner {
  private:
   static constexpr int kDepthMax = 32;
   static constexpr std::size_t kMembersMax = 64;
-  static constexpr std::ptrdiff_t kDigitsMax = 18;  // so many fit an int64_t
+  static constexpr std::ptrdiff_t kDigitsMax = 18;      // so many fit an int64_t
+  static constexpr std::ptrdiff_t kShortBytesMax = 15;  // so many digits fit a double
 
   bool is_at(const char* at, char expected) const { return at != end_ && *at == expected; }
   bool is_digit_at(const char* at) const { return at != end_ && *at >= '0' && *at <= '9'; }
@@ -105,13 +138,14 @@ class JsonScanner {
     return last + 1;
   }
   [[gnu::always_inline]] const char* read_string(const char* at, void* value) const {
-    std::string_view text;
-    at = scan_string(at, text);
-    if (at != nullptr) {
-      static_cast<std::string*>(value)->clear();  // assign() would check for an overlap
-      static_cast<std::string*>(value)->append(text);
+    if (!is_at(at, '"')) {
+      return nullptr;
     }
-    return at;
+    std::string& text = *static_cast<std::string*>(value);
+    const char* const last = find_json_special(begin_, ++at, end_);
+    text.clear();  // assign() would check for an overlap
+    text.append(at, static_cast<std::size_t>(last - at));
+    return is_at(last, '"') ? last + 1 : scan_special_text(last, &text);
   }
   [[gnu::noinline]] const char* end_of_utf8(const char* first) const {
     const char* last = first;
@@ -129,56 +163,122 @@ class JsonScanner {
     return word_at<std::uint64_t>(end_ - 8) >> 8U >> (8 * (7 - (end_ - at)));
   }
 
+  // Appends the digits at `first` to `number`, which may overflow, and returns their end.
+  [[gnu::always_inline]] const char* scan_digits(const char* const first,
+                                                 std::uint64_t& number) const {
+    const char* at = first;
+    bool may_continue = true;
+    if (std::endian::native == std::endian::little && end_ - begin_ >= 8) [[likely]] {
+      at += take_digits(padded_word_at(first), number);
+      if (at == first + 8) {
+        at += take_digits(padded_word_at(first + 8), number);
+      }
+      may_continue = at == first + 16;
+    }
+    for (; may_continue && is_digit_at(at); ++at) {
+      number = (10 * number) + static_cast<std::uint64_t>(*at - '0');
+    }
+    return at;
+  }
+  static bool is_whole_part(const char* first, const char* last) {
+    return last != first && (*first != '0' || last == first + 1);
+  }
+
   // A fraction or exponent that follows is not a valid separator, so the caller gives up.
   [[gnu::always_inline]] const char* scan_integer(const char* at, std::int64_t& number) const {
     const bool is_negative = is_at(at, '-');
     const char* const first = at + (is_negative ? 1 : 0);
     std::uint64_t magnitude = 0;
-    at = first;
-    bool may_continue = true;
-    if (std::endian::native == std::endian::little && end_ - begin_ >= 8) [[likely]] {
-      at += take_digits(padded_word_at(first), magnitude);
-      if (at == first + 8) {
-        at += take_digits(padded_word_at(first + 8), magnitude);
-      }
-      may_continue = at == first + 16;
-    }
-    for (; may_continue && is_digit_at(at); ++at) {
-      magnitude = (10 * magnitude) + static_cast<std::uint64_t>(*at - '0');
-    }
-    if (at == first || at - first > kDigitsMax || (*first == '0' && at - first > 1)) {
+    at = scan_digits(first, magnitude);
+    // One more digit cannot overflow the magnitude.
+    if (!is_whole_part(first, at) ||
+        (at - first > kDigitsMax && (at - first > kDigitsMax + 1 || magnitude > INT64_MAX))) {
       return nullptr;
     }
     number = static_cast<std::int64_t>(is_negative ? 0 - magnitude : magnitude);
     return at;
   }
+
+  struct Decimal {
+    std::uint64_t digits = 0;  // without the point
+    std::ptrdiff_t fraction_size = 0;
+    bool is_short = false;  // it has no exponent, and a double holds its digits exactly
+  };
+  // Gives up at a number that may be out of the range of a double.
+  [[gnu::always_inline]] const char* scan_decimal(const char* at, Decimal& number) const {
+    const char* const first = at + (is_at(at, '-') ? 1 : 0);
+    at = scan_digits(first, number.digits);
+    if (!is_whole_part(first, at)) {
+      return nullptr;
+    }
+    if (is_at(at, '.')) {
+      const char* const fraction = at + 1;
+      at = scan_digits(fraction, number.digits);
+      number.fraction_size = at - fraction;
+      if (at == fraction) {
+        return nullptr;
+      }
+    }
+    if (at - first > 3 * kDigitsMax) {
+      return nullptr;
+    }
+    if (is_at(at, 'e') || is_at(at, 'E')) [[unlikely]] {
+      return skip_exponent(at + 1);
+    }
+    number.is_short = at - first <= kShortBytesMax;
+    return at;
+  }
+  [[gnu::noinline]] const char* skip_exponent(const char* at) const {
+    constexpr std::uint64_t kExponentMax = 250;
+    const char* const first = at + (is_at(at, '+') || is_at(at, '-') ? 1 : 0);
+    std::uint64_t exponent = 0;
+    at = scan_digits(first, exponent);
+    return at == first || at - first > 3 || exponent > kExponentMax ? nullptr : at;
+  }
   [[gnu::always_inline]] const char* skip_number(const char* at) const {
-    std::int64_t whole = 0;
-    at = scan_integer(at, whole);
-    if (at == nullptr || !is_at(at, '.')) {
-      return at;
-    }
-    const char* const fraction = ++at;
-    while (is_digit_at(at)) {
-      ++at;
-    }
-    return at == fraction || at - fraction > 2 * kDigitsMax ? nullptr : at;
+    Decimal ignored;
+    return scan_decimal(at, ignored);
   }
 
-  [[gnu::always_inline]] const char* read_integer(const char* at, const JsonShape& shape,
+  [[gnu::always_inline]] const char* read_integer(const char* first, const JsonShape& shape,
                                                   void* value) const {
     std::int64_t number = 0;
-    at = scan_integer(at, number);
-    return at != nullptr && store_json_integer(number, shape, value) ? at : nullptr;
+    const char* const last = scan_integer(first, number);
+    if (last == nullptr) [[unlikely]] {
+      return read_large_integer(first, shape, value);
+    }
+    return store_json_integer(number, shape, value) ? last : nullptr;
+  }
+  [[gnu::noinline]] const char* read_large_integer(const char* first, const JsonShape& shape,
+                                                   void* value) const {
+    std::uint64_t number = 0;
+    const auto [last, error] = std::from_chars(first, end_, number);
+    if (error != std::errc() || *first == '0' || number > largest_json_integer(shape)) {
+      return nullptr;
+    }
+    shape.store(value, number);
+    return last;
   }
 
   [[gnu::noinline]] const char* read_float(const char* at, const JsonShape& shape,
                                            void* value) const {
-    const char* const last = skip_number(at);
+    static constexpr std::array<double, kShortBytesMax> kPowers{
+        1, 1e1, 1e2, 1e3, 1e4, 1e5, 1e6, 1e7, 1e8, 1e9, 1e10, 1e11, 1e12, 1e13, 1e14};
+    Decimal decimal;
+    const char* const last = scan_decimal(at, decimal);
+    if (last == nullptr) {
+      return nullptr;
+    }
     double number = 0;
-    // "-0" is an integer, which has no sign.
-    if (last == nullptr || std::from_chars(at, last, number).ec != std::errc() ||
-        (number == 0 && *at == '-')) {
+    if (decimal.is_short && FLT_EVAL_METHOD == 0) {
+      // Both operands are exact, so the quotient is rounded correctly.
+      number = static_cast<double>(static_cast<std::int64_t>(decimal.digits)) /
+               kPowers[static_cast<std::size_t>(decimal.fraction_size)];
+      // "-0" is an integer, which has no sign.
+      number = *at == '-' && (decimal.digits != 0 || decimal.fraction_size != 0) ? -number : number;
+    } else if (std::from_chars(at, last, number).ec != std::errc() ||
+               std::string_view(at, last) == "-0" ||
+               (shape.size == sizeof(float) && std::isinf(static_cast<float>(number)))) {
       return nullptr;
     }
     shape.store(value, std::bit_cast<std::uint64_t>(number));
@@ -197,7 +297,7 @@ class JsonScanner {
     return at;
   }
 
-  const char* read_time(const char* at, const JsonShape& shape, void* value) {
+  [[gnu::noinline]] const char* read_time(const char* at, const JsonShape& shape, void* value) {
     if (!is_at(at, '"')) {
       return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
     }
@@ -216,20 +316,24 @@ class JsonScanner {
           shape.clear(value);
           return skip_word(at, "null");
         }
-        return read(at, shape.element(), shape.engage(value));
+        return read_placed(at, shape.element(), shape.engage(value));
       case Kind::kTime:
         return read_time(at, shape, value);
       case Kind::kBool:
         *static_cast<bool*>(value) = is_at(at, 't');
         return skip_word(at, is_at(at, 't') ? "true" : "false");
-      case Kind::kFloat:
-        return read_float(at, shape, value);
       case Kind::kEnum:
         return read_enum(at, shape, value);
       case Kind::kSequence:
         return read_elements(at, shape, value);
+      case Kind::kMap:
+        return read_entries(at, shape, value);
+      case Kind::kTuple:
+        return read_tuple(at, shape.members.size(), [&](const char* item, std::size_t i) {
+          return read_member(item, shape.members[i], value);
+        });
       default:
-        return nullptr;
+        return read_converted(at, shape, value);
     }
   }
 
@@ -257,7 +361,10 @@ class JsonScanner {
 
   // Returns the position after the colon.
   [[gnu::always_inline]] const char* scan_name(const char* at, std::string_view& name) const {
-    at = scan_string(at, name);
+    return skip_colon(scan_string(at, name));
+  }
+  // `at` may be null.
+  [[gnu::always_inline]] const char* skip_colon(const char* at) const {
     if (at == nullptr) {
       return nullptr;
     }
@@ -268,10 +375,17 @@ class JsonScanner {
   [[gnu::always_inline]] const char* read_target(const char* at, const JsonTarget& target,
                                                  void* object) {
     if (target.kind == JsonTarget::Kind::kInt64) {
+      if (is_at(at, '"')) {
+        return target.shape->kind == Kind::kTime ? read_time(at, *target.shape, target.in(object))
+                                                 : nullptr;
+      }
       std::int64_t number = 0;
       at = scan_integer(at, number);
       std::memcpy(target.in(object), &number, sizeof(number));
       return at;
+    }
+    if (target.kind == JsonTarget::Kind::kPlaced) {
+      return read_placed(at, *target.shape, target.in(object));
     }
     if (target.kind == JsonTarget::Kind::kString) {
       return read_string(at, target.in(object));
@@ -279,9 +393,12 @@ class JsonScanner {
     return target.kind == JsonTarget::Kind::kNone ? skip(at)
                                                   : read_member(at, *target.member, object);
   }
+  [[gnu::noinline]] const char* read_placed(const char* at, const JsonShape& shape, void* value) {
+    return read(at, shape, value);
+  }
   [[gnu::noinline]] const char* read_member(const char* at, const JsonMember& member,
                                             void* object) {
-    return read(at, member.shape(), member.locate(object));
+    return read_placed(at, member.shape(), member.locate(object));
   }
 
   // Follows the labels of earlier documents as far as they match.
@@ -366,7 +483,7 @@ class JsonScanner {
     shape.clear(container);
     return scan_items<'[', ']'>(first, [&](const char* at) {
       JsonVisitor element([&](void* /*key*/, void* value) {
-        at = read(at, shape.element(), value);
+        at = read_placed(at, shape.element(), value);
         return at != nullptr;
       });
       shape.add(container, element);
@@ -374,44 +491,111 @@ class JsonScanner {
     });
   }
 
+  // Calls `element` with the position and the index of each of exactly `size` elements.
+  template <class Element>
+  const char* read_tuple(const char* first, std::size_t size, Element element) {
+    std::size_t count = 0;
+    const char* const last = scan_items<'[', ']'>(
+        first, [&](const char* at) { return count < size ? element(at, count++) : nullptr; });
+    return count == size ? last : nullptr;
+  }
+
+  // A map is an object if its keys are strings, and an array of pairs otherwise.
+  [[gnu::noinline]] const char* read_entries(const char* first, const JsonShape& shape, void* map) {
+    shape.clear(map);
+    const auto add_entry = [&](const char* at) {
+      JsonVisitor entry([&](void* key, void* value) {
+        at = read_entry(at, shape, key, value);
+        return at != nullptr;
+      });
+      shape.add(map, entry);
+      return at;
+    };
+    return shape.key().kind == Kind::kString ? scan_items<'{', '}'>(first, add_entry)
+                                             : scan_items<'[', ']'>(first, add_entry);
+  }
+  const char* read_entry(const char* at, const JsonShape& shape, void* key, void* value) {
+    if (shape.key().kind != Kind::kString) {
+      return read_tuple(at, 2, [&](const char* item, std::size_t i) {
+        return i == 0 ? read_placed(item, shape.key(), key)
+                      : read_placed(item, shape.element(), value);
+      });
+    }
+    at = skip_colon(read_string(at, key));
+    return at == nullptr ? nullptr : read_placed(skip_space(at), shape.element(), value);
+  }
+
+  [[gnu::noinline]] const char* read_converted(const char* first, const JsonShape& shape,
+                                               void* value) {
+    const char* const last = skip(first);
+    return last != nullptr && parse_shaped_json({first, last}, shape, value).ok() ? last : nullptr;
+  }
+
   [[gnu::always_inline]] const char* skip(const char* at) {
     if (is_at(at, '"')) {
       at = find_json_special(begin_, at + 1, end_);
-      return is_at(at, '"') ? at + 1 : skip_special_text(at);
+      return is_at(at, '"') ? at + 1 : scan_special_text(at, nullptr);
     }
     return is_digit_at(at) ? skip_number(at) : skip_other(at);
   }
-  // Skips the rest of a string, from its first special byte.
-  [[gnu::noinline]] const char* skip_special_text(const char* const first) const {
-    const char* at = first;
-    while (at != end_ && *at != '"') {
-      at = static_cast<signed char>(*at) < 0 ? at + 1 : skip_escape(at);
-      if (at == nullptr) {
+  // Scans the rest of a string, from its first special byte, and appends it unless `text` is null.
+  [[gnu::noinline]] const char* scan_special_text(const char* at, std::string* text) const {
+    for (;;) {
+      const char* const first = at;
+      while (at != end_ && static_cast<signed char>(*at) < 0) {
+        at = find_json_special(begin_, at + 1, end_);
+      }
+      if (at == end_ || !is_utf8({first, at})) {
         return nullptr;
       }
-      at = find_json_special(begin_, at, end_);
+      if (text != nullptr) {
+        text->append(std::string_view(first, at));
+      }
+      if (*at == '"') {
+        return at + 1;
+      }
+      unsigned code = 0;
+      const char* const plain = scan_escape(at, code);
+      if (plain == nullptr) {
+        return nullptr;
+      }
+      at = find_json_special(begin_, plain, end_);
+      if (text != nullptr) {
+        append_code_point(code, *text);
+        text->append(std::string_view(plain, at));
+      }
     }
-    return at != end_ && is_utf8({first, at}) ? at + 1 : nullptr;
   }
-  // Gives up at a surrogate, which is valid only in a pair.
-  const char* skip_escape(const char* at) const {
+  const char* scan_escape(const char* at, unsigned& code) const {
+    constexpr std::string_view kLetters = "\"\\/bfnrt";
+    constexpr std::string_view kBytes = "\"\\/\b\f\n\r\t";
     if (*at != '\\' || end_ - at < 2) {
       return nullptr;
     }
-    if (at[1] != 'u') {
-      return std::string_view("\"\\/bfnrt").find(at[1]) != std::string_view::npos ? at + 2
-                                                                                  : nullptr;
+    if (const std::size_t letter = kLetters.find(at[1]); letter != std::string_view::npos) {
+      code = static_cast<unsigned char>(kBytes[letter]);
+      return at + 2;
     }
-    unsigned code = 0;
-    const bool is_hex = end_ - at >= 6 && std::from_chars(at + 2, at + 6, code, 16).ptr == at + 6;
-    return is_hex && (code < 0xd800 || code > 0xdfff) ? at + 6 : nullptr;
+    at = scan_code_unit(at, code);
+    if (at == nullptr || code < 0xd800 || code > 0xdfff) {
+      return at;
+    }
+    // A surrogate is valid only in a pair.
+    unsigned low = 0;
+    at = code < 0xdc00 ? scan_code_unit(at, low) : nullptr;
+    code = 0x10000 + ((code - 0xd800) << 10U) + (low - 0xdc00);
+    return low >= 0xdc00 && low <= 0xdfff ? at : nullptr;
+  }
+  const char* scan_code_unit(const char* at, unsigned& unit) const {
+    const bool is_valid = end_ - at >= 6 && at[0] == '\\' && at[1] == 'u' &&
+                          std::from_chars(at + 2, at + 6, unit, 16).ptr == at + 6;
+    return is_valid ? at + 6 : nullptr;
   }
   [[gnu::noinline]] const char* skip_other(const char* first) {
     switch (first == end_ ? '\0' : *first) {
       case '{':
         return scan_items<'{', '}'>(first, [&](const char* at) {
-          std::string_view name;
-          at = scan_name(at, name);
+          at = is_at(at, '"') ? skip_colon(skip(at)) : nullptr;
           return at == nullptr ? nullptr : skip(skip_space(at));
         });
       case '[':
@@ -435,17 +619,15 @@ class JsonScanner {
 }  // namespace
 
 bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value) {
-  __extension__ using Wide = __int128;
-  constexpr Wide kNanosPerSecond = 1'000'000'000;
-  const Wide nanos = (time.seconds.count() * kNanosPerSecond) + time.fraction.count();
-  const Wide divisor = shape.tick_numerator * kNanosPerSecond;
-  Wide scaled = 0;
-  if (__builtin_mul_overflow(nanos, Wide{shape.tick_denominator}, &scaled)) {
-    return false;
+  constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
+  const std::int64_t per_second = shape.tick_denominator;
+  std::int64_t ticks = 0;
+  if (shape.tick_numerator != 1 || per_second > kNanosPerSecond ||
+      __builtin_mul_overflow(time.seconds.count(), per_second, &ticks) ||
+      __builtin_add_overflow(ticks, time.fraction.count() * per_second / kNanosPerSecond, &ticks)) {
+    return store_scaled_time(time, shape, value);
   }
-  const Wide ticks = (scaled / divisor) - (scaled % divisor < 0 ? 1 : 0);
-  return ticks >= INT64_MIN && ticks <= INT64_MAX &&
-         store_json_integer(static_cast<std::int64_t>(ticks), shape, value);
+  return store_json_integer(ticks, shape, value);
 }
 
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value) {

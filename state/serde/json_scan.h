@@ -81,9 +81,12 @@ inline std::int64_t smallest_json_integer(const JsonShape& shape) {
 // Rounds down to the unit of the time point. False if the time is out of its range.
 bool store_json_time(const Iso8601Time& time, const JsonShape& shape, void* value);
 
-// Reads the most common documents in one pass. It gives up at any error, at exponents, maps, tuples
-// and converted members, and at escapes outside skipped values. Then it returns false, and `value`
-// is partly overwritten.
+// Reads a document with simdjson, and explains every error.
+Status parse_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
+
+// Reads a document in one pass; only the text of a converted member is parsed again. It gives up at
+// any error and at rare forms, such as 2.0 for an integer, escapes in a member's name, 64 members or
+// 32 levels. Then it returns false, and `value` is partly overwritten.
 bool scan_shaped_json(ByteView bytes, const JsonShape& shape, void* value);
 
 }  // namespace weir::internal
