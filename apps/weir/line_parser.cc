@@ -78,7 +78,8 @@ LineParser::LineParser(const ProduceOptions& options, const std::string& path)
       parses_key_(options.parse_key || (options.key_separator && !options.parse_partition)),
       reads_json_(options.input_format == "json"),
       reads_fields_(options.input_format == "fields"),
-      reads_csv_(is_csv_input(options, path)) {}
+      reads_csv_(is_csv_input(options, path)),
+      named_fields_(options) {}
 
 Status LineParser::check_field_options() const {
   if ((reads_csv_ || has_named_fields(options_)) &&
@@ -252,7 +253,15 @@ Status LineParser::take_named_fields(std::string_view object, log::ProducerRecor
   }
   const NamedFieldForm form{.is_positional = reads_csv_,
                             .key_is_object = !csv_.keys.fields.empty()};
-  WEIR_TRY_ASSIGN(json_, read_named_fields(object, options_, form));
+  // In JSON Lines, the conversion of the time has split the object.
+  std::span<const ExportMember> members;
+  if (times_ && !reads_csv_) {
+    members = times_->members();
+  }
+  if (members.empty()) {
+    WEIR_TRY_ASSIGN(members, named_fields_.split(object));
+  }
+  WEIR_TRY(named_fields_.read(members, form, json_));
   record.key = json_.key ? NullableBytes(*json_.key) : NullableBytes();
   set_timestamp(json_.timestamp, record);
   return {};

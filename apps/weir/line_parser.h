@@ -63,6 +63,7 @@ class LineParser {
   Timestamp timestamp_ = kNoTimestamp;
   Headers headers_;
   JsonInputRecord json_;
+  NamedFields named_fields_;
   std::optional<SchemaInput> schemas_;
   CsvInput::Options csv_;
   std::optional<JsonMembers> times_;  // of --timestamp-field in JSON Lines

@@ -4,7 +4,6 @@
 #include "apps/cli/iso_time.h"
 #include "apps/cli/json_lines.h"
 #include "apps/input/csv_column.h"
-#include "apps/lib/export/core/json_splitter.h"
 
 #include <weir/runtime/json_text.h>
 
@@ -17,44 +16,6 @@ namespace {
 
 Error named_field_error(std::string_view name, std::string_view problem) {
   return {Errc::kInvalidRecord, fmt::format("field {}: {}", escaped(name), problem)};
-}
-
-// A missing member is null.
-Result<std::vector<ExportMember>> select_members(const std::vector<ExportMember>& members,
-                                                 const std::vector<std::string>& names) {
-  std::vector<ExportMember> selected;
-  for (const std::string_view name : names) {
-    if (std::ranges::count(members, name, &ExportMember::name) > 1) {
-      return named_field_error(name, "the object has two members of this name; remove one");
-    }
-    const auto found = std::ranges::find(members, name, &ExportMember::name);
-    selected.push_back(found != members.end() ? *found : ExportMember{name, {}});
-  }
-  return selected;
-}
-
-Status read_named_key(std::span<const ExportMember> members, NamedFieldForm form,
-                      JsonInputRecord& record) {
-  std::string object;
-  for (const auto& [name, value] : members) {
-    if (value.kind == ExportValue::Kind::kNull) {
-      return named_field_error(name, "it is missing or empty, but --key-field needs a value");
-    }
-    // 12 and 12.0 are one key.
-    const bool is_number = value.kind == ExportValue::Kind::kNumber;
-    const std::string_view text = is_number ? without_zero_fraction(value.text) : value.text;
-    if (members.size() == 1 && !form.key_is_object) {
-      record.key = text;
-      record.key_json = json_string(text);
-      return {};
-    }
-    object.append(object.empty() ? "{" : ",").append(json_string(name)).append(":");
-    object += is_number ? text : value.json;
-  }
-  if (!object.empty()) {
-    record.key = object + '}';
-  }
-  return {};
 }
 
 Result<Timestamp> read_named_time(const ExportMember& member, const ProduceOptions& options) {
@@ -83,11 +44,47 @@ Result<Timestamp> read_named_time(const ExportMember& member, const ProduceOptio
 
 }  // namespace
 
-Result<JsonInputRecord> read_named_fields(std::string_view object, const ProduceOptions& options,
-                                          NamedFieldForm form) {
-  exporting::TextArena arena;
-  std::vector<ExportMember> members;
-  const Result<ExportValue> whole = exporting::JsonSplitter(arena).split(object, members);
+// A missing member is null.
+Status NamedFields::select(std::span<const ExportMember> members) {
+  selected_.clear();
+  for (const std::string_view name : names_) {
+    const auto found = std::ranges::find(members, name, &ExportMember::name);
+    if (std::ranges::count(found, members.end(), name, &ExportMember::name) > 1) {
+      return named_field_error(name, "the object has two members of this name; remove one");
+    }
+    selected_.push_back(found != members.end() ? *found : ExportMember{name, {}});
+  }
+  return {};
+}
+
+Status NamedFields::read_key(std::span<const ExportMember> members, NamedFieldForm form,
+                             JsonInputRecord& record) const {
+  std::string object;
+  for (const auto& [name, value] : members) {
+    if (value.kind == ExportValue::Kind::kNull) {
+      return named_field_error(name, "it is missing or empty, but --key-field needs a value");
+    }
+    // 12 and 12.0 are one key.
+    const bool is_number = value.kind == ExportValue::Kind::kNumber;
+    const std::string_view text = is_number ? without_zero_fraction(value.text) : value.text;
+    if (members.size() == 1 && !form.key_is_object) {
+      record.key = text;
+      if (options_.schemas.is_used()) {
+        record.key_json = json_string(text);
+      }
+      return {};
+    }
+    object.append(object.empty() ? "{" : ",").append(json_string(name)).append(":");
+    object += is_number ? text : value.json;
+  }
+  if (!object.empty()) {
+    record.key = object + '}';
+  }
+  return {};
+}
+
+Result<std::span<const ExportMember>> NamedFields::split(std::string_view object) {
+  const Result<ExportValue> whole = splitter_.split(object);
   if (whole.ok() && whole->kind == ExportValue::Kind::kArray) {
     return Error(Errc::kInvalidRecord, kJsonArrayAdvice);
   }
@@ -96,16 +93,20 @@ Result<JsonInputRecord> read_named_fields(std::string_view object, const Produce
                  fmt::format("{}; write one JSON object per line, or add --input-format csv",
                              whole.ok() ? "it is not an object" : whole.error().message()));
   }
-  const std::vector<std::string> names = options.named_fields();
+  return std::span<const ExportMember>(splitter_.members());
+}
+
+Status NamedFields::read(std::span<const ExportMember> members, NamedFieldForm form,
+                         JsonInputRecord& record) {
   if (!form.is_positional) {
-    WEIR_TRY_ASSIGN(members, select_members(members, names));
+    WEIR_TRY(select(members));
+    members = selected_;
   }
-  JsonInputRecord record;
-  WEIR_TRY(read_named_key(std::span(members).first(options.key_fields.size()), form, record));
-  if (options.timestamp_field) {
-    WEIR_TRY_ASSIGN(record.timestamp, read_named_time(members.back(), options));
+  WEIR_TRY(read_key(members.first(options_.key_fields.size()), form, record));
+  if (options_.timestamp_field) {
+    WEIR_TRY_ASSIGN(record.timestamp, read_named_time(members.back(), options_));
   }
-  return record;
+  return {};
 }
 
 }  // namespace weir::cli

@@ -1,12 +1,9 @@
 #include "apps/lib/main/file_options.h"
 
 #include "apps/input/format_options.h"
-#include "apps/input/member_names.h"
-#include "apps/input/text_value.h"
-#include "apps/lib/export/core/json_splitter.h"
+#include "apps/input/member_key.h"
 
 #include <weir/runtime/http_settings.h>
-#include <weir/state/json_document.h>
 
 #include <CLI/CLI.hpp>
 #include <fmt/core.h>
@@ -32,32 +29,6 @@ Result<TopicAndText> split_topic(const std::string& argument, const internal::Us
   return Error(Errc::kInvalidArgument,
                fmt::format("'{}' must start with an input topic and '='; the topics are {}",
                            argument, fmt::join(std::views::keys(topics.inputs), ", ")));
-}
-
-Result<std::optional<std::string>> key_of_member(ByteView value, const std::string& member,
-                                                 const std::string& layout) {
-  exporting::TextArena arena;
-  std::vector<ExportMember> members;
-  WEIR_TRY(exporting::JsonSplitter(arena).split(value, members).status());
-  const auto found = cli::find_named(members, member, &ExportMember::name);
-  if (found == members.end()) {
-    return Error(Errc::kInvalidArgument,
-                 fmt::format("the record has no value in the member '{}' for --key", member));
-  }
-  if (found->value.kind == ExportValue::Kind::kNull) {
-    return std::optional<std::string>();
-  }
-  // Equal keys must have equal bytes, however the file spells them.
-  const bool is_json = layout.starts_with("json");
-  std::string text(found->value.text);
-  if (is_json || found->value.kind != ExportValue::Kind::kString) {
-    WEIR_TRY_ASSIGN(const nlohmann::json key, internal::parse_json_document(found->value.json));
-    text = key.dump();
-  }
-  if (!is_json && layout != "string") {
-    WEIR_TRY_ASSIGN(text, cli::bytes_of_text(layout, text));
-  }
-  return std::optional(std::move(text));
 }
 
 }  // namespace
@@ -115,7 +86,7 @@ Result<std::vector<InputSource>> input_sources(const FileOptions& options,
     if (!source.key_member.empty()) {
       source.file.key_of = [member = source.key_member,
                             layout = topics.inputs.at(given.first).key_layout](ByteView value) {
-        return key_of_member(value, member, layout);
+        return cli::key_of_member(value, member, layout);
       };
     }
     source.file.format = options.format;

@@ -1,0 +1,17 @@
+#pragma once
+
+#include <weir/runtime/bytes.h>
+#include <weir/runtime/result.h>
+
+#include <optional>
+#include <string>
+
+namespace weir::cli {
+
+// The member of a JSON object that --key names, serialized as a key of type `layout`; nullopt if it
+// is null. Threading: any thread may call it.
+// Errors: kInvalidArgument if the member is missing, kInvalidRecord.
+Result<std::optional<std::string>> key_of_member(ByteView value, const std::string& member,
+                                                 const std::string& layout);
+
+}  // namespace weir::cli
