@@ -297,7 +297,8 @@ class JsonScanner {
     return at;
   }
 
-  [[gnu::noinline]] const char* read_time(const char* at, const JsonShape& shape, void* value) {
+  [[gnu::flatten, gnu::noinline]] const char* read_time(const char* at, const JsonShape& shape,
+                                                        void* value) {
     if (!is_at(at, '"')) {
       return is_json_time_text(shape) ? nullptr : read_integer(at, shape, value);
     }
