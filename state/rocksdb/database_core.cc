@@ -87,6 +87,9 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   options.avoid_flush_during_shutdown = true;
   // We open it again (DatabaseOwner), no thread of RocksDB's tries on its own.
   options.max_bgerror_resume_count = 0;
+#if ROCKSDB_MAJOR < 10
+  options.fail_if_options_file_error = false;  // see FileSystemAdapter::kRefusesOptionsFiles
+#endif
   return options;
 }
 
@@ -175,7 +178,7 @@ std::vector<std::string> DatabaseCore::family_names() const {
 Status DatabaseCore::make_family(const std::string& name) {
   rocksdb::ColumnFamilyHandle* handle = nullptr;
   const rocksdb::Status created = db_->CreateColumnFamily(options_, name, &handle);
-  // RocksDB 9 returns both an error and a live handle if only its OPTIONS file was not written.
+  // RocksDB may return both an error and a live handle if only its OPTIONS file was not written.
   if (handle != nullptr) {
     const MutexLock lock(mutex_);
     families_.insert_or_assign(name, std::make_shared<FamilyHandle>(*db_, handle));

@@ -183,6 +183,9 @@ IOStatus FileSystemAdapter::NewRandomAccessFile(
 IOStatus FileSystemAdapter::NewWritableFile(const std::string& path, const FileOptions& options,
                                             std::unique_ptr<rocksdb::FSWritableFile>* result,
                                             IODebugContext* /*debug*/) {
+  if (kRefusesOptionsFiles && path.substr(path.rfind('/') + 1).starts_with("OPTIONS-")) {
+    return IOStatus::NotSupported("Weir keeps no OPTIONS file");
+  }
   auto file = files_.open(path, OpenMode::kCreateTruncate);
   if (!file.ok()) {
     return to_io_status(file.error());

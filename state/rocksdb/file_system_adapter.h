@@ -4,6 +4,7 @@
 #include <weir/runtime/thread_annotations.h>
 
 #include <rocksdb/file_system.h>
+#include <rocksdb/version.h>
 
 #include <memory>
 #include <optional>
@@ -23,6 +24,9 @@ namespace weir::state {
 class FileSystemAdapter final : public rocksdb::FileSystem {
  public:
   static constexpr std::string_view kIngestSuffix = ".ingest";
+  // RocksDB writes the options of all column families, and parses them again, whenever it creates
+  // or drops one. Opening a database does not read that file. Version 10 cannot do without it.
+  static constexpr bool kRefusesOptionsFiles = ROCKSDB_MAJOR < 10;
 
   explicit FileSystemAdapter(weir::FileSystem& files) : files_(files) {}
 

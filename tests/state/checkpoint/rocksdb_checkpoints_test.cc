@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <atomic>
 
 namespace weir::state::rocksdb_checkpoints_test {
 namespace {
@@ -78,6 +79,25 @@ TEST(RocksDbCheckpoints, WritesNoInfoLogFile) {
   EXPECT_TRUE(std::none_of(entries.begin(), entries.end(), [](const DirectoryEntry& entry) {
     return entry.name == "LOG" || entry.name.ends_with(".ingest");
   }));
+}
+
+TEST(RocksDbCheckpoints, TheCostOfCreatingAStoreDoesNotGrowWithTheirNumber) {
+  const auto accesses_per_store = [](int stores) {
+    MemoryFileSystem files;
+    const auto owner = open(files);
+    std::atomic<int> accesses = 0;
+    files.set_fault([&](MemoryFileSystem::Operation, const std::string&) {
+      ++accesses;
+      return Status();
+    });
+    for (int i = 0; i < stores; ++i) {
+      EXPECT_TRUE(owner->open_store("counts-" + std::to_string(i)).ok());
+    }
+    files.set_fault(nullptr);
+    return static_cast<double>(accesses) / stores;
+  };
+
+  EXPECT_LE(accesses_per_store(256), 1.5 * accesses_per_store(8));
 }
 
 TEST(RocksDbCheckpoints, RemovesFilesOfInterruptedIngestsAtOpen) {
