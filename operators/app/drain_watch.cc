@@ -48,7 +48,7 @@ std::vector<std::set<std::string>> drain_stages(const Plan& plan) {
 }
 
 StagedDrainWatch::StagedDrainWatch(AppCore& core)
-    : core_(core), stages_(drain_stages(core.plan())) {}
+    : core_(core), stages_(drain_stages(core.plan())), drain_(core.end_of_input().begin_drain()) {}
 
 Result<std::unique_ptr<StagedDrainWatch>> StagedDrainWatch::make(AppCore& core) {
   std::unique_ptr<StagedDrainWatch> watch(new StagedDrainWatch(core));
@@ -129,6 +129,7 @@ Result<bool> StagedDrainWatch::done() {
         return false;
       }
       if (++stage_ >= stages_.size()) {
+        drain_.reset();
         return true;
       }
     }

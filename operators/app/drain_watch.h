@@ -34,6 +34,7 @@ class StagedDrainWatch final : public DrainWatch {
   AppCore& core_;
   Mutex mutex_;
   std::vector<std::set<std::string>> stages_ WEIR_GUARDED_BY(mutex_);
+  std::shared_ptr<const void> drain_ WEIR_GUARDED_BY(mutex_);  // of EndOfInput, until it is done
   std::size_t stage_ WEIR_GUARDED_BY(mutex_) = 0;
   std::map<TopicPartition, Offset> ends_ WEIR_GUARDED_BY(mutex_);
   std::vector<OrderBoard::Times> times_ WEIR_GUARDED_BY(mutex_);  // when the inputs were drained

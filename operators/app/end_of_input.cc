@@ -78,6 +78,34 @@ Result<std::unique_ptr<DrainWatch>> EndOfInput::watch(const Plan& plan, std::siz
       std::make_unique<Watch>(*this, plan, threads, std::move(callbacks), std::move(first)));
 }
 
+void EndOfInput::set_waker(std::size_t thread, std::function<void()> wake) {
+  const MutexLock lock(mutex_);
+  wakers_[thread] = std::move(wake);
+}
+
+void EndOfInput::wake_threads() const {
+  for (const auto& [thread, wake] : wakers_) {
+    if (wake) {
+      wake();
+    }
+  }
+}
+
+std::shared_ptr<const void> EndOfInput::begin_drain() {
+  const MutexLock lock(mutex_);
+  std::shared_ptr<const void> drain = drain_.lock();
+  if (drain == nullptr) {
+    drain_ = drain = std::make_shared<char>();
+  }
+  wake_threads();
+  return drain;
+}
+
+bool EndOfInput::is_draining() const {
+  const MutexLock lock(mutex_);
+  return !drain_.expired();
+}
+
 bool EndOfInput::is_closing() const {
   const MutexLock lock(mutex_);
   return stage_.has_value();
@@ -110,6 +138,7 @@ void EndOfInput::begin_round(std::uint32_t stage) {
   stage_ = stage;
   completed_.clear();
   closed_.clear();
+  wake_threads();
 }
 
 // Tasks move between threads from one generation to the next, so all must report the same one.

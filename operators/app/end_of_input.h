@@ -14,7 +14,8 @@
 
 namespace weir::internal {
 
-// Coordinates the stream threads while they close their windows at the end of a bounded input.
+// Coordinates the stream threads at the end of a bounded input, where they commit without waiting
+// for the interval, and close their windows.
 // For each stage (see NodeTiming) the application is drained, and then every thread calls
 // Task::close_windows() and commits. Threading: thread-safe.
 class EndOfInput {
@@ -40,6 +41,12 @@ class EndOfInput {
   Result<std::unique_ptr<DrainWatch>> watch(const Plan& plan, std::size_t threads,
                                             Callbacks callbacks);
 
+  // `wake` ends the thread's wait for records. It is called with a lock held; null removes it.
+  void set_waker(std::size_t thread, std::function<void()> wake);
+  // Wakes the threads. is_draining() is true while any copy of the result exists.
+  std::shared_ptr<const void> begin_drain();
+  bool is_draining() const;
+
   // Whether a round has begun that some thread may not have completed.
   bool is_closing() const;
   // The round that this thread has yet to complete with its current tasks.
@@ -55,8 +62,11 @@ class EndOfInput {
   enum class Progress { kRunning, kLacksTasks, kEnded };
   Progress try_end_round(std::size_t threads, std::size_t tasks);
   void release();
+  void wake_threads() const WEIR_REQUIRES(mutex_);
 
   mutable Mutex mutex_;
+  std::map<std::size_t, std::function<void()>> wakers_ WEIR_GUARDED_BY(mutex_);
+  std::weak_ptr<const void> drain_ WEIR_GUARDED_BY(mutex_);
   bool is_watched_ WEIR_GUARDED_BY(mutex_) = false;
   std::uint64_t number_ WEIR_GUARDED_BY(mutex_) = 0;
   std::optional<std::uint32_t> stage_ WEIR_GUARDED_BY(mutex_);

@@ -19,6 +19,15 @@ constexpr Duration kTaskRetryInterval = std::chrono::milliseconds(100);
 // How long running tasks wait for a restore that has no records.
 constexpr Duration kRestoreWait = std::chrono::milliseconds(2);
 
+// An interval that the user has chosen is kept. Idle time allows for one interval at each
+// repartition topic, so a longer transaction would look like idle input.
+CommitPacer::Options pacer_options(const AppOptions& options) {
+  return {.interval = std::chrono::milliseconds(options.commit_interval_ms),
+          .transaction_timeout = std::chrono::milliseconds(options.transaction_timeout_ms),
+          .batches_backlog = options.commit_interval_ms == AppOptions().commit_interval_ms &&
+                             options.early_commit == "auto" && options.idle_advance_ms == 0};
+}
+
 }  // namespace
 
 bool is_fatal(Errc code) {
@@ -55,8 +64,7 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
                    .lost = [this] { lose_tasks(); }}),
       tasks_(core, registry, sampler_),
       inputs_(core),
-      pacer_(std::chrono::milliseconds(core.options().commit_interval_ms),
-             std::chrono::milliseconds(core.options().transaction_timeout_ms)),
+      pacer_(pacer_options(core.options())),
       release_pacer_({.commits_early = threads_commit_early(core.plan(), core.options()),
                       .is_shared_log = core.backend().is_shared()}) {
   const std::string labels = fmt::format("thread=\"{}\"", index);
@@ -68,6 +76,11 @@ Worker::Worker(AppCore& core, StoreRegistry& registry, std::size_t index)
   add("weir_app_restored_records_total", restored_records_,
       "Changelog records restored into stores.");
   add("weir_app_revivals_total", revivals_, "Times that tasks were recreated after an error.");
+  core.end_of_input().set_waker(index, [this] { inputs_.wake(); });
+}
+
+Worker::~Worker() {
+  core_.end_of_input().set_waker(index_, nullptr);
 }
 
 Status Worker::open() {
@@ -310,7 +323,7 @@ Duration Worker::poll_timeout(Duration timeout) const {
   }
   timeout =
       std::min(order_.limit(timeout), release_pacer_.next(pending_output(), core_.now()).wait);
-  return has_uncommitted() ? std::min(timeout, pacer_.until_due(core_.now())) : timeout;
+  return has_uncommitted() ? std::min(timeout, pacer_.wait_max(core_.now())) : timeout;
 }
 
 PendingOutput Worker::pending_output() const {
@@ -321,10 +334,14 @@ PendingOutput Worker::pending_output() const {
       .is_buffered = committer_->has_plain_records()};
 }
 
-// A writer is paused until this thread commits, and the thread has nothing else to do.
-bool Worker::blocks_others() const {
-  return order_.wants_commit() && std::ranges::none_of(tasks_.tasks(), &Task::is_ready) &&
-         inputs_.is_exhausted() && has_uncommitted();
+// Those who wait for a commit are a drain watch, or a writer that is paused.
+CommitPacer::Input Worker::input_state(std::uint64_t processed_before) const {
+  if (std::ranges::any_of(tasks_.tasks(), &Task::is_ready) || !inputs_.is_exhausted()) {
+    return pacer_.processed_total() > processed_before ? CommitPacer::Input::kBacklog
+                                                       : CommitPacer::Input::kLive;
+  }
+  return order_.wants_commit() || core_.end_of_input().is_draining() ? CommitPacer::Input::kEnded
+                                                                     : CommitPacer::Input::kLive;
 }
 
 Status Worker::release_early() {
@@ -351,12 +368,14 @@ Status Worker::process(Duration timeout) {
     pacer_.idle(began);
     busy_since_ = core_.environment().clock.now();
   }
+  const std::uint64_t processed_before = pacer_.processed_total();
   WEIR_TRY(tasks_.process(pacer_));
+  pacer_.observe(input_state(processed_before));
   const MonotonicTime now = core_.now();
   release_pacer_.observe(pacer_.processed_total(), now);
   core_.time_monitor().observe(tasks_.tasks());
-  const bool commits = tasks_.wants_commit() || blocks_others() ||
-                       (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
+  const bool commits =
+      tasks_.wants_commit() || (pacer_.until_due(now) == Duration::zero() && has_uncommitted());
   WEIR_TRY(commits ? commit() : release_early());
   // The error may recur once the records are fetched again, or a store has loaded the same key.
   if (failing_since_.has_value() && (commits || inputs_.is_at_end()) && !has_uncommitted() &&

@@ -27,6 +27,7 @@ class Worker final : public Runner {
  public:
   // Borrows `core` and `registry`.
   Worker(AppCore& core, StoreRegistry& registry, std::size_t index);
+  ~Worker() override;
   // Creates the thread's group member and producers.
   Status open();
 
@@ -50,7 +51,7 @@ class Worker final : public Runner {
   Duration poll_timeout(Duration timeout) const;
   bool has_uncommitted() const;
   PendingOutput pending_output() const;
-  bool blocks_others() const;
+  CommitPacer::Input input_state(std::uint64_t processed_before) const;
   Status release_early();
   Status commit();
   Status commit_piece();

@@ -234,9 +234,11 @@ Topology two_repartitions_and_a_reduce() {
 
 class EarlyRelease : public ::testing::TestWithParam<Text> {
  protected:
-  void start(Topology topology, std::map<Text, Text> settings = {}) {
+  void SetUp() override {
     world_.create("in", 2);
     world_.create("out", 1);
+  }
+  void start(Topology topology, std::map<Text, Text> settings = {}) {
     settings.insert(
         {{"application.id", "a"}, {"state.dir", "/state"}, {"processing.guarantee", GetParam()}});
     AppOptions options = AppOptions::parse(settings).value();
@@ -318,6 +320,45 @@ TEST_P(EarlyRelease, CanBeCombinedWithAnExplicitInterval) {
   send("a");
   run(Ms(1));
   EXPECT_EQ(world_.visible("out"), Texts{"a"});
+}
+
+TEST_P(EarlyRelease, TheEndOfTheInputDoesNotWaitForTheInterval) {
+  start(two_repartitions_and_a_reduce(), {{"commit.interval.ms", "5000"}});
+  send("a", 150);
+  const std::unique_ptr<DrainWatch> watch = app_->finish_input().value();
+  for (int i = 0; i < 20 && !watch->done().value(); ++i) {
+    run(Ms(1));
+  }
+  EXPECT_TRUE(watch->done().value());
+  EXPECT_EQ(world_.visible("out"), Texts{Text(150, 'a')});
+
+  const double before = commits();
+  send("b");
+  run(Ms(1));
+  EXPECT_EQ(commits(), before) << "the interval applies again";
+}
+
+TEST_P(EarlyRelease, ABacklogGetsFewerCommitsUnlessTheIntervalIsSet) {
+  const auto commits_of_backlog = [&](std::map<Text, Text> settings) {
+    StreamBuilder builder;
+    builder.from(kIn)
+        .filter([this](const Text&) {
+          world_.clock.advance(std::chrono::microseconds(50));
+          return false;
+        })
+        .to(kOut);
+    settings.emplace("application.id", "a" + std::to_string(settings.size()));
+    start(std::move(builder).build(), std::move(settings));
+    for (int i = 0; i < 4; ++i) {
+      run(Ms(0));
+    }
+    return commits();
+  };
+  send("a", 60'000);  // three seconds of work
+
+  EXPECT_THAT(commits_of_backlog({}), ::testing::AllOf(::testing::Ge(1), ::testing::Le(3)));
+  // A commit can be late by a slice, which takes about as long as the interval here.
+  EXPECT_GE(commits_of_backlog({{"commit.interval.ms", "100"}}), 15);
 }
 
 TEST_P(EarlyRelease, AnIdleApplicationDoesNotCommit) {
