@@ -16,6 +16,7 @@
 #include "apps/cli/window_text.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/checkpoint_executor.h>
 #include <weir/operators/status_pages.h>
 #include <weir/runtime/http_settings.h>
 #include <weir/runtime/memory_budget.h>
@@ -128,7 +129,7 @@ class Run {
     WEIR_TRY(open_view(app_options.state_dir));
     WEIR_TRY_ASSIGN(Topology topology, program_.topology(backend.admin(), application));
 
-    const std::unique_ptr<Executor> executor = make_asio_executor(1);
+    const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(app_options);
     App app(std::move(topology), app_options, backend,
             {system_clock(), posix_file_system(), *executor, program_.before_commit});
     WEIR_TRY(app.start());

@@ -1,6 +1,7 @@
 #include "operators/plan/plan.h"
 
 #include <weir/operators/app.h>
+#include <weir/operators/internal/checkpoint_executor.h>
 #include <weir/operators/lanes.h>
 #include <weir/operators/session.h>
 #include <weir/runtime/logger.h>
@@ -94,7 +95,7 @@ Status run_until_signal(Topology topology, AppOptions options, Backend& backend,
   std::binary_semaphore stopping(0);
   const auto signals = release_at_signal(stopping, [] {});
   const Duration stop_deadline = stop_deadline_of(topology);
-  const std::unique_ptr<Executor> executor = make_asio_executor(1);
+  const std::unique_ptr<Executor> executor = internal::make_checkpoint_executor(options);
   App app(std::move(topology), std::move(options), backend,
           {system_clock(), posix_file_system(), *executor});
   WEIR_TRY(app.start());

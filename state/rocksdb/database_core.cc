@@ -10,6 +10,7 @@
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_buffer_manager.h>
+#include <tbb/info.h>
 
 #include <algorithm>
 #include <cstdarg>
@@ -60,7 +61,9 @@ rocksdb::Options make_options(rocksdb::Env* env, const CheckpointDatabaseOptions
   options.info_log = std::make_shared<QuietLogger>();
   // Its default depends on NDEBUG in the file that includes RocksDB's headers.
   options.info_log_level = rocksdb::InfoLogLevel::ERROR_LEVEL;
-  options.max_background_jobs = 3;  // one flush and two compactions
+  // A quarter of these flush. RocksDB runs several compactions only while they fall behind, so
+  // their number follows the load of the stream threads.
+  options.max_background_jobs = std::clamp(tbb::info::default_concurrency() / 2, 3, 16);
   // A reader beside a running owner opens all files at once: they may be removed later.
   options.max_open_files = settings.read_only ? -1 : open_tables_max();
   options.max_file_opening_threads = 2;
