@@ -1,5 +1,6 @@
 #include "log/client/embedded/embedded_source.h"
 
+#include "log/format/record/batch_decoder.h"
 #include "log/storage/partition/record_block.h"
 
 #include <weir/runtime/memory_budget.h>
@@ -9,6 +10,7 @@
 #include <algorithm>
 #include <bit>
 #include <chrono>
+#include <utility>
 
 namespace weir::log {
 namespace {
@@ -25,6 +27,35 @@ std::size_t read_bytes_within_budget() {
   const std::size_t share = budget.share(MemoryUse::kFetch);
   const std::size_t room = share - std::min(share, budget.used(MemoryUse::kFetch));
   return std::bit_floor(std::max(room / 8, kReadBytesMin));
+}
+
+// A reader holds about one read of each partition, so reads shrink as their number grows.
+std::size_t read_bytes_among(std::size_t partitions) {
+  constexpr std::size_t kAllBytes = 16U << 20U;
+  constexpr std::size_t kPartitionBytesMin = 128U << 10U;
+  return partitions <= 16 ? SIZE_MAX
+                          : std::bit_floor(std::max(kAllBytes / partitions, kPartitionBytesMin));
+}
+
+// The buffer that a batch's records are decoded in, if the next batch may share their block.
+const char* shared_buffer(const FetchResult& fetched, const FetchedBatch& batch) {
+  const bool is_plain = !batch.header.is_control() && batch.header.codec_bits() == 0;
+  return is_plain && fetched.aborted.empty() ? batch.bytes.owner.view().data() : nullptr;
+}
+
+// Adds a small batch to the block before it, because each block costs its reader several
+// allocations. Returns false and changes nothing if the block is full or the batch is damaged.
+bool extend_block(RecordBlock& block, const FetchedBatch& batch, const SourceOptions& options) {
+  constexpr std::int64_t kJoinedRecordsMax = 256;
+  SharedBytes unused;
+  if (std::ssize(block.records) + batch.header.records_count > kJoinedRecordsMax ||
+      block.leader_epoch != batch.header.leader_epoch ||
+      (options.check_crcs && !batch.verified && !verify_batch(batch.bytes.bytes).ok()) ||
+      !decode_records(batch.header, batch.bytes.bytes, {}, block.records, unused).ok()) {
+    return false;
+  }
+  block.next_offset = batch.header.next_offset();
+  return true;
 }
 
 }  // namespace
@@ -192,21 +223,22 @@ Status EmbeddedSource::read(std::uint32_t index, std::size_t bytes_max,
     block.topic_id = assigned.log->options().topic_id;
     block.high_watermark = fetched.high_watermark;
     block.last_stable_offset = fetched.last_stable_offset;
-    assigned.position = block.next_offset;
     blocks.push_back(std::move(block));
   };
+  const char* buffer = nullptr;
   for (std::size_t i = 0; i < fetched.batches.size(); ++i) {
     FetchedBatch& batch = fetched.batches[i];
-    Result<RecordBlock> block = open_batch(assigned, batch, fetched.aborted);
-    if (!block.ok() && i > 0) {
-      return {};  // the next read begins with it, and says so
-    }
-    if (!block.ok()) {
-      return unreadable(assigned, batch.header, block.error());
+    const char* previous = std::exchange(buffer, shared_buffer(fetched, batch));
+    if (buffer == nullptr || buffer != previous || !extend_block(blocks.back(), batch, options_)) {
+      Result<RecordBlock> block = open_batch(assigned, batch, fetched.aborted);
+      if (!block.ok()) {  // unless it is the first, the next read begins with it
+        return i > 0 ? Status() : Status(unreadable(assigned, batch.header, block.error()));
+      }
+      hand_out(*std::move(block));
     }
     *bytes += batch.bytes.bytes.size();
     assigned.log->traffic().count_out(BatchTotals::of(batch.header));
-    hand_out(*std::move(block));
+    assigned.position = blocks.back().next_offset;
   }
   const Offset end = assigned.read_committed ? fetched.last_stable_offset : fetched.high_watermark;
   assigned.at_end = fetched.batches.empty() || assigned.position >= end;
@@ -243,6 +275,8 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
   std::size_t tried = 0;
   awaits_bucket_ = false;
   const std::size_t poll_bytes_max = std::min(options_.poll_bytes_max, read_bytes_within_budget());
+  const std::size_t partition_bytes_max =
+      std::min(options_.partition_bytes_max, read_bytes_among(assigned_.size()));
   for (; tried < assigned_.size() && bytes < poll_bytes_max; ++tried) {
     const auto index = static_cast<std::uint32_t>(next_);
     next_ = (next_ + 1) % assigned_.size();
@@ -262,7 +296,7 @@ Status EmbeddedSource::collect(std::vector<RecordBlock>& blocks) {
       }
       continue;
     }
-    const std::size_t bytes_max = std::min(options_.partition_bytes_max, poll_bytes_max - bytes);
+    const std::size_t bytes_max = std::min(partition_bytes_max, poll_bytes_max - bytes);
     if (Status done = read(index, bytes_max, blocks, &bytes); !done.ok()) {
       WEIR_TRY(handle_read_error(index, std::move(done).error(), blocks));
     }

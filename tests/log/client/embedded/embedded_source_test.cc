@@ -49,6 +49,27 @@ void write_three(weir::testing::LogFixture& fixture) {
   fixture.close();
 }
 
+TEST(EmbeddedSource, JoinsSmallBatchesInOneBlock) {
+  weir::testing::LogFixture fixture;
+  write_three(fixture);
+  fixture.open();
+  {
+    const auto source = fixture.log->make_source({}).value();
+    ASSERT_TRUE(source->assign({{"lines", PartitionId(0)}}).ok());
+    ASSERT_TRUE(source->seek(0, Offset(0)).ok());
+
+    const std::vector<RecordBlock> blocks = source->poll(Duration::zero()).value();
+
+    ASSERT_EQ(blocks.size(), 1U);
+    ASSERT_EQ(blocks[0].records.size(), 3U);
+    EXPECT_EQ(blocks[0].records[2].value.view(), "third");
+    EXPECT_EQ(blocks[0].records[2].offset, Offset(2));
+    EXPECT_EQ(blocks[0].next_offset, Offset(3));
+    EXPECT_EQ(source->position(0), Offset(3));
+  }
+  fixture.close();
+}
+
 TEST(EmbeddedSource, GivesWhatStandsInFrontOfADamagedBatchAndSaysWhereItGoesOn) {
   weir::testing::LogFixture fixture;
   write_three(fixture);
