@@ -8,10 +8,24 @@
 
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
+#include <thread>
+
 namespace weir::word_count {
 namespace {
 
 constexpr const char* kProgram = "word_count";
+
+// Each partition has a task that splits and one that counts. Further threads would only shrink the
+// share of the cache that each gets. On a cluster, other instances may run some of the tasks.
+std::int64_t default_threads(const cli::StreamOptions& options) {
+  if (options.common.is_cluster() || options.common.node.is_set()) {
+    return 1;
+  }
+  const std::int64_t cores = std::thread::hardware_concurrency();
+  return std::max<std::int64_t>(1,
+                                std::min(cores, std::int64_t{2} * options.partitions.value_or(1)));
+}
 
 int run(int argc, char** argv) {
   cli::StreamOptions options;
@@ -22,6 +36,7 @@ int run(int argc, char** argv) {
   std::string encoding;
   CLI::App app("Counts the words in a text file or a topic", kProgram);
   cli::add_stream_options(app, options, "words");
+  app.get_option("--threads")->default_str("a core for each task");
   app.set_version_flag("--version", "word_count " WEIR_VERSION);
   app.add_option("file,--text", text, "File to send to the input topic, or - for stdin")
       ->type_name("FILE|-")
@@ -54,6 +69,9 @@ int run(int argc, char** argv) {
                              .open_feeder = {},
                              .store = store_name(folding),
                              .table = std::make_unique<WordTable>()};
+  if (app.count("--threads") == 0) {
+    options.threads = program.defaults.num_stream_threads = default_threads(options);
+  }
   if (!text.empty()) {
     program.open_feeder = [&](Backend&) { return TextFeeder::open(text, encoding); };
   }
