@@ -17,9 +17,10 @@ namespace {
 constexpr const char* kProgram = "word_count";
 
 // Each partition has a task that splits and one that counts. Further threads would only shrink the
-// share of the cache that each gets. On a cluster, other instances may run some of the tasks.
+// share of the cache that each gets. A run that stays, or that is on a cluster, may share its
+// tasks with other instances.
 std::int64_t default_threads(const cli::StreamOptions& options) {
-  if (options.common.is_cluster() || options.common.node.is_set()) {
+  if (!options.until_end || options.common.is_cluster() || options.common.node.is_set()) {
     return 1;
   }
   const std::int64_t cores = std::thread::hardware_concurrency();
@@ -36,7 +37,7 @@ int run(int argc, char** argv) {
   std::string encoding;
   CLI::App app("Counts the words in a text file or a topic", kProgram);
   cli::add_stream_options(app, options, "words");
-  app.get_option("--threads")->default_str("a core for each task");
+  app.get_option("--threads")->default_str("1; more with --until-end");
   app.set_version_flag("--version", "word_count " WEIR_VERSION);
   app.add_option("file,--text", text, "File to send to the input topic, or - for stdin")
       ->type_name("FILE|-")
